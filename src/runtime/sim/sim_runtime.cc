@@ -136,6 +136,8 @@ void SimNode::Kill() {
   scheduler_.Note(name_);
   // Everything is taken out before anything is destroyed: destructors may post, to this node or to others.
   std::vector<Work> dropped = std::exchange(held_, {});
+  steps_left_ = 0;
+  dropped.push_back(std::exchange(after_steps_, nullptr));
   const auto ours = [this](const SimScheduler::Ready& ready) { return ready.node == this; };
   const auto first = std::stable_partition(scheduler_.ready_.begin(), scheduler_.ready_.end(), std::not_fn(ours));
   for (auto it = first; it != scheduler_.ready_.end(); ++it) dropped.push_back(std::move(it->work));
@@ -195,6 +197,13 @@ void SimNode::Suspend(Duration duration) {
     // A freeze that outlasts the suspension stays.
     if (!Held()) Thaw();
   }});
+}
+
+void SimNode::AfterSteps(std::uint64_t steps, Work work) {
+  LS_INVARIANT(steps > 0, "the step that runs now is not waited for");
+  if (!alive_) return;
+  steps_left_ = steps;
+  after_steps_ = std::move(work);
 }
 
 std::vector<std::string> SimNode::Waiting() const {
@@ -307,6 +316,8 @@ bool SimScheduler::Step() {
   watch_.SetOwner(nullptr);
   graveyard_.clear();
   stepping_ = false;
+  SimNode& node = *chosen.node;
+  if (node.steps_left_ > 0 && --node.steps_left_ == 0) std::exchange(node.after_steps_, nullptr)();
   return true;
 }
 

@@ -52,6 +52,10 @@ class SimNode {
   /// it every timer of the node stand still.
   void Suspend(Duration duration);
 
+  /// Runs the work between two steps, once the node has made so many more, at least 1. A later call takes its place, and Kill
+  /// drops it. What happens to a process from there finds it at any of its co_awaits; a timer finds it only where it waits.
+  void AfterSteps(std::uint64_t steps, Work work);
+
   /// Where its coroutines stand, each from the outermost co_await to what it waits for: "2 x a.cc:12 > b.cc:34".
   std::vector<std::string> Waiting() const;
 
@@ -82,6 +86,8 @@ class SimNode {
   MonotonicTime wall_anchor_;
   WallTime wall_at_anchor_;
   std::int64_t wall_rate_ = 0;
+  std::uint64_t steps_left_ = 0;  ///< until after_steps_; 0: there is none
+  Work after_steps_;
   std::vector<Work> held_;
   std::map<std::uint64_t, internal::Root> spawned_;
   std::uint64_t next_spawned_ = 0;

@@ -376,6 +376,32 @@ TEST(SimNodeTest, AFrozenNodeMayBeKilled) {
   EXPECT_EQ(ran, 0);
 }
 
+Task<void> CountSteps(Runtime& runtime, int* steps) {
+  while (true) {
+    ++*steps;
+    co_await Yield(runtime);
+  }
+}
+
+TEST(SimNodeTest, WorkCanWaitForSoManyStepsOfANode) {
+  SimScheduler scheduler(1);
+  SimNode& node = scheduler.AddNode("node");
+  SimNode& other = scheduler.AddNode("other");
+  int steps = 0;
+  int others = 0;
+  node.Spawn(CountSteps(node.runtime(), &steps));
+  other.Spawn(CountSteps(other.runtime(), &others));
+  int dropped = 0;
+  node.AfterSteps(3, [&dropped] { ++dropped; });
+  node.AfterSteps(7, [&node] { node.Kill(); });
+  other.AfterSteps(1000, [&dropped] { ++dropped; });
+  while (node.alive()) ASSERT_TRUE(scheduler.Step());
+  EXPECT_EQ(steps, 7);
+  other.Kill();
+  EXPECT_TRUE(scheduler.RunUntilIdle().ok());
+  EXPECT_EQ(dropped, 0);
+}
+
 /// Waits for an event three calls deep, at lines that it gives.
 struct Depths {
   unsigned innermost = 0;
