@@ -31,7 +31,7 @@ class MemoryMetadataBackend::Step {
   std::vector<std::shared_ptr<Event>> wake_;
 };
 
-MemoryMetadataBackend::MemoryMetadataBackend(MemoryMetadataOptions options) {
+MemoryMetadataBackend::MemoryMetadataBackend(MemoryMetadataOptions options) : clock_(options.clock) {
   LS_INVARIANT(options.shards >= 1 && options.shards <= 256, "the number of shards is 1 to 256");
   shards_.resize(static_cast<std::size_t>(options.shards));
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "meta/metadata_store.h"
+#include "runtime/clock.h"
 #include "runtime/event.h"
 
 namespace lakestream {
@@ -23,6 +24,9 @@ struct MetadataChange {
 
 struct MemoryMetadataOptions {
   int shards = 4;  ///< 1 to 256
+  /// Of a server, which gives all creation times; it outlives the store. Null: each is by the clock of whoever writes, as
+  /// in a store without a server.
+  const Clock* clock = nullptr;
 };
 
 /// What the clients of one in-memory metadata store share: the records, the sessions and those who wait. Each
@@ -56,9 +60,11 @@ class MemoryMetadataBackend {
   /// except SessionAlive.
   void Observe(std::function<void(const MetadataChange&)> observer);
 
-  // The steps behind MemoryMetadataStore. `now_ms` is the caller's wall clock.
+  // The steps behind MemoryMetadataStore. `now_ms` is NowMs of the caller.
 
   int shards() const { return static_cast<int>(shards_.size()); }
+  /// The time that a record gets which is made now by a client with this clock.
+  std::int64_t NowMs(const Clock& client) const { return ToMillis((clock_ != nullptr ? *clock_ : client).Wall()); }
   std::vector<ReadAnswer> Read(const std::vector<ReadRequest>& requests) const;
   Result<WriteAnswer> Apply(std::int64_t now_ms, const Write& write);
   Status Delete(const Partition& partition, const std::string& key, const std::string& guard_session);
@@ -108,6 +114,7 @@ class MemoryMetadataBackend {
   WriteAnswer Store(Step& step, std::int64_t now_ms, const Write& write);
   void EndSession(Step& step, const std::string& id);
 
+  const Clock* const clock_;
   mutable std::mutex mutex_;
   /// The sessions of sessions_ once more: a sequenced put's admit asks for them while mutex_ is held.
   mutable std::mutex alive_mutex_;

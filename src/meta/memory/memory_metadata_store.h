@@ -50,7 +50,7 @@ class MemoryMetadataStore final : public MetadataStore {
  private:
   Task<Status> Enter(OpContext context);
   Task<Result<WriteAnswer>> Apply(OpContext context, MemoryMetadataBackend::Write write);
-  std::int64_t NowMs() const { return ToMillis(runtime_.clock.Wall()); }
+  std::int64_t NowMs() const { return backend_->NowMs(runtime_.clock); }
 
   Runtime& runtime_;
   std::shared_ptr<MemoryMetadataBackend> backend_;
