@@ -189,15 +189,17 @@ class Model {
         Reach(next, label);
         return;
       case kStarted:
-        pass.step = kListed;
-        pass.listed = s.exists;
-        Reach(next, label + 1);
+      case kListed: {
+        const bool lists = (pass.step == kStarted) == rules_.lists_first;
+        if (lists) {
+          pass.listed = s.exists;
+        } else {
+          pass.unnamed = s.name == kNamed && rules_.listed_is_scanned ? 0 : 1;
+        }
+        ++pass.step;
+        Reach(next, label + (lists ? 1 : 2));
         return;
-      case kListed:
-        pass.step = kScanned;
-        pass.unnamed = s.name == kNamed && rules_.listed_is_scanned ? 0 : 1;
-        Reach(next, label + 2);
-        return;
+      }
       case kScanned:
         Decide(s, next, pass, label);
         return;
@@ -263,6 +265,10 @@ const std::vector<SafeCollection>& AllSafeCollections() {
     alone.rules.collectors = 1;
     alone.rules.passes = 3;
     safe.push_back(alone);
+    // The order of the two says only how the table of names is made: an object that counts is older than both.
+    SafeCollection marks{"collection_that_scans_first", CollectionRules(), {}};
+    marks.rules.lists_first = false;
+    safe.push_back(marks);
     // What remains is a record of an entry that nobody acknowledged, put after a pause longer than the grace.
     SafeCollection late{"collection_late_requests", CollectionRules(), {kNamedDeleted, kTooSoon}};
     late.rules.atomic_age_check = false;

@@ -15,6 +15,8 @@ struct CollectionRules {
   int collectors = 2;            ///< 1 or 2; the first one makes `passes` passes, the second one
   int passes = 2;
 
+  bool lists_first = true;       ///< otherwise the index is scanned before the objects are listed
+
   // What a weaker rule does instead.
   bool candidates_are_old = true;    ///< otherwise whatever nothing names is a candidate, however young
   bool later_pass_deletes = true;    ///< otherwise the first pass that finds it unnamed does
