@@ -281,7 +281,7 @@ class Driver:
                 part.notes.append("left out: no record in docs/proof has hashes yet")
                 return
             same = proof.same_sources(record)
-            if not same and not proof.has_revision(record.revision):
+            if not same and proof.revision_of(record) is None:
                 part.notes.append(f"left out: the history of this clone does not go back to {record.revision[:12]}")
             elif not same and run % ci_plan.ROTATION != 0:
                 part.notes.append(f"left out: its sources are older; they are built in {-run % ci_plan.ROTATION} runs")
@@ -357,6 +357,12 @@ class Driver:
         return 0
 
 
+def share_objects():
+    """Lets ccache know a file again that was compiled in another clone."""
+    os.environ.setdefault("CCACHE_BASEDIR", str(ROOT))
+    os.environ.setdefault("CCACHE_NOHASHDIR", "1")
+
+
 def take_commands_along():
     """An end from outside ends the commands; else a build would go on alone."""
     signal.signal(signal.SIGTERM, COMMANDS.end)
@@ -430,4 +436,5 @@ if __name__ == "__main__":
     parser.add_argument("--ci", action="store_true", help="sanitizers too; skips must be in tests/allowed_skips.txt")
     arguments = parser.parse_args()
     take_commands_along()
+    share_objects()
     sys.exit(Driver(arguments.ci, allowed_skips()).main(arguments.ci))

@@ -27,6 +27,8 @@ RECORDS = ROOT / "docs" / "proof"
 SIMULATOR = "bin/lakestream-sim"
 SAMPLES = 20
 PROCESSES = 2
+LONG = "(only by its name)"  # what --list says of a scenario that goes on for a day
+LONG_RUNS = 20
 # The last line but for the probes: runs, steps, seconds, virtual hours a minute.
 SUM = r"^(\d+) runs, \d+ calls, (\d+) steps, .* in ([\d.]+) s: .*, ([\d.]+) virtual hours/min$"
 # What a trace follows from, but for compiler and libraries, which must not matter.
@@ -130,8 +132,12 @@ def same_sources(record):
     return trees("HEAD") == record.sources and git("status", "--porcelain", "--", *SOURCES) == ""
 
 
-def has_revision(revision):
-    return git("cat-file", "-e", revision + "^{commit}") is not None
+def revision_of(record):
+    """The record's revision, or one of this history with the same sources, as after a rebase; None where there is none."""
+    if git("cat-file", "-e", record.revision + "^{commit}") is not None:
+        return record.revision
+    history = git("rev-list", "HEAD").split()
+    return next((revision for revision in history if trees(revision) == record.sources), None)
 
 
 def build_apart(revision):
@@ -154,13 +160,16 @@ def build_apart(revision):
 
 def check(record):
     same = same_sources(record)
-    simulator = ROOT / "build" / "release" / SIMULATOR if same else build_apart(record.revision)
+    revision = record.revision if same else revision_of(record)
+    if revision is None:
+        raise Failed(f"the history does not go back to {record.revision[:12]}, of which {record.name} is")
+    simulator = ROOT / "build" / "release" / SIMULATOR if same else build_apart(revision)
     wrong = [(s, n, h, now) for s, n, h in record.samples if (now := hash_of(simulator, s, n)) != h]
     for scenario, seed, recorded, now in wrong:
         print(f"{scenario} {seed}: recorded {recorded}, now {now}")
     if wrong:
         raise Failed(f"{len(wrong)} of {len(record.samples)} seeds of {record.name} give other traces")
-    where = "this tree" if same else f"revision {record.revision[:12]}, built apart"
+    where = "this tree" if same else f"revision {revision[:12]}, built apart"
     print(f"{len(record.samples)} seeds of {record.name} give the recorded traces ({where})")
 
 
@@ -170,10 +179,20 @@ def run_seeds(simulator, first, minutes):
     return done.returncode, parse_run(first, done.stdout)
 
 
-def listed(simulator, title):
-    """The names below a title of --list."""
+def list_scenarios(simulator):
+    """Those that --minutes runs, and those of which one run takes seconds."""
     output = subprocess.check_output([simulator, "--list"], text=True)
-    return re.findall(r"^  (\w+)", re.search(rf"^{title}\n((?:  .*\n)*)", output, re.M).group(1), re.M)
+    lines = re.search(r"^Scenarios\n((?:  .*\n)*)", output, re.M).group(1).splitlines()
+    long = [line for line in lines if line.endswith(LONG)]
+    return [[line.split()[0] for line in some] for some in ([line for line in lines if line not in long], long)]
+
+
+def run_long(simulator, scenario, first):
+    """A few seeds of a scenario that --minutes leaves out."""
+    command = [simulator, "--scenario", scenario, "--seeds", f"{first}..{first + LONG_RUNS - 1}"]
+    done = subprocess.run(command, capture_output=True, text=True)
+    if done.returncode != 0:
+        raise Failed(done.stdout)
 
 
 def render(facts):
@@ -198,7 +217,8 @@ def render(facts):
 - Command: `tools/proof.py make --minutes {facts["minutes"]}`: {len(runs)} processes of
   `lakestream-sim --minutes {facts["minutes"]} --require-probes`, from seeds {firsts}.
 - Machine: {facts["machine"]}
-- Outcome: no seed failed, and every probe was hit in both processes; {len(facts["scenarios"])} scenarios.
+- Outcome: no seed failed, and every probe was hit in both processes; {len(facts["scenarios"])} scenarios, and before them
+  {LONG_RUNS} seeds each of {" and ".join(f"`{scenario}`" for scenario in facts["long"])}.
 - {total} runs, {steps} steps, {hours:.0f} hours of virtual time in {seconds:.0f} s: {rates},
   {hours * 60 / seconds:.0f} virtual hours/min, both processes together.
 
@@ -235,15 +255,16 @@ def make(minutes):
     build = ["cmake", "--build", "build/release", "-j2", "--target", "lakestream-sim"]
     if subprocess.run(build, cwd=ROOT).returncode != 0:
         raise Failed("the simulator cannot be built")
-    # First, as they take less than a minute.
+    # First, as they take minutes, and a survivor makes the rest worthless.
     mutants = subprocess.run([simulator, "--mutants"], capture_output=True, text=True)
     if mutants.returncode != 0:
         raise Failed(mutants.stdout)
     killed = re.findall(r"^(\w+) +killed, (\d+) seeds", mutants.stdout, re.M)
     revision = git("rev-parse", "HEAD")
-    scenarios = listed(simulator, "Scenarios")
+    scenarios, long = list_scenarios(simulator)
     firsts = [int(revision[:8], 16) + number * 2**40 for number in range(PROCESSES)]
     with concurrent.futures.ThreadPoolExecutor(PROCESSES) as pool:
+        list(pool.map(lambda scenario: run_long(simulator, scenario, firsts[0]), long))
         ended = list(pool.map(lambda first: run_seeds(simulator, first, minutes), firsts))
     runs = [run for _, run in ended]
     failures = [line for run in runs for line in run.failures]
@@ -258,6 +279,7 @@ def make(minutes):
         "subject": git("log", "-1", "--format=%s"),
         "machine": describe_machine(),
         "scenarios": scenarios,
+        "long": long,
         "runs": runs,
         "mutants": "\n".join(f"{name:32}{seeds}" for name, seeds in killed),
         "samples": [(s, n, hash_of(simulator, s, n)) for s, n in choose_samples(scenarios, runs)],

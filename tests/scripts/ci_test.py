@@ -221,7 +221,8 @@ class Proof(unittest.TestCase):
         driver = ci.Driver(strict=True, allowed_skips=[])
         ran = []
         driver.run = lambda command, optional: ran.append(optional) or (status, "")
-        facts = {"newest_record": lambda: record, "same_sources": lambda _: same, "has_revision": lambda _: known}
+        revision = self.RECORD.revision if known else None
+        facts = {"newest_record": lambda: record, "same_sources": lambda _: same, "revision_of": lambda _: revision}
         with mock.patch.multiple(ci.proof, **facts):
             driver.check_proof(run)
         return driver.parts[0].notes[0], ran

@@ -39,7 +39,7 @@ def make_record():
     scenarios = ["calm", "fences", "tails"]
     samples = [(s, n, f"{n:016x}") for s, n in proof.choose_samples(scenarios, runs)]
     facts = {"minutes": 10, "date": "2000-01-01", "revision": REVISION, "sources": TREES, "subject": "Some change", "machine": "2 cores",
-             "scenarios": scenarios, "runs": runs, "mutants": "a_rule 3", "samples": samples}  # fmt: skip
+             "scenarios": scenarios, "long": ["day"], "runs": runs, "mutants": "a_rule 3", "samples": samples}  # fmt: skip
     return proof.render(facts), samples
 
 
@@ -82,6 +82,13 @@ class Records(unittest.TestCase):
             with self.assertRaises(proof.Failed):
                 proof.parse_record(broken, "x")
         self.assertIsNone(proof.parse_record("# made before there were hashes", "x"))
+
+
+class Scenarios(unittest.TestCase):
+    def test_those_that_take_long_are_told_apart(self):
+        listed = f"Scenarios\n  calm    nothing goes wrong\n  day     goes on {proof.LONG}\nProperties\n  sums    add up\n"
+        with mock.patch.object(proof.subprocess, "check_output", return_value=listed):
+            self.assertEqual(proof.list_scenarios("simulator"), [["calm"], ["day"]])
 
 
 class Checking(unittest.TestCase):
@@ -148,8 +155,15 @@ class Checking(unittest.TestCase):
         self.assertFalse(proof.same_sources(record))
         self.git("commit", "-q", "-a", "-m", "second")
         self.assertFalse(proof.same_sources(record))
-        self.assertTrue(proof.has_revision(self.revision))
-        self.assertFalse(proof.has_revision(REVISION))
+
+    def test_a_revision_is_found_by_its_sources_where_the_history_was_written_anew(self):
+        record = self.write("2000-01-01-0900.md", make_record()[0])
+        self.assertEqual(proof.revision_of(record), self.revision)
+        (self.root / "src/a.cc").write_text("2")
+        self.git("commit", "-q", "-a", "-m", "second")
+        moved = proof.Record(record.name, REVISION, record.sources, record.samples)
+        self.assertEqual(proof.revision_of(moved), self.revision)
+        self.assertIsNone(proof.revision_of(proof.Record(record.name, REVISION, TREES, record.samples)))
 
     def test_with_other_sources_the_revision_is_built_apart(self):
         text, _ = make_record()
