@@ -4,7 +4,7 @@ find_package(CLI11 2.1 REQUIRED)
 # An object library: properties, probes and scenarios register themselves, and nothing names them.
 add_library(lakestream_sim OBJECT
   arguments.cc catalog_call.cc catalog_change.cc catalog_clients.cc client_chance.cc clients.cc collection_clients.cc compaction_clients.cc damaged_reads.cc final_record.cc heartbeat_sessions.cc
-  history.cc history_text.cc judge_history.cc log_change.cc near_metadata_store.cc object_entries.cc object_watch.cc payload.cc plan.cc process.cc run.cc space.cc troubles.cc
+  history.cc history_text.cc judge_history.cc log_change.cc near_metadata_store.cc object_entries.cc object_watch.cc payload.cc plan.cc process.cc run.cc space.cc trace_text.cc troubles.cc
   world.cc mutants/catalog.cc mutants/checks.cc mutants/collection.cc mutants/compaction.cc mutants/index_puts.cc mutants/leases.cc mutants/lost_answers.cc
   mutants/mutant.cc mutants/objects.cc mutants/order.cc mutants/reads.cc mutants/space.cc mutants/trims.cc probes/catalog_probes.cc probes/collection_probes.cc probes/compaction_probes.cc
   probes/fault_probes.cc probes/history_probes.cc probes/probe.cc probes/section_probes.cc
@@ -20,7 +20,7 @@ add_library(lakestream_sim OBJECT
   properties/ids_used_once.cc properties/layout_only_grows.cc properties/listings_are_whole.cc
   properties/one_stream_of_a_name.cc
   properties/registry_agrees.cc properties/fence_is_noticed.cc properties/greatest_key_stays.cc properties/isolated_share_nothing.cc
-  properties/lease_outlives_changes.cc properties/marker_never_back.cc properties/monotonic_readers.cc
+  properties/lease_outlives_changes.cc properties/marker_never_back.cc properties/memory_is_bounded.cc properties/monotonic_readers.cc
   properties/names_unique.cc properties/no_false_alarm.cc properties/no_phantom.cc
   properties/no_write_after_deletion.cc properties/nothing_corrupt.cc properties/one_value_per_offset.cc
   properties/property.cc properties/published_while_young.cc properties/real_offsets.cc properties/real_time_order.cc

@@ -88,7 +88,7 @@ void CollectAll(World& world) {
   const Status released = scheduler.Run(ReleaseAll(processes.front()->meta()));
   if (!released.ok()) evidence.stuck.push_back("holds cannot be released when all is well: " + released.ToString());
   // A clock that was ahead stops collections until then.
-  const bool clocks_agree = world.plan().chaos.clocks == 0;
+  const bool clocks_agree = world.plan().chaos.clocks == 0 || !world.plan().guarded;
   for (int i = 0; i < kPassesForAll; ++i) {
     const Status waited = scheduler.RunFor(world.plan().collector.grace + milliseconds(2));
     if (!waited.ok()) evidence.stuck.push_back("no rest between two collections: " + waited.ToString());

@@ -39,6 +39,9 @@ struct PutEvent {
   MonotonicTime at;
   std::string process;
   std::string name;
+  std::int64_t bytes = 0;
+  std::optional<Place> ended = std::nullopt;  ///< none: its process died first
+  bool stored = false;         ///< and its process knows
 };
 
 /// A PUT that took effect when its process had given up on it.
@@ -55,6 +58,7 @@ struct CompactedEvent {
   Place place = 0;
   Kind kind = Kind::kAsked;  ///< asked: a process began to upload it, whatever became of that; written: it is whole
   std::string key;           ///< below the compacted root
+  std::string process = {};  ///< that asked
 };
 
 /// An object of either root was written, or removed, by whomever.
@@ -223,6 +227,8 @@ struct Evidence {
   /// land after a deletion; it is never acknowledged.
   bool guarded_writes = true;
   DeploymentTimes times;
+  /// A writer has no more bytes of objects under way at once.
+  std::int64_t most_under_way = 0;
   /// The object store gives short bodies, which look like damage.
   bool short_bodies = false;
   /// After so long a writer without trouble of its own has seen a fence, and a tail an entry, whatever faults the

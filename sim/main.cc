@@ -15,6 +15,7 @@
 #include "sim/properties/property.h"
 #include "sim/run.h"
 #include "sim/space.h"
+#include "sim/trace_text.h"
 
 namespace lakestream::sim {
 namespace {
@@ -70,41 +71,13 @@ int RunMutants() {
 
 void WriteTrace(const std::string& path, const Outcome& outcome) {
   std::ofstream file(path);
-  std::multimap<Place, std::string> lines;
-  for (const Operation& operation : outcome.evidence.operations) {
-    lines.emplace(operation.began, "began  " + ToString(operation));
-    if (operation.ended) lines.emplace(*operation.ended, "ended  " + ToString(operation));
-  }
-  for (const StoreEvent& event : outcome.evidence.store) {
-    lines.emplace(event.place, fmt::format("store  {} {} in {} {}", event.change.removed ? "removed" : "wrote",
-                                           event.change.record.key, event.change.partition,
-                                           event.change.record.session) +
-                                   (event.of_log.compaction ? ' ' + std::string(event.change.record.value.text()) : ""));
-  }
-  for (const PutEvent& put : outcome.evidence.puts) lines.emplace(put.place, "put    " + put.name + " by " + put.process);
-  for (const Happening& happening : outcome.evidence.happenings) {
-    lines.emplace(happening.place, fmt::format("chaos  {} {}", HappeningName(happening.kind), happening.process));
-  }
-  for (const CompactionPass& pass : outcome.evidence.passes) {
-    lines.emplace(pass.began, "began  a pass of " + pass.process);
-    if (!pass.ended) continue;
-    for (const CompactionOutcome& one : pass.outcomes) {
-      lines.emplace(*pass.ended, fmt::format("pass   of {} log {}: {} {} {}", pass.process, one.log.value(),
-                                             CompactionOutcomeName(one.kind), model::Explain(one.decision),
-                                             one.status.ToString()));
-    }
-    lines.emplace(*pass.ended, fmt::format("ended  a pass of {}: {}", pass.process, pass.status.ToString()));
-  }
-  for (const CompactedEvent& event : outcome.evidence.compacted) {
-    const char* const names[] = {"asked for", "wrote", "removed"};
-    lines.emplace(event.place, fmt::format("files  {} {}", names[static_cast<int>(event.kind)], event.key));
-  }
-  for (const auto& [place, line] : lines) file << place << ' ' << line << '\n';
+  for (const std::string& line : TraceText(outcome.evidence)) file << line << '\n';
 }
 
 std::string Describe(const Scenario& scenario, std::uint64_t seed, const RunOptions& options, const Outcome& outcome) {
-  return fmt::format("FAILED scenario={} seed={} faults={} time={} property={}: {}", scenario.name, seed,
-                     TroubleNames(options.troubles), FormatDuration(outcome.time), outcome.failure->property,
+  const std::string operations = options.operations ? fmt::format(" operations={}", *options.operations) : "";
+  return fmt::format("FAILED scenario={} seed={} faults={}{} time={} property={}: {}", scenario.name, seed,
+                     TroubleNames(outcome.troubles), operations, FormatDuration(outcome.time), outcome.failure->property,
                      outcome.failure->text);
 }
 

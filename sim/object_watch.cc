@@ -46,9 +46,9 @@ void ObjectWatch::Note(const Moment& moment, std::string object, const Buffer* b
   evidence_.objects.push_back(ObjectEvent{moment.place, moment.at, std::move(object), bytes == nullptr, size});
 }
 
-void ObjectWatch::Asked(const std::string& key) {
+void ObjectWatch::Asked(const std::string& process, const std::string& key) {
   if (!IsCompactors(key)) return;
-  evidence_.compacted.push_back(CompactedEvent{next_().place, CompactedEvent::Kind::kAsked, key});
+  evidence_.compacted.push_back(CompactedEvent{next_().place, CompactedEvent::Kind::kAsked, key, process});
 }
 
 void ObjectWatch::Written(const std::string& key, const Buffer& bytes) {

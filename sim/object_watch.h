@@ -23,7 +23,7 @@ class ObjectWatch {
   ObjectWatch(Evidence& evidence, std::function<Moment()> next, bool collects, MemoryObjectStore& wal,
               MemoryObjectStore& compacted);
   /// A process begins to upload a compacted object.
-  void Asked(const std::string& key);
+  void Asked(const std::string& process, const std::string& key);
 
  private:
   void Written(const std::string& key, const Buffer& bytes);

@@ -77,7 +77,8 @@ void DrawNasty(Plan& plan, Random& random) {
 void SwarmCompaction(Plan& plan, Random& random, unsigned troubles) {
   FaultRates& rates = plan.compacted;
   rates.max_burst = 1 + static_cast<int>(random.Below(30));
-  for (int* rate : {&rates.fail, &rates.throttle, &rates.lose_answer, &rates.apply_late, &rates.delay}) {
+  for (int* rate : {&rates.fail, &rates.throttle, &rates.lose_answer, &rates.apply_late, &rates.delay, &rates.cut_list,
+                    &rates.short_page, &rates.stale_list}) {
     Swarm(random, *rate, troubles & kObjects);
   }
   plan.compactor.plan.settle_time = plan.writer.settle_time;
@@ -94,8 +95,8 @@ void FitCollection(Plan& plan) {
     plan.collector.boot_id = "boot";
     return;
   }
-  // Creation times are a server's there, and nothing stops what stood still on its way to it.
-  plan.chaos.clocks = plan.chaos.suspends = 0;
+  // Nothing stops there what stood still on its way to the store.
+  plan.chaos.suspends = 0;
 }
 
 }  // namespace
@@ -111,7 +112,10 @@ void DrawCollection(Plan& plan, Random& random) {
   plan.compaction_pause = grace / 8;
   plan.pause = grace / 4;
   plan.time = grace * 20;
+  plan.rest = std::max<Duration>(plan.rest, grace * 10);
   plan.writer.settle_time = Spread(random, milliseconds(200), grace / 10);
+  plan.retainer.logs_at_once = static_cast<int>(Spread(random, 1, 8));
+  plan.retainer.cache_bytes = Spread(random, 0, 4096);
 }
 
 void DrawDay(Plan& plan, Random& random) {
@@ -173,6 +177,7 @@ void DrawCompaction(Plan& plan, Random& random) {
   options.part_bytes = OneIn(random, 3) ? Spread(random, 1, 2000) : std::int64_t{8} << 20;
   options.group_bytes = Spread(random, 1, 20'000);
   options.group_records = Spread(random, 1, 100);
+  options.compression = static_cast<Compression>(random.Below(kCompressions));
   options.work_deadline = Spread(random, milliseconds(500), seconds(30));
   options.session_timeout = Spread(random, seconds(2), seconds(15));
   options.retry_first = Spread(random, milliseconds(10), seconds(5));
@@ -224,11 +229,41 @@ Plan MakePlan(const Scenario& scenario, Random& random, unsigned troubles) {
   Swarm(random, metadata.lose_sessions, troubles & kSessions);
   // A store that holds guards is a local one: what it gave up has not happened and never will.
   if (plan.guarded) metadata.apply_late = 0;
-  if ((troubles & kNasty) != 0 && plan.nasty && !OneIn(random, 3)) DrawNasty(plan, random);
+  // Drawn in any case, so that a seed stays what it is when troubles are masked off.
+  Plan nasty = plan;
+  DrawNasty(nasty, random);
+  plan.nasty = !OneIn(random, 3) && plan.nasty && (troubles & kNasty) != 0;
+  if (plan.nasty) plan = std::move(nasty);
   // Last, so that what compacts nothing is as it was.
   if (plan.collects) FitCollection(plan);
   if (plan.compactors > 0 || plan.collects) SwarmCompaction(plan, random, troubles);
+  plan.retries = OneIn(random, 2);
   return plan;
+}
+
+unsigned TroublesOf(const Plan& plan) {
+  const auto any = [](const auto&... rates) { return (... || (rates != 0)); };
+  const auto any_of = [&any](const FaultRates& r) {
+    return any(r.fail, r.throttle, r.lose_answer, r.apply_late, r.delay, r.short_body, r.flip_byte, r.cut_list,
+               r.short_page, r.stale_list);
+  };
+  const ChaosRates& chaos = plan.chaos;
+  const MetadataFaultRates& m = plan.metadata;
+  unsigned troubles = 0;
+  const auto add = [&troubles](bool has, Trouble trouble) { troubles |= has ? trouble : 0u; };
+  add(any(chaos.kills), kKills);
+  add(any(chaos.freezes), kFreezes);
+  add(any(chaos.suspends), kSuspends);
+  add(any(chaos.clocks), kClocks);
+  add(any(chaos.cuts), kCuts);
+  add(any(chaos.sessions, m.lose_sessions), kSessions);
+  add(any(chaos.locks), kLocks);
+  add(any(chaos.restarts), kRestarts);
+  add(any_of(plan.objects) || any_of(plan.compacted), kObjects);
+  add(any(m.fail, m.lose_answer, m.apply_late, m.delay, m.short_page, m.cut_pages, m.watch_late, m.watch_missed,
+          m.tear_scan, m.watch_twice), kMetadata);
+  add(plan.nasty, kNasty);
+  return troubles;
 }
 
 }  // namespace lakestream::sim

@@ -11,6 +11,7 @@
 #include "log/compactor/compactor.h"
 #include "log/engine_options.h"
 #include "log/gc/collector.h"
+#include "log/retention/retainer.h"
 #include "meta/wrap/metadata_fault_plan.h"
 #include "model/retention.h"
 #include "objstore/wrap/fault_plan.h"
@@ -94,13 +95,14 @@ struct Plan {
   /// are by default; and where something is compacted, longer than any log is quiet before it counts as idle.
   Duration rest{std::chrono::minutes(20)};
   Duration trouble_step{std::chrono::milliseconds(250)};  ///< how often it is drawn whether any of `chaos` happens
-  bool nasty = true;  ///< options may come from the nasty ends of their ranges
+  bool nasty = true;  ///< options may come from the nasty ends of their ranges; of a whole plan: they do
   std::int64_t max_payload = 200;
   int max_records = 3;
   int shards = 4;
   /// true: as LMDB, a session ends with its process and writes hold it. false: as Oxia, a session ends when it was
   /// silent for too long, and a put that is on its way is not stopped by that.
   bool guarded = true;
+  bool retries = false;  ///< the engine's stores repeat what was not done, as those of a deployment
   WriterOptions writer;
   ReaderOptions reader;
   CompactorOptions compactor;  ///< its settle_time is the writer's
@@ -108,6 +110,7 @@ struct Plan {
   CollectorOptions collector;  ///< its grace is the writer's
   Duration collection_pause{std::chrono::seconds(20)};  ///< between the passes of one collector, at most
   model::RetentionRules retention;
+  RetainerOptions retainer;  ///< its settle_time is the writer's
   ChaosRates chaos;
   /// flip_byte: only what the format can notice; see DamagedReads.
   FaultRates objects;
@@ -150,5 +153,7 @@ void DrawDay(Plan& plan, Random& random);
 /// The plan of a seed: the scenario's, with a random subset of troubles and rates of their own (swarm), nasty options
 /// now and then, and without the troubles that are masked off.
 Plan MakePlan(const Scenario& scenario, Random& random, unsigned troubles);
+/// The troubles that a plan has.
+unsigned TroublesOf(const Plan& plan);
 
 }  // namespace lakestream::sim

@@ -4,6 +4,7 @@
 
 #include "base/invariant.h"
 #include "format/collection_records.h"
+#include "format/index_key.h"
 #include "meta/wrap/metadata_op.h"
 #include "objstore/wrap/object_op.h"
 #include "sim/compacted_key.h"
@@ -17,9 +18,11 @@ constexpr Duration kLastSteps = std::chrono::seconds(5);
 
 }  // namespace
 
-Far::Far(SimScheduler& scheduler, int shards)
+Far::Far(SimScheduler& scheduler, const Plan& plan)
     : runtime(scheduler.AddNode("far").runtime()),
-      backend(std::make_shared<MemoryMetadataBackend>(MemoryMetadataOptions{shards})),
+      server(scheduler.AddNode("server")),
+      backend(std::make_shared<MemoryMetadataBackend>(
+          MemoryMetadataOptions{plan.shards, plan.guarded ? nullptr : &server.runtime().clock})),
       meta(runtime, backend),
       unguarded(meta),
       objects(runtime),
@@ -33,8 +36,10 @@ class Process::WatchedObjects final : public ForwardingObjectStore {
   WatchedObjects(ObjectStore& inner, std::string process, Observer& observer)
       : ForwardingObjectStore(inner), process_(std::move(process)), observer_(observer) {}
   Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) override {
-    observer_.OnObjectPut(process_, key);
-    return ForwardingObjectStore::Put(std::move(context), std::move(key), std::move(bytes), mode);
+    observer_.OnObjectPut(process_, key, bytes.size());
+    const Status put = co_await ForwardingObjectStore::Put(std::move(context), key, std::move(bytes), mode);
+    observer_.OnObjectAnswered(key, put.ok());
+    co_return put;
   }
 
  private:
@@ -61,17 +66,19 @@ class Process::LateObjects final : public ForwardingObjectStore {
 /// Tells of every upload of a compacted object that begins.
 class Process::WatchedCompacted final : public ForwardingObjectStore {
  public:
-  WatchedCompacted(ObjectStore& inner, Observer& observer) : ForwardingObjectStore(inner), observer_(observer) {}
+  WatchedCompacted(ObjectStore& inner, std::string process, Observer& observer)
+      : ForwardingObjectStore(inner), process_(std::move(process)), observer_(observer) {}
   Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) override {
-    observer_.OnUpload(key);
+    observer_.OnUpload(process_, key);
     return ForwardingObjectStore::Put(std::move(context), std::move(key), std::move(bytes), mode);
   }
   Task<Result<std::unique_ptr<ObjectUpload>>> StartUpload(OpContext context, std::string key, PutMode mode) override {
-    observer_.OnUpload(key);
+    observer_.OnUpload(process_, key);
     return ForwardingObjectStore::StartUpload(std::move(context), std::move(key), mode);
   }
 
  private:
+  const std::string process_;
   Observer& observer_;
 };
 
@@ -134,18 +141,24 @@ Process::Process(SimScheduler& scheduler, Far& far, const Plan& plan, std::strin
     leased = heartbeats_.get();
   }
   watched_meta_ = std::make_unique<WatchedMetadata>(*leased, title_, observer);
-  catalog_ = std::make_unique<StreamCatalog>(runtime, *watched_meta_, plan.catalog_options);
+  engine_meta_ = watched_meta_.get();
+  if (plan.retries) {
+    retried_meta_ = std::make_unique<RetryMetadataStore>(runtime, *watched_meta_, MetadataRetryOptions());
+    engine_meta_ = retried_meta_.get();
+  }
+  catalog_ = std::make_unique<StreamCatalog>(runtime, *engine_meta_, plan.catalog_options);
   late_objects_ = std::make_unique<LateObjects>(far.objects, title_, observer);
   faulty_objects_ = std::make_unique<FaultObjectStore>(runtime, objects_, object_faults_, far.runtime, *late_objects_);
   watched_ = std::make_unique<WatchedObjects>(*faulty_objects_, title_, observer);
   damaged_ = std::make_unique<DamagedReads>(*faulty_objects_, objects_, [&observer] { observer.OnDamage(); });
+  if (plan.retries) retried_reads_ = std::make_unique<RetryObjectStore>(runtime, *damaged_, RetryOptions());
   faulty_compacted_ =
       std::make_unique<FaultObjectStore>(runtime, compacted_, compacted_faults_, far.runtime, far.compacted);
-  watched_compacted_ = std::make_unique<WatchedCompacted>(*faulty_compacted_, observer);
+  watched_compacted_ = std::make_unique<WatchedCompacted>(*faulty_compacted_, title_, observer);
   retried_compacted_ = std::make_unique<RetryObjectStore>(runtime, *watched_compacted_, RetryOptions());
   if (plan.collects) {
     collected_ = std::make_unique<RetryObjectStore>(runtime, *watched_, RetryOptions());
-    const CollectorParts parts{runtime, *watched_meta_, *collected_, *retried_compacted_, *catalog_};
+    const CollectorParts parts{runtime, *engine_meta_, *collected_, *retried_compacted_, *catalog_};
     collector_ = std::make_unique<Collector>(parts, plan.collector);
   }
   StartEngine();
@@ -153,21 +166,21 @@ Process::Process(SimScheduler& scheduler, Far& far, const Plan& plan, std::strin
 
 void Process::StartEngine() {
   Runtime& runtime = node_.runtime();
-  engine_.leases = std::make_unique<LeaseKeeper>(runtime, *watched_meta_, plan_.writer);
+  engine_.leases = std::make_unique<LeaseKeeper>(runtime, *engine_meta_, plan_.writer);
   Result<std::unique_ptr<LogWriter>> writer =
-      LogWriter::Open(runtime, *watched_meta_, *watched_, *engine_.leases, plan_.writer);
+      LogWriter::Open(runtime, *engine_meta_, *watched_, *engine_.leases, plan_.writer);
   LS_INVARIANT(writer.ok(), "a plan has options that a writer takes");
   engine_.writer = *std::move(writer);
-  engine_.reader = std::make_unique<LogReader>(runtime, *watched_meta_, *damaged_, *retried_compacted_, homes_,
+  engine_.reader = std::make_unique<LogReader>(runtime, *engine_meta_, objects(), *retried_compacted_, homes_,
                                                 plan_.reader);
   if (plan_.compactors > 0) {
-    const CompactorParts parts{runtime,           *watched_meta_, *watched_meta_, *damaged_, *retried_compacted_,
+    const CompactorParts parts{runtime,           *engine_meta_, *engine_meta_, objects(), *retried_compacted_,
                                *engine_.leases, homes_,         scratch_};
     engine_.compactor = std::make_unique<Compactor>(parts, plan_.compactor);
   }
   if (plan_.retainers > 0) {
-    const RetainerParts parts{runtime, *watched_meta_, *damaged_, *retried_compacted_, *engine_.leases, homes_};
-    RetainerOptions options;
+    const RetainerParts parts{runtime, *engine_meta_, objects(), *retried_compacted_, *engine_.leases, homes_};
+    RetainerOptions options = plan_.retainer;
     options.settle_time = plan_.writer.settle_time;
     engine_.retainer = std::make_unique<Retainer>(parts, options);
   }
@@ -179,7 +192,10 @@ Process::~Process() {
   if (alive()) node_.Kill();
 }
 
-ObjectStore& Process::objects() { return *damaged_; }
+ObjectStore& Process::objects() {
+  if (retried_reads_) return *retried_reads_;
+  return *damaged_;
+}
 
 WriterStats Process::stats() const {
   if (!engine_.writer) return last_stats_;
@@ -247,6 +263,21 @@ void Process::CutOff(bool objects, bool metadata) {
   }
 }
 
+void Process::CutOffOneCall(Random& random, LogId log) {
+  const bool lost = random.Below(2) == 0;
+  if (random.Below(3) == 0) {
+    const ObjectOp op = kObjectOps[random.Below(kObjectOps.size())];
+    for (FaultPlan* plan : {&object_faults_, &compacted_faults_}) {
+      plan->Always(op, "", lost ? Fault::LoseAnswer() : Fault::FailUnavailable());
+    }
+  } else {
+    // The last one, a hint, has faults of its own.
+    const MetadataOp op = kMetadataOps[random.Below(kMetadataOps.size() - 1)];
+    const std::string prefix = random.Below(2) == 0 ? std::string() : IndexKeyPrefix(log);
+    meta_faults_.Always(op, prefix, lost ? MetadataFault::LoseAnswer() : MetadataFault::FailUnavailable());
+  }
+}
+
 void Process::Mend() {
   meta_faults_.Heal();
   object_faults_.Heal();
@@ -292,7 +323,7 @@ Task<Result<SoftTrimOutcome>> Process::Trim(OpContext context, LogId log, Offset
   if (restarting_) co_return Unavailable("the process is stopping");
   ++trims_;
   const Result<SoftTrimOutcome> outcome =
-      co_await SoftTrim(node_.runtime(), *watched_meta_, *engine_.leases, std::move(context), log, through);
+      co_await SoftTrim(node_.runtime(), *engine_meta_, *engine_.leases, std::move(context), log, through);
   --trims_;
   co_return outcome;
 }
@@ -301,7 +332,7 @@ Task<Result<HardTrimOutcome>> Process::TrimHard(OpContext context, LogId log, Of
   if (restarting_) co_return Unavailable("the process is stopping");
   ++trims_;
   const Result<HardTrimOutcome> outcome =
-      co_await HardTrim(node_.runtime(), *watched_meta_, *retried_compacted_, *engine_.leases, homes_,
+      co_await HardTrim(node_.runtime(), *engine_meta_, *retried_compacted_, *engine_.leases, homes_,
                         std::move(context), log, through);
   --trims_;
   co_return outcome;

@@ -17,6 +17,7 @@
 #include "log/writer/log_writer.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "meta/wrap/fault_metadata_store.h"
+#include "meta/wrap/retry_metadata_store.h"
 #include "meta/wrap/unguarded_metadata_store.h"
 #include "objstore/memory/memory_object_store.h"
 #include "objstore/wrap/fault_object_store.h"
@@ -33,9 +34,10 @@ namespace lakestream::sim {
 
 /// What all processes share: the stores, and the place where calls go on whose process is gone.
 struct Far {
-  explicit Far(SimScheduler& scheduler, int shards);
+  Far(SimScheduler& scheduler, const Plan& plan);
 
   Runtime& runtime;
+  SimNode& server;  ///< of the metadata, where that store is a remote one: its clock gives the creation times
   std::shared_ptr<MemoryMetadataBackend> backend;
   MemoryMetadataStore meta;
   UnguardedMetadataStore unguarded;
@@ -51,14 +53,16 @@ class Process {
   /// Is told what a process asks the stores for, whatever becomes of it.
   class Observer : public NearMetadataStore::Observer {
    public:
-    virtual void OnObjectPut(const std::string& process, const std::string& object) = 0;
+    virtual void OnObjectPut(const std::string& process, const std::string& object, std::uint64_t bytes) = 0;
+    /// The process has its answer.
+    virtual void OnObjectAnswered(const std::string& object, bool stored) = 0;
     virtual void OnLease(const std::string& process, const std::string& key) = 0;
     /// A PUT that its process has given up on took effect.
     virtual void OnLatePut(const std::string& process, const std::string& object, const BufferChain& bytes) = 0;
     virtual void OnBatch(std::size_t done, std::size_t failed) = 0;
     virtual void OnDamage() = 0;
     /// An upload to the compacted store begins.
-    virtual void OnUpload(const std::string& object) = 0;
+    virtual void OnUpload(const std::string& process, const std::string& object) = 0;
     /// A pass of a collector makes its record.
     virtual void OnCollection(const std::string& process, const std::string& key) = 0;
   };
@@ -78,7 +82,7 @@ class Process {
   LogWriter& writer() { return *engine_.writer; }
   LogReader& reader() { return *engine_.reader; }
   /// The stores as the engine sees them.
-  MetadataStore& meta() { return *watched_meta_; }
+  MetadataStore& meta() { return *engine_meta_; }
   ObjectStore& objects();
   FsckStores Stores() { return FsckStores{meta(), objects(), *retried_compacted_, homes_}; }
   StreamCatalog& catalog() { return *catalog_; }
@@ -92,6 +96,8 @@ class Process {
   void Trouble(Random& random);
   /// A store answers no more, though what is sent to it arrives late; a guarded metadata store refuses. Until Mend.
   void CutOff(bool objects, bool metadata);
+  /// One kind of call, for one log or for all, fails or loses its answer each time. Until Mend.
+  void CutOffOneCall(Random& random, LogId log);
   void Mend();
   /// No faults at all from now on.
   void Heal();
@@ -143,12 +149,15 @@ class Process {
   std::unique_ptr<UnguardedMetadataStore> unguarded_;
   std::unique_ptr<FaultMetadataStore> faulty_meta_;
   std::unique_ptr<HeartbeatMetadataStore> heartbeats_;
-  std::unique_ptr<MetadataStore> watched_meta_;  ///< what the engine uses
+  std::unique_ptr<MetadataStore> watched_meta_;
+  std::unique_ptr<RetryMetadataStore> retried_meta_;  ///< null where the plan repeats nothing
+  MetadataStore* engine_meta_ = nullptr;              ///< what the engine uses
   std::unique_ptr<StreamCatalog> catalog_;
   std::unique_ptr<LateObjects> late_objects_;
   std::unique_ptr<FaultObjectStore> faulty_objects_;
   std::unique_ptr<WatchedObjects> watched_;
   std::unique_ptr<DamagedReads> damaged_;
+  std::unique_ptr<RetryObjectStore> retried_reads_;  ///< null where the plan repeats nothing
   std::unique_ptr<RetryObjectStore> collected_;  ///< the objects as a collector sees them
   std::unique_ptr<FaultObjectStore> faulty_compacted_;
   std::unique_ptr<WatchedCompacted> watched_compacted_;

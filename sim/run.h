@@ -26,7 +26,8 @@ struct Outcome {
   std::uint64_t trace_hash = 0;
   std::uint64_t steps = 0;
   std::uint64_t draws = 0;
-  Duration time{};  ///< virtual
+  Duration time{};  ///< virtual, of the whole run
+  unsigned troubles = 0;  ///< that it had: those that were allowed and that its seed drew
   std::optional<Failure> failure;
   std::set<std::string> probes;  ///< that were hit
   Evidence evidence;

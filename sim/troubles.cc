@@ -5,6 +5,7 @@
 #include "log/catalog/catalog_access.h"
 #include "log/catalog/log_deletion.h"
 #include "log/isolation/isolation.h"
+#include "runtime/event.h"
 #include "sim/world.h"
 
 namespace lakestream::sim {
@@ -12,6 +13,9 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+/// A few calls of a few clients.
+constexpr std::uint64_t kStepsOfCalls = 400;
 
 /// Whether something that happens so often per minute happens in so much time.
 bool Happens(Random& random, double per_minute, Duration time) {
@@ -31,6 +35,27 @@ Task<void> MendLater(World& world, std::string title, Duration after) {
   }
 }
 
+/// Returns when the process stands at any of its co_awaits; false when it has died meanwhile. Troubles come by a timer, which
+/// finds a process where it waits for one itself: between two steps of a call to a store in memory no time passes.
+Task<bool> AmidItsWork(World& world, Process& process, Random& random) {
+  Runtime& runtime = world.far().runtime;
+  const auto there = std::make_shared<Event>(runtime.executor);
+  process.node().AfterSteps(1 + random.Below(kStepsOfCalls), [there] { there->Set(); });
+  // It may have nothing to do.
+  (void)co_await there->WaitFor(OpContext().WithDeadline(runtime.Now() + world.plan().trouble_step));
+  co_return process.alive();
+}
+
+void MoveClock(SimNode& node, Random& random) {
+  if (random.Below(2) == 0) {
+    node.SetWallRate(static_cast<std::int64_t>(random.Below(400'000)) - 200'000);
+  } else {
+    const bool year = random.Below(4) == 0;
+    const Duration by = year ? Duration(std::chrono::hours(24 * 365)) : Draw(random, std::chrono::hours(1));
+    node.ShiftWall(random.Below(2) == 0 ? by : -by);
+  }
+}
+
 /// All that may befall a process in one step.
 Task<void> TroubleOne(World& world, Process& process, Random& random, Gate& gate) {
   if (!process.alive()) co_return;
@@ -38,16 +63,22 @@ Task<void> TroubleOne(World& world, Process& process, Random& random, Gate& gate
   const Duration step = world.plan().trouble_step;
   if (Happens(random, rates.kills, step)) {
     const std::string name = process.name();
+    const bool alive = co_await AmidItsWork(world, process, random);
+    if (!alive) co_return;
     world.Kill(process);
     const Status slept = co_await SleepFor(world.far().runtime, OpContext(), Draw(random, seconds(20)));
     if (slept.ok()) world.Start(name);
     co_return;
   }
   if (Happens(random, rates.freezes, step)) {
+    const bool alive = co_await AmidItsWork(world, process, random);
+    if (!alive) co_return;
     world.Happened(Happening::Kind::kFrozen, process);
     process.node().Freeze(world.scheduler().Now() + Draw(random, seconds(90)));
   }
   if (Happens(random, rates.locks, step)) {
+    const bool alive = co_await AmidItsWork(world, process, random);
+    if (!alive) co_return;
     world.Happened(Happening::Kind::kLockHeld, process);
     const MonotonicTime until = world.scheduler().Now() + Draw(random, seconds(40));
     world.far().lock.Hold(process.title(), until);
@@ -59,23 +90,23 @@ Task<void> TroubleOne(World& world, Process& process, Random& random, Gate& gate
     process.node().Spawn(process.Restart(limit));
   }
   if (Happens(random, rates.suspends, step)) {
+    const bool alive = co_await AmidItsWork(world, process, random);
+    if (!alive) co_return;
     world.Happened(Happening::Kind::kSuspended, process);
     process.node().Suspend(Draw(random, kLongestTrouble));
   }
   if (Happens(random, rates.clocks, step)) {
     world.Happened(Happening::Kind::kClockMoved, process);
-    if (random.Below(2) == 0) {
-      process.node().SetWallRate(static_cast<std::int64_t>(random.Below(400'000)) - 200'000);
-    } else {
-      const bool year = random.Below(4) == 0;
-      const Duration by = year ? Duration(std::chrono::hours(24 * 365)) : Draw(random, std::chrono::hours(1));
-      process.node().ShiftWall(random.Below(2) == 0 ? by : -by);
-    }
+    MoveClock(process.node(), random);
   }
   if (Happens(random, rates.cuts, step)) {
     world.Happened(Happening::Kind::kCutOff, process);
-    const std::uint64_t which = random.Below(3);
-    process.CutOff(which != 0, which != 1);
+    const std::uint64_t which = random.Below(4);
+    if (which == 3) {
+      process.CutOffOneCall(random, world.AnyLog(random));
+    } else {
+      process.CutOff(which != 0, which != 1);
+    }
     gate.Spawn(MendLater(world, process.title(), Draw(random, seconds(60))));
   }
   if (Happens(random, rates.sessions, step)) {
@@ -89,9 +120,13 @@ Task<void> TroubleOne(World& world, Process& process, Random& random, Gate& gate
 Task<void> RunTroubles(World& world) {
   Random& random = world.scheduler().Stream("troubles");
   Gate gate(world.far().runtime);
+  const Plan& plan = world.plan();
   while (true) {
-    const Status slept = co_await SleepFor(world.far().runtime, OpContext(), world.plan().trouble_step);
+    const Status slept = co_await SleepFor(world.far().runtime, OpContext(), plan.trouble_step);
     if (!slept.ok()) co_return;
+    // Where something is collected the clocks of the two stores have to agree.
+    const bool moves = !plan.guarded && !plan.collects && Happens(random, plan.chaos.clocks, plan.trouble_step);
+    if (moves) MoveClock(world.far().server, random);
     for (Process* process : world.AliveProcesses()) {
       if (process->alive()) gate.Spawn(TroubleOne(world, *process, random, gate));
     }

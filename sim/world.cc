@@ -25,6 +25,8 @@ using std::chrono::seconds;
 
 constexpr Duration kSlice = seconds(1);
 constexpr Duration kLastWord = minutes(5);
+/// What an object has beside the payload of its only entry, and more than each further one brings.
+constexpr std::int64_t kMostAroundAnEntry = 128;
 
 }  // namespace
 
@@ -32,11 +34,13 @@ World::World(SimScheduler& scheduler, const Plan& plan)
     : scheduler_(scheduler),
       plan_(plan),
       operations_left_(plan.operations),
-      far_(scheduler, plan.shards),
+      far_(scheduler, plan_),
       gate_(far_.runtime) {
   evidence_.guarded_writes = plan.guarded;
   evidence_.times = plan.writer.times;
   evidence_.short_bodies = plan.objects.short_body > 0;
+  // An entry that is larger than all the memory is alone under way.
+  evidence_.most_under_way = std::max(plan.writer.max_queued_bytes, plan.max_payload + kMostAroundAnEntry);
   const MetadataFaultRates& meta = plan.metadata;
   evidence_.fence_seen_within = 8 * (plan.writer.fence_poll + 2 * meta.max_delay);
   evidence_.isolation_seen_within = evidence_.fence_seen_within + plan.writer.put_deadline;
@@ -77,9 +81,19 @@ std::string World::OwnerBefore(const LogChange& change) {
   return std::exchange(compaction_owners_[change.log], std::move(now));
 }
 
-void World::OnObjectPut(const std::string& process, const std::string& object) {
+void World::OnObjectPut(const std::string& process, const std::string& object, std::uint64_t bytes) {
   if (IsCollectionProbeName(object)) return;
-  evidence_.puts.push_back(PutEvent{NextPlace(), scheduler_.Now(), process, object});
+  PutEvent put{NextPlace(), scheduler_.Now(), process, object};
+  put.bytes = static_cast<std::int64_t>(bytes);
+  evidence_.puts.push_back(std::move(put));
+}
+
+void World::OnObjectAnswered(const std::string& object, bool stored) {
+  const auto put = std::find_if(evidence_.puts.rbegin(), evidence_.puts.rend(),
+                                [&object](const PutEvent& asked) { return asked.name == object; });
+  if (put == evidence_.puts.rend()) return;
+  put->ended = NextPlace();
+  put->stored = stored;
 }
 
 void World::OnLease(const std::string& process, const std::string& key) {
@@ -88,8 +102,8 @@ void World::OnLease(const std::string& process, const std::string& key) {
   if (kind == LogChange::Kind::kClaim) evidence_.compactor_sessions[key.substr(key.rfind('/') + 1)] = process;
 }
 
-void World::OnUpload(const std::string& object) {
-  if (object_watch_) object_watch_->Asked(object);
+void World::OnUpload(const std::string& process, const std::string& object) {
+  if (object_watch_) object_watch_->Asked(process, object);
 }
 
 void World::OnLatePut(const std::string& process, const std::string& object, const BufferChain& bytes) {
@@ -267,19 +281,25 @@ void World::Kill(Process& process) {
   far_.lock.Drop(process.title());
 }
 
+Task<void> World::Client(std::string process, Task<void> client) {
+  ++clients_[process];
+  co_await client;
+  --clients_[process];
+}
+
 void World::StartClients(Process& process) {
   int client = 0;
-  SimNode& node = process.node();
-  for (int i = 0; i < plan_.appenders; ++i) node.Spawn(RunAppender(*this, process, client++));
-  for (int i = 0; i < plan_.readers; ++i) node.Spawn(RunReader(*this, process, client++));
-  for (int i = 0; i < plan_.tailers; ++i) node.Spawn(RunTailer(*this, process, client++));
-  for (int i = 0; i < plan_.trimmers; ++i) node.Spawn(RunTrimmer(*this, process, client++));
-  for (int i = 0; i < plan_.checkers; ++i) node.Spawn(RunChecker(*this, process, client++));
-  for (int i = 0; i < plan_.catalogers; ++i) node.Spawn(RunCataloger(*this, process, client++));
-  for (int i = 0; i < plan_.compactors; ++i) node.Spawn(RunCompactor(*this, process, client++));
-  if (plan_.collects) node.Spawn(RunCollector(*this, process, client++));
-  for (int i = 0; i < plan_.retainers; ++i) node.Spawn(RunRetainer(*this, process, client++));
-  for (int i = 0; i < plan_.holders; ++i) node.Spawn(RunHolder(*this, process, client++));
+  const auto start = [&](Task<void> task) { process.node().Spawn(Client(process.title(), std::move(task))); };
+  for (int i = 0; i < plan_.appenders; ++i) start(RunAppender(*this, process, client++));
+  for (int i = 0; i < plan_.readers; ++i) start(RunReader(*this, process, client++));
+  for (int i = 0; i < plan_.tailers; ++i) start(RunTailer(*this, process, client++));
+  for (int i = 0; i < plan_.trimmers; ++i) start(RunTrimmer(*this, process, client++));
+  for (int i = 0; i < plan_.checkers; ++i) start(RunChecker(*this, process, client++));
+  for (int i = 0; i < plan_.catalogers; ++i) start(RunCataloger(*this, process, client++));
+  for (int i = 0; i < plan_.compactors; ++i) start(RunCompactor(*this, process, client++));
+  if (plan_.collects) start(RunCollector(*this, process, client++));
+  for (int i = 0; i < plan_.retainers; ++i) start(RunRetainer(*this, process, client++));
+  for (int i = 0; i < plan_.holders; ++i) start(RunHolder(*this, process, client++));
 }
 
 void World::Run() {
@@ -357,10 +377,17 @@ void World::CheckDeletions() {
 void World::CheckPending(const char* when) {
   std::map<std::string, const Process*> alive;
   for (const Process* process : AliveProcesses()) alive.emplace(process->title(), process);
+  std::map<std::string, const Process*> pending;
+  for (const auto& [title, process] : alive) {
+    const int clients = clients_[title];
+    if (clients == 0) continue;
+    evidence_.stuck.push_back(fmt::format("{} {}: {} clients of {} have not ended", when, FormatDuration(plan_.rest), clients,
+                                          title));
+    pending.emplace(title, process);
+  }
   for (const CatalogCall& call : evidence_.catalog) {
     if (!call.ended && alive.contains(call.process)) evidence_.stuck.push_back(ToString(call));
   }
-  std::map<std::string, const Process*> pending;
   for (const Operation& operation : evidence_.operations) {
     const auto process = alive.find(operation.process);
     if (operation.ended || process == alive.end()) continue;

@@ -76,12 +76,13 @@ class World : private Process::Observer {
   void Kill(Process& process);
 
  private:
-  void OnObjectPut(const std::string& process, const std::string& object) override;
+  void OnObjectPut(const std::string& process, const std::string& object, std::uint64_t bytes) override;
+  void OnObjectAnswered(const std::string& object, bool stored) override;
   void OnLease(const std::string& process, const std::string& key) override;
   void OnLatePut(const std::string& process, const std::string& object, const BufferChain& bytes) override;
   void OnBatch(std::size_t done, std::size_t failed) override;
   void OnDamage() override { ++evidence_.met.flipped_headers; }
-  void OnUpload(const std::string& object) override;
+  void OnUpload(const std::string& process, const std::string& object) override;
   void OnCollection(const std::string& process, const std::string& key) override { collections_[process] = key; }
   void OnPage(const std::string& process, const KeyRange& range, const std::string& cursor, Place last) override;
   Place LastChange() const override { return evidence_.store.empty() ? 0 : evidence_.store.back().place; }
@@ -89,6 +90,8 @@ class World : private Process::Observer {
   void WatchStore();
   std::string OwnerBefore(const LogChange& change);
   void StartClients(Process& process);
+  /// Counts a client from its beginning to its end.
+  Task<void> Client(std::string process, Task<void> client);
   void TroubledPhase();
   void RestPhase();
   void LastWords();
@@ -111,6 +114,7 @@ class World : private Process::Observer {
   Far far_;
   std::optional<ObjectWatch> object_watch_;  ///< where something is compacted, or collected
   std::map<std::string, int> lives_;
+  std::map<std::string, int> clients_;  ///< of each life of a process, that have not ended
   std::map<LogId, std::string> compaction_owners_;
   std::map<std::string, std::string> collections_;  ///< the key of a process's latest pass
   /// Of a process and where its scan begins: the latest change when its last page had been read.

@@ -33,6 +33,8 @@ const MutantRegistration kRegistered[] = {
                         {"compaction_record_swapped", "needed_objects_stay"}, 40}),
     MutantRegistration({"retention_by_the_last_byte", "the entry goes that holds the last byte to be kept",
                         Rule::kRetentionKeepsTheBytes, "retention_compact", {"retention_keeps"}, 40}),
+    MutantRegistration({"retention_by_own_clock", "entries are as old as the process's own clock says",
+                        Rule::kRetentionGoesByTheStoresClock, "retention_compact", {"retention_keeps"}, 100}),
     MutantRegistration({"missing_object_is_damage", "a WAL object that is gone is not looked up again",
                         Rule::kMissingFileIsLookedUpAgain, "suspend_gc", {"nothing_corrupt"}, 100}),
 };

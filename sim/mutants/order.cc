@@ -28,6 +28,8 @@ const MutantRegistration kRegistered[] = {
     MutantRegistration({"memory_kept",
                         "memory of appends that have ended is not given back",
                         Rule::kMemoryIsGivenBack, "tight_memory", {"comes_to_rest"}, 100}),
+    MutantRegistration({"memory_unbounded", "appends never wait for memory", Rule::kMemoryIsBounded, "tight_memory",
+                        {"memory_is_bounded"}, 20}),
 };
 
 }  // namespace

@@ -9,16 +9,18 @@
 namespace lakestream::sim {
 namespace {
 
+/// An append was still to be answered that had begun before the object, which is whole and which no record ever names.
 bool CrashBetweenPutAndIndex(const Evidence& evidence) {
   std::set<std::string> indexed;
   for (const IndexPut& put : RawPuts(evidence)) indexed.insert(put.object);
-  for (const Happening& happening : evidence.happenings) {
-    if (happening.kind != Happening::Kind::kKilled) continue;
-    for (const PutEvent& put : evidence.puts) {
-      if (put.process == happening.process && put.place < happening.place && !indexed.contains(put.name)) return true;
-    }
+  std::map<std::string, Place> first_unanswered;
+  for (const Operation& append : evidence.operations) {
+    if (append.kind == Operation::Kind::kAppend && !append.ended) first_unanswered.emplace(append.process, append.began);
   }
-  return false;
+  return std::any_of(evidence.puts.begin(), evidence.puts.end(), [&](const PutEvent& put) {
+    const auto append = first_unanswered.find(put.process);
+    return put.stored && !indexed.contains(put.name) && append != first_unanswered.end() && append->second < put.place;
+  });
 }
 
 bool KilledWithAppendsUnderWay(const Evidence& evidence) {

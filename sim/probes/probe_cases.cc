@@ -26,10 +26,24 @@ MadeHistory Plain() {
   return h;
 }
 
-MadeHistory CrashBetweenPutAndIndex() {
+/// It dies with an append that began before its last object.
+MadeHistory DiesWithAnObject(bool stored) {
   MadeHistory h = Plain();
   h.evidence.happenings.clear();
+  h.Begin(Operation::Kind::kAppend).number = 3;
   h.Object("three");
+  h.evidence.puts.back().stored = stored;
+  h.Happened(Happening::Kind::kKilled);
+  return h;
+}
+MadeHistory CrashBetweenPutAndIndex() { return DiesWithAnObject(true); }
+MadeHistory CrashBeforeThePutIsAnswered() { return DiesWithAnObject(false); }
+/// An object that no record names, because its section failed, and a death much later.
+MadeHistory CrashLongAfterAnOrphan() {
+  MadeHistory h = Plain();
+  h.Object("three");
+  h.evidence.puts.back().stored = true;
+  h.Begin(Operation::Kind::kAppend).number = 3;
   h.Happened(Happening::Kind::kKilled);
   return h;
 }
@@ -138,7 +152,8 @@ HistoryCase CellCase(const char* probe) {
 }
 
 const ProbeCaseRegistration kRegistered[] = {
-    ProbeCaseRegistration({"crash_between_put_and_index", CrashBetweenPutAndIndex, Plain}),
+    ProbeCaseRegistration({"crash_between_put_and_index", CrashBetweenPutAndIndex, CrashBeforeThePutIsAnswered}),
+    ProbeCaseRegistration({"crash_between_put_and_index", CrashBetweenPutAndIndex, CrashLongAfterAnOrphan}),
     ProbeCaseRegistration({"killed_with_appends", KilledWithAppends, Plain}),
     ProbeCaseRegistration({"unanswered_yet_there", UnansweredYetThere, KilledWithAppends}),
     ProbeCaseRegistration({"put_after_death", PutAfterDeath, Plain}),

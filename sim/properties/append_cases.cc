@@ -46,6 +46,22 @@ MadeHistory TrimmedEntry() {
   return h;
 }
 
+/// Three objects of 300 B, of which the first one is answered in its place.
+MadeHistory ThreeUnderWay(bool answered_before_the_last) {
+  MadeHistory h = Good();
+  h.evidence.most_under_way = 700;
+  for (const char* name : {"three", "four", "five"}) {
+    h.Object(name);
+    h.evidence.puts.back().bytes = 300;
+  }
+  std::vector<PutEvent>& puts = h.evidence.puts;
+  PutEvent& first = puts[puts.size() - 3];
+  first.ended = answered_before_the_last ? puts.back().place - 1 : h.Next();
+  return h;
+}
+MadeHistory MemoryGivenBack() { return ThreeUnderWay(true); }
+MadeHistory MoreThanItsMemory() { return ThreeUnderWay(false); }
+
 MadeHistory SameOffsetTwice() {
   MadeHistory h = Good();
   h.Append(5, Offset(4));
@@ -112,6 +128,17 @@ MadeHistory NameTwice() {
   h.Object("one", "q.1");
   return h;
 }
+
+/// A file that is uploaded twice.
+MadeHistory Uploaded(const std::string& second) {
+  MadeHistory h = Good();
+  for (const std::string& process : {std::string("p.1"), second}) {
+    h.evidence.compacted.push_back(CompactedEvent{h.Next(), CompactedEvent::Kind::kAsked, "a.parquet", process});
+  }
+  return h;
+}
+MadeHistory UploadRepeated() { return Uploaded("p.1"); }
+MadeHistory UploadedByTwo() { return Uploaded("q.1"); }
 
 MadeHistory OutOfOrder() {
   MadeHistory h = Good();
@@ -363,6 +390,8 @@ const PropertyCaseRegistration kRegistered[] = {
     PropertyCaseRegistration({"no_phantom", UnknownAndThere, ThereTwice}),
     PropertyCaseRegistration({"no_phantom", Good, NobodysBytes}),
     PropertyCaseRegistration({"names_unique", Good, NameTwice}),
+    PropertyCaseRegistration({"names_unique", UploadRepeated, UploadedByTwo}),
+    PropertyCaseRegistration({"memory_is_bounded", MemoryGivenBack, MoreThanItsMemory}),
     PropertyCaseRegistration({"call_order", Good, OutOfOrder}),
     PropertyCaseRegistration({"call_order", OutOfOrderElsewhere, OutOfOrder}),
     PropertyCaseRegistration({"call_order", OutOfOrderOfManyThreads, OutOfOrder}),

@@ -55,6 +55,15 @@ MadeHistory OffsetBelowTheEnd() {
   h.Append(5, Offset(3));
   return h;
 }
+/// An append that nobody had an answer to, and that is in the log.
+MadeHistory UnansweredAt(Offset offset) {
+  MadeHistory h = Good();
+  h.FailedAppend(6, Indeterminate("nothing is known"));
+  h.Record("three", {Entry(6, offset)});
+  return h;
+}
+MadeHistory UnansweredBehindTheEnd() { return UnansweredAt(Offset(4)); }
+MadeHistory UnansweredBelowTheEnd() { return UnansweredAt(Offset(3)); }
 MadeHistory SeesTheFuture() {
   MadeHistory h = Good();
   h.Read(Offset(4), {Entry(7, Offset(4))});
@@ -264,6 +273,7 @@ const PropertyCaseRegistration kRegistered[] = {
     PropertyCaseRegistration({"real_time_order", Good, ShorterThanBefore}),
     PropertyCaseRegistration({"real_time_order", Good, OffsetBelowTheEnd}),
     PropertyCaseRegistration({"real_time_order", Good, SeesTheFuture}),
+    PropertyCaseRegistration({"real_time_order", UnansweredBehindTheEnd, UnansweredBelowTheEnd}),
     PropertyCaseRegistration({"marker_never_back", Good, MarkerBack}),
     PropertyCaseRegistration({"marker_never_back", Good, MarkerPastTheLastRecord}),
     PropertyCaseRegistration({"marker_never_back", Good, TrimWithoutMarker}),

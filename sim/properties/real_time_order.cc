@@ -58,6 +58,15 @@ Contradiction Check(const Evidence& evidence) {
       return fmt::format("{} saw {}, which began later", ToString(operation), ToString(*append->second));
     }
   }
+  // Also of appends that nobody had an answer to.
+  for (const Sighting& sighting : AllSightings(evidence)) {
+    const auto append = appends.find(sighting.entry->number);
+    if (append == appends.end() || IsDeleted(evidence, sighting.log)) continue;
+    const ShownOffsets::Shown* known = ends.GreatestBefore(sighting.log, append->second->began);
+    if (known == nullptr || sighting.entry->offset >= known->offset) continue;
+    return fmt::format("{} saw {}, below the end {} that {} had shown before {}", Where(sighting), ToString(*sighting.entry),
+                       known->offset.value(), ToString(*known->by), ToString(*append->second));
+  }
   return std::nullopt;
 }
 

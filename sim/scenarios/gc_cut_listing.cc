@@ -18,9 +18,9 @@ void Fill(Plan& plan, Random& random) {
   plan.objects.cut_list = plan.objects.stale_list = 500;
   plan.objects.short_page = 2000;
   plan.compacted.cut_list = plan.compacted.short_page = 500;
-  plan.metadata.cut_pages = 1500;
-  plan.metadata.short_page = plan.metadata.tear_scan = 1500;
-  plan.metadata.fail = 500;
+  plan.metadata.cut_pages = 2500;
+  plan.metadata.short_page = plan.metadata.tear_scan = 1000;
+  plan.metadata.fail = 100;
   DrawCollection(plan, random);
 }
 

@@ -51,6 +51,7 @@ enum class Rule : std::uint8_t {
   kSizesAddUp,
   kOnlyTheQueuedAreWithdrawn,
   kMemoryIsGivenBack,
+  kMemoryIsBounded,
   // Reads.
   kOwnRecordsOnly,
   kMarkerHides,
@@ -108,6 +109,7 @@ enum class Rule : std::uint8_t {
   kRowHoldsItsOffset,
   // Retention.
   kRetentionKeepsTheBytes,
+  kRetentionGoesByTheStoresClock,
   // Garbage collection.
   kCandidateIsOld,
   kAgeIsByTheStoresClock,
@@ -128,7 +130,6 @@ enum class Rule : std::uint8_t {
   kRangeClosesForWhatItPins,
   // The simulator does not break these; docs/testing.md says of each why its runs do not tell. Unit tests and models do.
   kRetentionAsksForEachTime,
-  kRetentionGoesByTheStoresClock,
   kRangeIsCheckedAgain,
   kParquetIsNotReplaced,
   kFinishedOnItsVersion,

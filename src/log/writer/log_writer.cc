@@ -257,7 +257,7 @@ Status LogWriter::Parts::Enqueue(const PendingAppendPtr& append) {
   const std::lock_guard lock(mutex);
   if (stopping) return Unavailable("the writer is stopping");
   // Behind all that wait, so that a log's appends keep the order of the calls.
-  if (waiting.empty() && CostOf(*append) <= memory_left) {
+  if (Broken(Rule::kMemoryIsBounded) || (waiting.empty() && CostOf(*append) <= memory_left)) {
     memory_left -= CostOf(*append);
     EnqueueLocked(append);
   } else {

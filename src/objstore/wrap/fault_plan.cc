@@ -104,7 +104,8 @@ std::optional<Fault> FaultPlan::Draw(const FaultRates& rates, Random& random, Ob
   }
   if (ChangesStore(op) && hit(rates.apply_late)) return Fault::ApplyLate(up_to(rates.max_late));
   if (op == ObjectOp::kGet) {
-    if (hit(rates.short_body)) return Fault::ShortBody(random.Below(64 << 10));
+    // Most objects of a test are small, and a body is short only where it lacks something.
+    if (hit(rates.short_body)) return Fault::ShortBody(random.Below(std::uint64_t{1} << random.Below(17)));
     if (hit(rates.flip_byte)) return Fault::FlipByte(random.Next());
   }
   if (op == ObjectOp::kList) {
