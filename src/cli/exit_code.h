@@ -33,4 +33,10 @@ constexpr ExitCode ExitCodeFor(StatusCode code) {
   }
 }
 
+/// The exit code for one of many things that a command does, whose failure stops no other; the greatest counts.
+constexpr ExitCode ExitCodeForPart(StatusCode code) {
+  const ExitCode alone = ExitCodeFor(code);
+  return alone == kExitWrongUse || alone == kExitNotFound ? kExitFailed : alone;
+}
+
 }  // namespace lakestream

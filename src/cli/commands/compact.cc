@@ -199,8 +199,7 @@ class CompactRun {
     }
     if (outcome.kind == CompactionOutcome::Kind::kStuck) {
       const bool set_aside = outcome.retry_at <= environment_.runtime().Now();
-      const bool damaged = set_aside || ExitCodeFor(outcome.status.code()) == kExitCorrupt;
-      worst_ = std::max<int>(worst_, damaged ? kExitCorrupt : kExitFailed);
+      worst_ = std::max<int>(worst_, set_aside ? kExitCorrupt : ExitCodeForPart(outcome.status.code()));
       // What was set aside is named below.
       if (!set_aside) {
         PrintError(outcome.status.With("stream", log.stream_name())

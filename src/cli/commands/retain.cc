@@ -131,8 +131,7 @@ class RetainRun {
   }
 
   void TellFailure(const Status& status) {
-    const ExitCode code = ExitCodeFor(status.code());
-    worst_ = std::max<int>(worst_, code == kExitCorrupt ? kExitCorrupt : kExitFailed);
+    worst_ = std::max<int>(worst_, ExitCodeForPart(status.code()));
     PrintError(status);
   }
 

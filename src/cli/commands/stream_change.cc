@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/half_done.h"
 #include "base/try.h"
 #include "cli/counted.h"
 #include "cli/exit_code.h"
@@ -97,8 +98,9 @@ Status SetIsolation(Environment& environment, const StreamIsolateOptions& option
   std::int64_t changed = 0;
   for (std::size_t i = first; i <= last; ++i) {
     const LogId log = stream.logs[i];
-    LS_ASSIGN(const bool change, Wait(options.end ? EndIsolation(meta, OpContext(), log) : Isolate(meta, OpContext(), log)));
-    changed += change ? 1 : 0;
+    const Result<bool> change = Wait(options.end ? EndIsolation(meta, OpContext(), log) : Isolate(meta, OpContext(), log));
+    if (!change.ok()) return changed > 0 ? HalfDone(change.status()) : change.status();
+    changed += *change ? 1 : 0;
   }
   const auto asked = static_cast<std::int64_t>(last - first + 1);
   if (options.json) {

@@ -45,11 +45,6 @@ Task<Status> UntilAnswered(Runtime& runtime, OpContext context, std::function<Ta
   co_return lost;
 }
 
-Status HalfDone(const Status& status) {
-  if (status.ok() || status.code() == StatusCode::kIndeterminate) return status;
-  return status.As(StatusCode::kIndeterminate).With("cause", StatusCodeName(status.code()));
-}
-
 Task<Result<std::string>> CatalogAccess::CreateOrRead(OpContext context, Partition partition, std::string key,
                                                       std::string value) {
   const Buffer bytes = Buffer::CopyOf(value);

@@ -32,10 +32,6 @@ Task<Status> PauseBefore(Runtime& runtime, OpContext context, int attempt);
 /// later, whatever kept it from coming.
 Task<Status> UntilAnswered(Runtime& runtime, OpContext context, std::function<Task<Status>()> call);
 
-/// What a change of several steps answers where one of them failed after an earlier one was done, or may have been:
-/// indeterminate, with the code of the failure as `cause`. ok stays ok.
-Status HalfDone(const Status& status);
-
 struct StoredConfig {
   StreamConfigRecord record;
   std::int64_t version = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/half_done.h"
 #include "base/try.h"
 #include "log/catalog/stream_lister.h"
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/broken_rule.h"
+#include "base/half_done.h"
 #include "base/try.h"
 #include "log/catalog/log_provisioning.h"
 #include "log/catalog/stream_drop.h"

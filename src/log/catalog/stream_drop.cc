@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/broken_rule.h"
+#include "base/half_done.h"
 #include "base/try.h"
 #include "log/isolation/isolation.h"
 #include "runtime/when_all.h"

@@ -320,7 +320,7 @@ TEST_F(RetainerTest, RecordsStayUntilTheirFilesAreGone) {
   world_.object_faults.OnNext(ObjectOp::kDelete, "", Fault::FailUnavailable());
   RetentionOutcome outcome = Retain(Records(9));
   EXPECT_EQ(outcome.kind, Kind::kFailed);
-  EXPECT_EQ(outcome.status.code(), StatusCode::kUnavailable);
+  EXPECT_EQ(outcome.status.code(), StatusCode::kIndeterminate);
   // What was done is told.
   EXPECT_EQ(outcome.after, Offset(9));
   EXPECT_EQ(outcome.records, 9);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/broken_rule.h"
+#include "base/half_done.h"
 #include "base/try.h"
 #include "format/entry_index.h"
 #include "format/file_index.h"
@@ -34,19 +35,27 @@ class Trimmer {
       : runtime_(runtime), meta_(meta), compacted_(compacted), homes_(homes), log_(log) {}
 
   Task<Result<HardTrimOutcome>> Run(OpContext context, LeaseUse lease, Offset through) {
+    Task<Status> remove = RemoveAll(std::move(context), lease, through);
+    const Status removed = co_await remove;
+    if (removed.ok()) co_return outcome_;
+    if (unknown_) lease.KeepForUnknownChange();
+    co_return begun_ || unknown_ ? HalfDone(removed) : removed;
+  }
+
+ private:
+  Task<Status> RemoveAll(OpContext context, LeaseUse lease, Offset through) {
     Task<Result<Offset>> look = Limit(context, through);
     LS_CO_ASSIGN(const Offset limit, co_await look);
     outcome_.limit = limit;
     while (true) {
       Task<Result<std::vector<MetadataRecord>>> next = NextRecords(context, limit);
       LS_CO_ASSIGN(const std::vector<MetadataRecord> records, co_await next);
-      if (records.empty()) co_return outcome_;
+      if (records.empty()) co_return OkStatus();
       Task<Status> remove = Remove(context, lease, records);
       LS_CO_TRY(co_await remove);
     }
   }
 
- private:
   Task<Result<Offset>> Limit(OpContext context, Offset through) {
     const Partition partition = Partition::OfLog(log_);
     std::vector<ReadRequest> requests;
@@ -114,6 +123,7 @@ class Trimmer {
       keys.push_back(home.directory + "/" + name);
       keys.push_back(home.directory + "/" + CompanionNameOf(name));
     }
+    begun_ = true;  // of a call that fails some may be gone
     co_return co_await compacted_.Delete(std::move(context), std::move(keys));
   }
 
@@ -128,21 +138,18 @@ class Trimmer {
       const WriteGuard guard(lease.session());
       const Status deleted = co_await meta_.DeleteRange(context, Partition::OfLog(log_), FirstIndexKey(log_),
                                                         IndexKeyCeilingOf(log_, end), guard);
-      if (deleted.ok()) co_return deleted;
+      if (deleted.ok()) {
+        begun_ = true;
+        unknown_ = false;  // one that comes late finds nothing
+        co_return deleted;
+      }
+      unknown_ |= deleted.code() == StatusCode::kIndeterminate;
       if (deleted.code() == StatusCode::kFenced) {
         lease.Invalidate();
         co_return deleted.As(StatusCode::kUnavailable).With("log", log_.value());
       }
-      if (!WorthRepeating(deleted.code()) || attempt == kMaxAttempts) {
-        if (deleted.code() == StatusCode::kIndeterminate) lease.KeepForUnknownChange();
-        co_return deleted.With("log", log_.value());
-      }
-      unknown_ |= deleted.code() == StatusCode::kIndeterminate;
-      const Status slept = co_await SleepFor(runtime_, context, pause);
-      if (!slept.ok()) {
-        if (unknown_) lease.KeepForUnknownChange();
-        co_return unknown_ ? slept.As(StatusCode::kIndeterminate) : slept;
-      }
+      if (!WorthRepeating(deleted.code()) || attempt == kMaxAttempts) co_return deleted.With("log", log_.value());
+      LS_CO_TRY(co_await SleepFor(runtime_, context, pause));
       pause *= 2;
     }
   }
@@ -153,6 +160,7 @@ class Trimmer {
   LogHomes& homes_;
   const LogId log_;
   HardTrimOutcome outcome_;
+  bool begun_ = false;    ///< something was removed, or may have been
   bool unknown_ = false;  ///< a DeleteRange may still happen
 };
 

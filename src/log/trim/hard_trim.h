@@ -24,7 +24,7 @@ struct HardTrimOutcome {
 /// after an error, or a crash, the records that are left still name what is left, and the same call goes on.
 /// WAL objects are the collector's. Memory: a page of index records.
 /// Errors: invalid_argument, fenced (the log is being deleted), corrupt (an index record below the limit cannot be read:
-/// it stays, and so does all behind it), unavailable, indeterminate.
+/// it stays, and so does all behind it), unavailable; indeterminate, whatever the cause, once something may be gone.
 Task<Result<HardTrimOutcome>> HardTrim(Runtime& runtime, MetadataStore& meta, ObjectStore& compacted,
                                        LeaseKeeper& leases, LogHomes& homes, OpContext context, LogId log,
                                        Offset through);

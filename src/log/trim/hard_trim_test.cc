@@ -182,11 +182,38 @@ TEST_F(HardTrimTest, AfterAnyFaultTheSameCallGoesOn) {
   }
 }
 
+TEST_F(HardTrimTest, ADefiniteFailureHasRemovedNothing) {
+  PutRaw(LogId(6), 0, 10);
+  PutRaw(LogId(8), 0, 10);
+  SetMarker(1'200);
+  for (const MetadataOp op : {MetadataOp::kScan, MetadataOp::kDeleteRange}) {
+    for (const int call : {1, 2}) {
+      SCOPED_TRACE(std::string(MetadataOpName(op)) + " " + std::to_string(call));
+      for (int i = 0; i < 1'201; ++i) PutRaw(kLog, i, i + 1);
+      const std::string before = Left();
+      meta_faults_.OnNth(op, IndexKeyPrefix(kLog), call, MetadataFault::Fail(ResourceExhausted("no room")));
+      EXPECT_EQ(Trim(1'200).status().code(), call == 1 ? StatusCode::kResourceExhausted : StatusCode::kIndeterminate);
+      EXPECT_EQ(Left() == before, call == 1);
+    }
+  }
+}
+
+TEST_F(HardTrimTest, RefusalsDoNotSettleALostAnswer) {
+  PutRaw(kLog, 0, 10);
+  PutRaw(kLog, 10, 20);
+  SetMarker(10);
+  meta_faults_.OnNext(MetadataOp::kDeleteRange, "", MetadataFault::LoseAnswer());
+  meta_faults_.Always(MetadataOp::kDeleteRange, "", MetadataFault::FailUnavailable());
+  EXPECT_EQ(Trim(10).status().code(), StatusCode::kIndeterminate);
+  ASSERT_TRUE(sim_.Run(leases_.Stop(OpContext())).ok());
+  EXPECT_EQ(Leases(), 1u);
+}
+
 TEST_F(HardTrimTest, RecordsStayUntilTheirFilesAreGone) {
   Fill();
   SetMarker(40);
   object_faults_.OnNext(ObjectOp::kDelete, "", Fault::FailUnavailable());
-  EXPECT_EQ(Trim(40).status().code(), StatusCode::kUnavailable);
+  EXPECT_EQ(Trim(40).status().code(), StatusCode::kIndeterminate) << "some files may be gone";
   EXPECT_TRUE(Left().starts_with("10 20 30 40 50 60 "));
   homes_.known = false;
   EXPECT_EQ(Trim(40).status().code(), StatusCode::kNotFound);
