@@ -17,19 +17,17 @@ constexpr int kRecordsPerPage = 1000;
 
 /// Whether more may follow.
 bool Add(const MetadataRecord& stored, std::int64_t now_ms, Duration settle_time, Reclaimable* found) {
+  const Result<IndexKey> key = IndexKey::Decode(stored.key);
+  found->flaw = key.status();
+  if (!key.ok()) return false;
+  // One whose value cannot be read goes as well, and may have been a RAW one.
   const Result<IndexRecordPtr> record = DecodeIndexRecord(stored);
-  // Without its file index nobody knows which files go before it.
-  found->flaw = record.ok() ? (*record)->files.status() : record.status();
-  if (!found->flaw.ok()) return false;
-  const IndexRecord& index = **record;
-  if (index.index.file_type == FileType::kRaw) {
-    if (model::StaysForItsWriter(index.created_ms, now_ms, settle_time)) return false;
-  } else {
-    found->files += static_cast<std::int64_t>(index.files->files.size());
-  }
-  found->limit = index.span.end;
+  const bool parquet = record.ok() && (*record)->index.file_type == FileType::kParquet;
+  if (!parquet && model::StaysForItsWriter(stored.created_ms, now_ms, settle_time)) return false;
+  if (parquet && (*record)->files.ok()) found->files += static_cast<std::int64_t>((*record)->files->files.size());
+  if (record.ok()) found->bytes += (*record)->span.bytes;
+  found->limit = key->end;
   ++found->index_records;
-  found->bytes += index.span.bytes;
   return true;
 }
 

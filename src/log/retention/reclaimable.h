@@ -16,7 +16,7 @@ struct Reclaimable {
   std::int64_t index_records = 0;  ///< that end at or below `limit`
   std::int64_t files = 0;          ///< compacted files that they name
   std::int64_t bytes = 0;          ///< payload bytes that they tell of
-  Status flaw;                     ///< not ok: a damaged index record comes next
+  Status flaw;                     ///< not ok: a damaged key comes next
 };
 
 /// Counts what a log has at or below `through`, which is at most its trim marker and the start of its last record.

@@ -264,6 +264,18 @@ TEST_F(RetainerTest, WhatCannotBeReadIsKeptAndNamed) {
   }
 }
 
+TEST_F(RetainerTest, ADamagedRecordGoesOnceItIsTrimmed) {
+  Fill();
+  const std::string damaged = IndexKey{kLog, Offset(6), 30}.Encode();
+  world_.PutMeta(kLog, damaged, "no record");
+  EXPECT_EQ(Retain(Records(3)).status.code(), StatusCode::kCorrupt);
+  EXPECT_EQ(world_.Value(kLog, damaged), "no record");
+  world_.SetMarker(kLog, 6);
+  const RetentionOutcome outcome = Retain(RetentionRules());
+  ASSERT_EQ(outcome.kind, Kind::kTrimmed) << outcome.status.ToString();
+  EXPECT_EQ(world_.Index(kLog), "R9 R12 R15 R18");
+}
+
 TEST_F(RetainerTest, ALogThatIsBeingDeletedIsLeftAlone) {
   Fill();
   world_.PutMeta(kLog, WriteFenceKey(kLog), std::string(kWriteFenceValue));

@@ -8,6 +8,7 @@
 
 #include "base/broken_rule.h"
 #include "base/half_done.h"
+#include "base/logging.h"
 #include "base/try.h"
 #include "format/entry_index.h"
 #include "format/file_index.h"
@@ -27,6 +28,13 @@ constexpr Duration kFirstPause = std::chrono::milliseconds(20);
 
 bool WorthRepeating(StatusCode code) {
   return code == StatusCode::kUnavailable || code == StatusCode::kIndeterminate;
+}
+
+/// The compacted files that an index record names.
+Result<FileIndex> FilesOf(const MetadataRecord& record) {
+  LS_ASSIGN(const EntryIndex index, DecodeEntryIndex(record.value.span(), record.key));
+  if (index.file_type != FileType::kParquet) return FileIndex();
+  return FileIndexOf(index, record.key);
 }
 
 class Trimmer {
@@ -97,11 +105,15 @@ class Trimmer {
     Offset end;
     for (const MetadataRecord& record : records) {
       LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(record.key));
-      LS_CO_ASSIGN(const EntryIndex index, DecodeEntryIndex(record.value.span(), record.key));
       end = key.end;
-      if (index.file_type != FileType::kParquet) continue;
-      LS_CO_ASSIGN(const FileIndex files, FileIndexOf(index, record.key));
-      for (const CompactedFile& file : files.files) names.push_back(file.name);
+      const Result<FileIndex> files = FilesOf(record);
+      if (!files.ok()) {
+        // Its key says that it is trimmed. If it stayed, it would stop every collection for ever.
+        Log(LogLevel::kWarning, "a trimmed index record cannot be read; what it named is left to the collector",
+            files.status());
+        continue;
+      }
+      for (const CompactedFile& file : files->files) names.push_back(file.name);
     }
     const bool files_first = !Broken(Rule::kFilesGoBeforeTheirRecords);
     Task<Status> files = DeleteFiles(context, names);

@@ -223,14 +223,16 @@ TEST_F(HardTrimTest, RecordsStayUntilTheirFilesAreGone) {
   EXPECT_EQ(Left(), "50 60 ");
 }
 
-TEST_F(HardTrimTest, ADamagedRecordStays) {
+TEST_F(HardTrimTest, ADamagedRecordGoesByItsKey) {
   Fill();
   SetMarker(40);
   ASSERT_TRUE(sim_.Run(memory_.Put(OpContext(), Partition::OfLog(kLog), IndexKey{kLog, Offset(20), 200}.Encode(),
                                    Buffer::CopyOf("no record"), WriteGuard()))
                   .ok());
-  EXPECT_EQ(Trim(40).status().code(), StatusCode::kCorrupt);
-  EXPECT_TRUE(Left().starts_with("10 20 30 40 50 60 a.index a.parquet "));
+  EXPECT_TRUE(Trim(19).ok());
+  EXPECT_TRUE(Left().starts_with("20 30 40 50 60 "));
+  EXPECT_TRUE(Trim(40).ok());
+  EXPECT_EQ(Left(), "50 60 b.index b.parquet ") << "nobody knows its files";
 }
 
 TEST_F(HardTrimTest, AFencedLogIsNotTrimmed) {
