@@ -81,12 +81,16 @@ Task<void> RunHolder(World& world, Process& process, int client) {
   }
 }
 
+void ReleaseHolds(World& world) {
+  const Status released = world.scheduler().Run(ReleaseAll(world.AliveProcesses().front()->meta()));
+  if (released.ok()) return;
+  world.evidence().stuck.push_back("holds cannot be released when all is well: " + released.ToString());
+}
+
 void CollectAll(World& world) {
   Evidence& evidence = world.evidence();
   SimScheduler& scheduler = world.scheduler();
   const std::vector<Process*> processes = world.AliveProcesses();
-  const Status released = scheduler.Run(ReleaseAll(processes.front()->meta()));
-  if (!released.ok()) evidence.stuck.push_back("holds cannot be released when all is well: " + released.ToString());
   // A clock that was ahead stops collections until then.
   const bool clocks_agree = world.plan().chaos.clocks == 0 || !world.plan().guarded;
   for (int i = 0; i < kPassesForAll; ++i) {

@@ -19,4 +19,7 @@ Task<void> RunHolder(World& world, Process& process, int client);
 /// With all processes alive, no more faults and nothing to compact: as many passes as everything takes that nobody names.
 void CollectAll(World& world);
 
+/// Releases the holds that were left by who died, or had no answer.
+void ReleaseHolds(World& world);
+
 }  // namespace lakestream::sim

@@ -314,6 +314,7 @@ void World::Run() {
   TroubledPhase();
   RestPhase();
   if (plan_.catalogers > 0) CheckStreams(*this);
+  if (plan_.holders > 0) ReleaseHolds(*this);
   if (plan_.compactors > 0) CompactAll(*this);
   if (plan_.collects) CollectAll(*this);
   LastWords();

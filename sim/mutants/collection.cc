@@ -28,6 +28,8 @@ const MutantRegistration kRegistered[] = {
                         "gc_paused_writer", {"foreign_objects_stay"}, 20}),
     MutantRegistration({"holds_overlooked", "holds stop nothing", Rule::kHoldsStopDeletions, "two_collectors",
                         {"holds_stop_deletions"}, 40}),
+    MutantRegistration({"held_files_trimmed", "a hard trim deletes files while there is a hold",
+                        Rule::kHoldsStopHardTrims, "retention_compact", {"holds_stop_deletions"}, 40}),
     MutantRegistration({"dropped_at_the_fence", "a fence makes the files garbage that are being installed",
                         Rule::kDroppedOnlyAfterItsIndex, "gc_paused_compactor",
                         {"compaction_record_swapped", "needed_objects_stay"}, 40}),

@@ -185,6 +185,16 @@ MadeHistory Released() {
   h.Collect("wal/one");
   return h;
 }
+MadeHistory TrimmedBesideAHold(bool hold_first) {
+  CollectionHistory h{Compacted()};
+  if (hold_first) h.Hold();
+  h.Marker(Offset(5));
+  if (!hold_first) h.Hold();
+  h.RemoveFile("a.parquet");
+  return h;
+}
+MadeHistory TrimmedThenHeld() { return TrimmedBesideAHold(false); }
+MadeHistory HeldThenTrimmed() { return TrimmedBesideAHold(true); }
 
 // retention_keeps: six entries of one record and 10 bytes, a second apart or more.
 
@@ -224,6 +234,7 @@ const PropertyCaseRegistration kRegistered[] = {
     PropertyCaseRegistration({"foreign_objects_stay", NothingIsLeft, ForeignIsGone}),
     PropertyCaseRegistration({"holds_stop_deletions", HeldMeanwhile, HeldBefore}),
     PropertyCaseRegistration({"holds_stop_deletions", Released, HeldBesideAnother}),
+    PropertyCaseRegistration({"holds_stop_deletions", TrimmedThenHeld, HeldThenTrimmed}),
     PropertyCaseRegistration({"retention_keeps", ByBytes, ByteTooFew}),
     PropertyCaseRegistration({"retention_keeps", ByRecords, RecordTooFew}),
     PropertyCaseRegistration({"retention_keeps", ByTime, TooYoung}),

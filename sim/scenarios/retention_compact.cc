@@ -10,6 +10,7 @@ void Fill(Plan& plan, Random& random) {
   plan.logs = 2;
   plan.compactors = 1;
   plan.retainers = 1;
+  plan.holders = random.Below(3) == 0 ? 1 : 0;
   plan.readers = 2;
   plan.operations = 700;
   plan.chaos = ChaosRates{0.5, 1, 0.3, 0, 0, 0.5, 0.3, 0.3};

@@ -89,6 +89,7 @@ enum class Rule : std::uint8_t {
   // Hard trims and compaction.
   kHardTrimStopsAtMarker,
   kFilesGoBeforeTheirRecords,
+  kHoldsStopHardTrims,
   kCompactionRecordIsSwapped,
   kWorkingComesBeforeUploads,
   kUploadsAreNamed,

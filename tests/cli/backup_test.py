@@ -56,6 +56,20 @@ class Backup(TestCase):
         report = json.loads(self.ok("fsck", "--deep", "--json"))
         self.assertEqual(report["damage"], 0)
 
+    def test_under_a_hold_a_copy_outlives_retention(self):
+        for line in (b"a\n", b"b\n", b"c\n"):
+            self.ok("append", "s", stdin=line)
+        self.ok("compact", "--now")
+        self.ok("hold", "add", "copy", "--reason", "it is kept for long")
+        self.ok("backup", self.copy)
+        self.ok("stream", "set", "s", "retention.bytes=1")
+        for arguments in (["--dry-run"], []):
+            self.assertIn(b"trimmed files stay while there is a hold", self.ok("retain", *arguments))
+        self.assertEqual(self.ok("read", "s"), b"c\n")
+        self.lose()
+        self.restore()
+        self.assertEqual(self.ok("read", "s"), b"a\nb\nc\n")
+
     def test_text_and_a_moved_folder(self):
         self.ok("append", "s", stdin=b"a\n")
         self.assertRegex(self.ok("backup", self.copy).decode(), r"^copied \d+ records, \d+ bytes, to .*\nusable until 2")

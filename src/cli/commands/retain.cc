@@ -36,7 +36,8 @@ JsonValue OutcomeJson(const NamedLog& log, const RetentionOutcome& outcome) {
       .Add("kept_bytes", JsonValue::Int(outcome.kept_bytes))
       .Add("removed_index_records", JsonValue::Int(outcome.index_records))
       .Add("removed_files", JsonValue::Int(outcome.files))
-      .Add("removed_bytes", JsonValue::Int(outcome.reclaimed_bytes));
+      .Add("removed_bytes", JsonValue::Int(outcome.reclaimed_bytes))
+      .Add("held", JsonValue::Bool(outcome.held));
   if (!outcome.status.ok()) json.Add("error", JsonValue::String(outcome.status.message()));
   return json;
 }
@@ -58,6 +59,7 @@ std::string OutcomeText(const NamedLog& log, const model::RetentionRules& rules,
                         Counted(outcome.index_records, "index record"), Counted(outcome.files, "file"),
                         ShortBytes(outcome.reclaimed_bytes));
   }
+  if (outcome.held) text += fmt::format("{}trimmed files stay while there is a hold", text.empty() ? "" : "; ");
   if (text.empty() && dry_run && outcome.status.ok()) {
     text = rules.any() ? fmt::format("keeps all: {} of {}", Counted(outcome.kept_records, "record"),
                                             ShortBytes(outcome.kept_bytes))

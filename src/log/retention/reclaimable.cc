@@ -3,9 +3,12 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "base/broken_rule.h"
 #include "base/try.h"
 #include "format/index_key.h"
+#include "log/holds/holds.h"
 #include "log/reader/log_index.h"
 #include "model/retention.h"
 
@@ -16,13 +19,15 @@ namespace {
 constexpr int kRecordsPerPage = 1000;
 
 /// Whether more may follow.
-bool Add(const MetadataRecord& stored, std::int64_t now_ms, Duration settle_time, Reclaimable* found) {
+bool Add(const MetadataRecord& stored, std::int64_t now_ms, Duration settle_time, bool holds, Reclaimable* found) {
   const Result<IndexKey> key = IndexKey::Decode(stored.key);
   found->flaw = key.status();
   if (!key.ok()) return false;
   // One whose value cannot be read goes as well, and may have been a RAW one.
   const Result<IndexRecordPtr> record = DecodeIndexRecord(stored);
   const bool parquet = record.ok() && (*record)->index.file_type == FileType::kParquet;
+  found->held = parquet && holds && !Broken(Rule::kHoldsStopHardTrims);
+  if (found->held) return false;
   if (!parquet && model::StaysForItsWriter(stored.created_ms, now_ms, settle_time)) return false;
   if (parquet && (*record)->files.ok()) found->files += static_cast<std::int64_t>((*record)->files->files.size());
   if (record.ok()) found->bytes += (*record)->span.bytes;
@@ -44,10 +49,12 @@ Task<Result<Reclaimable>> FindReclaimable(MetadataStore& meta, OpContext context
   std::optional<std::string> cursor = "";
   while (cursor) {
     LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, kRecordsPerPage));
-    for (const MetadataRecord& record : page.records) {
-      if (IsIndexKeyOf(record.key, log) && !Add(record, now_ms, settle_time, &found)) co_return found;
-    }
     cursor = std::move(page.next);
+    if (page.records.empty()) continue;
+    LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await ListHolds(meta, context));
+    for (const MetadataRecord& record : page.records) {
+      if (IsIndexKeyOf(record.key, log) && !Add(record, now_ms, settle_time, !holds.empty(), &found)) co_return found;
+    }
   }
   co_return found;
 }

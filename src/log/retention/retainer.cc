@@ -144,6 +144,7 @@ Task<Status> Retainer::Impl::Reclaim(OpContext context, const RetentionLook& loo
   Task<Result<Reclaimable>> find =
       FindReclaimable(parts.meta, context, outcome->log, through, now_ms, options.settle_time);
   LS_CO_ASSIGN(const Reclaimable found, co_await find);
+  outcome->held = found.held;
   if (found.index_records > 0 && options.dry_run) {
     outcome->index_records = found.index_records;
     outcome->files = found.files;

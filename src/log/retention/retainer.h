@@ -64,6 +64,7 @@ struct RetentionOutcome {
   std::int64_t index_records = 0;    ///< removed, with their compacted files
   std::int64_t files = 0;            ///< compacted files removed, each with its companion
   std::int64_t reclaimed_bytes = 0;  ///< payload bytes that these index records told of
+  bool held = false;         ///< compacted files are trimmed, and stay while the deployment has a hold
   Status status;             ///< kFailed
 };
 std::string_view RetentionOutcomeName(RetentionOutcome::Kind kind);

@@ -1,6 +1,6 @@
 lakestream_library(log_trim
   SOURCES hard_trim.cc soft_trim.cc
-  DEPS base format log_lease meta model objstore runtime)
+  DEPS base format log_holds log_lease meta model objstore runtime)
 
 lakestream_test(log_trim
   SOURCES hard_trim_test.cc soft_trim_test.cc

@@ -14,6 +14,7 @@
 #include "format/file_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/holds/holds.h"
 #include "model/read_plan.h"
 #include "model/trim.h"
 
@@ -37,6 +38,11 @@ Result<FileIndex> FilesOf(const MetadataRecord& record) {
   return FileIndexOf(index, record.key);
 }
 
+bool NamesFiles(const MetadataRecord& record) {
+  const Result<FileIndex> files = FilesOf(record);
+  return files.ok() && !files->files.empty();
+}
+
 class Trimmer {
  public:
   Trimmer(Runtime& runtime, MetadataStore& meta, ObjectStore& compacted, LogHomes& homes, LogId log)
@@ -53,11 +59,12 @@ class Trimmer {
  private:
   Task<Status> RemoveAll(OpContext context, LeaseUse lease, Offset through) {
     Task<Result<Offset>> look = Limit(context, through);
-    LS_CO_ASSIGN(const Offset limit, co_await look);
-    outcome_.limit = limit;
+    LS_CO_ASSIGN(outcome_.limit, co_await look);
     while (true) {
-      Task<Result<std::vector<MetadataRecord>>> next = NextRecords(context, limit);
-      LS_CO_ASSIGN(const std::vector<MetadataRecord> records, co_await next);
+      Task<Result<std::vector<MetadataRecord>>> next = NextRecords(context, outcome_.limit);
+      LS_CO_ASSIGN(std::vector<MetadataRecord> records, co_await next);
+      Task<Status> leave = LeaveWhatIsHeld(context, &records);
+      LS_CO_TRY(co_await leave);
       if (records.empty()) co_return OkStatus();
       Task<Status> remove = Remove(context, lease, records);
       LS_CO_TRY(co_await remove);
@@ -98,6 +105,19 @@ class Trimmer {
       cursor = std::move(page.next);
     }
     co_return records;
+  }
+
+  /// While there is a hold the trim ends before the first record with files. Holds are read after the marker: in a copy
+  /// that is made under a later one, all that goes here is trimmed.
+  Task<Status> LeaveWhatIsHeld(OpContext context, std::vector<MetadataRecord>* records) {
+    const auto first = std::find_if(records->begin(), records->end(), NamesFiles);
+    if (first == records->end() || Broken(Rule::kHoldsStopHardTrims)) co_return OkStatus();
+    LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await ListHolds(meta_, std::move(context)));
+    if (holds.empty()) co_return OkStatus();
+    LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(first->key));
+    outcome_.limit = key.end - 1;
+    records->erase(first, records->end());
+    co_return OkStatus();
   }
 
   Task<Status> Remove(OpContext context, LeaseUse lease, std::vector<MetadataRecord> records) {

@@ -8,6 +8,7 @@
 #include "format/file_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/holds/holds.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "meta/wrap/fault_metadata_store.h"
 #include "objstore/memory/memory_object_store.h"
@@ -233,6 +234,24 @@ TEST_F(HardTrimTest, ADamagedRecordGoesByItsKey) {
   EXPECT_TRUE(Left().starts_with("20 30 40 50 60 "));
   EXPECT_TRUE(Trim(40).ok());
   EXPECT_EQ(Left(), "50 60 b.index b.parquet ") << "nobody knows its files";
+}
+
+TEST_F(HardTrimTest, AHoldKeepsFilesAndTheirRecords) {
+  Fill();
+  SetMarker(50);
+  ASSERT_TRUE(Trim(20).ok());
+  ASSERT_TRUE(sim_.Run(AddHold(sim_.runtime(), memory_, OpContext(), "copy", "a copy names them")).ok());
+  const auto outcome = Trim(50);
+  ASSERT_TRUE(outcome.ok()) << outcome.status().ToString();
+  EXPECT_LT(outcome->limit, Offset(40));
+  EXPECT_EQ(outcome->records, 1);
+  EXPECT_EQ(Left(), "40 50 60 c.index c.parquet ");
+  ASSERT_TRUE(sim_.Run(ReleaseHold(memory_, OpContext(), "copy")).ok());
+  meta_faults_.OnNext(MetadataOp::kRead, std::string(kCollectionHoldsKey), MetadataFault::FailUnavailable());
+  EXPECT_EQ(Trim(50).status().code(), StatusCode::kUnavailable);
+  EXPECT_EQ(Left(), "40 50 60 c.index c.parquet ") << "nobody knows whether there is one";
+  EXPECT_TRUE(Trim(50).ok());
+  EXPECT_EQ(Left(), "60 ");
 }
 
 TEST_F(HardTrimTest, AFencedLogIsNotTrimmed) {
