@@ -61,7 +61,10 @@ Task<void> RunRetainer(World& world, Process& process, int client) {
     const Status slept = co_await PauseUpTo(process, random, world.plan().pause);
     if (!slept.ok()) co_return;
     OpContext context = DrawContext(process, random, kNear);
-    Task<Status> retain = process.Retain(std::move(context), world.logs());
+    RetentionObserver observer = [&world](const RetentionOutcome& outcome) {
+      if (!outcome.status.ok()) world.evidence().retention_failures.emplace_back(outcome.log, outcome.status);
+    };
+    Task<Status> retain = process.Retain(std::move(context), world.logs(), std::move(observer));
     (void)co_await retain;
   }
 }

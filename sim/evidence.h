@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lakestream/types.h"
@@ -216,6 +217,7 @@ struct Evidence {
   bool all_collected = false;
   std::optional<Day> day;               ///< where the run was one, to its end
   model::RetentionRules retention;      ///< what the retainers keep to
+  std::vector<std::pair<LogId, Status>> retention_failures;
   std::vector<Checked> checks;            ///< while others wrote
   std::vector<std::string> final_damage;  ///< that an fsck of the whole deployment finds at the end
   std::vector<Happening> happenings;

@@ -342,15 +342,14 @@ Task<Result<CollectionReport>> Process::Collect(OpContext context, CollectionObs
   co_return co_await collector_->Pass(std::move(context), std::move(observer));
 }
 
-Task<Status> Process::Retain(OpContext context, std::vector<LogId> logs) {
+Task<Status> Process::Retain(OpContext context, std::vector<LogId> logs, RetentionObserver observer) {
   if (restarting_) co_return Unavailable("the process is stopping");
   std::vector<RetainedLog> retained;
   for (const LogId log : logs) {
     retained.push_back(RetainedLog{log, log == plan_.stuck_log ? model::RetentionRules() : plan_.retention});
   }
-  const RetentionObserver nobody = [](const RetentionOutcome&) {};
   ++trims_;
-  const Status passed = co_await engine_.retainer->Pass(std::move(context), std::move(retained), nobody);
+  const Status passed = co_await engine_.retainer->Pass(std::move(context), std::move(retained), std::move(observer));
   --trims_;
   co_return passed;
 }

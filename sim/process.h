@@ -115,7 +115,7 @@ class Process {
   /// Requires: the plan collects.
   Task<Result<CollectionReport>> Collect(OpContext context, CollectionObserver observer);
   /// Lets all these logs go as the plan says.
-  Task<Status> Retain(OpContext context, std::vector<LogId> logs);
+  Task<Status> Retain(OpContext context, std::vector<LogId> logs, RetentionObserver observer);
   /// Stops compactor, writer, leases and reader as Deployment::Stop does, with appends and reads under way (a trim is waited for),
   /// gives what is under way so much time, and starts new ones. Nothing while that goes on already.
   Task<void> Restart(Duration limit);

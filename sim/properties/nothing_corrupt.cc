@@ -10,13 +10,33 @@ bool MayLackItsFiles(const FinalRecord& record, const FinalLog& log) {
   return record.compacted && record.end <= log.marker;
 }
 
+bool SaysDamaged(const Status& status) {
+  return status.code() == StatusCode::kCorrupt || status.code() == StatusCode::kInternal;
+}
+
+Contradiction CheckJobs(const Evidence& evidence) {
+  for (const auto& [log, status] : evidence.retention_failures) {
+    if (SaysDamaged(status) && !IsDeleted(evidence, log)) return "retention: " + status.ToString();
+  }
+  for (const CompactionPass& pass : evidence.passes) {
+    for (const CompactionOutcome& outcome : pass.outcomes) {
+      if (!SaysDamaged(outcome.status) || IsDeleted(evidence, outcome.log)) continue;
+      return fmt::format("the pass of {} that began at {}: {}", pass.process, pass.began, outcome.status.ToString());
+    }
+  }
+  for (const Collection& pass : evidence.collections) {
+    if (!SaysDamaged(pass.status)) continue;
+    return fmt::format("the collection of {} that began at {}: {}", pass.process, pass.began, pass.status.ToString());
+  }
+  return std::nullopt;
+}
+
 /// A short body and a flipped bit look like damage, also to later reads that find them in the cache.
 Contradiction Check(const Evidence& evidence) {
   if (evidence.short_bodies || evidence.met.flipped_headers > 0) return std::nullopt;
   for (const Operation& operation : evidence.operations) {
     if (!operation.ended || IsDeleted(evidence, operation.log)) continue;
-    const StatusCode code = operation.status.code();
-    if (code == StatusCode::kCorrupt || code == StatusCode::kInternal) return ToString(operation);
+    if (SaysDamaged(operation.status)) return ToString(operation);
   }
   for (const auto& [log, final] : evidence.final) {
     for (const FinalRecord& record : final.records) {
@@ -25,7 +45,7 @@ Contradiction Check(const Evidence& evidence) {
                          record.end.value(), record.trouble);
     }
   }
-  return std::nullopt;
+  return CheckJobs(evidence);
 }
 
 const PropertyRegistration kRegistered(

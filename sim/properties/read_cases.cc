@@ -213,6 +213,21 @@ MadeHistory FoundDamaged() {
   h.End(h.Begin(Operation::Kind::kRead), Corrupt("a gap"));
   return h;
 }
+MadeHistory RetentionFindsDamage() {
+  MadeHistory h = Good();
+  h.evidence.retention_failures.emplace_back(LogId(1), Corrupt("a gap"));
+  return h;
+}
+MadeHistory CompactionFindsDamage() {
+  MadeHistory h = Good();
+  h.evidence.passes.emplace_back().outcomes.emplace_back().status = Corrupt("a gap");
+  return h;
+}
+MadeHistory CollectionFindsDamage() {
+  MadeHistory h = Good();
+  h.evidence.collections.emplace_back().status = Corrupt("no record");
+  return h;
+}
 MadeHistory UnreadableAtTheEnd() {
   MadeHistory h = Good();
   FinalRecord& last = h.evidence.final.begin()->second.records.back();
@@ -295,6 +310,9 @@ const PropertyCaseRegistration kRegistered[] = {
     PropertyCaseRegistration({"nothing_corrupt", Refused, FoundDamaged}),
     PropertyCaseRegistration({"nothing_corrupt", FoundDamagedAfterAFlip, FoundDamaged}),
     PropertyCaseRegistration({"nothing_corrupt", Good, UnreadableAtTheEnd}),
+    PropertyCaseRegistration({"nothing_corrupt", Good, RetentionFindsDamage}),
+    PropertyCaseRegistration({"nothing_corrupt", Good, CompactionFindsDamage}),
+    PropertyCaseRegistration({"nothing_corrupt", Good, CollectionFindsDamage}),
     PropertyCaseRegistration({"nothing_corrupt", TrimmedWithoutItsFiles, TrimmedAndUnreadableAtTheEnd}),
     PropertyCaseRegistration({"nothing_corrupt", TrimmedWithoutItsFiles, TrimmedToItsLastEntryAndUnreadable}),
     PropertyCaseRegistration({"no_false_alarm", Good, CalledDamaged}),

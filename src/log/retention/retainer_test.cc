@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "log/retention/testing/retainer_world.h"
+#include "runtime/gate.h"
 #include "sim/mutants/rule_breaker.h"
 
 namespace lakestream {
@@ -274,6 +275,27 @@ TEST_F(RetainerTest, ADamagedRecordGoesOnceItIsTrimmed) {
   const RetentionOutcome outcome = Retain(RetentionRules());
   ASSERT_EQ(outcome.kind, Kind::kTrimmed) << outcome.status.ToString();
   EXPECT_EQ(world_.Index(kLog), "R9 R12 R15 R18");
+}
+
+Task<void> RetainInto(Retainer* retainer, RetainedLog log, RetentionOutcome* outcome) {
+  const RetentionObserver observer = [outcome](const RetentionOutcome& told) { *outcome = told; };
+  const std::vector<RetainedLog> logs(1, log);
+  const Status passed = co_await retainer->Pass(OpContext(), logs, observer);
+  EXPECT_TRUE(passed.ok()) << passed.ToString();
+}
+
+TEST_F(RetainerTest, WhatAnotherOneRemovesMeanwhileIsNoGap) {
+  Fill();
+  world_.meta_faults.OnNext(MetadataOp::kScan, IndexKeyPrefix(kLog), MetadataFault::Delay(1min));
+  Retainer slow(world_.Parts(), RetainerOptions());
+  RetentionOutcome outcome;
+  Gate gate(world_.sim.runtime());
+  gate.Spawn(RetainInto(&slow, RetainedLog{kLog, Records(6)}, &outcome));
+  ASSERT_TRUE(world_.sim.RunFor(1ms).ok());
+  EXPECT_EQ(Retain(Records(9)).index_records, 3);
+  ASSERT_TRUE(world_.sim.Run(gate.Close()).ok());
+  EXPECT_EQ(outcome.kind, Kind::kTrimmed) << outcome.status.ToString();
+  EXPECT_EQ(outcome.after, Offset(12));
 }
 
 TEST_F(RetainerTest, ALogThatIsBeingDeletedIsLeftAlone) {

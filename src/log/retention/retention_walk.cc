@@ -88,7 +88,8 @@ Task<Status> RetentionWalk::Walk(OpContext context, model::RetentionCut& cut) {
   for (int limit = kFirstPage; at < look_.end; limit = std::min(limit * 8, kMostPage)) {
     Task<Result<std::vector<IndexRecordPtr>>> scan = index_.Scan(context, log_, at, limit);
     LS_CO_ASSIGN(const std::vector<IndexRecordPtr> records, co_await scan);
-    if (records.empty()) co_return Corrupt("the log's index has a gap");
+    // Somebody may have trimmed since the marker was read.
+    if (records.empty()) co_return NotFound("the log's index has a gap");
     for (const IndexRecordPtr& record : records) {
       if (std::exchange(first, false)) {
         first_ = std::max(record->span.start, look_.marker);
