@@ -362,15 +362,11 @@ void World::RestPhase() {
   CheckDeletions();
 }
 
-/// A log that was fenced is drained, unless a change that stays unknown holds a lease on it.
+/// A log that was fenced is drained, also where a change of it stays unknown.
 void World::CheckDeletions() {
   for (const Deletion& deletion : evidence_.deletions) {
-    const bool unknown = std::any_of(
-        evidence_.operations.begin(), evidence_.operations.end(), [&deletion](const Operation& operation) {
-          return operation.log == deletion.log && operation.status.code() == StatusCode::kIndeterminate;
-        });
     // Without guards a lease record may come late, when its keeper has given up on it, and stays with the session.
-    if (deletion.deleted != 0 || unknown || !plan_.guarded) continue;
+    if (deletion.deleted != 0 || !plan_.guarded) continue;
     evidence_.stuck.push_back(fmt::format("log {}, fenced at {}, still has leases", deletion.log.value(), deletion.fenced));
   }
 }

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -73,6 +74,8 @@ constexpr int kFenceReadsPerPoll = 2000;
 constexpr Duration kStoreCallTime = std::chrono::seconds(10);
 constexpr Duration kReleaseRetryFirst = std::chrono::milliseconds(10);
 constexpr Duration kReleaseRetryMost = std::chrono::seconds(1);
+/// Nothing new begins under a lease that is out of use, so its fence is not urgent.
+constexpr Duration kSlowFencePoll = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -207,8 +210,36 @@ struct LeaseKeeper::Parts {
     gate.Spawn(Release(lease));
   }
 
+  struct FenceWatch {
+    MonotonicTime looked;
+    std::optional<MonotonicTime> seen;
+  };
+
+  /// A change that never ends would keep its log from being deleted for as long as this process lives. Its lease must
+  /// not be given back, so the session ends instead, `index_deadline` after a fence was seen.
+  Task<void> GiveWayToFence(OpContext context, std::shared_ptr<HeldLease> lease, FenceWatch* watch) {
+    if (!lease->fenced && runtime.Now() - watch->looked >= kSlowFencePoll) {
+      const Result<ReadAnswer> fence =
+          co_await meta.Get(CallContext(), Partition::OfLog(lease->log), WriteFenceKey(lease->log));
+      watch->looked = runtime.Now();
+      if (fence.ok() && fence->has_value()) lease->fenced = true;
+    }
+    if (!lease->fenced) co_return;
+    if (!watch->seen) watch->seen = runtime.Now();
+    if (runtime.Now() - *watch->seen < options.times.index_deadline) co_return;
+    Task<Status> close = Close(std::move(context), lease->session);
+    (void)co_await close;
+  }
+
+  Task<Status> Close(OpContext context, std::shared_ptr<MetadataSession> ending) {
+    return UntilClosed(runtime, std::move(context), [ending](OpContext c) { return ending->Close(std::move(c)); });
+  }
+
   Task<void> Release(std::shared_ptr<HeldLease> lease) {
+    const OpContext until_stopped = OpContext().WithCancel(stop.get_token());
     Duration pause = kReleaseRetryFirst;
+    FenceWatch watch;
+    watch.looked = runtime.Now();
     // Once the session has ended the store removes the record by itself.
     while (lease->session->ProvablyAlive()) {
       const bool changing = lease->changes > 0 && !Broken(Rule::kLeaseOutlivesItsChanges);
@@ -216,8 +247,9 @@ struct LeaseKeeper::Parts {
         const Status deleted = co_await meta.Delete(CallContext(), Partition::OfLog(lease->log),
                                                           WriteLeaseKey(lease->log, lease->token));
         if (deleted.ok() || Broken(Rule::kLeaseReleaseIsRepeated)) break;
+      } else if (!Broken(Rule::kFenceEndsAKeptLease)) {
+        co_await GiveWayToFence(until_stopped, lease, &watch);
       }
-      const OpContext until_stopped = OpContext().WithCancel(stop.get_token());
       const Status slept = co_await SleepFor(runtime, until_stopped, pause);
       if (!slept.ok()) co_return;
       pause = std::min(pause * 2, kReleaseRetryMost);
@@ -343,8 +375,7 @@ Task<Status> LeaseKeeper::Stop(OpContext context) {
   // The end of the session removes every lease record. Where a change may still happen, the records stay
   // until the process has ended and cannot make it any more.
   if (!session || under_way) co_return OkStatus();
-  auto close = [session](OpContext c) { return session->Close(std::move(c)); };
-  Task<Status> closing = UntilClosed(parts->runtime, std::move(context), std::move(close));
+  Task<Status> closing = parts->Close(std::move(context), std::move(session));
   co_return co_await closing;
 }
 

@@ -43,7 +43,8 @@ class LeaseUse {
   std::int64_t StoreMillis(MonotonicTime now) const;
   /// Every later Acquire gets a new lease.
   void Invalidate() const;
-  /// This change may still happen, now or later: the lease record stays until the session ends.
+  /// This change may still happen, now or later: the lease record stays until the session ends. Where the log is
+  /// fenced, its keeper ends the session after DeploymentTimes::index_deadline.
   void KeepForUnknownChange() const;
 
  private:

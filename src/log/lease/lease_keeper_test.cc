@@ -61,6 +61,27 @@ TEST_F(LeaseKeeperTest, ThoseWhoAskAtOnceShareOneLease) {
   EXPECT_EQ(Records(), 1u);
 }
 
+TEST_F(LeaseKeeperTest, AnUnknownChangeGivesWayToAFenceByTheEndOfItsSession) {
+  std::shared_ptr<MetadataSession> session;
+  {
+    const Result<LeaseUse> lease = scheduler_.Run(leases_.Acquire(OpContext(), kLog));
+    ASSERT_TRUE(lease.ok());
+    lease->KeepForUnknownChange();
+    session = lease->session();
+  }
+  ASSERT_TRUE(scheduler_.RunFor(10min).ok());
+  EXPECT_EQ(Records(), 1u);
+  const Buffer fence = Buffer::CopyOf(kWriteFenceValue);
+  ASSERT_TRUE(scheduler_.Run(store_.Put(OpContext(), Partition::OfLog(kLog), WriteFenceKey(kLog), fence, {})).ok());
+  ASSERT_TRUE(scheduler_.RunFor(DeploymentTimes().index_deadline - 1ms).ok());
+  EXPECT_EQ(Records(), 1u) << "the change may be on its way";
+  ASSERT_TRUE(scheduler_.RunFor(15s).ok());
+  EXPECT_EQ(Records(), 0u);
+  EXPECT_FALSE(session->ProvablyAlive());
+  const Result<LeaseUse> other = scheduler_.Run(leases_.Acquire(OpContext(), LogId(6)));
+  EXPECT_TRUE(other.ok() && other->Usable());
+}
+
 TEST_F(LeaseKeeperTest, OneWhoComesWhileOthersTryAgainWaitsForThem) {
   faults_.OnNext(MetadataOp::kCreateEphemeral, "", MetadataFault::FailUnavailable());
   const Hold second = faults_.HoldNext(MetadataOp::kCreateEphemeral, "", HoldPoint::kBeforeApply);
