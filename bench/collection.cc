@@ -130,6 +130,7 @@ Result<Measured> Pass(Runtime& runtime, MetadataStore& meta, ObjectStore& wal) {
   const MonotonicTime began = runtime.Now();
   Measured measured;
   LS_ASSIGN(measured.report, Wait(collector.Pass(OpContext(), observer)));
+  LS_TRY(measured.report.deletion_status);
   measured.seconds = std::chrono::duration<double>(runtime.Now() - began).count();
   if (first) measured.deleting = std::chrono::duration<double>(last - *first).count();
   measured.metadata_calls = Calls(counted_meta.Snapshot());

@@ -235,7 +235,7 @@ std::size_t World::BeginCollection(const Process& process) {
 void World::EndCollection(std::size_t number, const Result<CollectionReport>& report) {
   Collection& collection = evidence_.collections[number];
   collection.ended = NextPlace();
-  collection.status = report.status();
+  collection.status = report.ok() ? report->deletion_status : report.status();
   if (report.ok()) collection.report = *report;
   scheduler_.Note(fmt::format("collection {} {} {}", number, *collection.ended, collection.status.ToString()));
 }

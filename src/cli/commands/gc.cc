@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/half_done.h"
 #include "base/try.h"
 #include "cli/append_report.h"
 #include "cli/command_thread.h"
@@ -159,13 +160,15 @@ class GcRun {
     environment_.out().Flush();
     if (thread_.signal() != 0) return kExitSignalBase + thread_.signal();
     LS_TRY(status);
-    return kExitOk;
+    return code_;
   }
 
  private:
   Task<Status> Once() {
-    Task<Result<model::PassEnd>> pass = Pass(thread_.context());
-    co_return (co_await pass).status();
+    Task<Result<CollectionReport>> pass = Collect(thread_.context());
+    LS_CO_ASSIGN(const CollectionReport report, co_await pass);
+    code_ = ExitCodeForPart(report.sweep_status.code());
+    co_return HalfDone(report.deletion_status);
   }
 
   Task<Status> Watch() {
@@ -177,6 +180,13 @@ class GcRun {
   }
 
   Task<Result<model::PassEnd>> Pass(OpContext context) {
+    Task<Result<CollectionReport>> pass = Collect(std::move(context));
+    LS_CO_ASSIGN(const CollectionReport report, co_await pass);
+    LS_CO_TRY(report.deletion_status);
+    co_return model::PassEnd::kDone;
+  }
+
+  Task<Result<CollectionReport>> Collect(OpContext context) {
     const CollectionObserver observer = [this](const CollectedObject& object) {
       // What has not happened is not told: a reader would take it for done.
       if (object.outcome != CollectedOutcome::kDeleting) thread_.Do([this, object] { Tell(object); });
@@ -185,7 +195,7 @@ class GcRun {
                                                            : collector_.Pass(std::move(context), observer);
     LS_CO_ASSIGN(const CollectionReport report, co_await pass);
     thread_.Do([this, report] { Tell(report); });
-    co_return model::PassEnd::kDone;
+    co_return report;
   }
 
   void Tell(const CollectedObject& object) {
@@ -210,6 +220,7 @@ class GcRun {
   Collector& collector_;
   const GcCommandOptions& options_;
   const Duration grace_;
+  int code_ = kExitOk;
   CommandThread thread_;
 };
 

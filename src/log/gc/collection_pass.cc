@@ -15,7 +15,6 @@ namespace {
 
 constexpr int kObjectsPerPage = 1000;
 constexpr int kNumberAttempts = 100;
-constexpr int kPublishAttempts = 3;
 constexpr int kPassesPerPage = 1000;
 
 void Count(CollectedRoot::Count& count, std::int64_t bytes) {
@@ -47,17 +46,24 @@ Task<Result<CollectionReport>> CollectionPass::Run() {
   LS_CO_TRY(co_await find);
   Task<Status> publish = Publish();
   LS_CO_TRY(co_await publish);
-  if (!dry_run_) {
-    if (!report_.overtaken) {
-      Task<Status> remove = DeleteGarbage();
-      LS_CO_TRY(co_await remove);
-    }
-    Task<Status> leftovers = RemoveLeftovers();
-    LS_CO_TRY(co_await leftovers);
-    Task<Status> tidy = Tidy();
-    LS_CO_TRY(co_await tidy);
+  if (!dry_run_ && !report_.overtaken) {
+    Task<Status> reclaim = Reclaim();
+    report_.deletion_status = co_await reclaim;
   }
   co_return std::move(report_);
+}
+
+Task<Status> CollectionPass::Reclaim() {
+  Task<Status> remove = DeleteGarbage();
+  const Status removed = co_await remove;
+  if (removed.code() == StatusCode::kFenced) co_return removed;
+  // Also where nothing can be deleted: else each pass would leave all its candidates behind.
+  Task<Status> tidy = Tidy();
+  const Status tidied = co_await tidy;
+  LS_CO_TRY(removed);
+  LS_CO_TRY(tidied);
+  Task<Status> leftovers = RemoveLeftovers();
+  co_return co_await leftovers;
 }
 
 Status CollectionPass::Take(const Status& step, bool model::PassFacts::*fact) {
@@ -231,49 +237,33 @@ Task<Status> CollectionPass::TakeListed(Page page) {
 }
 
 Task<Status> CollectionPass::Publish() {
-  CandidateBase base = base_;
-  for (int attempt = 0; attempt < kPublishAttempts; ++attempt) {
-    report_.overtaken = attempt > 0;
-    if (report_.overtaken) {
-      Task<Result<CandidateBase>> read = ReadCandidateBase(parts_.meta, context_);
-      LS_CO_ASSIGN(base, co_await read);
-    }
-    if (!dry_run_) writer_.emplace(parts_.meta, context_, report_.pass);
-    Task<Status> choose = Choose(base);
-    const Status chosen = co_await choose;
-    if (base_is_gone_) {
-      Task<Result<CandidateBase>> read = ReadCandidateBase(parts_.meta, context_);
-      LS_CO_ASSIGN(const CandidateBase last, co_await read);
-      if (last.number != base.number) {
-        // Another collector has ended a pass, and tidied up.
-        Task<Status> discard = Discard();
-        LS_CO_TRY(co_await discard);
-        continue;
-      }
-    }
-    LS_CO_TRY(Take(chosen, &model::PassFacts::listed));
-    if (!model::IsComplete(facts_)) co_return first_flaw_;
-    if (dry_run_) co_return OkStatus();
-    Task<Result<bool>> publish = writer_->Publish(base.number + 1, StampNow());
-    LS_CO_ASSIGN(bool published, co_await publish);
-    if (published) {
-      // Numbers before the last are free again, once that has been tidied up.
-      Task<Result<CandidateBase>> read = ReadCandidateBase(parts_.meta, context_);
-      LS_CO_ASSIGN(const CandidateBase last, co_await read);
-      published = last.result && last.result->pass == report_.pass;
-    }
-    if (published) {
-      published_ = base.number + 1;
-      superseded_ = base.result ? base.result->pass : 0;
-      co_return OkStatus();
-    }
-    Task<Status> discard = Discard();
-    LS_CO_TRY(co_await discard);
+  if (!dry_run_) writer_.emplace(parts_.meta, context_, report_.pass);
+  Task<Status> choose = Choose();
+  const Status chosen = co_await choose;
+  if (report_.waiting_anew) {
+    Task<Result<CandidateBase>> read = ReadCandidateBase(parts_.meta, context_);
+    LS_CO_ASSIGN(const CandidateBase last, co_await read);
+    // The candidates are not lost: another collector has ended a pass, and tidied up.
+    if (last.number != base_.number) co_return co_await GiveWay();
   }
-  co_return Unavailable("other collectors were faster each time");
+  LS_CO_TRY(Take(chosen, &model::PassFacts::listed));
+  if (!model::IsComplete(facts_)) co_return first_flaw_;
+  if (dry_run_) co_return OkStatus();
+  Task<Result<bool>> publish = writer_->Publish(base_.number + 1, StampNow());
+  LS_CO_ASSIGN(const bool published, co_await publish);
+  if (!published) co_return co_await GiveWay();
+  // Numbers before the last are free again, once that has been tidied up.
+  Task<Result<CandidateBase>> read = ReadCandidateBase(parts_.meta, context_);
+  LS_CO_ASSIGN(const CandidateBase last, co_await read);
+  if (last.result && last.result->pass == report_.pass) co_return OkStatus();
+  co_return co_await GiveWay();
 }
 
-Task<Status> CollectionPass::Discard() {
+/// A pass that was overtaken leaves no result. One would overtake the other collector's next pass in turn, and neither
+/// would ever delete.
+Task<Status> CollectionPass::GiveWay() {
+  report_.overtaken = true;
+  report_.waiting_anew = false;
   if (!writer_) co_return OkStatus();
   Task<Status> discard = writer_->Discard();
   co_return co_await discard;
@@ -284,26 +274,18 @@ std::optional<BootStamp> CollectionPass::StampNow() const {
   return BootStamp{options_.boot_id, ToMillis(parts_.runtime.clock.Boot().time_since_epoch())};
 }
 
-Task<Status> CollectionPass::Choose(const CandidateBase& base) {
-  for (CollectedRoot* found : {&report_.wal, &report_.compacted}) {
-    found->named = found->waiting = found->garbage = CollectedRoot::Count();
-  }
-  report_.next.reset();
-  reader_.reset();
-  base_is_gone_ = false;
-  base_ended_ = WallTimeFromMillis(base.ended_ms);
-  ran_ahead_ = Duration::zero();
-  report_.waiting_anew = base.number > 0 && !base.result;
-  if (base.result) {
+Task<Status> CollectionPass::Choose() {
+  report_.waiting_anew = base_.number > 0 && !base_.result;
+  if (base_.result) {
     model::PassMoment before;
-    before.by_store = base_ended_;
-    const std::optional<BootStamp>& stamp = base.result->boot;
+    before.by_store = WallTimeFromMillis(base_.ended_ms);
+    const std::optional<BootStamp>& stamp = base_.result->boot;
     if (stamp && stamp->boot_id == options_.boot_id) before.boot = BootTime(std::chrono::milliseconds(stamp->ms));
     model::PassMoment now;
     now.by_store = report_.started;
     now.boot = boot_;
     ran_ahead_ = model::RanAhead(before, now);
-    reader_.emplace(parts_.meta, context_, base.result->pass, base.result->records);
+    reader_.emplace(parts_.meta, context_, base_.result->pass, base_.result->records);
     Task<Status> first = AdvanceBase();
     LS_CO_TRY(co_await first);
   }
@@ -326,7 +308,7 @@ Task<Status> CollectionPass::AdvanceBase() {
   const Status advanced = co_await advance;
   if (advanced.code() != StatusCode::kNotFound && advanced.code() != StatusCode::kCorrupt) co_return advanced;
   reader_.reset();
-  base_is_gone_ = report_.waiting_anew = true;
+  report_.waiting_anew = true;
   co_return OkStatus();
 }
 
@@ -382,7 +364,7 @@ Task<Status> CollectionPass::Weigh(ObjectRoot root, const ObjectInfo& info, std:
   std::optional<WallTime> since;
   if (known) {
     const bool waits_anew = !known->since_ms || Broken(Rule::kCandidateKeepsItsTime);
-    since = (waits_anew ? base_ended_ : WallTimeFromMillis(*known->since_ms)) + ran_ahead_;
+    since = WallTimeFromMillis(waits_anew ? base_.ended_ms : *known->since_ms) + ran_ahead_;
     facts.waited = WaitedSince(*since);
   }
   const model::ObjectVerdict verdict = model::JudgeObject(facts, options_.grace);
@@ -497,7 +479,7 @@ Task<Status> CollectionPass::RemoveLeftovers() {
 /// short.
 Task<Status> CollectionPass::Tidy() {
   Task<Status> results = parts_.meta.DeleteRange(context_, CollectionHome(), CollectionResultKey(0),
-                                                 CollectionResultKey(published_), WriteGuard());
+                                                 CollectionResultKey(base_.number + 1), WriteGuard());
   LS_CO_TRY(co_await results);
   KeyRange range;
   range.partition = CollectionHome();
@@ -511,7 +493,8 @@ Task<Status> CollectionPass::Tidy() {
       const std::optional<std::int64_t> number = NumberOfCollectionPassKey(record.key);
       if (!number) continue;
       const bool given_up = report_.started - WallTimeFromMillis(record.created_ms) > options_.grace;
-      if (*number != superseded_ && !given_up) {
+      const bool superseded = base_.result && *number == base_.result->pass;
+      if (!superseded && !given_up) {
         oldest = std::min(oldest, *number);
         continue;
       }

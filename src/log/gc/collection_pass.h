@@ -42,9 +42,11 @@ class CollectionPass {
   Task<Status> Begin();
   Task<Status> FindWhatIsNamed();
   Task<Status> Publish();
+  Task<Status> Reclaim();
+
   Task<Status> DeleteGarbage();
-  Task<Status> RemoveLeftovers();
   Task<Status> Tidy();
+  Task<Status> RemoveLeftovers();
 
   Task<Status> ReadClocks();
   Task<Result<WallTime>> AskClock(ObjectRoot root);
@@ -54,12 +56,12 @@ class CollectionPass {
   /// All objects, root after root, each in order.
   Task<Status> ListAll(Visit visit);
   Task<Status> TakeListed(Page page);
-  Task<Status> Choose(const CandidateBase& base);
+  Task<Status> Choose();
   Task<Status> ChooseFrom(Page page);
   /// The candidate of the base that this object is; goes past those before it, which are there no more.
   Task<Result<std::optional<CollectionCandidate>>> BaseCandidate(std::string object);
   Task<Status> AdvanceBase();
-  Task<Status> Discard();
+  Task<Status> GiveWay();
   Task<Status> Weigh(ObjectRoot root, const ObjectInfo& info, std::uint64_t reference,
                      std::optional<CollectionCandidate> known);
 
@@ -92,12 +94,8 @@ class CollectionPass {
   // While candidates are chosen.
   std::optional<CandidateReader> reader_;
   std::optional<CandidateWriter> writer_;  ///< none in a dry run
-  bool base_is_gone_ = false;  ///< its candidates could not be read to the end
-  WallTime base_ended_{};
   Duration ran_ahead_{};
 
-  std::int64_t published_ = 0;   ///< the number of this pass's result
-  std::int64_t superseded_ = 0;  ///< the pass whose result came before; 0: none
   MonotonicTime next_delete_{};
   bool stopped_by_hold_ = false;
 };

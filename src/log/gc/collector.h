@@ -62,6 +62,7 @@ struct CollectionReport {
   std::int64_t dropped_logs = 0;  ///< whose compaction records name no files any more, from this pass on
   SweepReport sweep;              ///< what drops had left
   Status sweep_status;            ///< of the sweep, whose failure stops nothing else
+  Status deletion_status;         ///< not ok: the pass counts, but garbage is left, and more may be gone than `deleted`
   std::vector<std::string> holds; ///< while there is one nothing is deleted
   bool overtaken = false;         ///< another collector ended a pass meanwhile: nothing was deleted here
   bool waiting_anew = false;      ///< the candidates of the pass before could not be read
@@ -109,8 +110,8 @@ class Collector {
  public:
   Collector(CollectorParts parts, CollectorOptions options) : parts_(parts), options_(std::move(options)) {}
 
-  /// One pass. Any error before its end means that it made no candidates and deleted nothing; one after that, that some of
-  /// the garbage is not deleted yet: a later pass does it. Errors: invalid_argument (options);
+  /// One pass. An error means that it deleted no garbage; what fails after its end is told in the report, as
+  /// `deletion_status`, and a later pass does the rest. Errors: invalid_argument (options);
   /// corrupt (a record that may name anything); unavailable (a scan or a listing was cut short, clocks that do not agree);
   /// as the stores'.
   Task<Result<CollectionReport>> Pass(OpContext context, CollectionObserver observer);

@@ -142,7 +142,11 @@ TEST(CollectorFaults, ADeletionThatFails) {
     BadPass w;
     w.object_plan.OnNth(ObjectOp::kDelete, "2026/", 1, reached ? Fault::LoseAnswer() : Fault::FailUnavailable());
     const Result<CollectionReport> failed = w.PassOn(w.bad_wal);
-    EXPECT_FALSE(failed.ok());
+    ASSERT_TRUE(failed.ok()) << failed.status().ToString();
+    EXPECT_EQ(failed->deletion_status.code(), reached ? StatusCode::kIndeterminate : StatusCode::kUnavailable);
+    EXPECT_EQ(failed->wal.garbage.objects, 1);
+    EXPECT_EQ(failed->wal.deleted.objects, 0);
+    EXPECT_EQ(w.GcRecords().size(), 3u) << "those of the pass before are gone all the same";
     EXPECT_EQ(w.told, Strings({"deleting wal/" + GcWorld::Wal(3), "unknown wal/" + GcWorld::Wal(3)}));
     EXPECT_EQ(w.HasWal(3), !reached);
     EXPECT_EQ(w.object_plan.rules_left(), 0);

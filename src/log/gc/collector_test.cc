@@ -418,6 +418,30 @@ TEST(Collector, TwoAreHarmless) {
   EXPECT_GT(overtaken, 0) << "they got into each other's way";
 }
 
+/// Passes without a pause, until the time has come.
+Task<Status> PassUntil(GcWorld& w, Duration first_after, MonotonicTime end) {
+  LS_CO_TRY(co_await SleepFor(w.sim.runtime(), OpContext(), first_after));
+  Collector collector = w.MakeCollector();
+  Result<CollectionReport> report = Internal("has not run");
+  while (w.sim.Now() < end) (void)co_await PassInto(collector, &report);
+  co_return OkStatus();
+}
+
+TEST(Collector, SeveralWhosePassesAlwaysOverlapStillDelete) {
+  for (const int collectors : {2, 3}) {
+    GcWorld w;
+    w.Orphan(1);
+    w.Age(kGrace + kTick);
+    w.hook.before = [&w](int) { return SleepFor(w.sim.runtime(), OpContext(), std::chrono::seconds(10)); };
+    std::vector<Task<Status>> all;
+    for (int i = 0; i < collectors; ++i) {
+      all.push_back(PassUntil(w, i * std::chrono::seconds(135), w.sim.Now() + 2 * kGrace));
+    }
+    ASSERT_TRUE(w.sim.RunUntilDone(WhenAll(w.sim.runtime(), std::move(all))).has_value());
+    EXPECT_FALSE(w.HasWal(1)) << collectors;
+  }
+}
+
 TEST(Collector, ADryRunWritesNothing) {
   GcWorld w;
   w.Orphan(1);

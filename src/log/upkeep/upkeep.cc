@@ -209,6 +209,7 @@ Task<Result<model::PassEnd>> Upkeep::Impl::Collect(OpContext context, const JobL
                       sum(&CollectedRoot::all, kObjects), deleted, sum(&CollectedRoot::deleted, &CollectedRoot::Count::bytes),
                       sum(&CollectedRoot::waiting, kObjects), sum(&CollectedRoot::young, kObjects),
                       sum(&CollectedRoot::foreign, kObjects), report.holds.size(), report.overtaken));
+  LS_CO_TRY(report.deletion_status);
   co_return model::PassEnd::kDone;
 }
 

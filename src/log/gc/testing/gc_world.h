@@ -192,6 +192,7 @@ class GcWorld : public ReaderWorld {
   std::string PassText() { return Text(Pass()); }
   static std::string Text(const Result<CollectionReport>& report) {
     if (!report.ok()) return report.status().ToString();
+    if (!report->deletion_status.ok()) return report->deletion_status.ToString();
     const auto sum = [&](CollectedRoot::Count CollectedRoot::*count) {
       return std::to_string((report->wal.*count).objects + (report->compacted.*count).objects);
     };
