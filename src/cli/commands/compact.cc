@@ -120,7 +120,7 @@ class CompactRun {
     LS_ASSIGN(only_, environment_.FindStreams(deployment_, options_.streams));
     if (options_.dry_run) {
       LS_TRY(ExplainAll());
-      return kExitOk;
+      return worst_;
     }
     const Status status = thread_.Run(options_.watch ? Watch() : Once());
     const OpContext last_steps = OpContext().WithDeadline(environment_.runtime().Now() + std::chrono::seconds(10));
@@ -134,13 +134,13 @@ class CompactRun {
   }
 
  private:
-  LogGroups Groups() { return LogGroups(deployment_.catalog(), only_); }
-
   Task<Result<CompactionRound>> Round(OpContext context, bool drain) {
     const CompactionTold told = [this](const NamedLog& log, const CompactionOutcome& outcome) {
       thread_.Do([this, log, outcome] { Tell(log, outcome); });
     };
-    return CompactAll(environment_.runtime(), *compactor_, std::move(context), Groups(), drain, told);
+    const DamagedStreamSink damaged = [this](const Status& why) { thread_.Do([this, why] { TellDamaged(why); }); };
+    LogGroups groups(deployment_.catalog(), only_, damaged);
+    return CompactAll(environment_.runtime(), *compactor_, std::move(context), std::move(groups), drain, told);
   }
 
   Task<Status> Once() {
@@ -165,7 +165,7 @@ class CompactRun {
   }
 
   Status ExplainAll() {
-    LogGroups groups = Groups();
+    LogGroups groups(deployment_.catalog(), only_, [this](const Status& why) { TellDamaged(why); });
     while (true) {
       LS_ASSIGN(const std::vector<NamedLog> group, Wait(groups.Next(OpContext())));
       if (group.empty()) return OkStatus();
@@ -214,6 +214,11 @@ class CompactRun {
                             one.reason, log.stream_name(), log.partition, one.range.start.value(),
                             one.range.end.value()));
     }
+  }
+
+  void TellDamaged(const Status& why) {
+    worst_ = kExitCorrupt;
+    PrintError(why);
   }
 
   void Sum(const CompactionRound& round) {

@@ -98,7 +98,8 @@ class RetainRun {
       const Status status = why.With("stream", LogicalIdOf(stream).ToString());
       thread_.Do([this, status] { TellFailure(status); });
     };
-    return RetainAll(*retainer_, std::move(context), LogGroups(deployment_.catalog(), only_), std::move(told));
+    const DamagedStreamSink damaged = [this](const Status& why) { thread_.Do([this, why] { TellFailure(why); }); };
+    return RetainAll(*retainer_, std::move(context), LogGroups(deployment_.catalog(), only_, damaged), std::move(told));
   }
 
   Task<Status> Once() {

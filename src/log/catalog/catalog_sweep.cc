@@ -34,7 +34,8 @@ std::optional<std::int32_t> PartitionOfSuffix(std::string_view digits) {
 
 Task<Result<SweepReport>> CatalogSweep::Run(OpContext context, std::optional<StreamIdentifier> only) {
   Task<Status> sweep = only ? SweepNamespace(context, only->ns, only->name) : SweepAll(context);
-  const Status swept = co_await sweep;
+  const Status listed = co_await sweep;
+  const Status& swept = first_failure_.ok() ? listed : first_failure_;
   if (swept.ok()) co_return report_;
   co_return report_.dropped_streams == 0 ? swept : HalfDone(swept);
 }
@@ -66,16 +67,17 @@ Task<Status> CatalogSweep::SweepNamespace(OpContext context, std::string ns, std
       if (!CheckStreamName(id.ns, id.name).ok()) continue;
       const bool topic = only && IsTopicStreamName(id.name) && TopicOfStreamName(id.name) == *only;
       if (only && id.name != *only && !topic) continue;
-      LS_CO_ASSIGN(const StreamConfigRecord tombstone, DecodeStreamConfig(record.value.text(), record.key));
-      if (!tombstone.purge_requested) continue;
-      ++report_.dropped_streams;
-      Task<Status> sweep = SweepStream(context, std::move(id));
-      LS_CO_TRY(co_await sweep);
+      Task<Status> sweep = SweepStream(context, std::move(id), record);
+      const Status swept = co_await sweep;
+      if (first_failure_.ok()) first_failure_ = swept;
     }
   }
 }
 
-Task<Status> CatalogSweep::SweepStream(OpContext context, StreamIdentifier id) {
+Task<Status> CatalogSweep::SweepStream(OpContext context, StreamIdentifier id, MetadataRecord tombstone) {
+  LS_CO_ASSIGN(const StreamConfigRecord dropped, DecodeStreamConfig(tombstone.value.text(), tombstone.key));
+  if (!dropped.purge_requested) co_return OkStatus();
+  ++report_.dropped_streams;
   StreamDrop drop(access_, id, NoWaiting());
   Task<Result<StreamDropped>> finish = drop.Finish(context);
   const Result<StreamDropped> finished = co_await finish;

@@ -16,18 +16,20 @@ class CatalogSweep {
  public:
   explicit CatalogSweep(CatalogAccess access) : access_(access) {}
 
-  /// One stream or topic, or all of all namespaces. Errors: indeterminate once there was a dropped stream to look at.
+  /// One stream or topic, or all of all namespaces; one that fails stops no other.
+  /// Errors: the first one, as indeterminate once there was a dropped stream to look at.
   Task<Result<SweepReport>> Run(OpContext context, std::optional<StreamIdentifier> only);
 
  private:
   Task<Status> SweepAll(OpContext context);
   Task<Status> SweepNamespace(OpContext context, std::string ns, std::optional<std::string> only);
-  Task<Status> SweepStream(OpContext context, StreamIdentifier id);
+  Task<Status> SweepStream(OpContext context, StreamIdentifier id, MetadataRecord tombstone);
   Task<Status> SweepPartitions(OpContext context, StreamIdentifier id, std::string first, std::string end,
                                std::string prefix);
 
   CatalogAccess access_;
   SweepReport report_;
+  Status first_failure_;  ///< of one stream
 };
 
 }  // namespace lakestream

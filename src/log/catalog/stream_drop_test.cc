@@ -174,6 +174,16 @@ TEST(StreamDrop, ASweepThatStopsHalfWaySaysSo) {
   EXPECT_GT(calls, 20);
 }
 
+TEST(StreamDrop, ADamagedTombstoneStopsTheSweepOfNoOther) {
+  CatalogWorld world(1, /*shards=*/1);
+  const std::vector<LogId> logs = CreateWithEntries(world);
+  world.Put(StreamTombstoneKey("default", "before"), "{");
+  world.PutTombstone("default", "orders");
+  const Status swept = world.sim.Run(world.catalog.Sweep(OpContext())).status();
+  EXPECT_NE(swept.message().find("default/before"), std::string_view::npos) << swept.ToString();
+  ExpectGone(world, logs);
+}
+
 TEST(StreamDrop, ACrashAtAnyCallIsFinishedByASweep) {
   for (int calls = 6;; ++calls) {
     SCOPED_TRACE(calls);

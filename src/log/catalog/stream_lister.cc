@@ -75,7 +75,12 @@ Task<Result<std::vector<StreamListing>>> StreamLister::Next(OpContext context) {
       continue;
     }
     for (const MetadataRecord& record : *records) {
-      LS_CO_ASSIGN(std::optional<StreamListing> listing, Decoded(record, ns_));
+      Result<std::optional<StreamListing>> decoded = Decoded(record, ns_);
+      if (!decoded.ok() && damaged_) {
+        damaged_(decoded.status());
+        continue;
+      }
+      LS_CO_ASSIGN(std::optional<StreamListing> listing, std::move(decoded));
       if (listing) listings.push_back(*std::move(listing));
     }
   }

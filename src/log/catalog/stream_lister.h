@@ -1,7 +1,9 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "format/log_records.h"
@@ -26,11 +28,17 @@ class RecordPages {
   bool ended_ = false;
 };
 
+/// Is told why a stream is left out: its records cannot be read, or do not fit together.
+using DamagedStreamSink = std::function<void(const Status&)>;
+
 /// Goes through streams in bounded memory. Not a snapshot: a stream that is made or dropped meanwhile may be missed or
 /// seen. Ordered by identity where all keys are in one shard, as on LMDB. Thread safety: none.
 class StreamLister {
  public:
   StreamLister(MetadataStore& meta, std::optional<std::string> ns);
+
+  /// From now on a config that cannot be read is told of there, and is no error of Next.
+  void PassOverDamaged(DamagedStreamSink sink) { damaged_ = std::move(sink); }
 
   /// At most 1000 streams; none at the end.
   Task<Result<std::vector<StreamListing>>> Next(OpContext context);
@@ -43,6 +51,7 @@ class StreamLister {
   std::vector<std::string> waiting_;       ///< namespaces that come next, the last one first
   std::string ns_;
   std::optional<RecordPages> streams_;  ///< of ns_
+  DamagedStreamSink damaged_;
 };
 
 /// How a config is listed.

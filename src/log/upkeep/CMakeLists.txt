@@ -4,5 +4,5 @@ lakestream_library(log_upkeep
   PRIVATE_DEPS fmt::fmt)
 
 lakestream_test(log_upkeep
-  SOURCES failing_logs_test.cc job_loop_test.cc
-  DEPS log_upkeep runtime_sim)
+  SOURCES failing_logs_test.cc job_loop_test.cc log_groups_test.cc
+  DEPS log_upkeep meta_memory runtime_sim)

@@ -10,9 +10,11 @@ namespace lakestream {
 
 std::string NamedLog::stream_name() const { return LogicalIdOf(*stream).ToString(); }
 
-LogGroups::LogGroups(StreamCatalog& catalog, std::vector<StreamIdentifier> only)
-    : catalog_(&catalog), only_(std::move(only)) {
-  if (only_.empty()) lister_ = catalog.ListStreams();
+LogGroups::LogGroups(StreamCatalog& catalog, std::vector<StreamIdentifier> only, DamagedStreamSink damaged)
+    : catalog_(&catalog), only_(std::move(only)), damaged_(std::move(damaged)) {
+  if (!only_.empty()) return;
+  lister_ = catalog.ListStreams();
+  lister_->PassOverDamaged(damaged_);
 }
 
 void LogGroups::Take(StreamMetadata stream) {
@@ -35,6 +37,10 @@ Task<Result<bool>> LogGroups::LoadMore(OpContext context) {
     if (listing.state != LifecycleState::kActive) continue;
     Result<StreamMetadata> stream = co_await catalog_->LoadStream(context, listing.id);
     if (stream.status().code() == StatusCode::kNotFound) continue;  // dropped meanwhile
+    if (stream.status().code() == StatusCode::kCorrupt) {
+      damaged_(stream.status());
+      continue;
+    }
     LS_CO_TRY(stream.status());
     Take(*std::move(stream));
   }

@@ -29,8 +29,9 @@ class LogGroups {
  public:
   static constexpr std::size_t kMost = 1000;
 
-  /// `only`: none for all streams; one that is named twice is taken once. The catalog outlives this.
-  LogGroups(StreamCatalog& catalog, std::vector<StreamIdentifier> only);
+  /// `only`: none for all streams; one that is named twice is taken once. Of all streams, those that are damaged are
+  /// told of and left out. The catalog outlives this.
+  LogGroups(StreamCatalog& catalog, std::vector<StreamIdentifier> only, DamagedStreamSink damaged);
 
   /// Up to kMost logs; none at the end. Errors: not_found (of `only`), unavailable, corrupt.
   Task<Result<std::vector<NamedLog>>> Next(OpContext context);
@@ -41,6 +42,7 @@ class LogGroups {
 
   StreamCatalog* catalog_;
   std::vector<StreamIdentifier> only_;
+  DamagedStreamSink damaged_;
   std::size_t next_of_only_ = 0;
   std::set<StreamIdentifier> taken_of_only_;
   std::optional<StreamLister> lister_;  ///< none: `only_`

@@ -37,6 +37,12 @@ Status Named(const Status& status, const NamedLog& log) {
   return status.With("stream", log.stream_name()).With("partition", log.partition).With("log", log.log().value());
 }
 
+DamagedStreamSink WarnOfDamage(const JobLoop& job) {
+  return [&job](const Status& why) {
+    Log(LogLevel::kWarning, "a stream cannot be read and is left out", why.With("job", job.name()));
+  };
+}
+
 Task<Status> RunJob(JobLoop* job, OpContext context, std::stop_source* all) {
   Task<Status> run = job->Run(std::move(context));
   const Status status = co_await run;
@@ -132,7 +138,7 @@ void Upkeep::Impl::Tell(const NamedLog& log, const CompactionOutcome& outcome) {
 Task<Result<model::PassEnd>> Upkeep::Impl::Compact(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
   const CompactionTold told = [this](const NamedLog& log, const CompactionOutcome& outcome) { Tell(log, outcome); };
-  LogGroups all(deployment.catalog(), std::vector<StreamIdentifier>());
+  LogGroups all(deployment.catalog(), std::vector<StreamIdentifier>(), WarnOfDamage(job));
   Task<Result<CompactionRound>> pass = CompactAll(runtime, *compactor, std::move(context), std::move(all), false, told);
   LS_CO_ASSIGN(const CompactionRound round, co_await pass);
   {
@@ -161,7 +167,7 @@ Task<Result<model::PassEnd>> Upkeep::Impl::Retain(OpContext context, const JobLo
     Log(LogLevel::kWarning, "what a stream is to keep is not clear; it keeps all",
         why.With("stream", LogicalIdOf(stream).ToString()));
   };
-  LogGroups all(deployment.catalog(), std::vector<StreamIdentifier>());
+  LogGroups all(deployment.catalog(), std::vector<StreamIdentifier>(), WarnOfDamage(job));
   Task<Result<RetentionRound>> pass = RetainAll(*retainer, std::move(context), std::move(all), std::move(told));
   LS_CO_ASSIGN(const RetentionRound round, co_await pass);
   {
