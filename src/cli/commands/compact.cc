@@ -140,7 +140,11 @@ class CompactRun {
     };
     const DamagedStreamSink damaged = [this](const Status& why) { thread_.Do([this, why] { TellDamaged(why); }); };
     LogGroups groups(deployment_.catalog(), only_, damaged);
-    return CompactAll(environment_.runtime(), *compactor_, std::move(context), std::move(groups), drain, told);
+    CompactionRound round;
+    Task<Status> all =
+        CompactAll(environment_.runtime(), *compactor_, std::move(context), std::move(groups), drain, told, round);
+    LS_CO_TRY(co_await all);
+    co_return round;
   }
 
   Task<Status> Once() {

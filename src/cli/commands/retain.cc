@@ -99,7 +99,11 @@ class RetainRun {
       thread_.Do([this, status] { TellFailure(status); });
     };
     const DamagedStreamSink damaged = [this](const Status& why) { thread_.Do([this, why] { TellFailure(why); }); };
-    return RetainAll(*retainer_, std::move(context), LogGroups(deployment_.catalog(), only_, damaged), std::move(told));
+    LogGroups groups(deployment_.catalog(), only_, damaged);
+    RetentionRound round;
+    Task<Status> all = RetainAll(*retainer_, std::move(context), std::move(groups), std::move(told), round);
+    LS_CO_TRY(co_await all);
+    co_return round;
   }
 
   Task<Status> Once() {

@@ -98,12 +98,11 @@ void AddTo(RetentionRound* sum, const RetentionRound& round) {
   sum->failed += round.failed;
 }
 
-Task<Result<CompactionRound>> CompactAll(Runtime& runtime, Compactor& compactor, OpContext context, LogGroups groups,
-                                         bool drain, CompactionTold told) {
-  CompactionRound round;
+Task<Status> CompactAll(Runtime& runtime, Compactor& compactor, OpContext context, LogGroups groups, bool drain,
+                        CompactionTold told, CompactionRound& round) {
   while (true) {
     LS_CO_ASSIGN(const std::vector<NamedLog> group, co_await groups.Next(context));
-    if (group.empty()) co_return round;
+    if (group.empty()) co_return OkStatus();
     round.logs += static_cast<std::int64_t>(group.size());
     std::vector<LogId> logs;
     std::unordered_map<LogId, const NamedLog*> named;
@@ -127,11 +126,10 @@ Task<Result<CompactionRound>> CompactAll(Runtime& runtime, Compactor& compactor,
   }
 }
 
-Task<Result<RetentionRound>> RetainAll(Retainer& retainer, OpContext context, LogGroups groups, RetentionTold told) {
-  RetentionRound round;
+Task<Status> RetainAll(Retainer& retainer, OpContext context, LogGroups groups, RetentionTold told, RetentionRound& round) {
   while (true) {
     LS_CO_ASSIGN(const std::vector<NamedLog> group, co_await groups.Next(context));
-    if (group.empty()) co_return round;
+    if (group.empty()) co_return OkStatus();
     const GroupRules rules(group, told, &round);
     const RetentionObserver observer = [&](const RetentionOutcome& outcome) {
       Count(outcome, &round);

@@ -12,6 +12,7 @@
 #include "runtime/runtime.h"
 
 // A round takes each log of the groups once, or until nothing is left to do. Commands and background jobs make the same.
+// What it does is counted into `round` group by group, so that one that fails has still told what it did.
 
 namespace lakestream {
 
@@ -30,8 +31,8 @@ using CompactionTold = std::function<void(const NamedLog&, const CompactionOutco
 
 /// With `drain`, logs that have more to do are taken again until they have not. Errors: those of LogGroups::Next and
 /// Compactor::Pass, with outcomes for the logs that were done. What is referred to outlives the task.
-Task<Result<CompactionRound>> CompactAll(Runtime& runtime, Compactor& compactor, OpContext context, LogGroups groups,
-                                         bool drain, CompactionTold told);
+Task<Status> CompactAll(Runtime& runtime, Compactor& compactor, OpContext context, LogGroups groups, bool drain,
+                        CompactionTold told, CompactionRound& round);
 
 struct RetentionRound {
   std::int64_t logs = 0;
@@ -55,6 +56,6 @@ struct RetentionTold {
 
 /// Errors: those of LogGroups::Next and Retainer::Pass, with outcomes for the logs that were done. What is referred to
 /// outlives the task.
-Task<Result<RetentionRound>> RetainAll(Retainer& retainer, OpContext context, LogGroups groups, RetentionTold told);
+Task<Status> RetainAll(Retainer& retainer, OpContext context, LogGroups groups, RetentionTold told, RetentionRound& round);
 
 }  // namespace lakestream

@@ -139,11 +139,13 @@ Task<Result<model::PassEnd>> Upkeep::Impl::Compact(OpContext context, const JobL
   const MonotonicTime started = runtime.Now();
   const CompactionTold told = [this](const NamedLog& log, const CompactionOutcome& outcome) { Tell(log, outcome); };
   LogGroups all(deployment.catalog(), std::vector<StreamIdentifier>(), WarnOfDamage(job));
-  Task<Result<CompactionRound>> pass = CompactAll(runtime, *compactor, std::move(context), std::move(all), false, told);
-  LS_CO_ASSIGN(const CompactionRound round, co_await pass);
+  CompactionRound round;
+  Task<Status> pass = CompactAll(runtime, *compactor, std::move(context), std::move(all), false, told, round);
+  const Status passed = co_await pass;
   {
     const std::lock_guard lock(mutex);
     AddTo(&compaction, round);
+    LS_CO_TRY(passed);
     compacted_logs = round.logs;
     failing.EndPass(started);
   }
@@ -168,12 +170,14 @@ Task<Result<model::PassEnd>> Upkeep::Impl::Retain(OpContext context, const JobLo
         why.With("stream", LogicalIdOf(stream).ToString()));
   };
   LogGroups all(deployment.catalog(), std::vector<StreamIdentifier>(), WarnOfDamage(job));
-  Task<Result<RetentionRound>> pass = RetainAll(*retainer, std::move(context), std::move(all), std::move(told));
-  LS_CO_ASSIGN(const RetentionRound round, co_await pass);
+  RetentionRound round;
+  Task<Status> pass = RetainAll(*retainer, std::move(context), std::move(all), std::move(told), round);
+  const Status passed = co_await pass;
   {
     const std::lock_guard lock(mutex);
     AddTo(&retention, round);
   }
+  LS_CO_TRY(passed);
   LogPass(round.trimmed_logs + round.failed > 0, job, runtime.Now() - started,
           fmt::format("logs={} trimmed={} failed={} records={} bytes={} index_records={} files={} reclaimed_bytes={}",
                       round.logs, round.trimmed_logs, round.failed, round.records, round.bytes, round.index_records,
