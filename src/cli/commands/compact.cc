@@ -69,7 +69,7 @@ JsonValue OutcomeJson(const NamedLog& log, const CompactionOutcome& outcome) {
       json.Add("reason", JsonValue::String(model::PlanReasonName(outcome.decision.reason)));
       break;
     case Kind::kWaiting:
-      json.Add("owner", JsonValue::String(outcome.owner)).Add("pinned_bytes", JsonValue::Int(outcome.pinned_bytes));
+      json.Add("owner", JsonValue::String(outcome.owner));
       break;
     case Kind::kStuck:
       json.Add("error", JsonValue::String(outcome.status.message()))

@@ -88,7 +88,7 @@ struct CompactionOutcome {
   std::vector<QuarantinedRange> quarantined;  ///< those of the log, found in this pass or before
   std::string owner;                  ///< kWaiting: its session
   Status status;                      ///< kStuck
-  std::int64_t pinned_bytes = 0;      ///< kStuck, kWaiting: what the range keeps from being deleted, as far as known
+  std::int64_t pinned_bytes = 0;      ///< kStuck: payload bytes of all WAL objects that the log names, as far as known
   MonotonicTime retry_at{};           ///< kStuck
 };
 

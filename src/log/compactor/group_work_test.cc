@@ -234,7 +234,7 @@ TEST(GroupWork, OneLogsTroubleIsNobodyElses) {
     if (process.Outcome(log).kind != Kind::kStuck) continue;
     stuck.push_back(log);
     EXPECT_EQ(process.Outcome(log).status.code(), StatusCode::kResourceExhausted);
-    EXPECT_GT(process.Outcome(log).pinned_bytes, 0);
+    EXPECT_EQ(process.Outcome(log).pinned_bytes, 5 * 6 * 2'000) << "not only those of the range";
     EXPECT_EQ(world.Record(log), CompactorWorld::Idle(0));
     EXPECT_EQ(world.Entries(log), before.at(log));
   }
@@ -244,6 +244,16 @@ TEST(GroupWork, OneLogsTroubleIsNobodyElses) {
   ASSERT_TRUE(world.sim.RunFor(2s).ok());
   EXPECT_EQ((*process.Pass(stuck))->compacted, 1);
   ExpectAllCompacted(world, process, stuck, before);
+}
+
+TEST(GroupWork, ALogThatCannotEvenBePlannedIsNamedWithWhatItPins) {
+  CompactorWorld world;
+  const std::vector<LogId> logs = FillShared(world, 2, 3, 1'000);
+  world.PutMeta(logs[0], CompactionRecordKey(logs[0]), "no record");
+  CompactorProcess& process = world.AddProcess();
+  ASSERT_TRUE(process.Pass(logs).has_value());
+  EXPECT_EQ(process.Outcome(logs[0]).kind, Kind::kStuck);
+  EXPECT_EQ(process.Outcome(logs[0]).pinned_bytes, 2 * 3 * 1'000);
 }
 
 TEST(GroupWork, WithoutAStoreNothingIsLost) {

@@ -42,6 +42,7 @@ Task<void> LogJob::Advance(OpContext context) {
   }
   if (wants_files_) co_return;
   if (!over_) EndStuck(Unavailable("others keep changing a compaction record").With("log", log_.value()));
+  if (outcome_.kind == Kind::kStuck) outcome_.pinned_bytes = co_await PinnedBytes(shared_.parts.meta, context, log_);
   if (session_ == nullptr) co_return;
   if ((owns_ || unsettled_) && !Broken(Rule::kClaimStaysWithItsOwner)) co_return;
   Task<void> release = shared_.claims.Release(context, session_, log_);
@@ -393,7 +394,6 @@ void LogJob::End(Kind kind) {
 void LogJob::EndStuck(const Status& why) {
   End(Kind::kStuck);
   outcome_.status = why;
-  outcome_.pinned_bytes = decision_.pinned_bytes;
 }
 
 void LogJob::EndCompacted(const CompactionRecord& record) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/broken_rule.h"
+#include "base/checked.h"
 #include "base/try.h"
 #include "format/index_key.h"
 
@@ -96,6 +97,23 @@ Task<Result<model::RangeCheck::Answer>> CheckRange(MetadataStore& meta, OpContex
     cursor = std::move(page.next);
   }
   co_return check.Finish();
+}
+
+Task<std::int64_t> PinnedBytes(MetadataStore& meta, OpContext context, LogId log) {
+  const KeyRange keys = IndexRange(log, FirstIndexKey(log), LastIndexKey(log));
+  std::int64_t bytes = 0;
+  std::optional<std::string> cursor = "";
+  while (cursor) {
+    Result<ScanPage> page = co_await meta.Scan(context, keys, *cursor, kRecordsPerPage);
+    if (!page.ok()) break;
+    for (const MetadataRecord& stored : page->records) {
+      const Result<Decoded> decoded = Decode(stored);
+      if (!decoded.ok() || decoded->plan.kind != FileType::kRaw) continue;
+      bytes = CheckedAdd(bytes, decoded->plan.region_bytes).value_or(bytes);
+    }
+    cursor = std::move(page->next);
+  }
+  co_return bytes;
 }
 
 }  // namespace lakestream

@@ -25,4 +25,8 @@ Task<Result<model::RangeCheck::Answer>> CheckRange(MetadataStore& meta, OpContex
                                                    CompactionRange range, std::int64_t cumulative_after,
                                                    Offset trim_marker);
 
+/// The payload bytes of all WAL objects that the log's RAW records name, those of other logs in them too: what cannot be
+/// deleted while it is not compacted. Records that cannot be read, now or at all, are left out.
+Task<std::int64_t> PinnedBytes(MetadataStore& meta, OpContext context, LogId log);
+
 }  // namespace lakestream
