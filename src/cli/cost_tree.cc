@@ -121,11 +121,14 @@ JsonValue RequestCostTree(const std::vector<model::ProcessRequests>& processes, 
   JsonValue together = JsonValue::Object();
   together.Add("puts", JsonValue::Int(cost.puts))
       .Add("gets", JsonValue::Int(cost.gets))
+      .Add("written_bytes", JsonValue::Int(cost.written_bytes))
+      .Add("read_bytes", JsonValue::Int(cost.read_bytes))
       .Add("usd_so_far", Number(cost.so_far))
       .Add("usd_an_hour", Number(cost.an_hour))
       .Add("usd_a_month", Number(cost.an_hour * model::kHoursAMonth))
       .Add("appended_bytes", JsonValue::Int(cost.appended_bytes))
       .Add("puts_per_gib", Number(model::PerGiB(static_cast<double>(cost.puts), cost.appended_bytes)))
+      .Add("gets_per_gib", Number(model::PerGiB(static_cast<double>(cost.gets), cost.appended_bytes)))
       .Add("usd_per_gib", Number(model::PerGiB(cost.so_far, cost.appended_bytes)));
   JsonValue json = JsonValue::Object();
   json.Add("prices", PricesTree(prices))

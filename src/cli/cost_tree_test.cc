@@ -40,6 +40,8 @@ TEST(CostTree, OfRequests) {
   model::ProcessRequests process;
   process.seconds = 100;
   process.appended_bytes = kGiB / 4;
+  process.written_bytes = 7;
+  process.read_bytes = 3;
   process.ops = {{"wal", "put", model::RequestClass::kPut, 1000}};
   model::StorePrices prices;
   prices.per_1000_puts = 1;
@@ -48,8 +50,8 @@ TEST(CostTree, OfRequests) {
             R"([{"root":"wal","op":"put","billed_as":"put","requests":2000,"a_second":20,"usd_an_hour":72,)"
             R"("usd_a_month":52560}])");
   EXPECT_EQ(DumpJson(*tree.Find("together")),
-            R"({"puts":2000,"gets":0,"usd_so_far":2,"usd_an_hour":72,"usd_a_month":52560,"appended_bytes":536870912,)"
-            R"("puts_per_gib":4000,"usd_per_gib":4})");
+            R"({"puts":2000,"gets":0,"written_bytes":14,"read_bytes":6,"usd_so_far":2,"usd_an_hour":72,)"
+            R"("usd_a_month":52560,"appended_bytes":536870912,"puts_per_gib":4000,"gets_per_gib":0,"usd_per_gib":4})");
   EXPECT_EQ(DumpJson(*tree.Find("processes")) + DumpJson(*tree.Find("observed_seconds")), "2100");
 }
 

@@ -37,6 +37,10 @@ Result<model::ProcessRequests> RequestsOf(const std::vector<MetricSample>& sampl
       process.seconds = sample.value;
     } else if (sample.name == "lakestream_writer_bytes_total") {
       LS_ASSIGN(process.appended_bytes, Counted(sample, kMostBytes));
+    } else if (sample.name == "lakestream_objects_bytes_total") {
+      std::int64_t& sum = sample.Label("op") == "get" ? process.read_bytes : process.written_bytes;
+      LS_ASSIGN(const std::int64_t bytes, Counted(sample, kMostBytes - static_cast<double>(sum)));
+      sum += bytes;
     } else if (sample.name == "lakestream_objects_calls_total") {
       const std::string op(sample.Label("op"));
       const std::optional<model::RequestClass> of = model::ClassOfRequest(op);

@@ -22,12 +22,17 @@ TEST(ProcessRequests, TakesWhatAProcessServes) {
   put.answers[static_cast<std::size_t>(StatusCode::kOk)] = 5;
   put.answers[static_cast<std::size_t>(StatusCode::kUnavailable)] = 2;
   stats.compacted.ops[static_cast<std::size_t>(ObjectOp::kHead)].answers[0] = 3;
+  put.bytes = 90;
+  stats.compacted.ops[static_cast<std::size_t>(ObjectOp::kAppend)].bytes = 9;
+  stats.compacted.ops[static_cast<std::size_t>(ObjectOp::kGet)].bytes = 40;
   FamilyList families;
   AddDeployment(stats, &families);
   const Result<model::ProcessRequests> process = Read(prometheus::TextSerializer().Serialize(families.Take()));
   ASSERT_TRUE(process.ok()) << process.status().ToString();
   EXPECT_DOUBLE_EQ(process->seconds, 2.5);
   EXPECT_EQ(process->appended_bytes, 77);
+  EXPECT_EQ(process->written_bytes, 99);
+  EXPECT_EQ(process->read_bytes, 40);
   EXPECT_EQ(process->ops.size(), kObjectOps.size() * 2) << "the price of each operation is known";
   std::int64_t puts = 0;
   std::int64_t heads = 0;

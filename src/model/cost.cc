@@ -64,6 +64,8 @@ ObservedCost CostOfProcesses(const std::vector<ProcessRequests>& processes, cons
   std::map<std::pair<std::string, std::string>, ObservedCost::Op> ops;
   for (const ProcessRequests& process : processes) {
     cost.appended_bytes += process.appended_bytes;
+    cost.written_bytes += process.written_bytes;
+    cost.read_bytes += process.read_bytes;
     for (const ProcessRequests::Op& one : process.ops) {
       if (one.requests == 0) continue;
       const auto requests = static_cast<double>(one.requests);

@@ -49,6 +49,8 @@ struct ProcessRequests {
   double seconds = 0;  ///< greater than 0
   std::vector<Op> ops;
   std::int64_t appended_bytes = 0;  ///< payload that was acknowledged
+  std::int64_t written_bytes = 0;   ///< of objects, to both roots
+  std::int64_t read_bytes = 0;
 };
 
 /// What several processes cost together, at the rates at which each has worked.
@@ -67,6 +69,8 @@ struct ObservedCost {
   std::int64_t puts = 0;  ///< of class kPut
   std::int64_t gets = 0;
   std::int64_t appended_bytes = 0;
+  std::int64_t written_bytes = 0;
+  std::int64_t read_bytes = 0;
 };
 ObservedCost CostOfProcesses(const std::vector<ProcessRequests>& processes, const StorePrices& prices);
 
