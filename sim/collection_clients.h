@@ -16,7 +16,7 @@ Task<void> RunRetainer(World& world, Process& process, int client);
 /// Holds collections up for a while, again and again.
 Task<void> RunHolder(World& world, Process& process, int client);
 
-/// With all processes alive, no more faults and nothing to compact: as many passes as everything takes that nobody names.
+/// With all processes alive, no faults, no holds and nothing to compact: as many passes as everything takes that nobody names.
 void CollectAll(World& world);
 
 /// Releases the holds that were left by who died, or had no answer.

@@ -39,11 +39,12 @@ class Fsck(TestCase):
         self.ok("trim", "s", "--partition", "0", "--before", "2")
         for deep in ([], ["--deep"]):
             kinds, report = self.fsck(*deep)
-            self.assertEqual(kinds, [])
+            self.assertEqual(kinds, ["trimmed_records"])
             self.assertEqual(report["objects"], len(self.objects()))
             self.assertEqual((report["logs"], report["sections"]), (2, report["index_records"]))
             size = sum(os.path.getsize(path) for path in self.objects())
             self.assertEqual(report["bytes_read"], size if deep else 0)
+        self.ok("retain")
         text = self.ok("fsck").decode()
         self.assertRegex(text, r"^\d+ records \(\d+ index records? of 2 logs\) and \d+ objects? .*: nothing is damaged\n$")
 

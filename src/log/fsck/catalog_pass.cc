@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <utility>
+#include <variant>
 
 #include "format/catalog_records.h"
 #include "format/compaction_record.h"
@@ -45,6 +47,14 @@ Status CheckBinding(LogId log, const std::string& mapping_name, const ReadAnswer
   if (bound.log != log) return Corrupt("the name is bound to another log id").With("bound_to", bound.log.value());
   if (bound.tombstone) return Corrupt("the name's log id is retired");
   return OkStatus();
+}
+
+/// How long the log was at least when the record was written; nothing where it says that the log is deleted.
+std::optional<Offset> ReachOf(const CompactionRecord& record) {
+  if (const auto* idle = std::get_if<CompactionIdle>(&record.state)) return idle->next;
+  if (const auto* working = std::get_if<CompactionWorking>(&record.state)) return working->range.end;
+  if (const auto* installing = std::get_if<CompactionInstalling>(&record.state)) return installing->range.end;
+  return std::nullopt;
 }
 
 class CatalogPass {
@@ -109,6 +119,10 @@ class CatalogPass {
         return CheckFence(record);
       case RecordKind::kWriteLease:
         return CheckLease(record);
+      case RecordKind::kCompaction:
+        return CheckCompaction(record);
+      case RecordKind::kCollectionResult:
+        return CheckCandidates(record);
       case RecordKind::kCompactionClaim:
         return CheckClaim(record);
       case RecordKind::kStreamConfig:
@@ -131,7 +145,6 @@ class CatalogPass {
       co_return OkStatus();
     }
     ReportUnreadable(record, DescribeRecord(record.key, record.value.span()).damage);
-    if (kind == RecordKind::kCompaction) job_.SeeLogId(*LogOfCompactionRecordKey(record.key), record.key);
     if (kind == RecordKind::kLogIdMapping) {
       const Result<LogMappingRecord> mapping = DecodeLogMapping(record.value.text(), record.key);
       if (mapping.ok()) job_.SeeLogId(mapping->log, record.key);
@@ -160,7 +173,9 @@ class CatalogPass {
       const Result<EntryIndex> index = DecodeEntryIndex(answers[2]->value.span(), answers[2]->key);
       // What cannot be read is told with the index.
       if (!key.ok() || !index.ok()) co_return OkStatus();
-      LS_CO_ASSIGN(last, model::SpanOf(*key, *index));
+      const Result<model::IndexSpan> span = model::SpanOf(*key, *index);
+      if (!span.ok()) co_return OkStatus();
+      last = *span;
       parquet = index->file_type == FileType::kParquet;
     }
     if (model::JudgeMarker(*marker, last, parquet) == model::MarkerFlaw::kNone) co_return OkStatus();
@@ -214,6 +229,47 @@ class CatalogPass {
     if (!token) ReportUnreadable(record, Corrupt("a lease's value is not its token"));
     if (!record.ephemeral) {
       job_.Report(Finding(FindingKind::kLeaseWithoutSession).With("record", record.key).With("log", log.value()));
+    }
+    co_return OkStatus();
+  }
+
+  Task<Status> CheckCompaction(const MetadataRecord& record) {
+    const LogId log = *LogOfCompactionRecordKey(record.key);
+    job_.SeeLogId(log, record.key);
+    const Result<CompactionRecord> compaction = DecodeCompactionRecord(record.value.text(), log);
+    ReportUnreadable(record, compaction.status());
+    if (!compaction.ok()) co_return OkStatus();
+    // The fence last: a log only grows until it has one.
+    const Partition partition = Partition::OfLog(log);
+    std::vector<ReadRequest> requests;
+    requests.push_back(ReadRequest{partition, LastIndexKey(log), KeyComparison::kFloor});
+    requests.push_back(ReadRequest{partition, WriteFenceKey(log), KeyComparison::kEqual});
+    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job_.meta.Read(job_.context, std::move(requests)));
+    const bool indexed = answers[0] && IsIndexKeyOf(answers[0]->key, log);
+    const Result<IndexKey> last = indexed ? IndexKey::Decode(answers[0]->key) : IndexKey();
+    const std::optional<Offset> reach = ReachOf(*compaction);
+    if (answers[1] || !last.ok() || (reach && *reach <= last->end)) co_return OkStatus();
+    Finding finding(FindingKind::kCompactionRecord);
+    finding.With("log", log.value()).With("state", CompactionStateName(*compaction));
+    if (reach) finding.With("reaches", reach->value()).With("log_ends", last->end.value());
+    job_.Report(finding);
+    co_return OkStatus();
+  }
+
+  /// Of the result of a pass of collection. Each record of candidates is decoded by itself.
+  Task<Status> CheckCandidates(const MetadataRecord& record) {
+    const Result<CollectionResultRecord> result = DecodeCollectionResult(record.value.text(), record.key);
+    ReportUnreadable(record, result.status());
+    const Partition home = Partition::Named(kCollectionPartition);
+    for (std::int32_t i = 0; result.ok() && i < result->records; ++i) {
+      const std::string key = CandidatesKey(result->pass, i);
+      LS_CO_ASSIGN(const ReadAnswer candidates, co_await job_.Get(home, key));
+      if (candidates) continue;
+      // Only those of the last result have to stay.
+      const std::string behind_all = CollectionResultKey(std::numeric_limits<std::int64_t>::max());
+      LS_CO_ASSIGN(const ReadAnswer last, co_await job_.meta.Floor(job_.context, home, behind_all));
+      if (last && last->key == record.key) job_.Report(Finding(FindingKind::kLostCandidates).With("record", key));
+      break;
     }
     co_return OkStatus();
   }

@@ -7,7 +7,6 @@
 #include "format/compaction_record.h"
 #include "format/file_index.h"
 #include "format/index_key.h"
-#include "format/log_records.h"
 #include "model/read_plan.h"
 
 namespace lakestream {
@@ -49,9 +48,19 @@ Task<Status> CheckRows(FsckJob& job, const CompactedPlace& place, CompanionPtr r
 struct Looked {
   Status mismatch;
   Status damaged;  ///< of its rows; only with `deep`
+  CompanionPtr rows;  ///< null where they cannot be read
 };
 
-Task<Looked> LookAtFile(FsckJob& job, LogId log, IndexRecordPtr record, std::size_t i) {
+/// The record's own sizes do not tell where a file in its middle begins.
+Status CheckSizesGoOn(const Companion& before, const Companion& rows) {
+  const std::int64_t expected = before.HeaderOf(before.rows() - 1).cumulative_size;
+  const LogEntryHeader first = rows.HeaderOf(0);
+  if (first.cumulative_size - first.entry_size == expected) return OkStatus();
+  return Corrupt("the sizes of a companion do not go on where those of the one before end").With("expected", expected);
+}
+
+/// `before`: the rows of the record's file before, or null.
+Task<Looked> LookAtFile(FsckJob& job, LogId log, IndexRecordPtr record, std::size_t i, CompanionPtr before) {
   Looked looked;
   Task<Result<CompactedPlace>> find = job.compacted_files.Find(job.context, log, record, i);
   const Result<CompactedPlace> place = co_await find;
@@ -75,6 +84,8 @@ Task<Looked> LookAtFile(FsckJob& job, LogId log, IndexRecordPtr record, std::siz
                           .With("companion_rows", (*rows)->rows());
     co_return looked;
   }
+  looked.rows = *rows;
+  if (before) looked.mismatch = CheckSizesGoOn(*before, **rows);
   if (job.options.deep) {
     Task<Status> check = CheckRows(job, *place, *rows, *tail);
     looked.damaged = co_await check;
@@ -86,33 +97,37 @@ bool SaysOfTheObject(StatusCode code) {
   return code == StatusCode::kCorrupt || code == StatusCode::kUnimplemented || code == StatusCode::kResourceExhausted;
 }
 
+Finding OfFile(FindingKind kind, LogId log, const IndexRecord& record, std::size_t i, Offset to, std::string_view why) {
+  return Finding(kind)
+      .With("record", record.key)
+      .With("object", record.files->files[i].name)
+      .With("log", log.value())
+      .With("from", record.files->BaseOffset(i, record.span.start).value())
+      .With("to", to.value())
+      .With("why", why);
+}
+
 /// Tells what is wrong with a file, where the record that names it still stands.
-Task<Status> ReportFile(FsckJob& job, LogId log, IndexRecordPtr record, std::int64_t version, std::string file,
+Task<Status> ReportFile(FsckJob& job, LogId log, IndexRecordPtr record, std::int64_t version, std::size_t i,
                         Looked looked) {
   const Status why = looked.mismatch.ok() ? looked.damaged : looked.mismatch;
   const bool missing = why.code() == StatusCode::kNotFound;
   if (!missing && !SaysOfTheObject(why.code())) co_return why;
-  const Partition partition = Partition::OfLog(log);
-  std::vector<ReadRequest> requests;
-  requests.push_back(ReadRequest{partition, record->key, KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, TrimMarkerKey(log), KeyComparison::kEqual});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job.meta.Read(job.context, std::move(requests)));
-  if (!answers[0] || answers[0]->version != version) co_return OkStatus();
-  bool trimmed = false;
-  if (answers[1]) {
-    const Result<Offset> marker = DecodeTrimMarker(answers[1]->value.text(), answers[1]->key);
-    trimmed = marker.ok() && record->span.end <= *marker;
-  }
   FindingKind kind = looked.mismatch.ok() ? FindingKind::kDamagedObject : FindingKind::kSectionMismatch;
-  // Files go before the records that name them.
-  if (missing) kind = trimmed ? FindingKind::kTrimmedRecordLacksObject : FindingKind::kMissingObject;
-  Finding finding(kind);
-  finding.With("record", record->key)
-      .With("object", file)
-      .With("log", log.value())
-      .With("from", record->span.start.value())
-      .With("to", record->span.end.value());
-  job.Report(finding.With("why", why.message()));
+  if (missing) kind = FindingKind::kMissingObject;
+  const Offset end = record->files->files[i].last_offset + 1;
+  Task<Status> report =
+      job.ReportOfEntries(OfFile(kind, log, *record, i, end, why.message()), log, record->key, version, end);
+  co_return co_await report;
+}
+
+/// A compaction leaves out what is trimmed, and nothing else.
+Task<Status> CheckLeftOut(FsckJob& job, LogId log, IndexRecordPtr record, std::int64_t version, Offset first_row) {
+  Task<Result<std::optional<Offset>>> look = job.MarkerBeside(log, record->key, version);
+  LS_CO_ASSIGN(const std::optional<Offset> marker, co_await look);
+  if (!marker || first_row <= *marker) co_return OkStatus();
+  job.Report(OfFile(FindingKind::kSectionMismatch, log, *record, 0, first_row,
+                    "a compacted file begins behind an entry that is not trimmed"));
   co_return OkStatus();
 }
 
@@ -136,23 +151,19 @@ Task<Status> MarkRecord(FsckJob& job, const MetadataRecord& stored) {
   const Result<LogHome> home = co_await find;
   if (home.status().code() == StatusCode::kNotFound || SaysOfTheObject(home.status().code())) co_return OkStatus();
   LS_CO_TRY(home.status());
-  const bool installing = std::holds_alternative<CompactionInstalling>(record->state);
+  const auto* const installing = std::get_if<CompactionInstalling>(&record->state);
   for (const std::string& file : files) {
     const std::string path = home->directory + "/" + file;
     MarkFile(job, path);
-    if (!installing) continue;
+    if (installing == nullptr) continue;
     for (const std::string& key : {path, CompanionNameOf(path)}) {
       Task<Result<bool>> look = IsThere(job, key);
       LS_CO_ASSIGN(const bool there, co_await look);
       if (there) continue;
-      Task<Result<bool>> again = job.StillStands(Partition::OfLog(*log), stored.key, stored.version);
-      LS_CO_ASSIGN(const bool stands, co_await again);
-      if (stands) {
-        job.Report(Finding(FindingKind::kMissingObject)
-                       .With("record", stored.key)
-                       .With("object", key)
-                       .With("log", log->value()));
-      }
+      Finding finding(FindingKind::kMissingObject);
+      finding.With("record", stored.key).With("object", key).With("log", log->value());
+      Task<Status> report = job.ReportOfEntries(std::move(finding), *log, stored.key, stored.version, installing->range.end);
+      LS_CO_TRY(co_await report);
     }
   }
   co_return OkStatus();
@@ -193,12 +204,17 @@ Task<Status> CheckCompactedRecord(FsckJob& job, MetadataRecord stored) {
   LS_CO_ASSIGN(const IndexRecordPtr record, DecodeIndexRecord(stored));
   LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(stored.key));
   LS_CO_TRY(record->files.status());
+  CompanionPtr before;
   for (std::size_t i = 0; i < record->files->files.size(); ++i) {
-    Task<Looked> look = LookAtFile(job, key.log, record, i);
+    Task<Looked> look = LookAtFile(job, key.log, record, i, before);
     Looked looked = co_await look;
+    before = looked.rows;
+    if (i == 0 && looked.rows && looked.rows->start() > record->span.start) {
+      Task<Status> left_out = CheckLeftOut(job, key.log, record, stored.version, looked.rows->start());
+      LS_CO_TRY(co_await left_out);
+    }
     if (looked.mismatch.ok() && looked.damaged.ok()) continue;
-    Task<Status> report =
-        ReportFile(job, key.log, record, stored.version, record->files->files[i].name, std::move(looked));
+    Task<Status> report = ReportFile(job, key.log, record, stored.version, i, std::move(looked));
     LS_CO_TRY(co_await report);
   }
   co_return OkStatus();

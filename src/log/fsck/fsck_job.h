@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "format/collection_records.h"
+#include "format/log_records.h"
 #include "log/fsck/fsck.h"
 #include "log/fsck/name_table.h"
 #include "log/fsck/section_table.h"
@@ -14,6 +15,13 @@
 #include "log/reader/compacted_files.h"
 
 namespace lakestream {
+
+/// 0 where there is none; a marker that cannot be read is told with its own record.
+inline Offset MarkerOf(const ReadAnswer& answer) {
+  if (!answer) return Offset(0);
+  const Result<Offset> marker = DecodeTrimMarker(answer->value.text(), answer->key);
+  return marker.ok() ? *marker : Offset(0);
+}
 
 /// What the parts of one check share. They run one after another.
 struct FsckJob {
@@ -73,6 +81,31 @@ struct FsckJob {
     Task<Result<ReadAnswer>> get = meta.Get(context, std::move(partition), std::move(key));
     LS_CO_ASSIGN(const ReadAnswer answer, co_await get);
     co_return answer && answer->version == version;
+  }
+
+  /// The log's trim marker now; nothing where the record of it is not there any more as it was read.
+  Task<Result<std::optional<Offset>>> MarkerBeside(LogId log, std::string key, std::int64_t version) {
+    const Partition partition = Partition::OfLog(log);
+    std::vector<ReadRequest> requests;
+    requests.push_back(ReadRequest{partition, std::move(key), KeyComparison::kEqual});
+    requests.push_back(ReadRequest{partition, TrimMarkerKey(log), KeyComparison::kEqual});
+    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(context, std::move(requests)));
+    std::optional<Offset> marker;
+    if (answers[0] && answers[0]->version == version) marker = MarkerOf(answers[1]);
+    co_return marker;
+  }
+
+  /// Tells of damage to the entries up to `end` that a record stands for, where it still stands. Of entries that are
+  /// trimmed it is a note: nobody reads them, and their files go before their records.
+  Task<Status> ReportOfEntries(Finding finding, LogId log, std::string key, std::int64_t version, Offset end) {
+    Task<Result<std::optional<Offset>>> look = MarkerBeside(log, std::move(key), version);
+    LS_CO_ASSIGN(const std::optional<Offset> marker, co_await look);
+    if (!marker) co_return OkStatus();
+    const bool missing = finding.kind == FindingKind::kMissingObject;
+    const FindingKind note = missing ? FindingKind::kTrimmedRecordLacksObject : FindingKind::kTrimmedRecordIsDamaged;
+    if (end <= *marker) finding.kind = note;
+    Report(finding);
+    co_return OkStatus();
   }
 
   Runtime& runtime;

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "format/catalog_records.h"
+#include "format/collection_records.h"
 #include "format/compaction_record.h"
 #include "log/catalog/stream_catalog.h"
 #include "log/reader/testing/compacted_world.h"
@@ -132,6 +133,7 @@ class FsckWorld : public CompactedWorld {
                                         IndexKey{a, draft.end, draft.cumulative_size}, EncodeEntryIndex(*index)};
     PutCompaction(record);
   }
+  void PutIdle(std::int64_t next) { PutCompaction(CompactionRecord{CompactionIdle{Offset(next)}, {}, {}}); }
   void Age(Duration by) { ASSERT_TRUE(sim.RunFor(by).ok()); }
 
   LogId a;
@@ -269,9 +271,9 @@ std::vector<Case> ObjectCases() {
 std::vector<Case> CompactedCases() {
   return {
     {FindingKind::kMissingObject, "OfACompactedFile",
-     [](W& w) { w.RemoveCompacted(w.CompactA().PathOf(1)); }, "object=lks-2.parquet log=A from=0 to=6 why="},
+     [](W& w) { w.RemoveCompacted(w.CompactA().PathOf(1)); }, "object=lks-2.parquet log=A from=3 to=6 why="},
     {FindingKind::kMissingObject, "OfACompanion", [](W& w) { w.RemoveCompacted(w.CompactA().CompanionOf(0)); },
-     "object=lks-1.parquet log=A from=0 to=6 why="},
+     "object=lks-1.parquet log=A from=0 to=3 why="},
     {FindingKind::kMissingObject, "ThatACompactionIsAboutToInstall",
      [](W& w) {
        const CompactedDraft draft = w.Draft(w.a, 0, 6, {});
@@ -285,7 +287,7 @@ std::vector<Case> CompactedCases() {
        const CompactedDraft draft = w.CompactA();
        w.PutCompacted(draft.CompanionOf(0), w.CompactedBytes(draft.CompanionOf(1)));
      },
-     "object=lks-1.parquet log=A from=0 to=6 why="},
+     "object=lks-1.parquet log=A from=0 to=3 why="},
     {FindingKind::kSectionMismatch, "ACompanionThatIsCut",
      [](W& w) {
        const CompactedDraft draft = w.CompactA();
@@ -317,10 +319,10 @@ std::vector<Case> CompactedCases() {
     {FindingKind::kTrimmedRecordLacksObject, "OfACompactedRange",
      [](W& w) {
        const CompactedDraft draft = w.CompactA();
-       w.SetMarker(w.a, 6);
+       w.SetMarker(w.a, 3);
        w.RemoveCompacted(draft.PathOf(0));
      },
-     "log=A from=0 to=6"},
+     "log=A from=0 to=3"},
     {FindingKind::kYoungObjectInNoIndex, "BelowTheCompactedRoot",
      [](W& w) {
        w.WriteFiles(w.Draft(w.a, 0, 6, {}));
@@ -335,6 +337,79 @@ std::vector<Case> CompactedCases() {
      "lks-1.index root=compacted"},
     {FindingKind::kForeignObject, "BelowTheCompactedRoot",
      [](W& w) { w.PutCompacted("default/s/ursa-1.parquet", "x"); }, "object=default/s/ursa-1.parquet root=compacted"},
+  };
+}
+
+/// What compaction, retention and collection leave, or should not.
+std::vector<Case> UpkeepCases() {
+  return {
+    {FindingKind::kSectionMismatch, "MoreLeftOutThanIsTrimmed",
+     [](W& w) {
+       w.Install(w.Draft(w.a, 0, 6, {}, 3));
+       w.SetMarker(w.a, 2);
+     },
+     "log=A from=0 to=3 why=\"a compacted file begins behind"},
+    {FindingKind::kSectionMismatch, "SizesThatDoNotGoOnInTheNextFile",
+     [](W& w) {
+       CompactedDraft draft = w.Draft(w.a, 0, 6, {3});
+       --draft.files[1].rows[0].entry_size;
+       w.Install(draft);
+     },
+     "do not go on where those of the one before end"},
+    {FindingKind::kIndexOverlap, "ThatNoInstallationWillEnd",
+     [](W& w) {
+       w.PutParquet(6, 7);
+       w.PutIdle(6);
+     },
+     "start=0 before_ends=3"},
+    {FindingKind::kUnfinishedCompaction, "UnderItsInstallation",
+     [](W& w) {
+       const CompactedDraft draft = w.Draft(w.a, 0, 6, {});
+       w.WriteFiles(draft);
+       w.PutInstalling(draft);
+       w.InstallRecord(draft);
+     },
+     "from=0 to=6"},
+    {FindingKind::kCompactionRecord, "OfALogThatLostItsLastRecord",
+     [](W& w) {
+       w.PutIdle(8);
+       w.DeleteKey(w.a.ToString(), w.keys[2]);
+     },
+     "log=A state=idle reaches=8 log_ends=6"},
+    {FindingKind::kCompactionRecord, "DroppedWithoutAFence",
+     [](W& w) { w.PutCompaction(CompactionRecord{CompactionDropped{}, {}, {}}); }, "log=A state=dropped"},
+    {FindingKind::kTrimmedRecordLacksObject, "OfAnInstallationThatATrimHasPassed",
+     [](W& w) {
+       w.PutInstalling(w.Draft(w.a, 0, 6, {}));
+       w.SetMarker(w.a, 6);
+       w.RemoveIndex(w.a, 0, 6);
+     },
+     "record=/lakestream/compaction/A"},
+    {FindingKind::kTrimmedRecordIsDamaged, "AndCannotBeRead",
+     [](W& w) {
+       w.PutMeta(w.a, w.keys[1], "no record");
+       w.SetMarker(w.a, 6);
+     },
+     "-00000000000000000006-"},
+    {FindingKind::kTrimmedRecords, "WhollyBelowTheMarker", [](W& w) { w.SetMarker(w.a, 5); }, "log=A records=1"},
+    {FindingKind::kUnreadableRecord, "TheLastOneOfATrimmedLog",
+     [](W& w) {
+       EntryIndex index = w.IndexAt(w.keys[2]);
+       index.message_count = 9;
+       w.PutIndex(w.keys[2], index);
+       w.SetMarker(w.a, 1);
+     },
+     "a record cannot be read"},
+    {FindingKind::kUnreadableRecord, "OfCandidates",
+     [](W& w) { w.PutKey(std::string(kCollectionPartition), CandidatesKey(1, 0), "{}"); }, CandidatesKey(1, 0)},
+    {FindingKind::kUnreadableRecord, "OfTheResultOfAPass",
+     [](W& w) { w.PutKey(std::string(kCollectionPartition), CollectionResultKey(1), "{}"); }, CollectionResultKey(1)},
+    {FindingKind::kLostCandidates, "OfTheLastResult",
+     [](W& w) {
+       const Result<std::string> result = EncodeCollectionResult(CollectionResultRecord{4, 1, 10, 1, std::nullopt});
+       w.PutKey(std::string(kCollectionPartition), CollectionResultKey(1), *result);
+     },
+     CandidatesKey(4, 0)},
   };
 }
 
@@ -442,7 +517,8 @@ std::vector<Case> NoteCases() {
 
 std::vector<Case> Cases() {
   std::vector<Case> all;
-  for (std::vector<Case> (*some)() : {RecordCases, IndexCases, ObjectCases, CompactedCases, CatalogCases, NoteCases}) {
+  for (std::vector<Case> (*some)() :
+       {RecordCases, IndexCases, ObjectCases, CompactedCases, UpkeepCases, CatalogCases, NoteCases}) {
     for (Case& item : some()) all.push_back(std::move(item));
   }
   return all;
@@ -524,7 +600,7 @@ TEST(FsckTest, ADamagedRowIsFoundByReadingIt) {
 TEST(FsckTest, ALogThatWasTrimmedIsClean) {
   FsckWorld world;
   world.SetMarker(world.a, 6);
-  EXPECT_EQ(world.Check(), "");
+  EXPECT_EQ(world.Check(), Filled("index records are trimmed and not removed yet log=A records=2\n", world));
   world.RemoveIndex(world.a, 0, 6);
   world.RemoveObject(FsckWorld::Name(2));
   EXPECT_EQ(world.Check(), "");
@@ -739,6 +815,30 @@ TEST(FsckTest, AMisplacedRecordAtTheEndOfARunIsFound) {
     EXPECT_TRUE(world.kinds.contains(FindingKind::kMisplacedRecord)) << lines;
   }
   EXPECT_GT(behind, 0);
+}
+
+/// A record that is there for every scan and gone for every read.
+class Flickering final : public ForwardingMetadataStore {
+ public:
+  Flickering(MetadataStore& inner, LogId log)
+      : ForwardingMetadataStore(inner), home_(Partition::OfLog(log)), key_(CompactionClaimKey(log, "s-1")) {}
+  Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) override {
+    const Buffer value = Buffer::CopyOf("s-1");
+    LS_CO_TRY((co_await inner().Put(context, home_, key_, value)).status());
+    Result<ScanPage> page = co_await inner().Scan(context, std::move(range), std::move(cursor), limit);
+    LS_CO_TRY(co_await inner().Delete(context, home_, key_));
+    co_return page;
+  }
+
+ private:
+  const Partition home_;
+  const std::string key_;
+};
+
+TEST(FsckTest, ARecordThatComesAndGoesIsNotMisplaced) {
+  FsckWorld world;
+  Flickering store(world.memory_meta, world.a);
+  EXPECT_EQ(world.Check(&store), "");
 }
 
 TEST(FsckTest, ADamagedRecordIsToldAlsoWhileAppendsGoOn) {

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "format/catalog_records.h"
 #include "format/collection_records.h"
+#include "format/compaction_record.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
@@ -29,6 +31,16 @@ std::string KeyBelow(const IndexKey& key) {
 bool LooksLikeIndexKey(std::string_view key) {
   if (key.size() <= kLogDigits || key[kLogDigits] != '-') return false;
   return std::all_of(key.begin(), key.begin() + kLogDigits, [](char c) { return c >= '0' && c <= '9'; });
+}
+
+/// Whether step C4 may still come for the PARQUET record at this key. Compactors of another family keep no such record,
+/// and one that cannot be read is told by itself.
+bool MayBeInstalling(const ReadAnswer& compaction, const IndexKey& key) {
+  if (!compaction) return true;
+  const Result<CompactionRecord> record = DecodeCompactionRecord(compaction->value.text(), key.log);
+  if (!record.ok() || std::holds_alternative<CompactionDropped>(record->state)) return true;
+  const auto* const installing = std::get_if<CompactionInstalling>(&record->state);
+  return installing != nullptr && installing->key == key;
 }
 
 /// What one record gives rise to look at again.
@@ -70,6 +82,7 @@ class IndexPass {
     std::string first_key;
     std::string last_key;
     std::int64_t records = 0;
+    std::int64_t trimmed = 0;  ///< of these
     std::int64_t flaws = 0;
   };
 
@@ -91,7 +104,7 @@ class IndexPass {
       }
       Suspicion suspicion = Look(record, *key);
       if (!suspicion.unreadable.ok()) {
-        Task<Status> confirm = ConfirmUnreadable(record, suspicion.unreadable);
+        Task<Status> confirm = ConfirmUnreadable(record, *key, suspicion.unreadable);
         LS_CO_TRY(co_await confirm);
       }
       if (suspicion.neighbours) {
@@ -115,6 +128,7 @@ class IndexPass {
     Suspicion suspicion;
     ++job_.totals.index_records;
     ++log_->records;
+    if (key.end <= log_->marker) ++log_->trimmed;
     log_->last_key = record.key;
     if (record.ephemeral) {
       job_.Report(
@@ -187,13 +201,6 @@ class IndexPass {
     co_return co_await misplaced;
   }
 
-  /// A marker that cannot be read is told with its own record.
-  static Offset MarkerOf(const ReadAnswer& answer) {
-    if (!answer) return Offset(0);
-    const Result<Offset> marker = DecodeTrimMarker(answer->value.text(), answer->key);
-    return marker.ok() ? *marker : Offset(0);
-  }
-
   Task<Status> EndLog() {
     if (!log_) co_return OkStatus();
     const Log log = *std::exchange(log_, std::nullopt);
@@ -214,6 +221,9 @@ class IndexPass {
                       .With("flaws", log.flaws));
       co_return OkStatus();
     }
+    if (log.trimmed > 0) {
+      job_.Report(Finding(FindingKind::kTrimmedRecords).With("log", log.id.value()).With("records", log.trimmed));
+    }
     if (log.registered) co_return OkStatus();
     // A log is fenced before it loses its registration, and registered before it gets a record.
     const std::string registration = LogRegistrationKey(log.id);
@@ -227,13 +237,10 @@ class IndexPass {
     co_return OkStatus();
   }
 
-  Task<Status> ConfirmUnreadable(const MetadataRecord& record, Status why) {
-    Task<Result<bool>> look = job_.StillStands(Partition::OfLog(log_->id), record.key, record.version);
-    LS_CO_ASSIGN(const bool stands, co_await look);
-    if (stands) {
-      job_.Report(Finding(FindingKind::kUnreadableRecord).With("record", record.key).With("why", why.message()));
-    }
-    co_return OkStatus();
+  Task<Status> ConfirmUnreadable(const MetadataRecord& record, IndexKey key, Status why) {
+    Finding finding(FindingKind::kUnreadableRecord);
+    finding.With("record", record.key).With("why", why.message());
+    return job_.ReportOfEntries(std::move(finding), key.log, record.key, record.version, key.end);
   }
 
   Task<Status> ConfirmNamedTwice(const NamedSection& named) {
@@ -254,6 +261,9 @@ class IndexPass {
     const Partition partition = Partition::OfLog(key.log);
     const Result<EntryIndex> index = DecodeEntryIndex(record.value.span(), record.key);
     LS_CO_ASSIGN(const model::IndexSpan span, model::SpanOf(key, *index));
+    // Before the neighbours: an installation that is over by then has removed what it replaced.
+    Task<Result<ReadAnswer>> get = job_.Get(partition, CompactionRecordKey(key.log));
+    LS_CO_ASSIGN(const ReadAnswer compaction, co_await get);
     std::vector<ReadRequest> requests;
     requests.push_back(ReadRequest{partition, TrimMarkerKey(key.log), KeyComparison::kEqual});
     requests.push_back(ReadRequest{partition, record.key, KeyComparison::kEqual});
@@ -265,7 +275,10 @@ class IndexPass {
     const std::optional<model::IndexSpan> before = SpanBefore(answers[2], key.log);
     const std::optional<model::IndexSpan> boundary = SpanBefore(answers[3], key.log);
     const bool at_boundary = span.start <= log_->marker || (boundary && boundary->end == span.start);
-    Report(Judge(before, span, index->file_type == FileType::kParquet, at_boundary), record.key, before, span);
+    model::IndexFlaw flaw = Judge(before, span, index->file_type == FileType::kParquet, at_boundary);
+    const bool stays = span.end > log_->marker && !MayBeInstalling(compaction, key);
+    if (flaw == model::IndexFlaw::kUnfinishedCompaction && stays) flaw = model::IndexFlaw::kOverlap;
+    Report(flaw, record.key, before, span);
     co_return OkStatus();
   }
 

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/broken_rule.h"
-#include "format/log_records.h"
 #include "log/writer/wal_name.h"
 #include "model/read_plan.h"
 #include "runtime/when_all.h"
@@ -109,27 +108,6 @@ Task<Status> LookAtAll(FsckJob& job, std::vector<ObjectInfo> objects) {
   co_return OkStatus();
 }
 
-/// Where the record and the trim marker stand now.
-struct RecordNow {
-  bool stands = false;
-  bool trimmed = false;
-};
-
-Task<Result<RecordNow>> ReadAgain(FsckJob& job, const NamedSection& named) {
-  const Partition partition = Partition::OfLog(named.key.log);
-  std::vector<ReadRequest> requests;
-  requests.push_back(ReadRequest{partition, named.record_key, KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, TrimMarkerKey(named.key.log), KeyComparison::kEqual});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job.meta.Read(job.context, std::move(requests)));
-  RecordNow now;
-  now.stands = answers[0] && answers[0]->version == named.record_version;
-  if (answers[1]) {
-    const Result<Offset> marker = DecodeTrimMarker(answers[1]->value.text(), answers[1]->key);
-    now.trimmed = marker.ok() && named.key.end <= *marker;
-  }
-  co_return now;
-}
-
 /// ok, or what is wrong between the record and the object.
 Task<Status> CompareWithObject(FsckJob& job, const NamedSection& named) {
   const std::string& location = named.index.location;
@@ -201,20 +179,16 @@ Task<Status> CheckNamedSection(FsckJob& job, NamedSection named) {
   if (compared.ok()) co_return OkStatus();
   const bool missing = compared.code() == StatusCode::kNotFound;
   if (!missing && compared.code() != StatusCode::kCorrupt) co_return compared;
-  Task<Result<RecordNow>> read = ReadAgain(job, named);
-  LS_CO_ASSIGN(const RecordNow now, co_await read);
-  if (!now.stands) co_return OkStatus();
-  FindingKind kind = FindingKind::kSectionMismatch;
-  if (missing) kind = now.trimmed ? FindingKind::kTrimmedRecordLacksObject : FindingKind::kMissingObject;
-  Finding finding(kind);
+  Finding finding(missing ? FindingKind::kMissingObject : FindingKind::kSectionMismatch);
   finding.With("record", named.record_key)
       .With("object", named.index.location)
       .With("log", named.key.log.value())
       .With("from", named.key.end.value() - named.index.message_count)
       .With("to", named.key.end.value());
   if (!missing) finding.With("why", compared.message());
-  job.Report(finding);
-  co_return OkStatus();
+  Task<Status> report =
+      job.ReportOfEntries(std::move(finding), named.key.log, named.record_key, named.record_version, named.key.end);
+  co_return co_await report;
 }
 
 }  // namespace lakestream
