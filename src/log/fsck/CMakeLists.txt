@@ -1,5 +1,6 @@
 lakestream_library(log_fsck
-  SOURCES catalog_pass.cc compacted_check.cc finding.cc fsck.cc index_pass.cc object_check.cc placement.cc section_table.cc
+  SOURCES catalog_pass.cc compacted_check.cc finding.cc fsck.cc fsck_job.cc index_pass.cc object_check.cc placement.cc
+    section_table.cc
   DEPS base format log_reader log_writer meta model objstore runtime)
 
 lakestream_test(log_fsck

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "format/catalog_records.h"
+#include "format/collection_records.h"
 #include "format/compaction_record.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
