@@ -115,7 +115,8 @@ int Finish(const Arguments& arguments, const Totals& totals, Duration real) {
   const double seconds = std::chrono::duration<double>(real).count();
   fmt::print("{} runs, {} calls, {} steps, {} of virtual time in {:.1f} s: {:.0f} runs/min, {:.2f} M steps/s, "
              "{:.1f} virtual hours/min\n",
-             totals.runs, totals.operations, totals.steps, FormatDuration(totals.time), seconds,
+             totals.runs, totals.operations, totals.steps,
+             FormatDuration(std::chrono::floor<std::chrono::minutes>(totals.time)), seconds,
              static_cast<double>(totals.runs) * 60 / seconds, static_cast<double>(totals.steps) / 1e6 / seconds,
              std::chrono::duration<double>(totals.time).count() / 60 / seconds);
   const bool missing = arguments.require_probes && !HitsEveryProbe(totals);

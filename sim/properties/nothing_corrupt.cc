@@ -14,7 +14,9 @@ bool SaysDamaged(const Status& status) {
   return status.code() == StatusCode::kCorrupt || status.code() == StatusCode::kInternal;
 }
 
+/// They scan the index, and a scan that ends early without a word looks like records that are lost.
 Contradiction CheckJobs(const Evidence& evidence) {
+  if (evidence.met.metadata[static_cast<std::size_t>(MetadataFaultKind::kCutPages)] > 0) return std::nullopt;
   for (const auto& [log, status] : evidence.retention_failures) {
     if (SaysDamaged(status) && !IsDeleted(evidence, log)) return "retention: " + status.ToString();
   }

@@ -258,6 +258,8 @@ void CompactionPlan::ConsiderTime(std::int64_t ms) {
 }
 
 void RangeCheck::Add(const PlanRecord& record) {
+  // A hard trim between two pages has taken what was seen so far, too.
+  if (reached_ && *reached_ < record.start && record.start <= trim_marker_) reached_.reset();
   // What comes before the first record that is left has been trimmed, or was lost.
   const Offset from = reached_ ? *reached_ : std::max(range_.start, std::min(record.start, trim_marker_));
   if (record.kind != FileType::kRaw || record.start != from) changed_ = true;
@@ -267,7 +269,7 @@ void RangeCheck::Add(const PlanRecord& record) {
 }
 
 RangeCheck::Answer RangeCheck::Finish() const {
-  if (!reached_) return Answer::kGone;
+  if (!reached_ || (*reached_ < range_.end && range_.end <= trim_marker_)) return Answer::kGone;
   const bool whole = reached_ == range_.end && cumulative_ == cumulative_after_;
   return whole && !changed_ ? Answer::kHolds : Answer::kChanged;
 }

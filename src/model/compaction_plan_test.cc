@@ -622,6 +622,11 @@ TEST(RangeCheck, C1HoldsAgainOrTheRangeIsAbandoned) {
   EXPECT_EQ(Check(trimmed, 9), Answer::kChanged) << "a gap above the marker";
   EXPECT_EQ(Check({planned[0], planned[2]}), Answer::kChanged);
   EXPECT_EQ(Check({planned[0], planned[1]}), Answer::kChanged) << "the key of C3 is gone alone";
+  // A hard trim between two pages of the scan.
+  EXPECT_EQ(Check({planned[0], planned[2]}, 20), Answer::kHolds);
+  EXPECT_EQ(Check({planned[0], planned[2]}, 19), Answer::kChanged);
+  EXPECT_EQ(Check({planned[0]}, 30), Answer::kGone);
+  EXPECT_EQ(Check({planned[0]}, 29), Answer::kChanged);
   EXPECT_EQ(Check(Log().Raw(1).Parquet().Raw(1).records), Answer::kChanged);
   EXPECT_EQ(Check(Log().Raw(2).Raw(1, 999).records), Answer::kChanged) << "another key";
   EXPECT_EQ(Check(Log().Raw(1).Raw(1, 2000).records), Answer::kChanged) << "it ends below";

@@ -201,8 +201,10 @@ class CompactRun {
     } else {
       environment_.out().Write(OutcomeText(log, outcome));
     }
-    if (outcome.kind == CompactionOutcome::Kind::kStuck) {
-      const bool set_aside = outcome.retry_at <= environment_.runtime().Now();
+    const bool set_aside = outcome.retry_at <= environment_.runtime().Now();
+    // A range that was trimmed or taken meanwhile is planned anew at once.
+    const bool overtaken = set_aside && outcome.status.code() == StatusCode::kUnavailable;
+    if (outcome.kind == CompactionOutcome::Kind::kStuck && !overtaken) {
       worst_ = std::max<int>(worst_, set_aside ? kExitCorrupt : ExitCodeForPart(outcome.status.code()));
       // What was set aside is named below.
       if (!set_aside) {

@@ -202,6 +202,26 @@ struct OneLog {
   std::shared_ptr<std::optional<Result<CompactionTotals>>> pass;
 };
 
+TEST(CompactorFaults, WhatOthersDoBeforeTheRangeIsCheckedAgainIsNoDamage) {
+  for (const bool trimmed : {true, false}) {
+    OneLog log;
+    // Two plans, and the check.
+    const Hold scan = log.HoldFirst(Op::kScan, kIndexKeys, 3);
+    ASSERT_FALSE(log.world.Files().empty());
+    if (trimmed) {
+      log.world.SetMarker(kLog, 3);
+      log.world.RemoveIndex(kLog, 0, 3);
+    } else {
+      log.LoseFirst();
+      EXPECT_EQ(log.Second().kind, Kind::kCompacted);
+    }
+    scan.Release();
+    log.EndFirst();
+    EXPECT_NE(log.first.Outcome(kLog).status.code(), StatusCode::kCorrupt) << log.first.Outcome(kLog).status.ToString();
+    EXPECT_EQ(log.world.Index(kLog), "P6 R9");
+  }
+}
+
 TEST(CompactorFaults, APausedInstallerIsWaitedForWhileItsSessionLives) {
   for (const bool guarded : {true, false}) {
     OneLog log(guarded);

@@ -245,6 +245,12 @@ Task<Status> LogJob::BeginInstall(OpContext context, CompactionLook look) {
     Task<Result<model::RangeCheck::Answer>> check = CheckRange(
         shared_.parts.meta, context, log_, decision_.range, decision_.cumulative_after, look.trim_marker);
     LS_CO_ASSIGN(const model::RangeCheck::Answer answer, co_await check);
+    if (answer == model::RangeCheck::Answer::kChanged) {
+      // A trim, or another compactor that took the range, may have come since the look: the next turn judges anew.
+      Task<Result<CompactionLook>> again = LookAtCompaction(shared_.parts.meta, context, log_, session_->id());
+      LS_CO_ASSIGN(const CompactionLook now, co_await again);
+      if (now.version != look.version || now.trim_marker != look.trim_marker || now.fenced) co_return OkStatus();
+    }
     if (answer != model::RangeCheck::Answer::kHolds) ForgetFiles();
     if (answer == model::RangeCheck::Answer::kChanged) {
       failure_ = Corrupt("the index records of a range have changed while it was compacted")
