@@ -7,16 +7,21 @@ file(GLOB registered CONFIGURE_DEPENDS mutants/*.cc probes/*.cc properties/*.cc 
 file(GLOB cases CONFIGURE_DEPENDS probes/*_cases.cc properties/*_cases.cc)
 list(REMOVE_ITEM registered ${cases})
 add_library(lakestream_sim OBJECT ${registered}
-  arguments.cc catalog_call.cc catalog_change.cc catalog_clients.cc client_chance.cc clients.cc collection_clients.cc
+  catalog_call.cc catalog_change.cc catalog_clients.cc client_chance.cc clients.cc collection_clients.cc
   compaction_clients.cc damaged_reads.cc final_record.cc heartbeat_sessions.cc history.cc history_text.cc
   judge_history.cc log_change.cc near_metadata_store.cc object_entries.cc object_watch.cc payload.cc plan.cc process.cc
   run.cc space.cc trace_text.cc troubles.cc world.cc)
 target_include_directories(lakestream_sim PUBLIC ${CMAKE_SOURCE_DIR})
 lakestream_link(lakestream_sim PUBLIC base format model log_catalog log_compactor log_fsck log_gc log_holds log_isolation
   log_lease log_reader log_retention log_trim log_writer
-  meta_memory meta_wrap objstore_memory objstore_wrap parquet runtime runtime_sim fmt::fmt CLI11::CLI11)
-set_source_files_properties(arguments.cc PROPERTIES COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
+  meta_memory meta_wrap objstore_memory objstore_wrap parquet runtime runtime_sim fmt::fmt)
 lakestream_precompiled(lakestream_sim std)
+
+# Not optimized, and so linked after the engine; src/cli/CMakeLists.txt says why.
+lakestream_library(sim_arguments SOURCES arguments.cc DEPS base PRIVATE_DEPS CLI11::CLI11)
+target_include_directories(lakestream_sim_arguments PRIVATE ${CMAKE_SOURCE_DIR})
+set_source_files_properties(arguments.cc PROPERTIES COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
+lakestream_link(lakestream_sim PUBLIC sim_arguments)
 
 add_executable(lakestream-sim main.cc)
 target_link_libraries(lakestream-sim PRIVATE lakestream_sim)

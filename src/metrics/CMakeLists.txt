@@ -1,9 +1,12 @@
 find_package(prometheus-cpp REQUIRED)
 
+# Without the engine, for the command line.
+lakestream_library(metrics_address SOURCES listen_address.cc DEPS base)
+
 lakestream_library(metrics
-  SOURCES engine_families.cc family_list.cc listen_address.cc metrics_server.cc metrics_text.cc
+  SOURCES engine_families.cc family_list.cc metrics_server.cc metrics_text.cc
     process_requests.cc
-  DEPS base log_deployment log_upkeep model runtime
+  DEPS base metrics_address log_deployment log_upkeep model runtime
   PRIVATE_DEPS prometheus-cpp::pull)
 
 lakestream_test(metrics

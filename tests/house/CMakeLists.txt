@@ -12,6 +12,10 @@ add_test(NAME house_selftest
 add_test(NAME house_headers
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/headers.py --root ${CMAKE_SOURCE_DIR}
     --compiler ${CMAKE_CXX_COMPILER})
+lakestream_runs(lakestream lakestream_cli lakestream_cli_arguments lakestream_format)
+add_test(NAME house_link_order
+  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/link_order.py $<TARGET_FILE:lakestream>
+    $<TARGET_FILE:lakestream_cli_arguments> $<TARGET_FILE:lakestream_cli> $<TARGET_FILE:lakestream_format>)
 set_tests_properties(house_headers PROPERTIES TIMEOUT 300 PROCESSORS 2)
 # Objects that took long by the clock are compiled once more.
 set_tests_properties(house PROPERTIES TIMEOUT 600)
