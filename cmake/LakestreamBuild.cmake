@@ -19,34 +19,43 @@ if(LAKESTREAM_TESTS)
   include(GoogleTest)
 endif()
 
-# The presets with sanitizers read the heavy headers of the standard library and gtest once; it saves a quarter of their
-# time. The release build does not, so that it shows where an #include is missing. Without fmt: it changes the
-# optimization for a few lines, and what g++ loads then defines __OPTIMIZE__ at -O0.
-option(LAKESTREAM_PRECOMPILED_HEADERS "compile the usual headers of libraries once" OFF)
-if(LAKESTREAM_PRECOMPILED_HEADERS)
-  set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
-  foreach(kind std test)
-    add_library(precompiled_${kind} OBJECT ${CMAKE_SOURCE_DIR}/cmake/precompiled.cc)
-    target_precompile_headers(precompiled_${kind} PRIVATE
-      <algorithm> <array> <atomic> <chrono> <coroutine> <cstdint> <cstring> <deque> <filesystem> <fstream> <functional>
-      <limits> <list> <map> <memory> <mutex> <optional> <set> <span> <stop_token> <string> <string_view> <type_traits>
-      <unordered_map> <utility> <variant> <vector>)
-  endforeach()
-  if(LAKESTREAM_TESTS)
-    target_precompile_headers(precompiled_test PRIVATE <gtest/gtest.h>)
-    target_link_libraries(precompiled_test PRIVATE GTest::gtest)
-  endif()
-  if(CCACHE)
-    # What ccache needs to know to take a precompiled header for unchanged.
-    list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros)
-    add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
-  endif()
+# Heavy headers of the standard library and gtest are read once; it saves a quarter of the time. The release build does that
+# for tests alone, so that it shows where the product lacks an #include. Without fmt: it changes the optimization for a few
+# lines, and what g++ loads then defines __OPTIMIZE__ at -O0.
+option(LAKESTREAM_PRECOMPILED_HEADERS "compile the usual headers of libraries once, for the product too" OFF)
+set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
+if(CCACHE)
+  # What ccache needs to know to take a precompiled header for unchanged.
+  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros)
 endif()
 
-# lakestream_precompiled(TARGET std|test)
+# lakestream_precompile(TARGET HEADERS...): these and the usual ones of the standard library.
+function(lakestream_precompile target)
+  target_precompile_headers(${target} PRIVATE
+    <algorithm> <array> <atomic> <chrono> <coroutine> <cstdint> <cstring> <deque> <filesystem> <fstream> <functional>
+    <limits> <list> <map> <memory> <mutex> <optional> <set> <span> <stop_token> <string> <string_view> <type_traits>
+    <unordered_map> <utility> <variant> <vector> ${ARGN})
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+endfunction()
+
+if(LAKESTREAM_PRECOMPILED_HEADERS)
+  add_library(precompiled_std OBJECT ${CMAKE_SOURCE_DIR}/cmake/precompiled.cc)
+  lakestream_precompile(precompiled_std)
+endif()
+if(LAKESTREAM_TESTS)
+  add_library(precompiled_test OBJECT ${CMAKE_SOURCE_DIR}/cmake/precompiled.cc)
+  lakestream_precompile(precompiled_test <gtest/gtest.h>)
+  target_link_libraries(precompiled_test PRIVATE GTest::gtest)
+  # To optimize the body of a test takes far longer than to run it. The libraries that it calls are the product's.
+  # With -Og g++ 12 has a false alarm in std::stop_source.
+  target_compile_options(precompiled_test PRIVATE "$<$<CONFIG:Release>:-Og;-Wno-maybe-uninitialized>")
+endif()
+
+# lakestream_precompiled(TARGET std|test): compiled with these headers and their options, where the build has them.
 function(lakestream_precompiled target kind)
-  if(LAKESTREAM_PRECOMPILED_HEADERS)
+  if(TARGET precompiled_${kind})
     target_precompile_headers(${target} REUSE_FROM precompiled_${kind})
+    target_compile_options(${target} PRIVATE $<TARGET_PROPERTY:precompiled_${kind},COMPILE_OPTIONS>)
   endif()
 endfunction()
 
@@ -93,16 +102,19 @@ function(lakestream_runs)
   add_custom_target(${name}_runs ALL DEPENDS ${ARGN})
 endfunction()
 
-# lakestream_test(NAME SOURCES a_test.cc ... DEPS ... [LABELS ...] [TIMEOUT seconds] [NO_MAIN])
-# One gtest program per folder; each case is a test of ctest.
+# lakestream_test(NAME SOURCES a_test.cc ... DEPS ... [LABELS ...] [TIMEOUT seconds] [NO_MAIN] [OPTIMIZED])
+# One gtest program per folder; each case is a test of ctest. OPTIMIZED: compiled as the product is, for tests of what the
+# compiler makes of code in headers.
 function(lakestream_test name)
   if(NOT LAKESTREAM_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "NO_MAIN" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "NO_MAIN;OPTIMIZED" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
   set(target ${name}_test)
   add_executable(${target} ${ARG_SOURCES})
-  lakestream_precompiled(${target} test)
+  if(NOT ARG_OPTIMIZED OR LAKESTREAM_PRECOMPILED_HEADERS)
+    lakestream_precompiled(${target} test)
+  endif()
   target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}/src)
   lakestream_link(${target} PRIVATE ${ARG_DEPS})
   target_link_libraries(${target} PRIVATE GTest::gtest)

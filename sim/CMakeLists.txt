@@ -15,7 +15,8 @@ target_include_directories(lakestream_sim PUBLIC ${CMAKE_SOURCE_DIR})
 lakestream_link(lakestream_sim PUBLIC base format model log_catalog log_compactor log_fsck log_gc log_holds log_isolation
   log_lease log_reader log_retention log_trim log_writer
   meta_memory meta_wrap objstore_memory objstore_wrap parquet runtime runtime_sim fmt::fmt)
-lakestream_precompiled(lakestream_sim std)
+# Its many small files take their time for these.
+lakestream_precompile(lakestream_sim <sim/evidence.h> <sim/plan.h>)
 
 # Not optimized, and so linked after the engine; src/cli/CMakeLists.txt says why.
 lakestream_library(sim_arguments SOURCES arguments.cc DEPS base PRIVATE_DEPS CLI11::CLI11)

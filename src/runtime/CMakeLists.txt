@@ -7,7 +7,7 @@ add_subdirectory(fault)
 add_subdirectory(posix)
 add_subdirectory(sim)
 
-lakestream_test(runtime
+lakestream_test(runtime OPTIMIZED
   SOURCES coroutine_patterns_test.cc event_test.cc executor_test.cc gate_test.cc runtime_test.cc scratch_test.cc
     semaphore_test.cc task_test.cc
   DEPS runtime runtime_sim
