@@ -231,13 +231,15 @@ class Driver:
             with concurrent.futures.ThreadPoolExecutor(len(seeds)) as pool:
                 if any(list(pool.map(run_fresh, seeds))):
                     raise Failed(f"a seed failed in the simulator: {preset}")
-            if preset == "release" and self.run([*program, "--mutants"])[0] != 0:
-                raise Failed("a mutant survived in the simulator")
             if preset == "release":
-                for day in DAYS:
-                    if self.run([*program, "--scenario", day, "--seed", str(first)])[0] != 0:
-                        raise Failed(f"a seed of {day} failed in the simulator")
-                self.run_streams(first)
+                with concurrent.futures.ThreadPoolExecutor(1) as pool:
+                    mutants = pool.submit(self.run, [*program, "--mutants"])
+                    for day in DAYS:
+                        if self.run([*program, "--scenario", day, "--seed", str(first)])[0] != 0:
+                            raise Failed(f"a seed of {day} failed in the simulator")
+                    self.run_streams(first)
+                if mutants.result()[0] != 0:
+                    raise Failed("a mutant survived in the simulator")
             else:
                 self.compare_traces(preset)
         finally:
