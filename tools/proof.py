@@ -68,14 +68,14 @@ def parse_run(first, output):
 
 
 def choose_samples(scenarios, runs):
-    """(scenario, seed) of seeds that ran: each scenario in turn, spread over what each process did."""
+    """(scenario, seed) of seeds that ran, spread over the scenarios and over what each process did."""
     samples = []
     for number in range(SAMPLES):
         run = runs[number % len(runs)]
         seeds = run.runs // len(scenarios)  # the last seed may not have met every scenario
         if seeds == 0:
             raise Failed("too short: not every scenario has run")
-        samples.append((scenarios[number % len(scenarios)], run.first + number * seeds // SAMPLES))
+        samples.append((scenarios[number * len(scenarios) // SAMPLES], run.first + number * seeds // SAMPLES))
     return samples
 
 
@@ -175,8 +175,13 @@ def check(record):
 
 def run_seeds(simulator, first, minutes):
     command = [simulator, "--minutes", str(minutes), "--seed", str(first), "--require-probes"]
-    done = subprocess.run(command, capture_output=True, text=True)
-    return done.returncode, parse_run(first, done.stdout)
+    lines = []
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        for line in process.stdout:
+            lines.append(line)
+            if line.startswith("FAILED"):
+                print(line, end="", flush=True)
+    return process.returncode, parse_run(first, "".join(lines))
 
 
 def list_scenarios(simulator):
