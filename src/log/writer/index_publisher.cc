@@ -154,6 +154,7 @@ void LogWriter::Parts::EndSectionLocked(const SectionPtr& section, const Status&
   if (!why.ok()) {
     stats.failed_entries += static_cast<std::int64_t>(section->entries.size());
     for (const PendingAppendPtr& append : section->entries) EndLocked(append, why);
+    if (section->in_put) memory_left -= CostOf(*section);
   }
   std::erase(logs[section->log].order, section);
   --open_sections;

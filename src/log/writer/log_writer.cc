@@ -69,6 +69,12 @@ std::int64_t LogWriter::Parts::CostOf(const PendingAppend& append) const {
   return std::min(append.cost(), options.max_queued_bytes);
 }
 
+std::int64_t LogWriter::Parts::CostOf(const Section& section) const {
+  std::int64_t cost = 0;
+  for (const PendingAppendPtr& append : section.entries) cost += CostOf(*append);
+  return cost;
+}
+
 void LogWriter::Parts::AdmitLocked() {
   while (!waiting.empty()) {
     const PendingAppendPtr& first = waiting.begin()->second;

@@ -422,6 +422,32 @@ TEST_F(LogWriterTest, WhatWaitsForMemoryBehindAFailureOfItsCallerFailsToo) {
   EXPECT_TRUE(answers[3].ok()) << "another log";
 }
 
+TEST_F(LogWriterTest, WhatFailsWhileAPutHoldsItCountsUntilThatHasEnded) {
+  WriterOptions options;
+  options.max_queued_bytes = 300;  // two small appends
+  Open(options);
+  Gate gate(rt());
+  std::optional<Result<LogEntryHeader>> first, behind, large;
+  auto run = [](LogWriter* w, AppendRequest request, std::optional<Result<LogEntryHeader>>* out) -> Task<void> {
+    out->emplace(co_await w->Append(OpContext(), std::move(request)));
+  };
+  // The first try is given up after a third of the deadline, and the next one fails.
+  faults_.OnNext(ObjectOp::kPut, "", Fault::Delay(10 * options.put_deadline));
+  gate.Spawn(run(writer_.get(), Entry(1, "a", 1, 5), &first));
+  ASSERT_TRUE(scheduler_.RunFor(options.put_deadline / 3 - 1s).ok());
+  const Hold put = faults_.HoldNext(ObjectOp::kPut, "", HoldPoint::kBeforeApply);
+  gate.Spawn(run(writer_.get(), Entry(1, "b", 1, 5), &behind));
+  ASSERT_TRUE(scheduler_.Run(Reached(&put)).ok());
+  faults_.OnNext(ObjectOp::kPut, "", Fault::Fail(ResourceExhausted("disk full")));
+  gate.Spawn(run(writer_.get(), Entry(2, std::string(100, 'c')), &large));
+  ASSERT_TRUE(scheduler_.RunFor(2s).ok());
+  EXPECT_TRUE(behind && !behind->ok());
+  EXPECT_FALSE(large.has_value()) << "there is no room beside the PUT";
+  put.Release();
+  ASSERT_TRUE(scheduler_.Run(gate.Close()).ok());
+  EXPECT_TRUE(large->ok());
+}
+
 TEST_F(LogWriterTest, StopAbandonsASectionThatWaitsForANewObject) {
   WriterOptions options;
   options.max_puts_in_flight = 1;

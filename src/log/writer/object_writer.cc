@@ -146,10 +146,12 @@ Task<void> LogWriter::Parts::WriteFlush(std::vector<SectionPtr> sections, FlushT
     }
   }
   const Status learned = co_await LearnLogEnds(leased);
-  std::erase_if(leased, [](const SectionPtr& section) { return section->ended; });
-  std::vector<std::vector<SectionPtr>> objects = ByObject(std::move(leased));
+  std::vector<std::vector<SectionPtr>> objects;
   {
     const std::lock_guard lock(mutex);
+    std::erase_if(leased, [](const SectionPtr& section) { return section->ended; });
+    for (const SectionPtr& section : leased) section->in_put = true;
+    objects = ByObject(std::move(leased));
     // Those of isolated logs are PUTs like any other; the debt slows the flushes that follow.
     const auto more = static_cast<int>(objects.size()) - 1;
     puts_in_flight += more;
@@ -201,6 +203,10 @@ void LogWriter::Parts::EndPutLocked(const std::shared_ptr<WalObject>& object, co
     queue_time.Record(object->times.started - object->times.queued);
     put_time_seen.Record(object->times.durable - object->times.started);
   }
+  for (const SectionPtr& section : sections) {
+    section->in_put = false;
+    if (section->ended) memory_left += CostOf(*section);
+  }
   std::vector<LogId> candidates;
   for (const SectionPtr& section : sections) {
     if (section->ended) continue;
@@ -212,6 +218,7 @@ void LogWriter::Parts::EndPutLocked(const std::shared_ptr<WalObject>& object, co
     }
   }
   IssueReadyLocked(candidates);
+  AdmitLocked();
   KickFlusherLocked();
   std::exchange(progress, std::make_shared<Event>(runtime.executor))->Set();
 }

@@ -43,6 +43,7 @@ struct Section {
   WalSection layout;                  ///< as it stands in the object
   LeaseUse lease;
   Offset end_before;        ///< the log end known before the put was issued
+  bool in_put = false;      ///< a PUT holds its payloads, so they count as memory even where it has ended
   bool retry_pending = false;
   int index_tries = 0;
   int objects = 0;  ///< how often it was put into an object

@@ -87,6 +87,7 @@ struct LogWriter::Parts {
   /// Into the queue, at once or when there is memory and its turn has come.
   Status Enqueue(const PendingAppendPtr& append);
   std::int64_t CostOf(const PendingAppend& append) const;
+  std::int64_t CostOf(const Section& section) const;
   /// Memory may have been given back: those whose turn has come go into the queue.
   void AdmitLocked();
   /// Answers those that wait for memory and are chosen.
