@@ -17,11 +17,15 @@ const IndexPut* PutOfEntry(const std::vector<IndexPut>& puts, const Operation& a
   return last;
 }
 
-/// Its process stood still between the put and the answer: the writer may have answered before that.
-bool StoodStill(const Evidence& evidence, const std::string& process, Place from, Place to) {
+/// Its process began to stand still between the put and the answer, while the object was young: the writer may have
+/// answered before that.
+bool StoodStill(const Evidence& evidence, const Operation& append, Place put, MonotonicTime young_until) {
+  using Kind = Happening::Kind;
   return std::any_of(evidence.happenings.begin(), evidence.happenings.end(), [&](const Happening& happening) {
-    const bool stands = happening.kind == Happening::Kind::kFrozen || happening.kind == Happening::Kind::kSuspended;
-    return stands && happening.process == process && happening.place > from && happening.place < to;
+    const Kind kind = happening.kind;
+    const bool stands = kind == Kind::kFrozen || kind == Kind::kSuspended || kind == Kind::kLockHeld;
+    const bool between = happening.place > put && happening.place < *append.ended;
+    return stands && between && happening.process == append.process && happening.at <= young_until;
   });
 }
 
@@ -32,7 +36,7 @@ Contradiction Check(const Evidence& evidence) {
     const IndexPut* put = PutOfEntry(puts, append);
     const PutEvent* object = put == nullptr ? nullptr : PutOf(evidence, put->object);
     if (object == nullptr || append.ended_at - object->at <= evidence.times.grace / 2) continue;
-    if (StoodStill(evidence, append.process, put->place, *append.ended)) continue;
+    if (StoodStill(evidence, append, put->place, object->at + evidence.times.grace / 2)) continue;
     return fmt::format("{}, {} after its object {} was begun; half of the grace is {}", ToString(append),
                        FormatDuration(append.ended_at - object->at), put->object,
                        FormatDuration(evidence.times.grace / 2));

@@ -239,21 +239,27 @@ MadeHistory OldObjectPublished() {
   return h;
 }
 
-/// An append whose answer comes late; `stood_still`: its process was frozen in between.
-MadeHistory LateAnswer(bool stood_still) {
+/// An append whose answer comes late, and what befell its process in between.
+MadeHistory LateAnswer(Happening::Kind meanwhile) {
   MadeHistory h = Good();
   Operation append = h.Begin(Operation::Kind::kAppend);
   h.Object("three");
   h.Record("three", {Entry(5, Offset(5))});
-  if (stood_still) h.Happened(Happening::Kind::kFrozen);
+  h.Happened(meanwhile);
   h.Pass(h.evidence.times.grace / 2);
   append.acknowledged = Entry(5, Offset(5));
   h.End(append);
   h.evidence.operations.back() = append;
   return h;
 }
-MadeHistory LateAcknowledgement() { return LateAnswer(false); }
-MadeHistory LateForItsClientOnly() { return LateAnswer(true); }
+MadeHistory LateAcknowledgement() { return LateAnswer(Happening::Kind::kCutOff); }
+MadeHistory LateForItsClientOnly() { return LateAnswer(Happening::Kind::kFrozen); }
+MadeHistory StoppedWithTheLock() { return LateAnswer(Happening::Kind::kLockHeld); }
+MadeHistory StoppedWhenItWasLateAlready() {
+  MadeHistory h = StoppedWithTheLock();
+  h.evidence.happenings.back().at = h.now();
+  return h;
+}
 
 void FenceLog(MadeHistory& h) {
   Deletion deletion;
@@ -402,6 +408,7 @@ const PropertyCaseRegistration kRegistered[] = {
     PropertyCaseRegistration({"lease_outlives_changes", SessionLostWithPutUnderWay, GivenBackTooEarly}),
     PropertyCaseRegistration({"published_while_young", Good, OldObjectPublished}),
     PropertyCaseRegistration({"acknowledged_while_young", LateForItsClientOnly, LateAcknowledgement}),
+    PropertyCaseRegistration({"acknowledged_while_young", StoppedWithTheLock, StoppedWhenItWasLateAlready}),
     PropertyCaseRegistration({"fence_is_noticed", FenceNoticedInTime, FenceNotNoticed}),
     PropertyCaseRegistration({"fence_is_noticed", FenceNotSeenByTheFrozen, FenceNotNoticed}),
     PropertyCaseRegistration({"fence_is_noticed", FenceNotSeenInItsSleep, FenceNotSeenAwake}),
