@@ -67,6 +67,20 @@ class Gc(harness.TestCase):
         self.assertEqual(json.loads(self.ok("fsck", "--deep", "--json"))["findings"], [])
         self.assertRegex(self.ok("gc").decode(), r"^1 objects of \d+ B: 1 named, 0 young, 0 \(0 B\) waiting, 0 \(0 B\) deleted")
 
+    def test_a_deletion_that_fails_may_have_happened(self):
+        orphan = self.orphan()
+        began = time.monotonic()
+        self.ok("hold", "add", "h", "--reason", "until it is garbage")
+        while not self.gc()[1]["wal"]["garbage"]["objects"]:
+            self.assertLess(time.monotonic() - began, LONGEST)
+        self.ok("hold", "release", "h")
+        failed = self.without_unlink("gc", "--json", only=[os.path.basename(orphan)])
+        self.assertEqual(failed.returncode, 3, failed.stderr)
+        told, report = map(json.loads, failed.stdout.splitlines())
+        self.assertEqual((told["object"], told["outcome"]), ("wal/" + orphan, "unknown"))
+        self.assertEqual((report["wal"]["garbage"]["objects"], report["wal"]["deleted"]["objects"]), (1, 0))
+        self.assertEqual(self.gc()[0], ["wal/" + orphan])
+
     def test_what_unfinished_uploads_left_goes(self):
         folder = os.path.join(self.folder, "compacted", ".tmp")
         os.makedirs(folder, exist_ok=True)

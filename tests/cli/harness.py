@@ -45,6 +45,13 @@ class TestCase(unittest.TestCase):
     def command(self, *arguments, stdin=b""):
         return run(*arguments, "--deployment", self.deployment, stdin=stdin)
 
+    def without_unlink(self, *arguments, only=()):
+        """A command for which no file can be removed, or `only` not by these names. The leak check needs ptrace for itself."""
+        strace = ["strace", "-f", "-o", os.devnull, "-e", "trace=/^unlink", "-e", "inject=/^unlink:error=EACCES"]
+        strace += [f"--trace-path={name}" for name in only]
+        return subprocess.run([*strace, BINARY, *arguments, "--deployment", self.deployment], capture_output=True,
+                              env=environment(ASAN_OPTIONS="detect_leaks=0"), timeout=TIMEOUT, check=False)
+
     def start(self, *arguments, **keywords):
         process = start(*arguments, "--deployment", self.deployment, **keywords)
         self.addCleanup(self._end, process)

@@ -59,6 +59,16 @@ class Retain(TestCase):
         self.assertEqual(self.ends(), [6, 7])
         self.assertIn(b"nothing is damaged", self.ok("fsck", "--deep"))
 
+    def test_files_that_cannot_be_removed_may_be_gone(self):
+        self.fill(appends=3)
+        self.ok("compact", "--now")
+        self.ok("stream", "set", "s", "retention.bytes=1")
+        failed = self.without_unlink("retain")
+        self.assertEqual(failed.returncode, 3, failed.stderr)
+        self.assertEqual(self.ends(), [2, 3])
+        self.retain()
+        self.assertEqual(self.ends(), [3])
+
     def test_compacted_ranges_to_the_entry_and_files_with_them(self):
         self.fill()
         self.ok("compact", "--now")
