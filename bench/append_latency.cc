@@ -12,6 +12,7 @@
 #include "bench/folder.h"
 #include "bench/ledger.h"
 #include "bench/null_object_store.h"
+#include "bench/payloads.h"
 #include "bench/rounds.h"
 #include "bench/wrappers.h"
 #include "format/index_key.h"
@@ -26,11 +27,8 @@ namespace {
 
 // 50 a second: a quarter of the PUT budget, so that no append waits for a token.
 constexpr Duration kPace = std::chrono::milliseconds(20);
-constexpr std::size_t kPayloadBytes = 1024;
 const LogId kLog(1);
 const LogId kPeerLog(2);
-
-double Micros(Duration d) { return std::chrono::duration<double, std::micro>(d).count(); }
 
 struct Samples {
   std::vector<double> append;  ///< all in microseconds

@@ -13,6 +13,7 @@
 #include "bench/folder.h"
 #include "bench/ledger.h"
 #include "bench/null_object_store.h"
+#include "bench/payloads.h"
 #include "bench/rounds.h"
 #include "bench/surroundings.h"
 #include "bench/wrappers.h"
@@ -23,13 +24,10 @@
 namespace lakestream::bench {
 namespace {
 
-constexpr std::size_t kPayloadBytes = 1024;
 constexpr std::int64_t kLogs = 10;
 // On one core more would only fall out of the processor's cache; on a disk they fill objects while others are synced.
 constexpr std::int64_t kUnderWayOnOneCore = 8192;
 constexpr std::int64_t kUnderWayOnDisk = 32'768;
-
-double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
 
 /// This thread, and those that it starts, run on one processor for as long as this lives.
 class OneProcessor {

@@ -18,8 +18,6 @@ namespace {
 constexpr int kRowsPerBatch = 1000;
 constexpr std::int64_t kTime = 1'700'000'000'000;
 
-double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
-
 /// Rows like those of a table of flights: numbers, codes and dates, some 90 bytes each, that compress as such data does.
 std::vector<std::string> MakeRows(std::int64_t count) {
   constexpr const char* kCarriers[] = {"UA", "AA", "B6", "DL", "EV", "MQ", "US", "WN"};

@@ -9,6 +9,7 @@
 #include "bench/benchmark.h"
 #include "bench/engine.h"
 #include "bench/folder.h"
+#include "bench/rounds.h"
 #include "bench/surroundings.h"
 #include "format/catalog_records.h"
 #include "log/catalog/stream_catalog.h"
@@ -24,15 +25,13 @@ constexpr std::int64_t kCreationsAtOnce = 512;
 /// No more streams are made after this.
 constexpr Duration kLongest = std::chrono::minutes(5);
 /// Scatters the lookups over all streams; prime, so that none is met twice before all were.
-constexpr std::int64_t kStride = 7919;
+constexpr std::int64_t kStreamStride = 7919;
 
 StreamIdentifier StreamOf(std::int64_t number) {
   StreamIdentifier id;
   id.name = fmt::format("stream-{:07}", number);
   return id;
 }
-
-double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
 
 /// Creates streams from 0 on, many at a time; how many there are then.
 Result<std::int64_t> Fill(Runtime& runtime, StreamCatalog& catalog, const BenchOptions& options, std::int64_t wanted) {
@@ -81,7 +80,7 @@ Result<Listed> List(Runtime& runtime, StreamCatalog& catalog, std::int64_t strea
 
 Task<Status> Describe(StreamCatalog& catalog, std::int64_t streams, std::int64_t count) {
   for (std::int64_t i = 0; i < count; ++i) {
-    const StreamIdentifier id = StreamOf(i * kStride % streams);
+    const StreamIdentifier id = StreamOf(i * kStreamStride % streams);
     Task<Result<StreamMetadata>> load = catalog.LoadStream(OpContext(), id);
     LS_CO_ASSIGN(const StreamMetadata stream, co_await load);
     if (stream.id != id || stream.logs.size() != 1) {

@@ -11,6 +11,7 @@
 #include "bench/benchmark.h"
 #include "bench/engine.h"
 #include "bench/folder.h"
+#include "bench/payloads.h"
 #include "bench/rounds.h"
 #include "codec/crc32c.h"
 #include "runtime/posix/posix.h"
@@ -20,18 +21,15 @@
 namespace lakestream::bench {
 namespace {
 
-constexpr std::size_t kPayloadBytes = 1024;
 constexpr std::size_t kPeerPiece = std::size_t{1} << 20;
-constexpr std::size_t kPage = 4096;
-const LogId kLog(1000);
-
-double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
+constexpr std::size_t kMemoryPage = 4096;
+const LogId kReadLog(1000);
 
 /// Writes the log; the deployment is gone afterwards, with all that it had in memory.
 Status WriteLog(const std::string& directory, std::int64_t entries) {
   ThreadRuntime threads{ThreadRuntimeOptions()};
   LS_ASSIGN(const std::unique_ptr<Embedded> embedded, Embedded::Open(threads.runtime(), directory));
-  AppendLoad load(embedded->deployment().writer(), std::vector<LogId>(1, kLog), kPayloadBytes, 32'768);
+  AppendLoad load(embedded->deployment().writer(), std::vector<LogId>(1, kReadLog), kPayloadBytes, 32'768);
   LS_TRY(load.Run(entries));
   return embedded->Stop();
 }
@@ -53,10 +51,10 @@ class CatchUp {
         directory_(std::move(directory)),
         entries_(entries),
         files_(FilesBelow(directory_ + "/wal")),
-        piece_memory_(kPeerPiece + kPage) {
-    piece_ = piece_memory_.data() + (kPage - reinterpret_cast<std::uintptr_t>(piece_memory_.data()) % kPage);
+        piece_memory_(kPeerPiece + kMemoryPage) {
+    piece_ = piece_memory_.data() + (kMemoryPage - reinterpret_cast<std::uintptr_t>(piece_memory_.data()) % kMemoryPage);
     PayloadChain chain;
-    for (std::int64_t i = 0; i < entries_; ++i) chain.AddExpected(kLog, i, kPayloadBytes);
+    for (std::int64_t i = 0; i < entries_; ++i) chain.AddExpected(kReadLog, i, kPayloadBytes);
     expected_ = chain.value();
   }
 
@@ -72,7 +70,7 @@ class CatchUp {
     std::int64_t number = 0;
     while (true) {
       LS_ASSIGN(const LogRead read,
-                Wait(embedded->deployment().reader().Read(OpContext(), kLog, Offset(number), ReadBounds())));
+                Wait(embedded->deployment().reader().Read(OpContext(), kReadLog, Offset(number), ReadBounds())));
       if (read.entries.empty()) break;
       for (const LogEntry& entry : read.entries) {
         if (entry.header.offset != Offset(number++)) return Corrupt("an entry is not in its place");

@@ -15,10 +15,7 @@
 namespace lakestream::bench {
 namespace {
 
-constexpr std::size_t kPayloadBytes = 1024;
-constexpr std::int64_t kLogs = 100;
-
-double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
+constexpr std::int64_t kLogsInObject = 100;
 
 /// Entries of several logs, as a flush has them.
 struct Flush {
@@ -27,10 +24,10 @@ struct Flush {
 
   explicit Flush(std::int64_t entries) {
     PayloadSource source(kPayloadBytes);
-    for (std::int64_t log = 0; log < kLogs; ++log) {
+    for (std::int64_t log = 0; log < kLogsInObject; ++log) {
       logs.push_back(LogId(log));
       payloads.emplace_back();
-      for (std::int64_t i = 0; i < entries / kLogs; ++i) payloads.back().push_back(source.Make(LogId(log), i));
+      for (std::int64_t i = 0; i < entries / kLogsInObject; ++i) payloads.back().push_back(source.Make(LogId(log), i));
     }
   }
 
@@ -96,7 +93,7 @@ class WalBench {
       : options_(options),
         report_(report),
         runtime_(runtime),
-        entries_(Scaled(options, 100'000, 1000) / kLogs * kLogs),
+        entries_(Scaled(options, 100'000, 1000) / kLogsInObject * kLogsInObject),
         flush_(entries_) {}
 
   Status Run() {
@@ -125,7 +122,7 @@ class WalBench {
     report_->AtLeast("WAL encode / memcpy", encoding.ratio(), 0.5, "");
     report_->Add("WAL decode, a slice for each entry", decoding.ours, "MiB/s");
     report_->AtLeast("WAL decode / memcpy", decoding.ratio(), 0.5, "");
-    report_->Note(std::to_string(entries_) + " entries of 1 KiB in " + std::to_string(kLogs) + " logs");
+    report_->Note(std::to_string(entries_) + " entries of 1 KiB in " + std::to_string(kLogsInObject) + " logs");
     return OkStatus();
   }
 

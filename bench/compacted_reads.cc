@@ -26,7 +26,7 @@
 namespace lakestream::bench {
 namespace {
 
-constexpr std::int64_t kPayloadBytes = 1024;
+constexpr std::int64_t kRowBytes = 1024;
 constexpr std::int64_t kObjectEntries = 4096;
 constexpr std::int64_t kFileRows = 32'768;
 constexpr std::int64_t kFirstMs = 1'700'000'000'000;  ///< of entry 0; each one is a millisecond later
@@ -58,7 +58,7 @@ class Logs {
       section.log = log;
       std::string region;
       for (std::int64_t i = first; i < std::min(count, first + kObjectEntries); ++i) {
-        section.entries.push_back(WalEntry{static_cast<std::int32_t>(region.size()), kPayloadBytes, 1});
+        section.entries.push_back(WalEntry{static_cast<std::int32_t>(region.size()), kRowBytes, 1});
         region += std::string(Payload(i).text());
       }
       const std::string name = "o" + std::to_string(first);
@@ -83,7 +83,7 @@ class Logs {
       LS_TRY(WriteCompanion(folder + CompanionNameOf(name), first, end));
       if (payloads) LS_TRY(WriteFile(folder + name, first, end));
     }
-    LS_ASSIGN(const EntryIndex index, MakeParquetEntryIndex(files, count, count * kPayloadBytes));
+    LS_ASSIGN(const EntryIndex index, MakeParquetEntryIndex(files, count, count * kRowBytes));
     return Publish(log, index);
   }
 
@@ -97,7 +97,7 @@ class Logs {
 
   /// The same bytes for all logs, so that what is read can be compared; one half of each can be compressed.
   static Buffer Payload(std::int64_t number) {
-    std::string bytes(kPayloadBytes, 'x');
+    std::string bytes(kRowBytes, 'x');
     FillPayload(kRaw, number, std::span(reinterpret_cast<std::uint8_t*>(bytes.data()), bytes.size() / 2));
     return Buffer(std::move(bytes));
   }
@@ -113,7 +113,7 @@ class Logs {
   Status WriteCompanion(const std::string& key, std::int64_t first, std::int64_t end) {
     CompanionWriter writer;
     for (std::int64_t i = first; i < end; ++i) {
-      LS_TRY(writer.Add(LogEntryHeader{Offset(i), 1, kFirstMs + i, kPayloadBytes, (i + 1) * kPayloadBytes}));
+      LS_TRY(writer.Add(LogEntryHeader{Offset(i), 1, kFirstMs + i, kRowBytes, (i + 1) * kRowBytes}));
     }
     LS_TRY(writer.Finish());
     BufferChain chain{Buffer(writer.Take())};
@@ -198,7 +198,7 @@ class CompactedReads {
     }
     const double seconds = std::chrono::duration<double>(runtime_.Now() - began).count();
     report_->Checked(number);
-    return static_cast<double>(entries * kPayloadBytes) / (1 << 20) / seconds;
+    return static_cast<double>(entries * kRowBytes) / (1 << 20) / seconds;
   }
 
   /// MiB a second of the plain file, each payload compared as those of a log are.
@@ -206,14 +206,14 @@ class CompactedReads {
     LS_TRY(CheckStopped(options_));
     const MonotonicTime began = runtime_.Now();
     std::ifstream file(path, std::ios::binary);
-    std::string payload(kPayloadBytes, '\0');
+    std::string payload(kRowBytes, '\0');
     for (std::int64_t number = 0; number < entries; ++number) {
-      file.read(payload.data(), kPayloadBytes);
+      file.read(payload.data(), kRowBytes);
       if (!file || payload != Logs::Payload(number).text()) return Corrupt("a plain file is not what was written");
     }
     const double seconds = std::chrono::duration<double>(runtime_.Now() - began).count();
     report_->Checked(entries);
-    return static_cast<double>(entries * kPayloadBytes) / (1 << 20) / seconds;
+    return static_cast<double>(entries * kRowBytes) / (1 << 20) / seconds;
   }
 
   Result<std::vector<double>> SeekTimes(std::int64_t entries, std::int64_t seeks, bool cold) {

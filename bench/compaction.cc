@@ -29,7 +29,6 @@
 namespace lakestream::bench {
 namespace {
 
-constexpr std::size_t kPayloadBytes = 1024;
 /// Of each payload; the rest is text, so that compression finds something: about 60 % stay.
 constexpr std::size_t kRandomBytes = 616;
 constexpr std::size_t kFileBytes = std::size_t{64} << 20;

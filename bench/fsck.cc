@@ -22,11 +22,11 @@
 namespace lakestream::bench {
 namespace {
 
-constexpr std::int64_t kLogs = 1000;
-constexpr std::int64_t kEntryBytes = 16;
+constexpr std::int64_t kCheckedLogs = 1000;
+constexpr std::int64_t kCheckedBytes = 16;
 constexpr std::int64_t kEntries = 2;  ///< of each section
 
-std::string ObjectOf(std::int64_t number) {
+std::string CheckedObject(std::int64_t number) {
   std::string digits = std::to_string(number);
   digits.insert(0, 12 - digits.size(), '0');
   return "2026/01/01/00/0000-00000000-0000-4000-8000-" + digits;
@@ -35,25 +35,25 @@ std::string ObjectOf(std::int64_t number) {
 /// One object with a section for each log, and the index records that name it.
 Status WriteObject(MetadataStore& meta, ObjectStore& wal, std::int64_t number) {
   std::vector<WalSection> sections;
-  for (std::int64_t log = 1; log <= kLogs; ++log) {
+  for (std::int64_t log = 1; log <= kCheckedLogs; ++log) {
     WalSection section;
     section.log = LogId(log);
     for (std::int64_t entry = 0; entry < kEntries; ++entry) {
-      const std::int64_t at = ((log - 1) * kEntries + entry) * kEntryBytes;
-      section.entries.push_back(WalEntry{static_cast<std::int32_t>(at), kEntryBytes, 1});
+      const std::int64_t at = ((log - 1) * kEntries + entry) * kCheckedBytes;
+      section.entries.push_back(WalEntry{static_cast<std::int32_t>(at), kCheckedBytes, 1});
     }
     sections.push_back(std::move(section));
   }
-  const std::int64_t region = kLogs * kEntries * kEntryBytes;
+  const std::int64_t region = kCheckedLogs * kEntries * kCheckedBytes;
   LS_ASSIGN(const Buffer header, EncodeWalHeader(sections));
   BufferChain chain(header);
   chain.Append(Buffer(std::string(static_cast<std::size_t>(region), 'x')));
-  LS_TRY(Wait(wal.Put(OpContext(), ObjectOf(number), std::move(chain), PutMode::kCreate)));
+  LS_TRY(Wait(wal.Put(OpContext(), CheckedObject(number), std::move(chain), PutMode::kCreate)));
   std::vector<SequencedPutRequest> requests;
   for (const WalSection& section : sections) {
-    LS_ASSIGN(const EntryIndex index, MakeRawEntryIndex(section, ObjectOf(number), region, false));
+    LS_ASSIGN(const EntryIndex index, MakeRawEntryIndex(section, CheckedObject(number), region, false));
     Buffer value(EncodeEntryIndex(index));
-    requests.push_back({Partition::OfLog(section.log), IndexKeyPrefix(section.log), kEntries, kEntries * kEntryBytes,
+    requests.push_back({Partition::OfLog(section.log), IndexKeyPrefix(section.log), kEntries, kEntries * kCheckedBytes,
                         std::move(value), {}, nullptr});
   }
   for (const auto& answer : Wait(meta.SequencedPut(OpContext(), std::move(requests)))) LS_TRY(answer.status());
@@ -62,7 +62,7 @@ Status WriteObject(MetadataStore& meta, ObjectStore& wal, std::int64_t number) {
 
 /// The catalog knows the logs, and that their ids are taken.
 Status Register(MetadataStore& meta) {
-  for (std::int64_t log = 1; log <= kLogs; ++log) {
+  for (std::int64_t log = 1; log <= kCheckedLogs; ++log) {
     const std::string key = LogRegistrationKey(LogId(log));
     LS_ASSIGN(std::string value, EncodeLogRegistration(LogRegistrationRecord()));
     LS_TRY(Wait(meta.Put(OpContext(), Partition::OfKey(key), key, Buffer(std::move(value)), WriteGuard())).status());
@@ -86,7 +86,7 @@ Status RunFsckBench(const BenchOptions& options, BenchReport* report) {
   }
   LS_TRY(Register(*meta));
   if (options.damage) {
-    const IndexKey lost{LogId(7), Offset(2 * kEntries), 2 * kEntries * kEntryBytes};
+    const IndexKey lost{LogId(7), Offset(2 * kEntries), 2 * kEntries * kCheckedBytes};
     LS_TRY(Wait(meta->Delete(OpContext(), Partition::OfLog(lost.log), lost.Encode(), WriteGuard())));
   }
   MemoryWatch watched(*meta);
@@ -103,10 +103,10 @@ Status RunFsckBench(const BenchOptions& options, BenchReport* report) {
                                                           })));
   const double busy = ProcessorSeconds() - busy_before;
   const double seconds = std::chrono::duration<double>(runtime.Now() - began).count();
-  const bool complete = totals.index_records == static_cast<std::uint64_t>(objects * kLogs) &&
+  const bool complete = totals.index_records == static_cast<std::uint64_t>(objects * kCheckedLogs) &&
                         totals.sections == totals.index_records && totals.damage + totals.notes == 0;
   if (!complete) return Corrupt("the check of a deployment that is right found something").With("first", first);
-  report->Checked(objects * kLogs);
+  report->Checked(objects * kCheckedLogs);
   report->Add("index records checked a second, against 1 000 sections in each object",
               static_cast<double>(totals.index_records) / seconds, "1/s");
   report->Add("  objects a second", static_cast<double>(objects) / seconds, "1/s");

@@ -10,7 +10,7 @@
 namespace lakestream::bench {
 namespace {
 
-constexpr int kPage = 1000;
+constexpr int kRecordsPerPage = 1000;
 
 /// Which entries of a log an object holds.
 struct Held {
@@ -29,7 +29,7 @@ Status CollectLog(MetadataStore& meta, LogId log, std::int64_t entries, std::siz
   std::string cursor;
   std::int64_t covered = 0;
   while (true) {
-    LS_ASSIGN(const ScanPage page, Wait(meta.Scan(OpContext(), range, cursor, kPage)));
+    LS_ASSIGN(const ScanPage page, Wait(meta.Scan(OpContext(), range, cursor, kRecordsPerPage)));
     for (const MetadataRecord& record : page.records) {
       if (!IsIndexKeyOf(record.key, log)) continue;
       LS_ASSIGN(const IndexKey key, IndexKey::Decode(record.key));

@@ -23,9 +23,7 @@ constexpr std::int64_t kFirstLog = 1;
 /// Scatters the lookups over all records; prime, so that each is met.
 constexpr std::int64_t kStride = 7919;
 
-double Micros(Duration d) { return std::chrono::duration<double, std::micro>(d).count(); }
-
-std::string ObjectOf(std::int64_t record) {
+std::string LookedUpObject(std::int64_t record) {
   std::string number = std::to_string(record);
   number.insert(0, 12 - number.size(), '0');
   return "2026/01/01/00/0000-00000000-0000-4000-8000-" + number;
@@ -38,7 +36,7 @@ Result<EntryIndex> RecordOf(LogId log, std::int64_t record) {
   entry.payload_size = 1024;
   entry.record_count = static_cast<std::int32_t>(kMessages);
   section.entries.push_back(entry);
-  return MakeRawEntryIndex(section, ObjectOf(record), 1024, true);
+  return MakeRawEntryIndex(section, LookedUpObject(record), 1024, true);
 }
 
 /// Fills the store: record after record of all logs, as flushes do.
@@ -92,7 +90,7 @@ Status RunLookup(const BenchOptions& options, BenchReport* report) {
     LS_TRY(Wait(meta->Delete(OpContext(), Partition::OfLog(log), lost.Encode(), WriteGuard())));
   }
   std::vector<std::string> objects;
-  for (std::int64_t record = 0; record < kRecordsOfLog; ++record) objects.push_back(ObjectOf(record));
+  for (std::int64_t record = 0; record < kRecordsOfLog; ++record) objects.push_back(LookedUpObject(record));
 
   ReaderOptions reader;
   reader.index_cache_age = std::chrono::hours(1);

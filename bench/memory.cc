@@ -9,13 +9,12 @@
 #include "bench/engine.h"
 #include "bench/folder.h"
 #include "bench/ledger.h"
+#include "bench/payloads.h"
 #include "bench/surroundings.h"
 #include "runtime/thread_runtime.h"
 
 namespace lakestream::bench {
 namespace {
-
-constexpr std::size_t kPayloadBytes = 128;
 
 struct Resident {
   double all = 0;   ///< MiB
@@ -37,14 +36,14 @@ Status RunMemory(const BenchOptions& options, BenchReport* report) {
   writer.lease_idle = std::chrono::hours(1);  // every log stays open
   LS_ASSIGN(const std::unique_ptr<Embedded> embedded, Embedded::Open(threads.runtime(), folder.path(), writer));
   Deployment& deployment = embedded->deployment();
-  AppendLoad first(deployment.writer(), LogRange(1000, 1), kPayloadBytes, 1);
+  AppendLoad first(deployment.writer(), LogRange(1000, 1), kSmallPayloadBytes, 1);
   LS_TRY(first.Run(1));
   LS_ASSIGN(const std::int64_t one, CheckByReading(deployment.reader(), first));
   LS_ASSIGN(const Resident idle, ReadResident());
   LS_TRY(CheckStopped(options));
 
   const std::int64_t logs = Scaled(options, 100'000, 200);
-  AppendLoad open(deployment.writer(), LogRange(100'000, logs), kPayloadBytes, 20'000);
+  AppendLoad open(deployment.writer(), LogRange(100'000, logs), kSmallPayloadBytes, 20'000);
   LS_TRY(open.Run(logs));
   if (options.damage) {
     // Not that of the first append, which was looked at already.

@@ -43,4 +43,7 @@ class PayloadChain {
 /// corrupt, naming log and number, unless these are the bytes of that entry.
 Status CheckPayload(LogId log, std::int64_t number, ByteSpan found);
 
+inline constexpr std::size_t kPayloadBytes = 1024;      ///< of an entry, where a benchmark says nothing else
+inline constexpr std::size_t kSmallPayloadBytes = 128;  ///< where the number of entries counts, and not their bytes
+
 }  // namespace lakestream::bench

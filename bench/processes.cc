@@ -50,9 +50,9 @@ Status WriteInput(const std::string& path, int process, std::int64_t lines, bool
 }
 
 /// What the processes appended: each line once, and those of a process in a partition in their order.
-class Check {
+class LineCheck {
  public:
-  Check(int processes, std::int64_t lines)
+  LineCheck(int processes, std::int64_t lines)
       : lines_(lines), seen_(static_cast<std::size_t>(processes * lines)), processes_(processes) {}
 
   void BeginPartition() { last_.assign(static_cast<std::size_t>(processes_), -1); }
@@ -90,7 +90,7 @@ Status CheckLogs(Runtime& runtime, const std::string& directory, int processes, 
   Deployment& deployment = embedded->deployment();
   LS_ASSIGN(const StreamIdentifier id, StreamIdentifier::Parse(kStream));
   LS_ASSIGN(const StreamMetadata stream, Wait(deployment.catalog().LoadStream(OpContext(), id)));
-  Check check(processes, lines);
+  LineCheck check(processes, lines);
   for (const LogId log : stream.logs) {
     check.BeginPartition();
     Offset next(0);

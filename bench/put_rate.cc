@@ -8,6 +8,7 @@
 #include "bench/engine.h"
 #include "bench/ledger.h"
 #include "bench/null_object_store.h"
+#include "bench/payloads.h"
 #include "bench/rounds.h"
 #include "bench/wrappers.h"
 #include "meta/memory/memory_metadata_store.h"
@@ -16,7 +17,6 @@
 namespace lakestream::bench {
 namespace {
 
-constexpr std::size_t kPayloadBytes = 128;
 /// Small entries with so many always under way: every flush has something to take the moment it may start, and no
 /// object gets large enough to go without a token.
 constexpr std::int64_t kUnderWay = 64;
@@ -24,8 +24,6 @@ constexpr std::int64_t kUnderWay = 64;
 constexpr double kSaturated = 0.9;
 /// Windows are short, and a token may fall on either side of their ends.
 constexpr double kTolerance = 1.01;
-
-double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
 
 /// PUTs a second of a writer that is kept busy for a while.
 class Window {
@@ -70,9 +68,9 @@ Status RunPutRate(const BenchOptions& options, BenchReport* report) {
   LS_ASSIGN(const std::unique_ptr<Engine> engine, Engine::Start(runtime, meta, damaging, writer_options));
   const std::int64_t many = Scaled(options, 10'000, 200);
   const Duration length = std::chrono::milliseconds(Scaled(options, 1200, 60));
-  AppendLoad one(engine->writer(), LogRange(1, 1), kPayloadBytes, kUnderWay);
-  AppendLoad some(engine->writer(), LogRange(1000, 100), kPayloadBytes, kUnderWay);
-  AppendLoad all(engine->writer(), LogRange(100'000, many), kPayloadBytes, kUnderWay);
+  AppendLoad one(engine->writer(), LogRange(1, 1), kSmallPayloadBytes, kUnderWay);
+  AppendLoad some(engine->writer(), LogRange(1000, 100), kSmallPayloadBytes, kUnderWay);
+  AppendLoad all(engine->writer(), LogRange(100'000, many), kSmallPayloadBytes, kUnderWay);
   const std::vector<AppendLoad*> loads = {&one, &some, &all};
   Window window(runtime, engine->writer());
   // The tokens that a new writer has saved up are spent first, and every log gets its lease.

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <vector>
 
+#include "base/time.h"
 #include "bench/benchmark.h"
 #include "lakestream/status.h"
 
@@ -26,5 +28,8 @@ struct Compared {
 
 /// Runs both sides kRounds times, alternating. Ends early with the first error, or where the run is to end.
 Result<Compared> Compare(const BenchOptions& options, const Side& ours, const Side& peer);
+
+inline double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
+inline double Micros(Duration d) { return std::chrono::duration<double, std::micro>(d).count(); }
 
 }  // namespace lakestream::bench

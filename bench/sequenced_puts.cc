@@ -24,8 +24,6 @@ constexpr std::int64_t kFirstMany = 100'000;  ///< ids of the 10 000 logs
 constexpr std::size_t kValueBytes = 96;     ///< an index record of a section with one entry
 constexpr int kCallers = 8;                 ///< as many as a writer has flushes under way
 
-double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
-
 class Puts {
  public:
   Puts(Runtime& runtime, MetadataStore& meta) : runtime_(runtime), meta_(meta) {}

@@ -18,7 +18,7 @@
 namespace lakestream::bench {
 namespace {
 
-const char* const kStream = "tailed";
+const char* const kTailed = "tailed";
 constexpr std::int64_t kFirstIdleLog = 1'000'000;
 constexpr std::int64_t kQuietMillis = 5000;
 constexpr Duration kPatience = std::chrono::minutes(1);
@@ -68,7 +68,7 @@ class TailWake {
       : runtime_(runtime), options_(options), deployment_(deployment), log_(log), gate_(runtime) {}
 
   Status StartAppender(const std::string& directory) {
-    std::vector<std::string> arguments = {"append", kStream, "--offsets", "-q", "--deployment", directory};
+    std::vector<std::string> arguments = {"append", kTailed, "--offsets", "-q", "--deployment", directory};
     LS_ASSIGN(appender_, CommandProcess::Start(options_.command, std::move(arguments), ""));
     return OkStatus();
   }
@@ -155,7 +155,7 @@ Status RunTailWake(const BenchOptions& options, BenchReport* report) {
   LS_ASSIGN(const Folder folder, Folder::Make(options.directory, "tail"));
   LS_ASSIGN(const std::unique_ptr<Embedded> embedded, Embedded::Open(runtime, folder.path()));
   Deployment& deployment = embedded->deployment();
-  LS_ASSIGN(const StreamIdentifier id, StreamIdentifier::Parse(kStream));
+  LS_ASSIGN(const StreamIdentifier id, StreamIdentifier::Parse(kTailed));
   LS_ASSIGN(const StreamMetadata stream, Wait(deployment.catalog().CreateStream(OpContext(), id, 1, {})));
   TailWake tails(runtime, options, deployment, stream.logs.front());
   Status measured = tails.StartAppender(folder.path());

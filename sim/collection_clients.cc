@@ -19,8 +19,8 @@ using std::chrono::milliseconds;
 /// What has just become garbage is a candidate of the first, and deleted by the second; the third finds none.
 constexpr int kPassesForAll = 3;
 /// A pass ends half-way.
-constexpr Duration kNear = milliseconds(500);
-constexpr Duration kOnePass = std::chrono::minutes(5);
+constexpr Duration kNearCollection = milliseconds(500);
+constexpr Duration kOneCollection = std::chrono::minutes(5);
 
 Task<void> OnePass(World& world, Process& process, OpContext context) {
   const std::size_t number = world.BeginCollection(process);
@@ -49,7 +49,7 @@ Task<void> RunCollector(World& world, Process& process, int client) {
   while (world.TakeOperation()) {
     const Status slept = co_await PauseUpTo(process, random, world.plan().collection_pause);
     if (!slept.ok()) co_return;
-    OpContext context = DrawContext(process, random, kNear);
+    OpContext context = DrawContext(process, random, kNearCollection);
     Task<void> pass = OnePass(world, process, std::move(context));
     co_await pass;
   }
@@ -60,7 +60,7 @@ Task<void> RunRetainer(World& world, Process& process, int client) {
   while (world.TakeOperation()) {
     const Status slept = co_await PauseUpTo(process, random, world.plan().pause);
     if (!slept.ok()) co_return;
-    OpContext context = DrawContext(process, random, kNear);
+    OpContext context = DrawContext(process, random, kNearCollection);
     RetentionObserver observer = [&world](const RetentionOutcome& outcome) {
       if (!outcome.status.ok()) world.evidence().retention_failures.emplace_back(outcome.log, outcome.status);
     };
@@ -100,7 +100,7 @@ void CollectAll(World& world) {
     const Status waited = scheduler.RunFor(world.plan().collector.grace + milliseconds(2));
     if (!waited.ok()) evidence.stuck.push_back("no rest between two collections: " + waited.ToString());
     Process& process = *processes[static_cast<std::size_t>(i) % processes.size()];
-    const OpContext soon = OpContext().WithDeadline(process.node().runtime().Now() + kOnePass);
+    const OpContext soon = OpContext().WithDeadline(process.node().runtime().Now() + kOneCollection);
     const std::size_t number = evidence.collections.size();
     const Status ran = scheduler.Run(OnePass(world, process, soon));
     const Status& passed = evidence.collections[number].status;

@@ -15,8 +15,8 @@ namespace {
 /// More than the ranges that a log can have.
 constexpr int kMostPasses = 2000;
 /// A pass ends half-way.
-constexpr Duration kNear = std::chrono::milliseconds(500);
-constexpr Duration kOnePass = std::chrono::minutes(5);
+constexpr Duration kNearCompaction = std::chrono::milliseconds(500);
+constexpr Duration kOneCompaction = std::chrono::minutes(5);
 
 Task<void> OnePass(World& world, Process& process, OpContext context, std::vector<LogId> logs) {
   const std::size_t number = world.BeginPass(process);
@@ -39,7 +39,7 @@ std::vector<LogId> DrawLogs(World& world, Random& random) {
 /// Whether the pass found anything to do; nothing it did may have failed.
 bool Advance(World& world, Process& process) {
   Runtime& runtime = process.node().runtime();
-  const OpContext soon = OpContext().WithDeadline(runtime.Now() + kOnePass);
+  const OpContext soon = OpContext().WithDeadline(runtime.Now() + kOneCompaction);
   const std::size_t number = world.evidence().passes.size();
   const Status ran = world.scheduler().Run(OnePass(world, process, soon, world.logs()));
   const CompactionPass& pass = world.PassOf(number);
@@ -60,7 +60,7 @@ Task<void> RunCompactor(World& world, Process& process, int client) {
   while (world.TakeOperation()) {
     const Status slept = co_await PauseUpTo(process, random, world.plan().compaction_pause);
     if (!slept.ok()) co_return;
-    OpContext context = DrawContext(process, random, kNear);
+    OpContext context = DrawContext(process, random, kNearCompaction);
     std::vector<LogId> logs = DrawLogs(world, random);
     Task<void> pass = OnePass(world, process, std::move(context), std::move(logs));
     co_await pass;

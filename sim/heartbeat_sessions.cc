@@ -7,7 +7,7 @@
 namespace lakestream::sim {
 namespace {
 
-constexpr Duration kLook = std::chrono::milliseconds(200);
+constexpr Duration kLookAtBeats = std::chrono::milliseconds(200);
 
 }  // namespace
 
@@ -24,7 +24,7 @@ bool HeartbeatServer::Heard(const std::string& session, Duration timeout) {
 
 Task<void> HeartbeatServer::Watch() {
   while (true) {
-    const Status slept = co_await SleepFor(runtime_, OpContext(), kLook);
+    const Status slept = co_await SleepFor(runtime_, OpContext(), kLookAtBeats);
     if (!slept.ok()) co_return;
     for (auto at = sessions_.begin(); at != sessions_.end();) {
       if (runtime_.Now() - at->second.heard <= at->second.timeout) {

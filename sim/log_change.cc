@@ -9,12 +9,10 @@
 namespace lakestream::sim {
 namespace {
 
-using Kind = LogChange::Kind;
-
-Kind KindOfRecordKey(const std::string& key, LogId log) {
-  if (key == TrimMarkerKey(log)) return Kind::kMarker;
-  if (key == WriteFenceKey(log)) return Kind::kFence;
-  return key == CompactionCursorKey(log) ? Kind::kCursor : Kind::kLease;
+LogChange::Kind KindOfRecordKey(const std::string& key, LogId log) {
+  if (key == TrimMarkerKey(log)) return LogChange::Kind::kMarker;
+  if (key == WriteFenceKey(log)) return LogChange::Kind::kFence;
+  return key == CompactionCursorKey(log) ? LogChange::Kind::kCursor : LogChange::Kind::kLease;
 }
 
 std::optional<IndexRecord> DecodeIndexRecord(const MetadataRecord& record) {
@@ -44,16 +42,16 @@ LogChange LogChange::OfKey(const std::string& key) {
   if (!key.starts_with('/')) {
     const Result<IndexKey> index = IndexKey::Decode(key);
     if (!index.ok()) return named;
-    named.kind = Kind::kIndex;
+    named.kind = LogChange::Kind::kIndex;
     named.log = index->log;
   } else if (const std::optional<LogId> log = LogOfRecordKey(key)) {
     named.kind = KindOfRecordKey(key, *log);
     named.log = *log;
   } else if (const std::optional<LogId> compacted = LogOfCompactionRecordKey(key)) {
-    named.kind = Kind::kCompaction;
+    named.kind = LogChange::Kind::kCompaction;
     named.log = *compacted;
   } else if (const std::optional<LogId> claimed = LogOfCompactionClaimKey(key)) {
-    named.kind = Kind::kClaim;
+    named.kind = LogChange::Kind::kClaim;
     named.log = *claimed;
   }
   return named;
@@ -68,13 +66,13 @@ const std::string* OwnerOf(const CompactionRecord& record) {
 LogChange LogChange::Of(const MetadataChange& change) {
   const MetadataRecord& record = change.record;
   LogChange read = OfKey(record.key);
-  if (read.kind == Kind::kIndex) read.index = DecodeIndexRecord(record);
+  if (read.kind == LogChange::Kind::kIndex) read.index = DecodeIndexRecord(record);
   if (change.removed) return read;
-  if (read.kind == Kind::kMarker) {
+  if (read.kind == LogChange::Kind::kMarker) {
     const Result<Offset> marker = DecodeTrimMarker(record.value.text(), record.key);
     if (marker.ok()) read.marker = *marker;
   }
-  if (read.kind == Kind::kCompaction) {
+  if (read.kind == LogChange::Kind::kCompaction) {
     Result<CompactionRecord> compaction = DecodeCompactionRecord(record.value.text(), read.log);
     if (compaction.ok()) read.compaction = *std::move(compaction);
   }

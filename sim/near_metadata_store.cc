@@ -7,7 +7,7 @@
 namespace lakestream::sim {
 namespace {
 
-constexpr Duration kLook = std::chrono::milliseconds(50);
+constexpr Duration kLookAtLock = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -19,7 +19,7 @@ bool WriteLock::HeldByOthers(const std::string& process) const {
 
 Task<Status> WriteLock::Wait(Runtime& runtime, OpContext context, std::string process) const {
   while (HeldByOthers(process)) {
-    const Status slept = co_await SleepFor(runtime, context, kLook);
+    const Status slept = co_await SleepFor(runtime, context, kLookAtLock);
     if (slept.code() == StatusCode::kDeadlineExceeded) co_return Unavailable("another process holds the write lock");
     if (!slept.ok()) co_return slept;
   }

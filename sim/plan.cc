@@ -12,7 +12,7 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-std::vector<Scenario>& Registered() {
+std::vector<Scenario>& Scenarios() {
   static std::vector<Scenario> scenarios;
   return scenarios;
 }
@@ -184,10 +184,10 @@ void DrawCompaction(Plan& plan, Random& random) {
   options.retry_most = options.retry_first * 4;
 }
 
-ScenarioRegistration::ScenarioRegistration(Scenario scenario) { Registered().push_back(scenario); }
+ScenarioRegistration::ScenarioRegistration(Scenario scenario) { Scenarios().push_back(scenario); }
 
 const std::vector<Scenario>& AllScenarios() {
-  std::vector<Scenario>& scenarios = Registered();
+  std::vector<Scenario>& scenarios = Scenarios();
   std::sort(scenarios.begin(), scenarios.end(),
             [](const Scenario& a, const Scenario& b) { return std::string_view(a.name) < b.name; });
   return scenarios;

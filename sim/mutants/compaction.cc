@@ -1,6 +1,6 @@
 #include "sim/mutants/mutant.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::mutants::compaction {
 namespace {
 
 const MutantRegistration kRegistered[] = {
@@ -50,4 +50,4 @@ const MutantRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::mutants::compaction

@@ -1,6 +1,6 @@
 #include "sim/mutants/mutant.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::mutants::leases {
 namespace {
 
 const MutantRegistration kRegistered[] = {
@@ -37,4 +37,4 @@ const MutantRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::mutants::leases

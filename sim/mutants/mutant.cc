@@ -18,7 +18,7 @@ namespace {
 /// A run takes a fraction of a second.
 constexpr unsigned kSecondsForOne = 300;
 
-std::vector<Mutant>& Registered() {
+std::vector<Mutant>& Mutants() {
   static std::vector<Mutant> mutants;
   return mutants;
 }
@@ -37,10 +37,10 @@ Contradiction RunBroken(const Mutant& mutant, const Scenario& scenario, std::uin
 
 }  // namespace
 
-MutantRegistration::MutantRegistration(Mutant mutant) { Registered().push_back(std::move(mutant)); }
+MutantRegistration::MutantRegistration(Mutant mutant) { Mutants().push_back(std::move(mutant)); }
 
 const std::vector<Mutant>& AllMutants() {
-  std::vector<Mutant>& mutants = Registered();
+  std::vector<Mutant>& mutants = Mutants();
   std::sort(mutants.begin(), mutants.end(),
             [](const Mutant& a, const Mutant& b) { return std::string_view(a.name) < b.name; });
   return mutants;

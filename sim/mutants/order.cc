@@ -1,6 +1,6 @@
 #include "sim/mutants/mutant.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::mutants::order {
 namespace {
 
 const MutantRegistration kRegistered[] = {
@@ -33,4 +33,4 @@ const MutantRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::mutants::order

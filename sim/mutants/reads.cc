@@ -1,6 +1,6 @@
 #include "sim/mutants/mutant.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::mutants::reads {
 namespace {
 
 const MutantRegistration kRegistered[] = {
@@ -22,4 +22,4 @@ const MutantRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::mutants::reads

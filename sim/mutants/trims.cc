@@ -1,6 +1,6 @@
 #include "sim/mutants/mutant.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::mutants::trims {
 namespace {
 
 const MutantRegistration kRegistered[] = {
@@ -25,4 +25,4 @@ const MutantRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::mutants::trims

@@ -4,7 +4,7 @@
 #include "sim/probes/probe.h"
 #include "sim/properties/catalog_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::catalog_probes {
 namespace {
 
 using Kind = CatalogCall::Kind;
@@ -164,4 +164,4 @@ const ProbeRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::catalog_probes

@@ -4,7 +4,7 @@
 
 // Traces with and without the events that the probes of collections look for.
 
-namespace lakestream::sim {
+namespace lakestream::sim::collection_probe_cases {
 namespace {
 
 
@@ -117,4 +117,4 @@ const ProbeCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::collection_probe_cases

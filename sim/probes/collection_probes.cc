@@ -4,7 +4,7 @@
 
 #include "sim/probes/probe.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::collection_probes {
 namespace {
 
 bool AnyCollected(const Evidence& evidence, std::string_view root) {
@@ -108,4 +108,4 @@ const ProbeRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::collection_probes

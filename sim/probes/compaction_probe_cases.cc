@@ -2,7 +2,7 @@
 
 // Traces with and without the events that the probes of compaction look for.
 
-namespace lakestream::sim {
+namespace lakestream::sim::compaction_probe_cases {
 namespace {
 
 using model::CompactionStand;
@@ -122,4 +122,4 @@ const ProbeCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::compaction_probe_cases

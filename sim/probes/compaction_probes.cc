@@ -4,7 +4,7 @@
 #include "sim/probes/probe.h"
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::compaction_probes {
 namespace {
 
 using model::CompactionStand;
@@ -201,4 +201,4 @@ const ProbeRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::compaction_probes

@@ -2,7 +2,7 @@
 
 // Traces with and without the faults.
 
-namespace lakestream::sim {
+namespace lakestream::sim::fault_probe_cases {
 namespace {
 
 MadeHistory Plain() {
@@ -171,4 +171,4 @@ const ProbeCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::fault_probe_cases

@@ -8,7 +8,7 @@
 
 // That the faults really happened, and where it can be seen: that they changed something.
 
-namespace lakestream::sim {
+namespace lakestream::sim::fault_probes {
 namespace {
 
 using Kind = Happening::Kind;
@@ -152,4 +152,4 @@ const ProbeRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::fault_probes

@@ -6,7 +6,7 @@
 #include "sim/probes/probe.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::history_probes {
 namespace {
 
 /// An append was still to be answered that had begun before the object, which is whole and which no record ever names.
@@ -160,4 +160,4 @@ const ProbeRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::history_probes

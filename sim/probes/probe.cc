@@ -5,17 +5,17 @@
 namespace lakestream::sim {
 namespace {
 
-std::vector<Probe>& Registered() {
+std::vector<Probe>& Probes() {
   static std::vector<Probe> probes;
   return probes;
 }
 
 }  // namespace
 
-ProbeRegistration::ProbeRegistration(Probe probe) { Registered().push_back(probe); }
+ProbeRegistration::ProbeRegistration(Probe probe) { Probes().push_back(probe); }
 
 const std::vector<Probe>& AllProbes() {
-  std::vector<Probe>& probes = Registered();
+  std::vector<Probe>& probes = Probes();
   std::sort(probes.begin(), probes.end(),
             [](const Probe& a, const Probe& b) { return std::string_view(a.name) < b.name; });
   return probes;

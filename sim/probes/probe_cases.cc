@@ -4,7 +4,7 @@
 
 // Traces with and without what the probes look for.
 
-namespace lakestream::sim {
+namespace lakestream::sim::probe_cases {
 namespace {
 
 using model::SectionEvent;
@@ -180,4 +180,4 @@ const ProbeCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::probe_cases

@@ -1,7 +1,7 @@
 #include "model/section_state.h"
 #include "sim/probes/probe.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::section_probes {
 namespace {
 
 using model::SectionEvent;
@@ -38,4 +38,4 @@ const ProbeRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::section_probes

@@ -4,7 +4,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::acknowledged_while_young {
 namespace {
 
 /// The put that made the record in which the entry lies; or null.
@@ -49,4 +49,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::acknowledged_while_young

@@ -6,7 +6,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::always_readable {
 namespace {
 
 /// Looks the offsets from the marker on up as a reader does: in the first record that ends above each.
@@ -110,4 +110,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::always_readable

@@ -3,7 +3,7 @@
 
 // What the properties of appends and index records must accept and refuse.
 
-namespace lakestream::sim {
+namespace lakestream::sim::append_cases {
 namespace {
 
 /// Two records of two entries each, all of them acknowledged.
@@ -418,4 +418,4 @@ const PropertyCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::append_cases

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::behind_a_failure {
 namespace {
 
 /// The append was taken up and failed, and was not only withdrawn by its caller.
@@ -41,4 +41,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kInstants});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::behind_a_failure

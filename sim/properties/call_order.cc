@@ -1,6 +1,6 @@
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::call_order {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -21,4 +21,4 @@ const PropertyRegistration kRegistered(Property{
     "call_order", "acknowledged appends of one process to one log have offsets in the order of the calls (P4)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::call_order

@@ -7,7 +7,7 @@
 
 // What the properties and probes of the catalog must accept and refuse.
 
-namespace lakestream::sim {
+namespace lakestream::sim::catalog_cases {
 namespace {
 
 using Kind = CatalogCall::Kind;
@@ -575,4 +575,4 @@ const ProbeCaseRegistration kProbes[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::catalog_cases

@@ -2,26 +2,24 @@
 
 namespace lakestream::sim {
 
-using Kind = CatalogChange::Kind;
-
 void CatalogView::Apply(const StoreEvent& event) {
   const CatalogChange& change = event.catalog;
   const PartitionOfStream partition(change.stream, change.partition);
   switch (change.kind) {
-    case Kind::kConfig:
+    case CatalogChange::Kind::kConfig:
       configs.erase(change.stream);
       if (change.config) configs.emplace(change.stream, *change.config);
       break;
-    case Kind::kTombstone:
+    case CatalogChange::Kind::kTombstone:
       if (!event.change.removed) tombstones.emplace(change.stream, event.place);
       break;
-    case Kind::kMapping:
+    case CatalogChange::Kind::kMapping:
       mappings.erase(partition);
       if (!change.mapping) break;
       mappings.emplace(partition, *change.mapping);
       homes.emplace(change.mapping->log, partition);
       break;
-    case Kind::kRecord:
+    case CatalogChange::Kind::kRecord:
       records.erase(partition);
       if (!change.record || !change.record->log) break;
       records.emplace(partition, *change.record->log);
@@ -42,16 +40,16 @@ void CatalogView::ApplyLog(const StoreEvent& event) {
     }
   };
   // A lease that comes behind a fence is given up without use.
-  if (change.kind == Kind::kLease && (removed || !fences.contains(change.log))) note(leases);
-  if (change.kind == Kind::kIndex) note(index);
-  if (change.kind == Kind::kFence) {
+  if (change.kind == CatalogChange::Kind::kLease && (removed || !fences.contains(change.log))) note(leases);
+  if (change.kind == CatalogChange::Kind::kIndex) note(index);
+  if (change.kind == CatalogChange::Kind::kFence) {
     if (removed) {
       fences.erase(change.log);
     } else {
       fences.insert(change.log);
     }
   }
-  if (change.kind == Kind::kRegistration) {
+  if (change.kind == CatalogChange::Kind::kRegistration) {
     registrations.erase(change.log);
     if (change.registration) registrations.emplace(change.log, change.registration->key.value_or(""));
   }

@@ -4,7 +4,7 @@
 
 // What the properties of collections and of retention must accept and refuse.
 
-namespace lakestream::sim {
+namespace lakestream::sim::collection_cases {
 namespace {
 
 constexpr Duration kGrace = CollectionHistory::kGrace;
@@ -241,4 +241,4 @@ const PropertyCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::collection_cases

@@ -1,6 +1,6 @@
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::comes_to_rest {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -15,4 +15,4 @@ const PropertyRegistration kRegistered(Property{
     "once faults have ended every call ends, every log takes appends, and every process stops (P36, P37)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::comes_to_rest

@@ -4,7 +4,7 @@
 
 // What the properties of compaction and hard trims must accept and refuse.
 
-namespace lakestream::sim {
+namespace lakestream::sim::compaction_cases {
 namespace {
 
 constexpr LogId kLog = CompactionHistory::kLog;
@@ -431,4 +431,4 @@ const PropertyCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::compaction_cases

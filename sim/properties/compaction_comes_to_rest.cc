@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::compaction_comes_to_rest {
 namespace {
 
 bool IsQuarantined(const std::optional<CompactionRecord>& compaction, const FinalRecord& record) {
@@ -37,4 +37,4 @@ const PropertyRegistration kRegistered(Property{
     Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::compaction_comes_to_rest

@@ -4,7 +4,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::compaction_record_swapped {
 namespace {
 
 using Text = std::string_view;
@@ -118,4 +118,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::compaction_record_swapped

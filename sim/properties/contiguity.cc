@@ -11,7 +11,7 @@
 #include "format/index_key.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::contiguity {
 namespace {
 
 /// The ends of all records that a log ever had, each with the log's size up to it, since it was deleted last.
@@ -111,4 +111,4 @@ const PropertyRegistration kRegistered(Property{
     Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::contiguity

@@ -3,7 +3,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::deleted_without_leases {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -33,4 +33,4 @@ const PropertyRegistration kRegistered(Property{
     "deleted_without_leases", "a log is deleted behind a fence that stays, and without leases", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::deleted_without_leases

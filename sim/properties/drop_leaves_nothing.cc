@@ -6,7 +6,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::drop_leaves_nothing {
 namespace {
 
 using Kind = CatalogChange::Kind;
@@ -163,4 +163,4 @@ const PropertyRegistration kRegistered(
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::drop_leaves_nothing

@@ -3,7 +3,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::dropped_before_deleted {
 namespace {
 
 using Kind = CatalogChange::Kind;
@@ -83,4 +83,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::dropped_before_deleted

@@ -3,7 +3,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::dropped_stays_dropped {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -42,4 +42,4 @@ const PropertyRegistration kRegistered(
     Property{"dropped_stays_dropped", "a stream that was dropped never comes back", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::dropped_stays_dropped

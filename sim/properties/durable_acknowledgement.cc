@@ -4,7 +4,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::durable_acknowledgement {
 namespace {
 
 /// What is at this offset at the end, or null.
@@ -37,4 +37,4 @@ const PropertyRegistration kRegistered(Property{
     "durable_acknowledgement", "an acknowledged entry is at its offset, whole, until it is trimmed (P1)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::durable_acknowledgement

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::fence_is_noticed {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -27,4 +27,4 @@ const PropertyRegistration kRegistered(
     Property{"fence_is_noticed", "a writer that holds a lease sees a fence, and stops (P22)", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::fence_is_noticed

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::foreign_objects_stay {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -20,4 +20,4 @@ const PropertyRegistration kRegistered(
     Property{"foreign_objects_stay", "objects of other programs are left alone", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::foreign_objects_stay

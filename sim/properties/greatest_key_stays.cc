@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::greatest_key_stays {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -25,4 +25,4 @@ const PropertyRegistration kRegistered(
     Property{"greatest_key_stays", "the last index record of a log is never removed (P21)", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::greatest_key_stays

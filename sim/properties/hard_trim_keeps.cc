@@ -2,7 +2,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::hard_trim_keeps {
 namespace {
 
 /// A PARQUET record that was installed below the marker may go with a trim that had still read a RAW one there.
@@ -47,4 +47,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::hard_trim_keeps

@@ -8,7 +8,7 @@
 #include "format/collection_records.h"
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::holds_stop_deletions {
 namespace {
 
 /// The holds of a changed record; those that stood before stand since then.
@@ -101,4 +101,4 @@ const PropertyRegistration kRegistered(Property{
     Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::holds_stop_deletions

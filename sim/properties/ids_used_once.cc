@@ -3,7 +3,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::ids_used_once {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -33,4 +33,4 @@ const PropertyRegistration kRegistered(
     Property{"ids_used_once", "a log id is given to one partition, and a partition gets one", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::ids_used_once

@@ -5,7 +5,7 @@
 #include "format/log_isolation.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::isolated_share_nothing {
 namespace {
 
 /// While a log was isolated.
@@ -55,4 +55,4 @@ const PropertyRegistration kRegistered(
              Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::isolated_share_nothing

@@ -2,7 +2,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::keys_stay_gone {
 namespace {
 
 /// The specification lets a late Put of step C3 make a key again that nobody reads. Here C3 is on the version that was
@@ -29,4 +29,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::keys_stay_gone

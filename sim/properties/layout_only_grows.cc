@@ -5,7 +5,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::layout_only_grows {
 namespace {
 
 bool Begins(const std::vector<LogId>& longer, const std::vector<LogId>& shorter) {
@@ -72,4 +72,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::layout_only_grows

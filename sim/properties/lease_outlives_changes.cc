@@ -4,7 +4,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::lease_outlives_changes {
 namespace {
 
 /// What is known of the leases of one process on one log.
@@ -46,4 +46,4 @@ const PropertyRegistration kRegistered(Property{
     "a lease stands until every change under it has ended, or its session has (P22)", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::lease_outlives_changes

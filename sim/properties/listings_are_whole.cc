@@ -6,7 +6,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::listings_are_whole {
 namespace {
 
 /// When a stream was active: from one place until before the other.
@@ -64,4 +64,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::listings_are_whole

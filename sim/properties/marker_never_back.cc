@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::marker_never_back {
 namespace {
 
 /// The start of the log's last index record just before the place; 0 where it had none. The last one is never removed,
@@ -52,4 +52,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::marker_never_back

@@ -5,7 +5,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::memory_is_bounded {
 namespace {
 
 /// A process that starts a new writer still has what the old one gave up.
@@ -43,4 +43,4 @@ const PropertyRegistration kRegistered(
              Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::memory_is_bounded

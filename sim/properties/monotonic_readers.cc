@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::monotonic_readers {
 namespace {
 
 /// Whether the marker may have been above the offset when the call ended.
@@ -40,4 +40,4 @@ const PropertyRegistration kRegistered(Property{
     Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::monotonic_readers

@@ -4,7 +4,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::named_files_stay {
 namespace {
 
 CompactionRange RangeOf(const CompactionRecord& record) {
@@ -55,4 +55,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::named_files_stay

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::names_unique {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -29,4 +29,4 @@ const PropertyRegistration kRegistered(
     Property{"names_unique", "no object name is used twice, whatever the clocks say (P23)", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::names_unique

@@ -6,7 +6,7 @@
 #include "sim/properties/name_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::needed_objects_stay {
 namespace {
 
 /// Stored times are whole milliseconds.
@@ -70,4 +70,4 @@ const PropertyRegistration kRegistered(Property{
     Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::needed_objects_stay

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::no_false_alarm {
 namespace {
 
 /// What is damaged on its way to a process looks like damage to its fsck, too; at the end nothing is.
@@ -22,4 +22,4 @@ const PropertyRegistration kRegistered(Property{
     Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::no_false_alarm

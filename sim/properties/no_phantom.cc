@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::no_phantom {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -43,4 +43,4 @@ const PropertyRegistration kRegistered(Property{
     Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::no_phantom

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::no_write_after_deletion {
 namespace {
 
 /// An acknowledged append of the log that ended after the place and lies in this record; or null.
@@ -49,4 +49,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::no_write_after_deletion

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::nothing_corrupt {
 namespace {
 
 /// Of a record that is wholly trimmed, the files go before it: a trim that came no further leaves it without them.
@@ -54,4 +54,4 @@ const PropertyRegistration kRegistered(
     Property{"nothing_corrupt", "nothing is found damaged where nothing does damage (P16, P27)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::nothing_corrupt

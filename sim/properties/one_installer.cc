@@ -2,7 +2,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::one_installer {
 namespace {
 
 std::string StateOf(const LogState& log) {
@@ -62,4 +62,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::one_installer

@@ -3,7 +3,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::one_stream_of_a_name {
 namespace {
 
 constexpr std::string_view kTopicMark = "-topic-id-";
@@ -47,4 +47,4 @@ const PropertyRegistration kRegistered(
     Property{"one_stream_of_a_name", "at any time one stream at most has a name", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::one_stream_of_a_name

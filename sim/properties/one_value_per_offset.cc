@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::one_value_per_offset {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -23,4 +23,4 @@ const PropertyRegistration kRegistered(
     Property{"one_value_per_offset", "everybody sees the same entry at an offset, always (P2)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::one_value_per_offset

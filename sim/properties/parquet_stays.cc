@@ -2,7 +2,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::parquet_stays {
 namespace {
 
 Contradiction Before(const StoreEvent& event, const LogState& log) {
@@ -40,4 +40,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::parquet_stays

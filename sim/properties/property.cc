@@ -7,17 +7,17 @@
 namespace lakestream::sim {
 namespace {
 
-std::vector<Property>& Registered() {
+std::vector<Property>& Properties() {
   static std::vector<Property> properties;
   return properties;
 }
 
 }  // namespace
 
-PropertyRegistration::PropertyRegistration(Property property) { Registered().push_back(property); }
+PropertyRegistration::PropertyRegistration(Property property) { Properties().push_back(property); }
 
 const std::vector<Property>& AllProperties() {
-  std::vector<Property>& properties = Registered();
+  std::vector<Property>& properties = Properties();
   std::sort(properties.begin(), properties.end(),
             [](const Property& a, const Property& b) { return std::string_view(a.name) < b.name; });
   return properties;

@@ -4,7 +4,7 @@
 
 // What the properties of reads, trims and the stores must accept and refuse.
 
-namespace lakestream::sim {
+namespace lakestream::sim::read_cases {
 namespace {
 
 MadeHistory Good() {
@@ -320,4 +320,4 @@ const PropertyCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::read_cases

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::real_offsets {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -31,4 +31,4 @@ const PropertyRegistration kRegistered(
     Property{"real_offsets", "no two acknowledged entries share an offset (P9, P24)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::real_offsets

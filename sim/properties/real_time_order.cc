@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::real_time_order {
 namespace {
 
 Offset EndProvedBy(const Operation& operation) {
@@ -74,4 +74,4 @@ const PropertyRegistration kRegistered(
     Property{"real_time_order", "append, read, tail and extent of a log are linearizable (P4)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::real_time_order

@@ -3,7 +3,7 @@
 #include "sim/properties/catalog_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::registry_agrees {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -37,4 +37,4 @@ const PropertyRegistration kRegistered(
     Property{"registry_agrees", "log ids in configs, mappings and registrations agree", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::registry_agrees

@@ -6,7 +6,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::retention_keeps {
 namespace {
 
 /// An entry as retention knows it.
@@ -91,4 +91,4 @@ const PropertyRegistration kRegistered(Property{
     "retention_keeps", "retention lets no entry go that is to be kept", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::retention_keeps

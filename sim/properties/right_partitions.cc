@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::right_partitions {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -20,4 +20,4 @@ const PropertyRegistration kRegistered(
     Property{"right_partitions", "every record of a log lies in the log's partition", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::right_partitions

@@ -5,7 +5,7 @@
 #include "sim/compacted_key.h"
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::rows_are_entries {
 namespace {
 
 /// The entries that writers put into a log, by offset, as their records say them.
@@ -97,4 +97,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::rows_are_entries

@@ -9,7 +9,7 @@
 
 // What is live, and what space_converges must accept and refuse.
 
-namespace lakestream::sim {
+namespace lakestream::sim::space_cases {
 namespace {
 
 using std::chrono::minutes;
@@ -139,4 +139,4 @@ const PropertyCaseRegistration kRegistered[] = {
 };
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::space_cases

@@ -5,7 +5,7 @@
 #include "sim/properties/name_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::space_comes_back {
 namespace {
 
 constexpr std::string_view kRecordsOfPasses = "/lakestream/gc/";
@@ -36,4 +36,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::space_comes_back

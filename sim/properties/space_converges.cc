@@ -6,7 +6,7 @@
 #include "sim/properties/property.h"
 #include "sim/space.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::space_converges {
 namespace {
 
 constexpr double kMost = 1.2;
@@ -50,4 +50,4 @@ const PropertyRegistration kRegistered(Property{
     Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::space_converges

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::sums {
 namespace {
 
 /// What the records say of the entry at an offset.
@@ -70,4 +70,4 @@ const PropertyRegistration kRegistered(
     Property{"sums", "cumulative sizes and times of entries are those of their records (P10)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::sums

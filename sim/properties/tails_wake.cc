@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::tails_wake {
 namespace {
 
 /// The acknowledged appends of each log by their offsets, each as the one among itself and those behind it that was
@@ -45,4 +45,4 @@ const PropertyRegistration kRegistered(
     Property{"tails_wake", "a tail that waits gets what is acknowledged meanwhile (P4)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::tails_wake

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::trims_are_seen {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -28,4 +28,4 @@ const PropertyRegistration kRegistered(
     Property{"trims_are_seen", "a read that begins after a trim has ended returns nothing below its marker (P20)", Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::trims_are_seen

@@ -2,7 +2,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::trims_move_on {
 namespace {
 
 Contradiction Check(const Evidence& evidence) {
@@ -37,4 +37,4 @@ const PropertyRegistration kRegistered(Property{
     Check});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::trims_move_on

@@ -10,7 +10,7 @@
 #include "sim/properties/name_view.h"
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::waits_are_kept {
 namespace {
 
 /// Stored times are whole milliseconds.
@@ -101,4 +101,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::waits_are_kept

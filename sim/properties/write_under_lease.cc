@@ -4,7 +4,7 @@
 
 #include "sim/properties/property.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::write_under_lease {
 namespace {
 
 using Kind = LogChange::Kind;
@@ -44,4 +44,4 @@ const PropertyRegistration kRegistered(
              "index records and trim markers change while a lease on their log stands (P22)", Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::write_under_lease

@@ -2,7 +2,7 @@
 
 #include "sim/properties/log_view.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::young_records_stay {
 namespace {
 
 /// Stored times are whole milliseconds.
@@ -34,4 +34,4 @@ const PropertyRegistration kRegistered(Property{
     Check, Needs::kStores});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::young_records_stay

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::appends {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -19,4 +19,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"appends", "processes append to a few logs and read them, with every kind of trouble", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::appends

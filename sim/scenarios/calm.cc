@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::calm {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -13,4 +13,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"calm", "all well: processes append, read, tail and trim without any trouble", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::calm

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::catalog {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -24,4 +24,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "catalog", "processes create, grow, change and drop streams under the same names, and append to them", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::catalog

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::catalog_races {
 namespace {
 
 /// Names are created and dropped by several at once, over a store that takes its time.
@@ -25,4 +25,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"catalog_races", "the same names are created and dropped by several at once", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::catalog_races

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::checks {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -21,4 +21,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"checks", "metadata and objects are compared again and again while they change", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::checks

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::checks_beside_upkeep {
 namespace {
 
 /// Slow calls, so that much changes between two looks of one check.
@@ -25,4 +25,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "checks_beside_upkeep", "metadata and objects are compared while they are compacted, trimmed and collected", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::checks_beside_upkeep

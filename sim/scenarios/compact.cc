@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::compact {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -25,4 +25,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"compact", "logs are compacted and trimmed while they are written to and read", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::compact

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::compact_append {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -25,4 +25,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"compact_append", "busy logs are compacted, and clients see what they saw before", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::compact_append

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::compactor_pauses {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -33,4 +33,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"compactor_pauses", "compactors stand still before and after each of their steps, for longer than any deadline", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::compactor_pauses

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::day {
 namespace {
 
 const ScenarioRegistration kRegistered(Scenario{
@@ -8,4 +8,4 @@ const ScenarioRegistration kRegistered(Scenario{
     true});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::day

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::day_with_a_stuck_log {
 namespace {
 
 /// Its entries are few and small, and lie in nearly every object.
@@ -14,4 +14,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "day_with_a_stuck_log", "the same, with a log that is never compacted, and isolated after four hours", Fill, true});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::day_with_a_stuck_log

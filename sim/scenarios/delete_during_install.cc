@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::delete_during_install {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -26,4 +26,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"delete_during_install", "logs are deleted while they are compacted", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::delete_during_install

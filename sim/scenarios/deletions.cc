@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::deletions {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -21,4 +21,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"deletions", "logs are fenced, drained and deleted while they are written to", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::deletions

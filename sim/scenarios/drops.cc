@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::drops {
 namespace {
 
 /// Streams come and go under writers whose leases are late, kept or lost, and which hear nothing of a fence.
@@ -33,4 +33,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"drops", "streams are dropped under writers that hold leases and hear of nothing", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::drops

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::fence_races {
 namespace {
 
 /// Leases come and go all the time, and so do sessions, while one log after the other is fenced and deleted.
@@ -27,4 +27,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"fence_races", "logs are fenced while leases and sessions come and go", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::fence_races

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::fences {
 namespace {
 
 /// Nothing but fences in the way of writers that keep their leases.
@@ -18,4 +18,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"fences", "logs are fenced and deleted while processes hold leases on them, without other trouble", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::fences

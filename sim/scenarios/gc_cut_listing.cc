@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::gc_cut_listing {
 namespace {
 
 /// Hard trims and compactions make the garbage.
@@ -28,4 +28,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "gc_cut_listing", "listings and scans of collections are cut short, torn, or fail", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::gc_cut_listing

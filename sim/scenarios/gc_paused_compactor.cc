@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::gc_paused_compactor {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -28,4 +28,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "gc_paused_compactor", "compactors stand still while they work and install, and garbage is collected", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::gc_paused_compactor

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::gc_paused_writer {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -24,4 +24,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"gc_paused_writer", "writers stand still between PUT and index put while garbage is collected", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::gc_paused_writer

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::growth {
 namespace {
 
 /// A few streams that all grow all the time, while the processes that grow them die.
@@ -26,4 +26,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"growth", "streams grow in many hands, and are read, changed and dropped meanwhile", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::growth

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::hard_trim_gap {
 namespace {
 
 /// Trims follow the end of the logs closely, and calls are slow.
@@ -34,4 +34,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"hard_trim_gap", "logs are trimmed between the Get and the Put of an installation", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::hard_trim_gap

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::isolated_logs {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -22,4 +22,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"isolated_logs", "logs are isolated, and some of them share objects again, while processes append", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::isolated_logs

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::late_answers {
 namespace {
 
 /// A grace that is shorter than what the metadata store may take to answer.
@@ -21,4 +21,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"late_answers", "index puts are answered when their objects may be candidates for deletion", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::late_answers

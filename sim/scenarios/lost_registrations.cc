@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::lost_registrations {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -23,4 +23,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "lost_registrations", "the records that say which log a partition has, and that it is one, get lost", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::lost_registrations

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::lost_sessions {
 namespace {
 
 /// Sessions are lost all the time while puts are on their way, and logs are deleted behind their backs.
@@ -25,4 +25,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"lost_sessions", "sessions are lost with puts on their way to logs that are deleted", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::lost_sessions

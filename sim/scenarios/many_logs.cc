@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::many_logs {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -20,4 +20,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"many_logs", "many logs share objects, and one of them going wrong is no other one's trouble", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::many_logs

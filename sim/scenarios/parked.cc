@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::parked {
 namespace {
 
 /// Index puts that arrive when nobody waits for their answers any more, with much queued behind them.
@@ -18,4 +18,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"parked", "logs are parked, and what was sent for them arrives late", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::parked

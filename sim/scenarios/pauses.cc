@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::pauses {
 namespace {
 
 /// Short deadlines and long pauses: the age rule, late answers and lost sessions are everyday here.
@@ -26,4 +26,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"pauses", "processes stop and machines sleep for longer than any deadline", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::pauses

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::retention_compact {
 namespace {
 
 /// One rule at a time, so that nothing that goes has two reasons.
@@ -30,4 +30,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "retention_compact", "retention lets entries go that are compacted and collected at the same time", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::retention_compact

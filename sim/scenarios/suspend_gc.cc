@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::suspend_gc {
 namespace {
 
 /// As on one machine after the other: what sleeps is longer away than every grace.
@@ -27,4 +27,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "suspend_gc", "collectors and readers sleep for longer than every grace, at every step", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::suspend_gc

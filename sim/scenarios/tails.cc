@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::tails {
 namespace {
 
 /// Nothing but hints wakes the tails.
@@ -22,4 +22,4 @@ void Fill(Plan& plan, Random& random) {
 const ScenarioRegistration kRegistered(Scenario{"tails", "tails follow logs in which little happens", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::tails

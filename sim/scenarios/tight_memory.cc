@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::tight_memory {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -19,4 +19,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"tight_memory", "appends wait for the memory that others hold", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::tight_memory

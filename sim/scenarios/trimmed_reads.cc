@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::trimmed_reads {
 namespace {
 
 /// Reads of compacted files are slow, and trims quick.
@@ -30,4 +30,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"trimmed_reads", "compacted records and their files are trimmed while they are read", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::trimmed_reads

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::trims {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -19,4 +19,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"trims", "several processes trim the same logs while others read and append", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::trims

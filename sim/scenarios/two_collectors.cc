@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::two_collectors {
 namespace {
 
 void Fill(Plan& plan, Random& random) {
@@ -27,4 +27,4 @@ const ScenarioRegistration kRegistered(Scenario{
     "two_collectors", "several collectors are at it at once, die half done, and are held up", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::two_collectors

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-namespace lakestream::sim {
+namespace lakestream::sim::scenarios::two_compactors {
 namespace {
 
 /// Much is given up and taken over.
@@ -30,4 +30,4 @@ const ScenarioRegistration kRegistered(
     Scenario{"two_compactors", "compactors fight for the same logs, and their sessions end", Fill});
 
 }  // namespace
-}  // namespace lakestream::sim
+}  // namespace lakestream::sim::scenarios::two_compactors

@@ -4,6 +4,7 @@
 #include "base/invariant.h"
 #include "codec/utf8.h"
 #include "format/catalog_records.h"
+#include "format/key_bounds.h"
 
 namespace lakestream {
 
@@ -17,7 +18,6 @@ constexpr std::string_view kRegistrations = "/stream-id/";
 constexpr std::string_view kPartitionMark = "-partition-";
 constexpr std::string_view kMappingNames = "lakestream-native/";
 constexpr std::string_view kMappingMark = "/partition-";
-constexpr std::string_view kAfterAll = "\xef\xbf\xbf";  // U+FFFF: after every name, in the same path segment
 constexpr std::size_t kMaxNameBytes = 200;
 
 std::string Join(std::initializer_list<std::string_view> parts) {
@@ -27,7 +27,7 @@ std::string Join(std::initializer_list<std::string_view> parts) {
 }
 
 KeyBounds AllBelow(std::string first) {
-  std::string end = Join({first, kAfterAll});
+  std::string end = Join({first, kAfterNames});
   return KeyBounds{std::move(first), std::move(end)};
 }
 
@@ -45,7 +45,7 @@ Status CheckName(std::string_view name, std::string_view field) {
   if (name == "." || name == "..") return bad("name is a path of its own").With("name", name);
   if (name.find(".parquet") != std::string_view::npos) return bad("name holds .parquet").With("name", name);
   // Listings end at U+FFFF, so that no name may begin with it or with what sorts after it.
-  if (name >= kAfterAll) return bad("name begins with a character above U+FFFE").With("name", name);
+  if (name >= kAfterNames) return bad("name begins with a character above U+FFFE").With("name", name);
   return OkStatus();
 }
 

@@ -8,7 +8,7 @@
 
 #include "format/testing/bytes.h"
 
-namespace lakestream {
+namespace lakestream::catalog_records_test {
 namespace {
 
 constexpr std::string_view kStream = "orders-topic-id-DoZSD7MWQRGZSg7TTy1u7w";
@@ -316,4 +316,4 @@ TEST(Namespace, KnownBytes) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::catalog_records_test

@@ -10,7 +10,7 @@ namespace lakestream {
 
 namespace {
 
-constexpr std::size_t kMaxNameBytes = 100;
+constexpr std::size_t kMaxHoldNameBytes = 100;
 constexpr std::size_t kMaxReasonBytes = 1000;
 constexpr std::string_view kHolds = "holds";
 constexpr std::string_view kName = "name";
@@ -31,7 +31,7 @@ Result<CollectionHold> TakeHold(JsonFields fields) {
 }  // namespace
 
 Status CheckHoldName(std::string_view name) {
-  if (IsPlainName(name, kMaxNameBytes)) return OkStatus();
+  if (IsPlainName(name, kMaxHoldNameBytes)) return OkStatus();
   return InvalidArgument("a hold's name has 1 to 100 of a-z, 0-9 and -").With("name", name);
 }
 

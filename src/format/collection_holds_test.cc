@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace lakestream {
+namespace lakestream::collection_holds_test {
 namespace {
 
 const char kGolden[] =
@@ -63,4 +63,4 @@ TEST(CollectionHoldsTest, RefusesOtherValues) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::collection_holds_test

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "format/compaction_record.h"
 #include "format/json.h"
+#include "format/key_bounds.h"
 
 namespace lakestream {
 
@@ -17,7 +18,6 @@ constexpr std::string_view kPasses = "/lakestream/gc/passes/";
 constexpr std::string_view kResults = "/lakestream/gc/results/";
 constexpr std::string_view kCandidates = "/lakestream/gc/candidates/";
 constexpr std::string_view kProbes = "lakestream-gc/";
-constexpr std::string_view kAfterAll = "\xef\xbf\xbf";
 constexpr std::size_t kNumberDigits = 20;
 constexpr std::size_t kRecordDigits = 10;
 
@@ -40,7 +40,7 @@ std::optional<std::int64_t> NumberBelow(std::string_view family, std::string_vie
 }
 
 KeyBounds Below(std::string_view family) {
-  return KeyBounds{std::string(family), std::string(family) + std::string(kAfterAll)};
+  return KeyBounds{std::string(family), std::string(family) + std::string(kAfterNames)};
 }
 
 Result<BootStamp> TakeBoot(JsonFields fields) {

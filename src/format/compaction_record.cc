@@ -9,6 +9,7 @@
 #include "codec/base64.h"
 #include "format/entry_index.h"
 #include "format/file_index.h"
+#include "format/key_bounds.h"
 
 namespace lakestream {
 
@@ -16,9 +17,8 @@ namespace {
 
 constexpr std::string_view kFamily = "/lakestream/compaction/";
 constexpr std::string_view kClaims = "/lakestream/compaction-claim/";
-constexpr std::string_view kAfterAll = "\xef\xbf\xbf";
 // In the order of the states in CompactionRecord.
-constexpr std::array<std::string_view, 4> kStates = {"idle", "working", "installing", "dropped"};
+constexpr std::array<std::string_view, 4> kStateNames = {"idle", "working", "installing", "dropped"};
 // Fields that some state has. One that another state has is no unknown field: kept, it would stand there twice later.
 constexpr std::array<std::string_view, 6> kFields = {"next", "owner", "range", "files", "key", "value"};
 
@@ -153,14 +153,14 @@ Status CheckWhole(const JsonFields& fields, const CompactionRecord& record) {
 
 Status TakeState(JsonFields& fields, LogId log, CompactionRecord& record) {
   LS_ASSIGN(const std::string state, fields.TakeString("state"));
-  if (state == kStates[0]) {
+  if (state == kStateNames[0]) {
     LS_ASSIGN(const std::int64_t next, fields.TakeInt("next", 0));
     record.state = CompactionIdle{Offset(next)};
-  } else if (state == kStates[1]) {
+  } else if (state == kStateNames[1]) {
     LS_ASSIGN(record.state, TakeWorking(fields));
-  } else if (state == kStates[2]) {
+  } else if (state == kStateNames[2]) {
     LS_ASSIGN(record.state, TakeInstalling(fields, log));
-  } else if (state == kStates[3]) {
+  } else if (state == kStateNames[3]) {
     record.state = CompactionDropped{};
   } else {
     return fields.Fail("state of a compaction is unknown", "state").With("value", state);
@@ -190,7 +190,7 @@ void AddState(const CompactionRecord& record, JsonValue& json) {
 std::string CompactionRecordKey(LogId log) { return KeyIn(kFamily, log); }
 
 KeyBounds CompactionRecordKeys() {
-  return KeyBounds{std::string(kFamily), std::string(kFamily) + std::string(kAfterAll)};
+  return KeyBounds{std::string(kFamily), std::string(kFamily) + std::string(kAfterNames)};
 }
 
 std::optional<LogId> LogOfCompactionRecordKey(std::string_view key) { return LogIn(kFamily, key); }
@@ -204,7 +204,7 @@ std::optional<LogId> LogOfCompactionClaimKey(std::string_view key) {
   return LogIn(kClaims, key.substr(0, slash));
 }
 
-std::string_view CompactionStateName(const CompactionRecord& record) { return kStates[record.state.index()]; }
+std::string_view CompactionStateName(const CompactionRecord& record) { return kStateNames[record.state.index()]; }
 
 std::vector<std::string> FilesOf(const CompactionRecord& record) {
   if (const auto* working = std::get_if<CompactionWorking>(&record.state)) return working->files;

@@ -8,7 +8,7 @@
 #include "format/entry_index.h"
 #include "format/testing/bytes.h"
 
-namespace lakestream {
+namespace lakestream::compaction_record_test {
 namespace {
 
 constexpr LogId kLog(7);
@@ -216,4 +216,4 @@ TEST(CompactionRecord, EncoderRefusesTheSame) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compaction_record_test

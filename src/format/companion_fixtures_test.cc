@@ -18,7 +18,7 @@
 // Companions made by an independent program in Java, with the JSON and gzip libraries that Ursa uses. Its offset maps stand
 // in the order of a hash table, so only what comes before them can be the same bytes.
 
-namespace lakestream {
+namespace lakestream::companion_fixtures_test {
 namespace {
 
 const std::string kFolder = LAKESTREAM_SOURCE_DIR "/src/format/testdata/companion/";
@@ -141,4 +141,4 @@ TEST(Fixtures, Companions) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::companion_fixtures_test

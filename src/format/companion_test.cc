@@ -15,7 +15,7 @@
 #include "format/row_metadata.h"
 #include "format/testing/bytes.h"
 
-namespace lakestream {
+namespace lakestream::companion_test {
 namespace {
 
 constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
@@ -475,4 +475,4 @@ TEST(CompanionDecoder, ABombIsDefusedByTheLimit) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::companion_test

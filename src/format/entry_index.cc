@@ -17,7 +17,7 @@ namespace lakestream {
 
 namespace {
 
-constexpr std::int64_t kMaxInt32 = std::numeric_limits<std::int32_t>::max();
+constexpr std::int64_t kMaxField = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t kMaxInt64 = std::numeric_limits<std::int64_t>::max();
 constexpr std::int64_t kRawOffsetInFile = -1;
 
@@ -111,7 +111,7 @@ Result<EntryOffsets> ReadEntryOffsets(ByteReader reader) {
         offsets.compression_type = static_cast<CompressionType>(number);
         break;
       case 2:
-        LS_TRY(TakeNumber(reader, *field, kParts[2], 0, kMaxInt32, &number));
+        LS_TRY(TakeNumber(reader, *field, kParts[2], 0, kMaxField, &number));
         offsets.uncompressed_size = static_cast<std::int32_t>(number);
         break;
       case 3: LS_TRY(TakeText(reader, *field, kParts[3], &offsets.compressed_payload)); break;
@@ -167,11 +167,11 @@ Status ReadField(ByteReader& reader, const WireField& field, EntryIndex& index) 
     case kLocation: return TakeText(reader, field, name, &index.location);
     case kFileType: return number(0, 1, &index.file_type);
     case kIndexType: return number(0, 1, &index.index_type);
-    case kMessageCount: return number(1, kMaxInt32, &index.message_count);
+    case kMessageCount: return number(1, kMaxField, &index.message_count);
     case kEntrySizeBytes: return number(0, kMaxInt64, &index.entry_size_bytes);
     case kFileSize: return number(0, kMaxInt64, &index.file_size);
     case kOffsetInFile: return number(kRawOffsetInFile, kMaxInt64, &index.offset_in_file);
-    case kEntryCount: return number(1, kMaxInt32, &index.entry_count);
+    case kEntryCount: return number(1, kMaxField, &index.entry_count);
     case kEntryOffsets: {
       LS_ASSIGN(const ByteReader inner, Enter(reader, field, name));
       LS_ASSIGN(index.entry_offsets, ReadEntryOffsets(inner));
@@ -336,7 +336,7 @@ Result<EntryIndex> MakeRawEntryIndex(const WalSection& section, std::string loca
           .With("region", payload_region_size);
     }
   }
-  if (section.entries.size() > kMaxInt32 / 4) {
+  if (section.entries.size() > kMaxField / 4) {
     return InvalidArgument("log section lists too many entries").With("log", section.log.value());
   }
   EntryIndex index;
@@ -354,7 +354,7 @@ Result<EntryIndex> MakeRawEntryIndex(const WalSection& section, std::string loca
 
 Result<EntryIndex> MakeParquetEntryIndex(const FileIndex& files, std::int64_t records, std::int64_t bytes) {
   LS_ASSIGN(std::string packed, EncodeFileIndex(files));
-  if (records < 1 || records > kMaxInt32)
+  if (records < 1 || records > kMaxField)
     return InvalidArgument("record count is out of range").With("records", records);
   if (bytes < 0) return InvalidArgument("size is negative").With("bytes", bytes);
   EntryIndex index;

@@ -10,7 +10,7 @@
 #include "codec/proto_wire.h"
 #include "format/testing/bytes.h"
 
-namespace lakestream {
+namespace lakestream::entry_index_test {
 namespace {
 
 const std::string kRaw =
@@ -298,4 +298,4 @@ TEST(EntryIndex, DescriptionsOfDamagedRecords) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::entry_index_test

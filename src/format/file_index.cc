@@ -18,7 +18,7 @@ namespace {
 constexpr std::string_view kSuffix = ".parquet";
 constexpr std::string_view kCompanionSuffix = ".index";
 
-constexpr std::size_t kMaxNameBytes = 255;
+constexpr std::size_t kMaxFileNameBytes = 255;
 
 // What must hold of each file, given those before it; invalid_argument with field=.
 Status CheckFile(const FileIndex& index, std::size_t i, std::set<std::string>& names) {
@@ -59,7 +59,7 @@ Status CheckCompactedFileName(std::string_view name) {
   const bool plain = std::none_of(name.begin(), name.end(), [](char c) {
     return c == '/' || c == '\\' || static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
   });
-  if (!plain || name.size() > kMaxNameBytes || !IsUtf8(name))
+  if (!plain || name.size() > kMaxFileNameBytes || !IsUtf8(name))
     return InvalidArgument("compacted file name is not a plain file name").With("name", name);
   return OkStatus();
 }

@@ -7,7 +7,7 @@
 #include "codec/base64.h"
 #include "format/testing/bytes.h"
 
-namespace lakestream {
+namespace lakestream::file_index_test {
 namespace {
 
 FileIndex Of(std::initializer_list<CompactedFile> files) {
@@ -109,4 +109,4 @@ TEST(FileIndex, DecoderRefuses) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::file_index_test

@@ -16,7 +16,7 @@
 
 // WAL objects and index records made by an independent program from the manifests' inputs.
 
-namespace lakestream {
+namespace lakestream::fixtures_test {
 namespace {
 
 const std::string kFolder = LAKESTREAM_SOURCE_DIR "/src/format/testdata/wal/";
@@ -159,4 +159,4 @@ TEST(Fixtures, WalObjects) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::fixtures_test

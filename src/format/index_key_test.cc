@@ -6,7 +6,7 @@
 
 #include "format/testing/bytes.h"
 
-namespace lakestream {
+namespace lakestream::index_key_test {
 namespace {
 
 constexpr std::int64_t kMax = kMaxIndexKeyNumber;
@@ -83,4 +83,4 @@ TEST(IndexKeyDeathTest, NegativeNumbers) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::index_key_test

@@ -1,6 +1,7 @@
 #include "format/log_records.h"
 
 #include "base/invariant.h"
+#include "format/key_bounds.h"
 
 namespace lakestream {
 
@@ -10,8 +11,6 @@ constexpr std::string_view kTrimMarkers = "/mark-deleted-offsets/";
 constexpr std::string_view kWriteFences = "/stream-write-fences/";
 constexpr std::string_view kWriteLeases = "/stream-write-leases/";
 constexpr std::string_view kCompactionCursors = "/first-uncompacted-offset/";
-// U+FFFF sorts after every character that these keys hold, and adds no path segment.
-constexpr std::string_view kAfterAll = "\xef\xbf\xbf";
 
 std::string KeyOf(std::string_view family, LogId log) {
   LS_INVARIANT(log.value() >= 0, "a log id is not negative");
@@ -47,7 +46,7 @@ std::optional<std::int64_t> ParseDecimal(std::string_view text) {
 
 std::string TrimMarkerKey(LogId log) { return KeyOf(kTrimMarkers, log); }
 KeyBounds TrimMarkerKeys() {
-  return KeyBounds{std::string(kTrimMarkers), std::string(kTrimMarkers) + std::string(kAfterAll)};
+  return KeyBounds{std::string(kTrimMarkers), std::string(kTrimMarkers) + std::string(kAfterNames)};
 }
 std::string EncodeTrimMarker(Offset b) { return EncodeOffset(b); }
 Result<Offset> DecodeTrimMarker(std::string_view value, std::string_view object) {
@@ -61,7 +60,7 @@ std::string WriteLeaseKey(LogId log, std::string_view token) {
 }
 KeyBounds WriteLeaseKeys(LogId log) {
   const std::string first = WriteLeaseKey(log, "");
-  return KeyBounds{first, first + std::string(kAfterAll)};
+  return KeyBounds{first, first + std::string(kAfterNames)};
 }
 
 std::optional<LogId> LogOfRecordKey(std::string_view key) {

@@ -17,7 +17,7 @@ namespace lakestream {
 
 namespace {
 
-constexpr std::string_view kStreams = "/admin/streams/";
+constexpr std::string_view kCatalog = "/admin/streams/";
 constexpr std::string_view kNamespacesPart = "_namespaces";
 constexpr std::string_view kTombstonesPart = "_tombstones";
 
@@ -159,8 +159,8 @@ KnownKey ClassifyKey(std::string_view key) {
   } else if (key.starts_with(LogRegistrationKeys().first)) {
     const bool numbered = ParseDecimal(key.substr(LogRegistrationKeys().first.size())).has_value();
     if (numbered) known.kind = RecordKind::kLogRegistration;
-  } else if (key.starts_with(kStreams)) {
-    known.kind = ClassifyAdmin(key.substr(kStreams.size()));
+  } else if (key.starts_with(kCatalog)) {
+    known.kind = ClassifyAdmin(key.substr(kCatalog.size()));
   } else if (ParsePartitionKey(key)) {
     known.kind = RecordKind::kPartition;
   } else if (key == kDeploymentKey) {

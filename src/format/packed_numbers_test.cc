@@ -5,7 +5,7 @@
 #include <limits>
 #include <vector>
 
-namespace lakestream {
+namespace lakestream::packed_numbers_test {
 namespace {
 
 constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
@@ -39,4 +39,4 @@ TEST(PackedNumbers, EightBytesBeyond) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::packed_numbers_test

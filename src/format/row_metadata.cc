@@ -17,9 +17,9 @@ constexpr std::uint32_t kEntryHeader = 2;
 constexpr std::uint32_t kSchemaVersion = 4;
 
 // Fields of EntryHeader by number.
-constexpr std::array<std::string_view, 6> kNames = {"entryHeader",      "offset",    "numberOfMessages",
+constexpr std::array<std::string_view, 6> kParts = {"entryHeader",      "offset",    "numberOfMessages",
                                                     "writtenTimestamp", "entrySize", "cumulativeSize"};
-using HeaderNumbers = std::array<std::int64_t, kNames.size()>;
+using HeaderNumbers = std::array<std::int64_t, kParts.size()>;
 
 Status Twice(const ByteReader& reader, const WireField& field, std::string_view name) {
   return reader.Fail("field is set twice", name, field.offset);
@@ -32,7 +32,7 @@ Status OtherType(const ByteReader& reader, const WireField& field, std::string_v
 Result<LogEntryHeader> MakeHeader(const HeaderNumbers& numbers, const ByteReader& reader, std::uint64_t begin) {
   for (const std::size_t i : {2, 4}) {
     if (!std::in_range<std::int32_t>(numbers[i])) {
-      return reader.Fail("field is out of range", kNames[i], begin).With("value", numbers[i]);
+      return reader.Fail("field is out of range", kParts[i], begin).With("value", numbers[i]);
     }
   }
   LogEntryHeader header;
@@ -63,11 +63,11 @@ bool ReadPlainHeader(ByteSpan bytes, HeaderNumbers* numbers) {
 Result<LogEntryHeader> ReadHeader(ByteReader reader) {
   const std::uint64_t begin = reader.offset();
   HeaderNumbers numbers{};
-  std::array<bool, kNames.size()> seen{};
+  std::array<bool, kParts.size()> seen{};
   while (!reader.done()) {
     LS_ASSIGN(const WireField field, ReadWireField(reader));
-    if (field.number >= kNames.size()) continue;
-    const std::string_view name = kNames[field.number];
+    if (field.number >= kParts.size()) continue;
+    const std::string_view name = kParts[field.number];
     if (field.type != WireType::kVarint) return OtherType(reader, field, name);
     if (seen[field.number]) return Twice(reader, field, name);
     seen[field.number] = true;
@@ -87,19 +87,19 @@ Status CheckEntryHeader(const LogEntryHeader& header) {
                                  header.cumulative_size};
   for (std::size_t i = 1; i < numbers.size(); ++i) {
     if (numbers[i] < 0) {
-      return InvalidArgument("a number of an entry is negative").With("field", kNames[i]).With("value", numbers[i]);
+      return InvalidArgument("a number of an entry is negative").With("field", kParts[i]).With("value", numbers[i]);
     }
   }
-  if (header.number_of_records == 0) return InvalidArgument("an entry has no records").With("field", kNames[2]);
+  if (header.number_of_records == 0) return InvalidArgument("an entry has no records").With("field", kParts[2]);
   if (!CheckedAdd<std::int64_t>(header.offset.value(), header.number_of_records)) {
     return InvalidArgument("an entry ends beyond the last offset")
-        .With("field", kNames[2])
+        .With("field", kParts[2])
         .With("start", header.offset.value())
         .With("records", header.number_of_records);
   }
   if (header.cumulative_size < header.entry_size) {
     return InvalidArgument("an entry is larger than its log up to it")
-        .With("field", kNames[5])
+        .With("field", kParts[5])
         .With("value", header.cumulative_size)
         .With("entry_size", header.entry_size);
   }
@@ -128,8 +128,8 @@ Result<RowMetadata> DecodeRowMetadata(ByteSpan bytes, std::string_view object) {
   while (!reader.done()) {
     LS_ASSIGN(const WireField field, ReadWireField(reader));
     if (field.number == kEntryHeader) {
-      if (field.type != WireType::kBytes) return OtherType(reader, field, kNames[0]);
-      if (header_at) return Twice(reader, field, kNames[0]);
+      if (field.type != WireType::kBytes) return OtherType(reader, field, kParts[0]);
+      if (header_at) return Twice(reader, field, kParts[0]);
       header_at = field.bytes_at;
       const ByteReader inner(field.bytes, object, field.bytes_at);
       HeaderNumbers numbers{};
@@ -141,7 +141,7 @@ Result<RowMetadata> DecodeRowMetadata(ByteSpan bytes, std::string_view object) {
       metadata.schema_version = static_cast<std::int64_t>(field.varint);
     }
   }
-  if (!header_at) return reader.Fail("row has no entry header", kNames[0]);
+  if (!header_at) return reader.Fail("row has no entry header", kParts[0]);
   const Status checked = CheckEntryHeader(metadata.header);
   if (!checked.ok()) return checked.As(StatusCode::kCorrupt).With("object", object).With("offset", *header_at);
   return metadata;

@@ -8,7 +8,7 @@
 #include "codec/base64.h"
 #include "format/testing/bytes.h"
 
-namespace lakestream {
+namespace lakestream::row_metadata_test {
 namespace {
 
 constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
@@ -112,4 +112,4 @@ TEST(EntryHeader, Check) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::row_metadata_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace lakestream {
+namespace lakestream::topic_record_test {
 namespace {
 
 constexpr std::string_view kGolden = "{\"topicId\":\"DoZSD7MWQRGZSg7TTy1u7w\"}";
@@ -41,4 +41,4 @@ TEST(TopicRecord, KeysAreMatchedWhole) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::topic_record_test

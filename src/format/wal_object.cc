@@ -14,7 +14,7 @@ namespace lakestream {
 
 namespace {
 
-constexpr std::size_t kLengthBytes = 4;   // index_length
+constexpr std::size_t kPrefixBytes = 4;   // index_length
 constexpr std::size_t kVersionBytes = 4;  // index_version
 constexpr std::size_t kMinEntryBytes = 3;
 
@@ -77,10 +77,10 @@ Status ReadWalHeader(ByteSpan prefix, std::uint64_t object_size, std::string_vie
     return CorruptAt("index region is truncated", object_name, "index_region", prefix.size())
         .With("header_size", header->header_size);
   }
-  ByteReader reader(prefix.subspan(kLengthBytes, header->header_size - kLengthBytes), object_name, kLengthBytes);
+  ByteReader reader(prefix.subspan(kPrefixBytes, header->header_size - kPrefixBytes), object_name, kPrefixBytes);
   LS_ASSIGN(const std::int32_t version, reader.ReadInt32("index_version"));
   if (version != kWalIndexVersion) {
-    return reader.Fail("wal object has another index version", "index_version", kLengthBytes)
+    return reader.Fail("wal object has another index version", "index_version", kPrefixBytes)
         .With("version", version)
         .With("supported", kWalIndexVersion);
   }
@@ -183,7 +183,7 @@ Result<Buffer> EncodeWalHeader(const std::vector<WalSection>& sections) {
     }
   }
   std::string out;
-  out.reserve(kLengthBytes + kVersionBytes + sections.size() * (8 + kMaxVarint32Bytes) + entries * 12);
+  out.reserve(kPrefixBytes + kVersionBytes + sections.size() * (8 + kMaxVarint32Bytes) + entries * 12);
   AppendInt32(out, 0);
   AppendInt32(out, kWalIndexVersion);
   for (const WalSection& section : sections) {
@@ -195,13 +195,13 @@ Result<Buffer> EncodeWalHeader(const std::vector<WalSection>& sections) {
       AppendVarint(out, static_cast<std::uint32_t>(entry.record_count));
     }
   }
-  const std::size_t index_length = out.size() - kLengthBytes;
+  const std::size_t index_length = out.size() - kPrefixBytes;
   if (!std::in_range<std::int32_t>(index_length)) {
     return InvalidArgument("index region is too long").With("bytes", index_length);
   }
   std::string length;
   AppendInt32(length, static_cast<std::int32_t>(index_length));
-  out.replace(0, kLengthBytes, length);
+  out.replace(0, kPrefixBytes, length);
   return Buffer(std::move(out));
 }
 
@@ -213,7 +213,7 @@ Result<std::uint64_t> WalHeaderSize(ByteSpan first_bytes, std::uint64_t object_s
     return reader.Fail("index region is shorter than its version", "index_length", 0)
         .With("index_length", index_length);
   }
-  const std::uint64_t header_size = kLengthBytes + static_cast<std::uint64_t>(index_length);
+  const std::uint64_t header_size = kPrefixBytes + static_cast<std::uint64_t>(index_length);
   if (header_size > object_size) {
     return reader.Fail("index region ends beyond the object", "index_length", 0)
         .With("index_length", index_length)

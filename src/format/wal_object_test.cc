@@ -6,7 +6,7 @@
 
 #include "format/testing/bytes.h"
 
-namespace lakestream {
+namespace lakestream::wal_object_test {
 namespace {
 
 constexpr std::int32_t kMax = 2147483647;
@@ -209,4 +209,4 @@ TEST(WalObject, DescriptionOfDamagedObjects) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::wal_object_test

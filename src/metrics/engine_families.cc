@@ -9,7 +9,6 @@ using Label = prometheus::ClientMetric::Label;
 using Labels = FamilyList::Labels;
 
 double Number(std::int64_t value) { return static_cast<double>(value); }
-double Seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
 /// Calls that were answered, by their status code; ok also where there was none, so that the series begins at 0.
 template <class Answers>

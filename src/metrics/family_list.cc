@@ -9,8 +9,6 @@ namespace {
 constexpr int kFirstPower = 15;
 constexpr int kLastPower = 34;
 
-double Seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
-
 }  // namespace
 
 prometheus::ClientMetric& FamilyList::Add(const std::string& name, const char* help, prometheus::MetricType type,

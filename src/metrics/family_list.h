@@ -29,4 +29,7 @@ class FamilyList {
   std::vector<prometheus::MetricFamily> families_;
 };
 
+/// The unit of all times among the metrics.
+inline double Seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+
 }  // namespace lakestream

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace lakestream {
+namespace lakestream::listen_address_test {
 namespace {
 
 std::string Read(std::string_view text) {
@@ -30,4 +30,4 @@ TEST(ListenAddress, WhatIsNoneIsRefused) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::listen_address_test

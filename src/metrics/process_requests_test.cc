@@ -5,7 +5,7 @@
 
 #include "metrics/engine_families.h"
 
-namespace lakestream {
+namespace lakestream::process_requests_test {
 namespace {
 
 Result<model::ProcessRequests> Read(std::string_view text) {
@@ -59,4 +59,4 @@ TEST(ProcessRequests, WhatIsNoProcessIsRefused) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::process_requests_test

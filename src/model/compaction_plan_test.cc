@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace lakestream::model {
+namespace lakestream::model::compaction_plan_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -655,4 +655,4 @@ TEST(Explain, SaysWhyNotAndWhen) {
 }
 
 }  // namespace
-}  // namespace lakestream::model
+}  // namespace lakestream::model::compaction_plan_test

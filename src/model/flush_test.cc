@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace lakestream::model {
+namespace lakestream::model::flush_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -115,4 +115,4 @@ TEST(TokenBucket, FillsSavesAndOwes) {
 }
 
 }  // namespace
-}  // namespace lakestream::model
+}  // namespace lakestream::model::flush_test

@@ -23,7 +23,7 @@ namespace {
 
 JsonValue Number(std::uint64_t value) { return JsonValue::Int(static_cast<std::int64_t>(value)); }
 
-int Ended(const Status& status) {
+int BackupEnded(const Status& status) {
   if (!status.ok()) PrintError(status);
   return ExitCodeFor(status.code());
 }
@@ -154,16 +154,16 @@ Status Release(Environment& environment, const HoldReleaseOptions& options) {
 
 }  // namespace
 
-int RunBackup(Environment& environment, const BackupOptions& options) { return Ended(BackUp(environment, options)); }
+int RunBackup(Environment& environment, const BackupOptions& options) { return BackupEnded(BackUp(environment, options)); }
 int RunRestore(Environment& environment, const RestoreOptions& options) {
-  return Ended(Restore(environment, options));
+  return BackupEnded(Restore(environment, options));
 }
 int RunHoldList(Environment& environment, const HoldListOptions& options) {
-  return Ended(ListAll(environment, options));
+  return BackupEnded(ListAll(environment, options));
 }
-int RunHoldAdd(Environment& environment, const HoldAddOptions& options) { return Ended(Add(environment, options)); }
+int RunHoldAdd(Environment& environment, const HoldAddOptions& options) { return BackupEnded(Add(environment, options)); }
 int RunHoldRelease(Environment& environment, const HoldReleaseOptions& options) {
-  return Ended(Release(environment, options));
+  return BackupEnded(Release(environment, options));
 }
 
 }  // namespace lakestream

@@ -31,7 +31,7 @@ JsonValue NamesJson(const std::vector<std::string>& names) {
   return json;
 }
 
-std::string Joined(const std::vector<std::string>& names) {
+std::string NameList(const std::vector<std::string>& names) {
   std::string text;
   for (const std::string& name : names) text += (text.empty() ? "" : ", ") + name;
   return text;
@@ -92,7 +92,7 @@ std::string ReportText(const CollectionReport& report, bool dry_run) {
                                  CountText(Sum(report, &CollectedRoot::waiting)),
                                  CountText(Sum(report, dry_run ? &CollectedRoot::garbage : &CollectedRoot::deleted)),
                                  dry_run ? "to be deleted" : "deleted", Sum(report, &CollectedRoot::foreign).objects);
-  if (!report.holds.empty()) text += "nothing is deleted while there are holds: " + Joined(report.holds) + "\n";
+  if (!report.holds.empty()) text += "nothing is deleted while there are holds: " + NameList(report.holds) + "\n";
   const CollectedRoot::Count leftovers = Sum(report, &CollectedRoot::leftovers);
   if (leftovers.objects > 0) text += "removed what unfinished uploads had left: " + CountText(leftovers) + "\n";
   if (report.overtaken) text += "another collector has ended a pass meanwhile; nothing was deleted by this one\n";
@@ -145,7 +145,7 @@ std::string OutlookText(const ObjectOutlook& outlook) {
       text += "garbage; the next pass deletes it\n";
       break;
   }
-  if (!outlook.holds.empty()) text += "held: " + Joined(outlook.holds) + "\n";
+  if (!outlook.holds.empty()) text += "held: " + NameList(outlook.holds) + "\n";
   return text;
 }
 

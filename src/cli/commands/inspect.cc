@@ -19,6 +19,7 @@
 #include "codec/utf8.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
+#include "format/key_bounds.h"
 #include "format/metadata_record.h"
 #include "format/wal_object.h"
 #include "runtime/wait.h"
@@ -29,7 +30,6 @@ namespace {
 constexpr std::uint64_t kPieceBytes = std::uint64_t{8} << 20;
 constexpr std::uint64_t kMaxValueBytes = std::uint64_t{16} << 20;
 constexpr int kRecordsPerPage = 1000;
-constexpr std::string_view kAfterAll = "\xf4\x8f\xbf\xbf";  // U+10FFFF: after every name in UTF-8
 
 int Failed(const Status& status) {
   PrintError(status);

@@ -24,7 +24,7 @@ namespace {
 constexpr std::string_view kFileSuffix = ".parquet";
 constexpr std::string_view kCompanionSuffix = ".index";
 constexpr std::string_view kSerdeKey = "entrySerDeType";
-constexpr std::uint64_t kPieceBytes = std::uint64_t{64} << 10;
+constexpr std::uint64_t kFilePieceBytes = std::uint64_t{64} << 10;
 /// Rows of a companion that are taken even where the file has fewer, so that it can be said how many there are.
 constexpr std::size_t kCompanionRows = std::size_t{1} << 20;
 /// So much of a column chunk without offset index is decoded at once.
@@ -60,8 +60,8 @@ Result<ParquetFile> OpenParquet(const ByteSource& source) {
 
 Result<Companion> ReadCompanion(const ByteSource& source, std::size_t max_rows) {
   CompanionDecoder decoder(source.name, max_rows);
-  for (std::uint64_t at = 0; at < source.size; at += kPieceBytes) {
-    LS_ASSIGN(const Buffer piece, source.fetch(at, kPieceBytes));
+  for (std::uint64_t at = 0; at < source.size; at += kFilePieceBytes) {
+    LS_ASSIGN(const Buffer piece, source.fetch(at, kFilePieceBytes));
     LS_TRY(decoder.Feed(piece.span()));
   }
   return decoder.Finish();

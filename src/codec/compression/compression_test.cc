@@ -8,7 +8,7 @@
 #include "base/testing/bytes.h"
 #include "codec/compression/lz4_block.h"
 
-namespace lakestream {
+namespace lakestream::compression_test {
 namespace {
 
 constexpr std::string_view kText = "hello hello hello hello\n";
@@ -174,4 +174,4 @@ TEST(Compression, NamesGoBothWays) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compression_test

@@ -9,7 +9,7 @@
 #include "base/testing/bytes.h"
 #include "codec/compression/compression.h"
 
-namespace lakestream {
+namespace lakestream::gzip_stream_test {
 namespace {
 
 /// Bytes that are neither all alike nor without a pattern.
@@ -129,4 +129,4 @@ TEST(GzipStream, WhatCameBeforeDamageIsThere) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::gzip_stream_test

@@ -7,7 +7,7 @@
 namespace lakestream::internal {
 namespace {
 
-constexpr Compression kCodec = Compression::kLz4;
+constexpr Compression kLz4 = Compression::kLz4;
 constexpr std::uint64_t kSmallBlock = std::uint64_t{64} << 10;
 
 class Lz4Context {
@@ -45,10 +45,10 @@ Status ReadHeader(LZ4F_dctx* context, ByteSpan bytes, std::uint64_t limit, std::
   LZ4F_frameInfo_t info = {};
   *taken = bytes.size();
   const std::size_t code = LZ4F_getFrameInfo(context, &info, bytes.data(), taken);
-  if (LZ4F_isError(code)) return BadCompression(kCodec, LZ4F_getErrorName(code));
-  if (info.frameType == LZ4F_skippableFrame) return BadCompression(kCodec, "the frame is one to skip");
+  if (LZ4F_isError(code)) return BadCompression(kLz4, LZ4F_getErrorName(code));
+  if (info.frameType == LZ4F_skippableFrame) return BadCompression(kLz4, "the frame is one to skip");
   if (info.contentSize > limit || BlockBytes(info.blockSizeID) > std::max(limit, kSmallBlock)) {
-    return TooMuchOutput(kCodec, limit);
+    return TooMuchOutput(kLz4, limit);
   }
   return OkStatus();
 }
@@ -64,12 +64,12 @@ Status CompressLz4(ByteSpan bytes, std::string* out) {
   const std::size_t made =
       LZ4F_compressFrame(out->data() + before, out->size() - before, bytes.data(), bytes.size(), &preferences);
   out->resize(before + (LZ4F_isError(made) ? 0 : made));
-  return LZ4F_isError(made) ? NoCodecMemory(kCodec) : OkStatus();
+  return LZ4F_isError(made) ? NoCodecMemory(kLz4) : OkStatus();
 }
 
 Result<Buffer> DecompressLz4(ByteSpan bytes, std::uint64_t limit) {
   const Lz4Context context;
-  if (!context.ready()) return NoCodecMemory(kCodec);
+  if (!context.ready()) return NoCodecMemory(kLz4);
   std::size_t taken = 0;
   if (const Status header = ReadHeader(context.get(), bytes, limit, &taken); !header.ok()) return header;
   GrowingOutput output(limit, 4 * bytes.size());
@@ -78,14 +78,14 @@ Result<Buffer> DecompressLz4(ByteSpan bytes, std::uint64_t limit) {
     std::size_t made = space.size();
     std::size_t used = bytes.size() - taken;
     const std::size_t wanted = LZ4F_decompress(context.get(), space.data(), &made, bytes.data() + taken, &used, nullptr);
-    if (LZ4F_isError(wanted)) return BadCompression(kCodec, LZ4F_getErrorName(wanted));
+    if (LZ4F_isError(wanted)) return BadCompression(kLz4, LZ4F_getErrorName(wanted));
     taken += used;
     output.Filled(made);
-    if (output.beyond_limit()) return TooMuchOutput(kCodec, limit);
+    if (output.beyond_limit()) return TooMuchOutput(kLz4, limit);
     if (wanted == 0) break;
-    if (taken == bytes.size() && made < space.size()) return BadCompression(kCodec, "the input ends too early");
+    if (taken == bytes.size() && made < space.size()) return BadCompression(kLz4, "the input ends too early");
   }
-  if (taken != bytes.size()) return BadCompression(kCodec, "bytes follow the frame");
+  if (taken != bytes.size()) return BadCompression(kLz4, "bytes follow the frame");
   return std::move(output).Take();
 }
 

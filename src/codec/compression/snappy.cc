@@ -10,7 +10,7 @@
 namespace lakestream::internal {
 namespace {
 
-constexpr Compression kCodec = Compression::kSnappy;
+constexpr Compression kSnappy = Compression::kSnappy;
 constexpr std::string_view kJavaMagic("\x82SNAPPY\0", 8);
 constexpr std::size_t kJavaHeader = 16;  // the magic and two version numbers
 
@@ -19,9 +19,9 @@ constexpr std::size_t kJavaHeader = 16;  // the magic and two version numbers
 Result<std::size_t> ClaimedSize(ByteSpan block) {
   std::size_t size = 0;
   if (snappy_uncompressed_length(AsText(block).data(), block.size(), &size) != SNAPPY_OK) {
-    return BadCompression(kCodec, "a block has no length");
+    return BadCompression(kSnappy, "a block has no length");
   }
-  if (size > 22 * block.size()) return BadCompression(kCodec, "a block claims more than it can hold");
+  if (size > 22 * block.size()) return BadCompression(kSnappy, "a block claims more than it can hold");
   return size;
 }
 
@@ -34,7 +34,7 @@ Result<std::vector<ByteSpan>> JavaBlocks(ByteSpan bytes) {
     const Result<ByteSpan> block = !length.ok() || *length < 0
                                        ? Result<ByteSpan>(Corrupt("no length"))
                                        : reader.ReadBytes(static_cast<std::uint64_t>(*length), "block");
-    if (!block.ok()) return BadCompression(kCodec, "a block does not end within the input");
+    if (!block.ok()) return BadCompression(kSnappy, "a block does not end within the input");
     blocks.push_back(*block);
   }
   return blocks;
@@ -45,7 +45,7 @@ Result<Buffer> Join(std::span<const ByteSpan> blocks, std::uint64_t limit) {
   for (const ByteSpan block : blocks) {
     LS_ASSIGN(const std::size_t size, ClaimedSize(block));
     total += size;
-    if (total > limit) return TooMuchOutput(kCodec, limit);
+    if (total > limit) return TooMuchOutput(kSnappy, limit);
   }
   auto bytes = std::make_shared_for_overwrite<std::uint8_t[]>(total);
   std::size_t at = 0;
@@ -53,7 +53,7 @@ Result<Buffer> Join(std::span<const ByteSpan> blocks, std::uint64_t limit) {
     std::size_t size = total - at;
     if (snappy_uncompress(AsText(block).data(), block.size(), reinterpret_cast<char*>(bytes.get() + at), &size) !=
         SNAPPY_OK) {
-      return BadCompression(kCodec, "a block is damaged");
+      return BadCompression(kSnappy, "a block is damaged");
     }
     at += size;
   }
@@ -64,7 +64,7 @@ Result<Buffer> Join(std::span<const ByteSpan> blocks, std::uint64_t limit) {
 }  // namespace
 
 Status CompressSnappy(ByteSpan bytes, std::string* out) {
-  if (bytes.size() > 0xffffffff) return TooMuchOutput(kCodec, 0xffffffff);
+  if (bytes.size() > 0xffffffff) return TooMuchOutput(kSnappy, 0xffffffff);
   const std::size_t before = out->size();
   std::size_t made = snappy_max_compressed_length(bytes.size());
   out->resize(before + made);

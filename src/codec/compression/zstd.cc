@@ -9,7 +9,7 @@
 namespace lakestream::internal {
 namespace {
 
-constexpr Compression kCodec = Compression::kZstd;
+constexpr Compression kZstd = Compression::kZstd;
 
 struct FreeContext {
   void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
@@ -32,16 +32,16 @@ Status CompressZstd(ByteSpan bytes, std::string* out) {
   const std::size_t made =
       ZSTD_compress(out->data() + before, out->size() - before, bytes.data(), bytes.size(), ZSTD_CLEVEL_DEFAULT);
   out->resize(before + (ZSTD_isError(made) ? 0 : made));
-  return ZSTD_isError(made) ? NoCodecMemory(kCodec) : OkStatus();
+  return ZSTD_isError(made) ? NoCodecMemory(kZstd) : OkStatus();
 }
 
 // In one piece, into a buffer that is made larger until it fits: the streaming interface would allocate the window that
 // a frame claims, up to 128 MiB, before it has read anything.
 Result<Buffer> DecompressZstd(ByteSpan bytes, std::uint64_t limit) {
   // No bytes are no frame.
-  if (bytes.empty()) return BadCompression(kCodec, "there are no bytes");
+  if (bytes.empty()) return BadCompression(kZstd, "there are no bytes");
   const std::unique_ptr<ZSTD_DCtx, FreeContext> context(ZSTD_createDCtx());
-  if (context == nullptr) return NoCodecMemory(kCodec);
+  if (context == nullptr) return NoCodecMemory(kZstd);
   constexpr std::size_t kSmallest = 1024;
   std::uint64_t capacity = std::max(FirstGuess(bytes), kSmallest);
   while (true) {
@@ -53,9 +53,9 @@ Result<Buffer> DecompressZstd(ByteSpan bytes, std::uint64_t limit) {
       return Buffer::Share(std::move(output), filled);
     }
     const ZSTD_ErrorCode code = ZSTD_getErrorCode(made);
-    if (code == ZSTD_error_memory_allocation) return NoCodecMemory(kCodec);
-    if (code != ZSTD_error_dstSize_tooSmall) return BadCompression(kCodec, ZSTD_getErrorName(made));
-    if (capacity >= limit) return TooMuchOutput(kCodec, limit);
+    if (code == ZSTD_error_memory_allocation) return NoCodecMemory(kZstd);
+    if (code != ZSTD_error_dstSize_tooSmall) return BadCompression(kZstd, ZSTD_getErrorName(made));
+    if (capacity >= limit) return TooMuchOutput(kZstd, limit);
     capacity *= 4;
   }
 }

@@ -15,8 +15,6 @@ namespace {
 
 constexpr std::int32_t kMaxRecords = std::numeric_limits<std::int32_t>::max();
 constexpr std::size_t kMaxBytes = std::numeric_limits<std::int32_t>::max();
-constexpr std::size_t kLengthEnd = 12;
-constexpr std::size_t kAttributesAt = 21;
 constexpr std::size_t kMaxReserved = std::size_t{1} << 20;
 constexpr std::uint64_t kNull = 1;  // -1 in zigzag
 

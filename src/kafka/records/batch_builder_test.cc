@@ -9,7 +9,7 @@
 #include "kafka/records/entry_payload.h"
 #include "kafka/records/testing/sample_records.h"
 
-namespace lakestream::kafka {
+namespace lakestream::kafka::batch_builder_test {
 namespace {
 
 std::string Fixture(const std::string& name) {
@@ -92,4 +92,4 @@ TEST(BatchBuilder, RefusesWhatNoBatchCanHold) {
 }
 
 }  // namespace
-}  // namespace lakestream::kafka
+}  // namespace lakestream::kafka::batch_builder_test

@@ -10,10 +10,8 @@
 namespace lakestream::kafka {
 namespace {
 
-constexpr std::size_t kLengthEnd = 12;  // what the length counts comes after it
 constexpr std::size_t kMagicAt = 16;
 constexpr std::size_t kCrcAt = 17;
-constexpr std::size_t kAttributesAt = 21;  // the first byte that the checksum covers
 constexpr std::size_t kRecordCountAt = 57;
 
 constexpr unsigned kCodecBits = 0x07;

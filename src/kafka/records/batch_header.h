@@ -41,6 +41,8 @@ struct BatchHeader {
 };
 
 inline constexpr std::size_t kBatchHeaderBytes = 61;  ///< of magic 2; its records follow
+inline constexpr std::size_t kLengthEnd = 12;         ///< what the length counts comes after it
+inline constexpr std::size_t kAttributesAt = 21;      ///< of magic 2: the first byte that the checksum covers
 
 /// Where the bytes of a batch are, for messages, and how much its records may be when they are uncompressed.
 struct BatchSource {

@@ -10,7 +10,7 @@
 #include "codec/crc32c.h"
 #include "kafka/records/testing/sample_records.h"
 
-namespace lakestream::kafka {
+namespace lakestream::kafka::entry_payload_test {
 namespace {
 
 std::string Fixture(const std::string& name) {
@@ -226,4 +226,4 @@ TEST(EntryPayload, OffsetsAreAssignedWithoutTouchingTheRest) {
 }
 
 }  // namespace
-}  // namespace lakestream::kafka
+}  // namespace lakestream::kafka::entry_payload_test

@@ -9,8 +9,8 @@
 namespace lakestream::kafka {
 namespace {
 
-constexpr std::size_t kMagicAt = 16;  // the first byte that the checksum covers
-constexpr unsigned kCodecBits = 0x07;
+constexpr std::size_t kMessageMagicAt = 16;  // the first byte that the checksum covers
+constexpr unsigned kMessageCodecBits = 0x07;
 
 struct Message {
   ByteSpan bytes;
@@ -85,7 +85,7 @@ Result<std::int32_t> CountMessages(ByteSpan message, int magic, Compression comp
 }
 
 Status CheckMessageCrc(ByteSpan message, std::uint32_t crc, const BatchSource& source) {
-  if (Crc32(message.subspan(kMagicAt)) == crc) return OkStatus();
+  if (Crc32(message.subspan(kMessageMagicAt)) == crc) return OkStatus();
   return CorruptAt("the batch does not match its checksum", source.object, "crc", source.offset + 12);
 }
 
@@ -94,7 +94,7 @@ Status ReadMessage(ByteSpan messages, const BatchHeader& outer, const BatchSourc
   LS_ASSIGN(const Message message, ParseMessage(messages.subspan(*at), source));
   const bool inside = outer.compression != Compression::kNone;
   if (inside) {
-    if ((message.attributes & kCodecBits) != 0) {
+    if ((message.attributes & kMessageCodecBits) != 0) {
       return CorruptAt("a compressed message is inside another", source.object, "attributes", source.offset);
     }
     LS_ASSIGN(const std::int32_t crc, ByteReader(message.bytes.subspan(12), source.object).ReadInt32("crc"));

@@ -7,7 +7,7 @@
 #include "meta/wrap/fault_metadata_store.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::stream_creation_test {
 namespace {
 
 const StreamIdentifier kOrders{"default", "orders"};
@@ -262,4 +262,4 @@ TEST(StreamCreation, WhileItIsUndoneNoOtherCreationCanFinishIt) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::stream_creation_test

@@ -9,7 +9,7 @@
 #include "meta/wrap/fault_metadata_store.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::stream_drop_test {
 namespace {
 
 const StreamIdentifier kOrders{"default", "orders"};
@@ -383,4 +383,4 @@ TEST(CatalogRace, CreateAndDrop) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::stream_drop_test

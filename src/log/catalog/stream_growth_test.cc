@@ -6,7 +6,7 @@
 #include "meta/wrap/fault_metadata_store.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::stream_growth_test {
 namespace {
 
 const StreamIdentifier kOrders{"default", "orders"};
@@ -201,4 +201,4 @@ TEST(CatalogRace, GrowAndDrop) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::stream_growth_test

@@ -6,7 +6,7 @@
 #include "meta/wrap/fault_metadata_store.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::stream_properties_test {
 namespace {
 
 const StreamIdentifier kOrders{"default", "orders"};
@@ -132,4 +132,4 @@ TEST(Properties, LostAnswersAreResolved) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::stream_properties_test

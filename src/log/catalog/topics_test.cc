@@ -6,7 +6,7 @@
 #include "log/catalog/testing/catalog_world.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::topics_test {
 namespace {
 
 const StreamIdentifier kOrders{"default", "orders"};
@@ -145,4 +145,4 @@ TEST(CatalogRace, OneTopicIsOneStream) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::topics_test

@@ -6,7 +6,7 @@
 #include "log/compactor/testing/compactor_world.h"
 #include "model/compaction_state.h"
 
-namespace lakestream {
+namespace lakestream::compactor_cells_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -309,4 +309,4 @@ TEST(CompactionCells, EveryOneIsTaken) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compactor_cells_test

@@ -6,7 +6,7 @@
 #include "format/index_key.h"
 #include "log/compactor/testing/compactor_world.h"
 
-namespace lakestream {
+namespace lakestream::compactor_faults_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -572,4 +572,4 @@ TEST(CompactorFaults, AClaimOutlivesAPassThatCannotLook) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compactor_faults_test

@@ -6,7 +6,7 @@
 #include "model/trim.h"
 #include "sim/mutants/rule_breaker.h"
 
-namespace lakestream {
+namespace lakestream::compactor_rules_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -275,4 +275,4 @@ TEST(CompactorRules, LastOffsetsAreInclusive) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compactor_rules_test

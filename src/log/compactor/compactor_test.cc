@@ -4,7 +4,7 @@
 
 #include "log/compactor/testing/compactor_world.h"
 
-namespace lakestream {
+namespace lakestream::compactor_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -258,4 +258,4 @@ TEST(Compactor, StopEndsAPassAndHandsOverAtOnce) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compactor_test

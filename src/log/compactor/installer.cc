@@ -14,13 +14,13 @@ namespace lakestream {
 
 namespace {
 
-using Action = model::InstallAction;
+using model::InstallAction;
 using How = model::InstallEvent;
 using Step = model::InstallStep;
 
 /// Steps in a row that have to be repeated before somebody else should look; the pauses between double.
 constexpr int kMostRetries = 12;
-constexpr Duration kFirstPause = std::chrono::milliseconds(10);
+constexpr Duration kFirstInstallPause = std::chrono::milliseconds(10);
 constexpr Duration kMostPause = std::chrono::seconds(2);
 
 model::InstallCell Next(Step step, How event) {
@@ -28,11 +28,11 @@ model::InstallCell Next(Step step, How event) {
   if (Broken(Rule::kParquetIsNotReplaced) && event == How::kKeyForeign) {
     return model::NextInstall(step, How::kKeyRaw);
   }
-  if (!Broken(Rule::kInstalledBeforeRetired) || cell.action != Action::kDo) return cell;
+  if (!Broken(Rule::kInstalledBeforeRetired) || cell.action != InstallAction::kDo) return cell;
   // C4, then C3.
-  if (step == Step::kLease) return model::InstallCell{Step::kDeleteRange, Action::kDo};
-  if (step == Step::kDeleteRange) return model::InstallCell{Step::kGetKey, Action::kDo};
-  if (cell.next == Step::kDeleteRange) return model::InstallCell{Step::kFinish, Action::kDo};
+  if (step == Step::kLease) return model::InstallCell{Step::kDeleteRange, InstallAction::kDo};
+  if (step == Step::kDeleteRange) return model::InstallCell{Step::kGetKey, InstallAction::kDo};
+  if (cell.next == Step::kDeleteRange) return model::InstallCell{Step::kFinish, InstallAction::kDo};
   return cell;
 }
 
@@ -58,7 +58,7 @@ bool Installer::SessionsLive() const {
 
 Task<InstallEnd> Installer::Run(OpContext context) {
   Step step = Step::kLease;
-  Duration pause = kFirstPause;
+  Duration pause = kFirstInstallPause;
   InstallEnd end;
   for (int retries = 0;;) {
     How event = How::kSessionEnded;
@@ -70,11 +70,11 @@ Task<InstallEnd> Installer::Run(OpContext context) {
     }
     cells_.Note(step, event);
     const model::InstallCell cell = Next(step, event);
-    LS_INVARIANT(cell.action != Action::kImpossible, "a step of an installation ends in one of its ways");
+    LS_INVARIANT(cell.action != InstallAction::kImpossible, "a step of an installation ends in one of its ways");
     end.action = cell.action;
-    if (cell.action == Action::kDo) retries = 0;
-    if (cell.action != Action::kDo && cell.action != Action::kRetry) break;
-    if (cell.action == Action::kRetry) {
+    if (cell.action == InstallAction::kDo) retries = 0;
+    if (cell.action != InstallAction::kDo && cell.action != InstallAction::kRetry) break;
+    if (cell.action == InstallAction::kRetry) {
       if (++retries > kMostRetries) break;
       const Status slept = co_await SleepFor(runtime_, context, pause);
       pause = std::min(pause * 2, kMostPause);
@@ -86,7 +86,7 @@ Task<InstallEnd> Installer::Run(OpContext context) {
     step = cell.next;
   }
   if (unknown_) end.unsettled = lease_;
-  if (end.action != Action::kDone) end.status = last_;
+  if (end.action != InstallAction::kDone) end.status = last_;
   co_return end;
 }
 

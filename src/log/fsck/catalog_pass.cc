@@ -11,6 +11,7 @@
 #include "format/compaction_record.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
+#include "format/key_bounds.h"
 #include "format/log_records.h"
 #include "format/metadata_record.h"
 #include "log/fsck/placement.h"
@@ -20,7 +21,6 @@ namespace lakestream {
 
 namespace {
 
-constexpr std::string_view kAfterAll = "\xf4\x8f\xbf\xbf";  // U+10FFFF: after every key in UTF-8
 constexpr std::int32_t kPartitionsAtOnce = 1000;
 /// Below these there are no keys but known ones.
 constexpr std::array<std::string_view, 11> kFamilies = {

@@ -45,7 +45,7 @@ Task<Status> CheckRows(FsckJob& job, const CompactedPlace& place, CompanionPtr r
 }
 
 /// What is wrong with one file of a record.
-struct Looked {
+struct FileLook {
   Status mismatch;
   Status damaged;  ///< of its rows; only with `deep`
   CompanionPtr rows;  ///< null where they cannot be read
@@ -60,8 +60,8 @@ Status CheckSizesGoOn(const Companion& before, const Companion& rows) {
 }
 
 /// `before`: the rows of the record's file before, or null.
-Task<Looked> LookAtFile(FsckJob& job, LogId log, IndexRecordPtr record, std::size_t i, CompanionPtr before) {
-  Looked looked;
+Task<FileLook> LookAtFile(FsckJob& job, LogId log, IndexRecordPtr record, std::size_t i, CompanionPtr before) {
+  FileLook looked;
   Task<Result<CompactedPlace>> find = job.compacted_files.Find(job.context, log, record, i);
   const Result<CompactedPlace> place = co_await find;
   looked.mismatch = place.status();
@@ -109,7 +109,7 @@ Finding OfFile(FindingKind kind, LogId log, const IndexRecord& record, std::size
 
 /// Tells what is wrong with a file, where the record that names it still stands.
 Task<Status> ReportFile(FsckJob& job, LogId log, IndexRecordPtr record, std::int64_t version, std::size_t i,
-                        Looked looked) {
+                        FileLook looked) {
   const Status why = looked.mismatch.ok() ? looked.damaged : looked.mismatch;
   const bool missing = why.code() == StatusCode::kNotFound;
   if (!missing && !SaysOfTheObject(why.code())) co_return why;
@@ -206,8 +206,8 @@ Task<Status> CheckCompactedRecord(FsckJob& job, MetadataRecord stored) {
   LS_CO_TRY(record->files.status());
   CompanionPtr before;
   for (std::size_t i = 0; i < record->files->files.size(); ++i) {
-    Task<Looked> look = LookAtFile(job, key.log, record, i, before);
-    Looked looked = co_await look;
+    Task<FileLook> look = LookAtFile(job, key.log, record, i, before);
+    FileLook looked = co_await look;
     before = looked.rows;
     if (i == 0 && looked.rows && looked.rows->start() > record->span.start) {
       Task<Status> left_out = CheckLeftOut(job, key.log, record, stored.version, looked.rows->start());

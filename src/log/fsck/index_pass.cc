@@ -9,6 +9,7 @@
 #include "format/compaction_record.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
+#include "format/key_bounds.h"
 #include "format/log_records.h"
 #include "log/fsck/compacted_check.h"
 #include "log/fsck/object_check.h"
@@ -19,7 +20,6 @@ namespace lakestream {
 
 namespace {
 
-constexpr std::string_view kAfterAll = "\xf4\x8f\xbf\xbf";  // U+10FFFF: after every key in UTF-8
 constexpr std::size_t kLogDigits = 20;
 
 /// The greatest key that could stand below.

@@ -7,7 +7,7 @@
 
 // Each rule of collection, broken: what passes then do is something else, and shows.
 
-namespace lakestream {
+namespace lakestream::collection_rules_test {
 namespace {
 
 using std::chrono::hours;
@@ -220,4 +220,4 @@ TEST(CollectionRules, EachOneIsNeeded) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::collection_rules_test

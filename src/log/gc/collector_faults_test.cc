@@ -5,7 +5,7 @@
 #include "meta/wrap/fault_metadata_store.h"
 #include "objstore/wrap/fault_object_store.h"
 
-namespace lakestream {
+namespace lakestream::collector_faults_test {
 namespace {
 
 using std::chrono::hours;
@@ -283,4 +283,4 @@ TEST(CollectorClocks, AClockSetBackStopsCollectionUntilItHasCaughtUp) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::collector_faults_test

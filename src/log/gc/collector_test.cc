@@ -7,7 +7,7 @@
 #include "log/gc/testing/gc_world.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::collector_test {
 namespace {
 
 using std::chrono::hours;
@@ -507,4 +507,4 @@ TEST(Collector, RefusesOptions) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::collector_test

@@ -18,7 +18,7 @@ namespace lakestream {
 
 namespace {
 
-constexpr int kRecordsPerPage = 1000;
+constexpr int kLogsPerPage = 1000;
 
 struct Work {
   LogId log;
@@ -51,7 +51,7 @@ class DroppedLogs {
     range.to = bounds.end;
     std::optional<std::string> cursor = "";
     while (cursor) {
-      LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context_, range, *cursor, kRecordsPerPage));
+      LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context_, range, *cursor, kLogsPerPage));
       cursor = std::move(page.next);
       Task<Status> take = Take(WorkOf(page.records));
       LS_CO_TRY(co_await take);

@@ -10,7 +10,7 @@
 #include "runtime/wait.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::compacted_cache_test {
 namespace {
 
 const LogId kLog(7);
@@ -345,4 +345,4 @@ TEST_F(CompactedCacheTest, ManyThreadsAtOnce) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compacted_cache_test

@@ -6,6 +6,7 @@
 #include "codec/byte_reader.h"
 #include "format/companion_decoder.h"
 #include "format/file_index.h"
+#include "log/reader/missing_object.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -14,11 +15,6 @@ namespace {
 
 /// What an item costs beside what it holds.
 constexpr std::size_t kItemBytes = 256;
-
-/// Names the object in an error that the store may have left without it.
-Status InObject(const Status& status, const std::string& name) {
-  return status.message().find(name) == std::string_view::npos ? status.With("object", name) : status;
-}
 
 Status TooShort(const std::string& path, std::string_view field, std::uint64_t offset) {
   return CorruptAt("a compacted file is shorter than it was a moment before", path, field, offset);

@@ -12,7 +12,7 @@
 
 // PARQUET records, compacted files and companions of another program (src/parquet/testdata/README.md), read as a log.
 
-namespace lakestream {
+namespace lakestream::compacted_fixtures_test {
 namespace {
 
 const LogId kLog(5);
@@ -129,4 +129,4 @@ INSTANTIATE_TEST_SUITE_P(All, CompactedFixtures,
                                          "two-files"));
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compacted_fixtures_test

@@ -6,7 +6,7 @@
 #include "log/reader/log_reader.h"
 #include "log/reader/testing/compacted_world.h"
 
-namespace lakestream {
+namespace lakestream::compacted_read_test {
 namespace {
 
 const LogId kLog(7);
@@ -302,4 +302,4 @@ TEST(CompactedRead, MoreRowsThanTheRangeCanHoldAreCorrupt) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compacted_read_test

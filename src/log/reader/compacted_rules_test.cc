@@ -5,7 +5,7 @@
 
 // Each rule of reading compacted objects, broken: what a reader then answers is wrong, and shows.
 
-namespace lakestream {
+namespace lakestream::compacted_rules_test {
 namespace {
 
 const LogId kLog(7);
@@ -81,4 +81,4 @@ TEST_F(CompactedRules, ARowHoldsItsOffset) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::compacted_rules_test

@@ -7,7 +7,7 @@
 #include "log/reader/log_index.h"
 #include "log/reader/testing/reader_world.h"
 
-namespace lakestream {
+namespace lakestream::log_reader_test {
 namespace {
 
 const LogId kLog(7);
@@ -399,4 +399,4 @@ TEST(Extent, SaysWhereALogBeginsAndEnds) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::log_reader_test

@@ -4,6 +4,10 @@
 
 namespace lakestream {
 
+Status InObject(const Status& status, std::string_view object) {
+  return status.message().find(object) == std::string_view::npos ? status.With("object", object) : status;
+}
+
 Status MissingObject(std::string_view object) {
   return NotFound("an index record names an object that does not exist").With("object", object);
 }

@@ -9,6 +9,9 @@
 
 namespace lakestream {
 
+/// Names the object in an error that the store may have left without it.
+Status InObject(const Status& status, std::string_view object);
+
 /// not_found, for what a record names and the store does not have.
 Status MissingObject(std::string_view object);
 

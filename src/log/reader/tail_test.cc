@@ -3,7 +3,7 @@
 #include "log/reader/testing/reader_world.h"
 #include "runtime/runtime.h"
 
-namespace lakestream {
+namespace lakestream::tail_test {
 namespace {
 
 const LogId kLog(7);
@@ -149,4 +149,4 @@ TEST(ReadOrAwait, NoChangeIsLostBetweenLookAndWait) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::tail_test

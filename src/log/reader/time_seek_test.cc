@@ -4,7 +4,7 @@
 
 #include "log/reader/testing/compacted_world.h"
 
-namespace lakestream {
+namespace lakestream::time_seek_test {
 namespace {
 
 const LogId kLog(7);
@@ -156,4 +156,4 @@ TEST(TimeSeek, AMissingCompanionIsLookedUpAgain) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::time_seek_test

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "log/reader/missing_object.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -24,11 +25,6 @@ std::int64_t BytesOf(const FetchedObject& object) {
 
 Status TooShort(const std::string& name, std::uint64_t offset) {
   return Corrupt("a wal object is shorter than its index says").With("object", name).With("offset", offset);
-}
-
-/// Names the object in an error that the store may have left without it.
-Status InObject(const Status& status, const std::string& name) {
-  return status.message().find(name) == std::string_view::npos ? status.With("object", name) : status;
 }
 
 }  // namespace

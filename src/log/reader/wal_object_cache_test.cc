@@ -6,7 +6,7 @@
 #include "runtime/thread_runtime.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::wal_object_cache_test {
 namespace {
 
 const LogId kLog(7);
@@ -276,4 +276,4 @@ TEST(WalObjectCache, ManyThreadsAtOnce) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::wal_object_cache_test

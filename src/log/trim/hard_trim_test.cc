@@ -15,7 +15,7 @@
 #include "objstore/wrap/fault_object_store.h"
 #include "runtime/sim/sim_runtime.h"
 
-namespace lakestream {
+namespace lakestream::hard_trim_test {
 namespace {
 
 const LogId kLog(7);
@@ -275,4 +275,4 @@ TEST_F(HardTrimTest, ADeleteThatNeverAnswersKeepsItsLease) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::hard_trim_test

@@ -19,7 +19,7 @@ namespace lakestream {
 namespace {
 
 /// Conflicts before a trim gives up, and the pauses between: 10 ms doubling to 320 ms, half of it by chance.
-constexpr int kMaxAttempts = 10;
+constexpr int kMaxSwaps = 10;
 constexpr int kMaxBackoffDoublings = 5;
 constexpr Duration kFirstBackoff = std::chrono::milliseconds(10);
 
@@ -101,7 +101,7 @@ Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, Le
                                        LogId log, Offset through) {
   if (log.value() < 0) co_return InvalidArgument("a log id is not negative").With("log", log.value());
   if (through.value() < 0) co_return InvalidArgument("an offset is not negative").With("offset", through.value());
-  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+  for (int attempt = 0; attempt < kMaxSwaps; ++attempt) {
     if (attempt > 0) LS_CO_TRY(co_await SleepFor(runtime, context, BackoffAfter(runtime, attempt - 1)));
     LS_CO_ASSIGN(const LeaseUse lease, co_await leases.Acquire(context, log));
     LS_CO_ASSIGN(const TrimState state, co_await ReadState(meta, context, log));
@@ -137,7 +137,7 @@ Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, Le
   }
   co_return Unavailable("others kept changing the trim marker")
       .With("log", log.value())
-      .With("attempts", kMaxAttempts);
+      .With("attempts", kMaxSwaps);
 }
 
 }  // namespace lakestream

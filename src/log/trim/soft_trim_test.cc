@@ -12,7 +12,7 @@
 #include "runtime/sim/sim_runtime.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::soft_trim_test {
 namespace {
 
 const LogId kLog(7);
@@ -306,4 +306,4 @@ TEST(SoftTrimRace, ManyAtOnceNeverMoveItBack) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::soft_trim_test

@@ -3,7 +3,7 @@
 #include "base/try.h"
 #include "meta/testing/metadata_store_conformance.h"
 
-namespace lakestream {
+namespace lakestream::conformance_context_test {
 namespace {
 
 const Partition kLog7 = Partition::OfLog(LogId(7));
@@ -201,4 +201,4 @@ TEST_P(MetadataStoreConformance, AwaitChangeCanBeCancelled) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::conformance_context_test

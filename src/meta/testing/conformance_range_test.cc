@@ -2,7 +2,7 @@
 
 #include "meta/testing/metadata_store_conformance.h"
 
-namespace lakestream {
+namespace lakestream::conformance_range_test {
 namespace {
 
 const Partition kLog7 = Partition::OfLog(LogId(7));
@@ -180,4 +180,4 @@ TEST_P(MetadataStoreConformance, OneKeyInTwoShardsIsTwoRecords) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::conformance_range_test

@@ -1,7 +1,7 @@
 #include "meta/testing/metadata_store_conformance.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::conformance_read_test {
 namespace {
 
 constexpr KeyComparison kEqual = KeyComparison::kEqual;
@@ -250,4 +250,4 @@ TEST_P(MetadataStoreConformance, RecordsOutliveTheirClient) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::conformance_read_test

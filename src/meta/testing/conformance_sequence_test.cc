@@ -3,7 +3,7 @@
 
 #include "meta/testing/metadata_store_conformance.h"
 
-namespace lakestream {
+namespace lakestream::conformance_sequence_test {
 namespace {
 
 const Partition kLog7 = Partition::OfLog(LogId(7));
@@ -249,4 +249,4 @@ TEST_P(MetadataStoreConformance, ConcurrentPuttersGetAdjacentRanges) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::conformance_sequence_test

@@ -1,6 +1,6 @@
 #include "meta/testing/metadata_store_conformance.h"
 
-namespace lakestream {
+namespace lakestream::conformance_session_test {
 namespace {
 
 const Partition kLog7 = Partition::OfLog(LogId(7));
@@ -211,4 +211,4 @@ TEST_P(MetadataStoreConformance, SessionTimeoutsHaveLimits) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::conformance_session_test

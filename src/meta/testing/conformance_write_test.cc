@@ -2,7 +2,7 @@
 
 #include "meta/testing/metadata_store_conformance.h"
 
-namespace lakestream {
+namespace lakestream::conformance_write_test {
 namespace {
 
 const Partition kLog7 = Partition::OfLog(LogId(7));
@@ -277,4 +277,4 @@ TEST_P(MetadataStoreConformance, EveryWriteHoldsItsGuard) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::conformance_write_test

@@ -10,7 +10,7 @@
 #include "runtime/testing/world.h"
 #include "runtime/when_all.h"
 
-namespace lakestream {
+namespace lakestream::fault_metadata_store_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -426,4 +426,4 @@ TEST_P(FaultMetadataStoreTest, AnUnguardedStoreIgnoresGuards) { Run(IgnoresGuard
 LS_INSTANTIATE_WORLDS(FaultMetadataStoreTest);
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::fault_metadata_store_test

@@ -6,7 +6,7 @@
 #include "meta/wrap/fault_metadata_store.h"
 #include "runtime/testing/world.h"
 
-namespace lakestream {
+namespace lakestream::metrics_metadata_store_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -61,4 +61,4 @@ TEST_P(MetricsMetadataStoreTest, CountsSessions) { RunBody(CountsSessions); }
 LS_INSTANTIATE_WORLDS(MetricsMetadataStoreTest);
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::metrics_metadata_store_test

@@ -7,7 +7,7 @@
 #include "meta/wrap/metrics_metadata_store.h"
 #include "runtime/testing/world.h"
 
-namespace lakestream {
+namespace lakestream::retry_metadata_store_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -228,4 +228,4 @@ TEST(MetadataOps, AreNamedAndNumbered) {
 LS_INSTANTIATE_WORLDS(RetryMetadataStoreTest);
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::retry_metadata_store_test

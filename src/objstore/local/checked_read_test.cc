@@ -10,7 +10,7 @@
 #include "objstore/local/stored_checksum.h"
 #include "objstore/local/testing/local_store_test.h"
 
-namespace lakestream {
+namespace lakestream::checked_read_test {
 namespace {
 
 constexpr std::uint64_t kBlock = ObjectChecksum::kMinBlockBytes;
@@ -202,4 +202,4 @@ TEST_F(CheckedReadTest, WhereAttributesHaveLittleRoomBlocksAreLarger) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::checked_read_test

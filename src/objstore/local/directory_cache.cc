@@ -20,13 +20,13 @@ std::string ParentOf(const std::string& path) {
   const std::size_t slash = path.rfind('/');
   return slash == std::string::npos ? std::string() : path.substr(0, slash);
 }
-std::string NameOf(const std::string& path) {
+std::string LastSegment(const std::string& path) {
   const std::size_t slash = path.rfind('/');
   return slash == std::string::npos ? path : path.substr(slash + 1);
 }
 
 Result<UniqueFd> MakeAndOpen(int parent, const std::string& path) {
-  const std::string name = NameOf(path);
+  const std::string name = LastSegment(path);
   if (::mkdirat(parent, name.c_str(), 0777) != 0 && errno != EEXIST) {
     if (errno == ENOENT) return NotFound("a directory was removed").With("path", path);
     return ErrnoStatus(errno, "the directory could not be made", path);

@@ -4,7 +4,7 @@
 
 #include "codec/crc32c.h"
 
-namespace lakestream {
+namespace lakestream::object_checksum_test {
 namespace {
 
 constexpr std::uint64_t kKiB = 1 << 10;
@@ -124,4 +124,4 @@ TEST(ObjectChecksum, ParseTakesNothingElse) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::object_checksum_test

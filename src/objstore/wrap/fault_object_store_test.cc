@@ -4,7 +4,7 @@
 #include "runtime/gate.h"
 #include "runtime/testing/world.h"
 
-namespace lakestream {
+namespace lakestream::fault_object_store_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -457,4 +457,4 @@ TEST(FaultsOfProcesses, LateCallsNeedNothingOfTheirCaller) {
 }
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::fault_object_store_test

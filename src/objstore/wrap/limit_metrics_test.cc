@@ -5,7 +5,7 @@
 #include "runtime/gate.h"
 #include "runtime/testing/world.h"
 
-namespace lakestream {
+namespace lakestream::limit_metrics_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -139,4 +139,4 @@ TEST_P(LimitMetricsTest, CountsWhatHappened) { RunAndStop(CountsWhatHappened());
 LS_INSTANTIATE_WORLDS(LimitMetricsTest);
 
 }  // namespace
-}  // namespace lakestream
+}  // namespace lakestream::limit_metrics_test

@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t kPieceBytes = std::size_t{1} << 20;
 constexpr int kFileMode = 0640;
 
-std::string Above(const std::string& path) {
+std::string ParentOf(const std::string& path) {
   const std::string above = std::filesystem::path(path).parent_path().string();
   return above.empty() ? "." : above;
 }
@@ -113,7 +113,7 @@ Status NewFolder::Finish() {
     return ErrnoStatus(errno, "the folder could not be given its name", path_);
   }
   finished_ = true;
-  const Status synced = SyncDirectory(Above(path_));
+  const Status synced = SyncDirectory(ParentOf(path_));
   return synced.ok() ? synced : synced.As(StatusCode::kIndeterminate);
 }
 
