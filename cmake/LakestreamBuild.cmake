@@ -12,6 +12,12 @@ if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
 endif()
 
+# There are a hundred programs to link. The product is left to the system's linker.
+find_program(MOLD mold)
+if(MOLD AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+  add_link_options(-fuse-ld=mold)
+endif()
+
 find_package(Threads REQUIRED)
 find_package(fmt 9 REQUIRED)
 if(LAKESTREAM_TESTS)
@@ -19,10 +25,34 @@ if(LAKESTREAM_TESTS)
   include(GoogleTest)
 endif()
 
-# Heavy headers of the standard library and gtest are read once; it saves a quarter of the time. The release build does that
-# for tests alone, so that it shows where the product lacks an #include. Without fmt: it changes the optimization for a few
-# lines, and what g++ loads then defines __OPTIMIZE__ at -O0.
-option(LAKESTREAM_PRECOMPILED_HEADERS "compile the usual headers of libraries once, for the product too" OFF)
+# Most of a file's time goes into headers and templates that its neighbours have too. Precompiled headers and unity builds
+# do that work once. The release build has neither for the product, so that it shows where an #include is missing.
+option(LAKESTREAM_QUICK_BUILD "precompiled headers and unity builds for the product too" OFF)
+
+# lakestream_unity(TARGET): neighbours among its sources are compiled as one, so their file-local names must differ.
+function(lakestream_unity target)
+  set(most_bytes 36000)  # in release no translation unit may take 20 s
+  if(LAKESTREAM_QUICK_BUILD)
+    set(most_bytes 400000)
+  endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${target} SOURCES)
+  set(group 0)
+  set(bytes 0)
+  foreach(source IN LISTS sources)
+    cmake_path(ABSOLUTE_PATH source)
+    file(SIZE ${source} size)
+    math(EXPR bytes "${bytes} + ${size}")
+    if(bytes GREATER most_bytes)
+      math(EXPR group "${group} + 1")
+      set(bytes ${size})
+    endif()
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
+  # g++ takes an included .cc for a header, in which members of a file-local type would be a mistake.
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+endfunction()
+
 set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
 if(CCACHE)
   # What ccache needs to know to take a precompiled header for unchanged.
@@ -30,6 +60,7 @@ if(CCACHE)
 endif()
 
 # lakestream_precompile(TARGET HEADERS...): these and the usual ones of the standard library.
+# Without fmt: it changes the optimization for a few lines, and what g++ loads then defines __OPTIMIZE__ at -O0.
 function(lakestream_precompile target)
   target_precompile_headers(${target} PRIVATE
     <algorithm> <array> <atomic> <chrono> <coroutine> <cstdint> <cstring> <deque> <filesystem> <fstream> <functional>
@@ -38,7 +69,7 @@ function(lakestream_precompile target)
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 endfunction()
 
-if(LAKESTREAM_PRECOMPILED_HEADERS)
+if(LAKESTREAM_QUICK_BUILD)
   add_library(precompiled_std OBJECT ${CMAKE_SOURCE_DIR}/cmake/precompiled.cc)
   lakestream_precompile(precompiled_std)
 endif()
@@ -48,7 +79,7 @@ if(LAKESTREAM_TESTS)
   target_link_libraries(precompiled_test PRIVATE GTest::gtest)
   # To optimize the body of a test takes far longer than to run it. The libraries that it calls are the product's.
   # With -Og g++ 12 has a false alarm in std::stop_source.
-  target_compile_options(precompiled_test PRIVATE "$<$<CONFIG:Release>:-Og;-Wno-maybe-uninitialized>")
+  target_compile_options(precompiled_test PRIVATE "$<$<CONFIG:Release>:-Og;-g0;-Wno-maybe-uninitialized>")
 endif()
 
 # lakestream_precompiled(TARGET std|test): compiled with these headers and their options, where the build has them.
@@ -82,6 +113,9 @@ function(lakestream_library name)
   if(ARG_SOURCES)
     add_library(${target} STATIC ${ARG_SOURCES})
     lakestream_precompiled(${target} std)
+    if(LAKESTREAM_QUICK_BUILD OR name MATCHES "(^|_)testing$")
+      lakestream_unity(${target})
+    endif()
     set(scope PUBLIC)
   else()
     add_library(${target} INTERFACE)
@@ -112,8 +146,9 @@ function(lakestream_test name)
   cmake_parse_arguments(ARG "NO_MAIN;OPTIMIZED" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
   set(target ${name}_test)
   add_executable(${target} ${ARG_SOURCES})
-  if(NOT ARG_OPTIMIZED OR LAKESTREAM_PRECOMPILED_HEADERS)
+  if(NOT ARG_OPTIMIZED OR LAKESTREAM_QUICK_BUILD)
     lakestream_precompiled(${target} test)
+    lakestream_unity(${target})
   endif()
   target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}/src)
   lakestream_link(${target} PRIVATE ${ARG_DEPS})

@@ -17,6 +17,7 @@ lakestream_link(lakestream_sim PUBLIC base format model log_catalog log_compacto
   meta_memory meta_wrap objstore_memory objstore_wrap parquet runtime runtime_sim fmt::fmt)
 # Its many small files take their time for these.
 lakestream_precompile(lakestream_sim <sim/evidence.h> <sim/plan.h>)
+lakestream_unity(lakestream_sim)
 
 # Not optimized, and so linked after the engine; src/cli/CMakeLists.txt says why.
 lakestream_library(sim_arguments SOURCES arguments.cc DEPS base PRIVATE_DEPS CLI11::CLI11)

@@ -32,6 +32,7 @@ test   openjdk-17-jdk-headless  reads compacted files with the library of the re
 test   maven                fetches that library
 test   prometheus           evaluates what the dashboard asks; its service is not used
 ci     ccache               repeated builds
+ci     mold                 links the programs with sanitizers
 ci     clang-16             second compiler: ASan, every UBSan check, TSan, libFuzzer
 ci     libclang-rt-16-dev   run-time libraries of its sanitizers
 ci     llvm-16              names and lines in their reports

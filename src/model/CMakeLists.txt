@@ -2,6 +2,8 @@ lakestream_library(model
   SOURCES collection.cc compaction_plan.cc compaction_state.cc cost.cc file_split.cc flush.cc index_check.cc job_schedule.cc
     read_plan.cc retention.cc section_state.cc trim.cc
   DEPS base format)
+# Each table has its own short names for what stands in its cells.
+set_source_files_properties(section_state.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 lakestream_test(model
   SOURCES age_test.cc collection_test.cc compaction_plan_test.cc compaction_state_test.cc cost_test.cc file_split_test.cc

@@ -15,6 +15,7 @@ add_library(lakestream_meta_conformance OBJECT
   stream_call.cc
   stream_side.cc)
 lakestream_precompiled(lakestream_meta_conformance test)
+lakestream_unity(lakestream_meta_conformance)
 target_include_directories(lakestream_meta_conformance PUBLIC ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}/src)
 target_link_libraries(lakestream_meta_conformance
   PUBLIC lakestream_meta lakestream_meta_memory lakestream_runtime_sim lakestream_runtime GTest::gtest)
