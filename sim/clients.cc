@@ -49,8 +49,8 @@ Task<void> AppendOne(World& world, Process& process, int client, AppendRequest r
   window.Release(1);
 }
 
-Task<void> ReadOne(World& world, Process& process, int client, Operation::Kind kind, LogId log, Offset from,
-                   ReadBounds bounds, OpContext context, Offset* next) {
+Task<Status> ReadOne(World& world, Process& process, int client, Operation::Kind kind, LogId log, Offset from,
+                     ReadBounds bounds, OpContext context, Offset* next) {
   Operation operation = Started(kind, process, client, log);
   operation.from = from;
   operation.max_records = bounds.max_records;
@@ -62,12 +62,13 @@ Task<void> ReadOne(World& world, Process& process, int client, Operation::Kind k
                                       : reader.Read(std::move(context), log, from, bounds);
   Result<LogRead> answer = co_await reading;
   Operation& ended = world.End(begun, answer.status());
-  if (!answer.ok()) co_return;
+  if (!answer.ok()) co_return answer.status();
   ended.next = answer->next;
   for (const LogEntry& entry : answer->entries) {
     ended.entries.push_back(Seen(entry.header, ReadPayload(entry.payload.span(), log)));
   }
   *next = answer->next;
+  co_return OkStatus();
 }
 
 Task<void> ExtentOne(World& world, Process& process, int client, LogId log, OpContext context, Offset* end) {
@@ -124,7 +125,7 @@ Task<void> RunReader(World& world, Process& process, int client) {
       const Offset from(static_cast<std::int64_t>(random.Below(static_cast<std::uint64_t>(end.value()) + 3)));
       const ReadBounds bounds = DrawBounds(random);
       Offset next;
-      co_await ReadOne(world, process, client, Operation::Kind::kRead, log, from, bounds, std::move(context), &next);
+      (void)co_await ReadOne(world, process, client, Operation::Kind::kRead, log, from, bounds, std::move(context), &next);
       end = std::max(end, next);
     }
     (void)co_await PauseUpTo(process, random, world.plan().pause);
@@ -139,9 +140,20 @@ Task<void> RunTailer(World& world, Process& process, int client) {
     const MonotonicTime now = process.node().runtime().Now();
     OpContext context = OpContext().WithDeadline(now + milliseconds(1 + random.Below(5000)));
     const ReadBounds bounds = DrawBounds(random);
-    co_await ReadOne(world, process, client, Operation::Kind::kTail, log, next, bounds, std::move(context), &next);
+    (void)co_await ReadOne(world, process, client, Operation::Kind::kTail, log, next, bounds, std::move(context), &next);
     (void)co_await PauseUpTo(process, random, world.plan().pause);
   }
+}
+
+Task<Status> ReadWhole(World& world, Process& process, LogId log, OpContext context) {
+  const ReadBounds bounds;
+  Offset from;
+  Offset next;
+  do {
+    from = next;
+    LS_CO_TRY(co_await ReadOne(world, process, -1, Operation::Kind::kRead, log, from, bounds, context, &next));
+  } while (next > from);
+  co_return OkStatus();
 }
 
 Task<void> RunTrimmer(World& world, Process& process, int client) {

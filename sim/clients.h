@@ -21,6 +21,9 @@ Task<void> RunTrimmer(World& world, Process& process, int client);
 /// Compares metadata and objects while the others go on.
 Task<void> RunChecker(World& world, Process& process, int client);
 
+/// Reads a log from its marker to its end; gives the first error.
+Task<Status> ReadWhole(World& world, Process& process, LogId log, OpContext context);
+
 /// What fsck calls damage. The logs of a run have no catalog, so that it finds none of them registered.
 Task<Status> Check(Runtime& runtime, FsckStores stores, OpContext context, FsckOptions options,
                    std::vector<std::string>* damage);

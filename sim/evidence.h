@@ -97,6 +97,12 @@ struct Met {
   std::int64_t mixed_batches = 0;    ///< sequenced puts of which some were done and others were not
   std::int64_t flipped_headers = 0;  ///< Gets with a bit flipped in a header or index region
   std::int64_t lock_waits = 0;       ///< writes that found the lock with a stopped process
+
+  /// Some Get gave other bytes than the store has, which looks like damage.
+  bool damaged_answers() const {
+    return flipped_headers > 0 || objects[static_cast<std::size_t>(FaultKind::kShortBody)] > 0 ||
+           objects[static_cast<std::size_t>(FaultKind::kFlipByte)] > 0;
+  }
 };
 
 /// No trouble of a process lasts for longer; a machine that sleeps is the longest.
@@ -231,8 +237,6 @@ struct Evidence {
   DeploymentTimes times;
   /// A writer has no more bytes of objects under way at once.
   std::int64_t most_under_way = 0;
-  /// The object store gives short bodies, which look like damage.
-  bool short_bodies = false;
   /// After so long a writer without trouble of its own has seen a fence, and a tail an entry, whatever faults the
   /// stores have.
   Duration fence_seen_within{};

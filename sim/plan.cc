@@ -78,7 +78,7 @@ void SwarmCompaction(Plan& plan, Random& random, unsigned troubles) {
   FaultRates& rates = plan.compacted;
   rates.max_burst = 1 + static_cast<int>(random.Below(30));
   for (int* rate : {&rates.fail, &rates.throttle, &rates.lose_answer, &rates.apply_late, &rates.delay, &rates.cut_list,
-                    &rates.short_page, &rates.stale_list}) {
+                    &rates.short_page, &rates.stale_list, &rates.short_body, &rates.flip_byte}) {
     Swarm(random, *rate, troubles & kObjects);
   }
   plan.compactor.plan.settle_time = plan.writer.settle_time;

@@ -38,7 +38,6 @@ World::World(SimScheduler& scheduler, const Plan& plan)
       gate_(far_.runtime) {
   evidence_.guarded_writes = plan.guarded;
   evidence_.times = plan.writer.times;
-  evidence_.short_bodies = plan.objects.short_body > 0;
   // An entry that is larger than all the memory is alone under way.
   evidence_.most_under_way = std::max(plan.writer.max_queued_bytes, plan.max_payload + kMostAroundAnEntry);
   const MetadataFaultRates& meta = plan.metadata;
@@ -420,7 +419,7 @@ void World::CheckPending(const char* when) {
   }
 }
 
-/// Every log of every process takes an append and gives it back, and every process stops.
+/// Every log of every process takes an append and gives back all that it has, and every process stops.
 void World::LastWords() {
   for (Process* process : AliveProcesses()) {
     for (const LogId log : logs_) {
@@ -428,6 +427,7 @@ void World::LastWords() {
                                        [log](const Deletion& deletion) { return deletion.log == log; });
       if (deleted) continue;
       LastAppend(*process, log);
+      LastRead(*process, log);
     }
     const OpContext soon = OpContext().WithDeadline(process->node().runtime().Now() + kLastWord);
     const Status stopped = scheduler_.Run(process->Stop(soon));
@@ -435,6 +435,14 @@ void World::LastWords() {
       evidence_.stuck.push_back(process->title() + " does not stop when all is well: " + stopped.ToString());
     }
   }
+}
+
+void World::LastRead(Process& process, LogId log) {
+  const OpContext soon = OpContext().WithDeadline(process.node().runtime().Now() + kLastWord);
+  const Status read = scheduler_.Run(ReadWhole(*this, process, log, soon));
+  if (read.ok()) return;
+  evidence_.stuck.push_back(
+      fmt::format("{} cannot read log {} when all is well: {}", process.title(), log.value(), read.ToString()));
 }
 
 void World::LastAppend(Process& process, LogId log) {

@@ -95,6 +95,7 @@ class World : private Process::Observer {
   void TroubledPhase();
   void RestPhase();
   void LastWords();
+  void LastRead(Process& process, LogId log);
   void CheckPending(const char* when);
   void CheckDeletions();
   void CollectDeletions();

@@ -19,6 +19,9 @@ const MutantRegistration kRegistered[] = {
     MutantRegistration({"hint_after_look",
                         "a tail takes its hint after it has looked",
                         Rule::kTailLooksAfterItsHint, "tails", {"tails_wake"}, 100}),
+    MutantRegistration({"damage_cached",
+                        "what was damaged on its way stays in the cache",
+                        Rule::kDamageIsNotCached, "damaged_answers", {"comes_to_rest"}, 100}),
 };
 
 }  // namespace

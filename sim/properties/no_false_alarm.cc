@@ -9,7 +9,7 @@ namespace {
 Contradiction Check(const Evidence& evidence) {
   if (!evidence.lost_records.empty()) return std::nullopt;  // that is damage
   if (!evidence.final_damage.empty()) return "at the end: " + evidence.final_damage.front();
-  if (evidence.short_bodies || evidence.met.flipped_headers > 0) return std::nullopt;
+  if (evidence.met.damaged_answers()) return std::nullopt;
   for (const Checked& check : evidence.checks) {
     if (check.damage.empty()) continue;
     return fmt::format("check of {} from {} on: {}", check.process, check.began, check.damage.front());

@@ -33,19 +33,19 @@ Contradiction CheckJobs(const Evidence& evidence) {
   return std::nullopt;
 }
 
-/// A short body and a flipped bit look like damage, also to later reads that find them in the cache.
 Contradiction Check(const Evidence& evidence) {
-  if (evidence.short_bodies || evidence.met.flipped_headers > 0) return std::nullopt;
-  for (const Operation& operation : evidence.operations) {
-    if (!operation.ended || IsDeleted(evidence, operation.log)) continue;
-    if (SaysDamaged(operation.status)) return ToString(operation);
-  }
   for (const auto& [log, final] : evidence.final) {
     for (const FinalRecord& record : final.records) {
       if (record.trouble.empty() || IsDeleted(evidence, log) || MayLackItsFiles(record, final)) continue;
       return fmt::format("log {}: the record that ends at {} cannot be read at the end: {}", log.value(),
                          record.end.value(), record.trouble);
     }
+  }
+  // That reads succeed once the answers are right again is for comes_to_rest to demand.
+  if (evidence.met.damaged_answers()) return std::nullopt;
+  for (const Operation& operation : evidence.operations) {
+    if (!operation.ended || IsDeleted(evidence, operation.log)) continue;
+    if (SaysDamaged(operation.status)) return ToString(operation);
   }
   return CheckJobs(evidence);
 }

@@ -258,6 +258,11 @@ MadeHistory FoundDamagedAfterAFlip() {
   h.evidence.met.flipped_headers = 1;
   return h;
 }
+MadeHistory UnreadableAtTheEndAfterAFlip() {
+  MadeHistory h = UnreadableAtTheEnd();
+  h.evidence.met.flipped_headers = 1;
+  return h;
+}
 MadeHistory Refused() {
   MadeHistory h = Good();
   h.End(h.Begin(Operation::Kind::kRead), Unavailable("later"));
@@ -308,6 +313,7 @@ const PropertyCaseRegistration kRegistered[] = {
     PropertyCaseRegistration({"creation_times", TimesStay, TimeChanges}),
     PropertyCaseRegistration({"comes_to_rest", Good, Stuck}),
     PropertyCaseRegistration({"nothing_corrupt", Refused, FoundDamaged}),
+    PropertyCaseRegistration({"nothing_corrupt", FoundDamagedAfterAFlip, UnreadableAtTheEndAfterAFlip}),
     PropertyCaseRegistration({"nothing_corrupt", FoundDamagedAfterAFlip, FoundDamaged}),
     PropertyCaseRegistration({"nothing_corrupt", Good, UnreadableAtTheEnd}),
     PropertyCaseRegistration({"nothing_corrupt", Good, RetentionFindsDamage}),

@@ -59,6 +59,7 @@ enum class Rule : std::uint8_t {
   kMarkerIsReadEachTime,
   kReadBeginsAtItsOffset,
   kTailLooksAfterItsHint,
+  kDamageIsNotCached,
   // Trims.
   kLastRecordStays,
   kMarkerIsSwapped,

@@ -1,5 +1,6 @@
 #include "log/reader/cache_budget.h"
 
+#include <iterator>
 #include <utility>
 
 namespace lakestream {
@@ -25,13 +26,15 @@ void CacheBudget::ResizeLocked(Slot slot, std::int64_t bytes) {
   slot->bytes = bytes;
 }
 
+void CacheBudget::DropLocked(Slot slot) {
+  const Item item = std::move(*slot);
+  items_.erase(slot);
+  bytes_ -= item.bytes;
+  item.drop();
+}
+
 void CacheBudget::ShrinkLocked() {
-  while (bytes_ > limit_ && !items_.empty()) {
-    const Item last = std::move(items_.back());
-    items_.pop_back();
-    bytes_ -= last.bytes;
-    last.drop();
-  }
+  while (bytes_ > limit_ && !items_.empty()) DropLocked(std::prev(items_.end()));
 }
 
 }  // namespace lakestream

@@ -34,6 +34,8 @@ class CacheBudget {
   void TouchLocked(Slot slot) { items_.splice(items_.begin(), items_, slot); }
   void NoteHitLocked() { ++hits_; }
   void ResizeLocked(Slot slot, std::int64_t bytes);
+  /// Takes the item out of its cache.
+  void DropLocked(Slot slot);
   /// Drops items until the others fit the limit: all of them where the last one alone does not.
   void ShrinkLocked();
 

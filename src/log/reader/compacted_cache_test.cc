@@ -6,6 +6,7 @@
 #include "log/reader/compacted_file_cache.h"
 #include "log/reader/testing/compacted_world.h"
 #include "log/reader/wal_object_cache.h"
+#include "objstore/wrap/fault_object_store.h"
 #include "runtime/thread_runtime.h"
 #include "runtime/wait.h"
 #include "runtime/when_all.h"
@@ -198,10 +199,10 @@ TEST(CompactedPages, WithoutCompressionEachKeepsItselfAlone) {
 class TroubledStore final : public ForwardingObjectStore {
  public:
   using ForwardingObjectStore::ForwardingObjectStore;
-  int cut_get = -1;  ///< this Get, counted from 0, answers half
+  int cut_get = -1;  ///< from this Get on, counted from 0, each answers half; -1: none
   int gets = 0;
   Task<Result<Buffer>> Get(OpContext context, std::string key, ByteRange range) override {
-    return Troubled(inner(), std::move(context), std::move(key), range, gets++ == cut_get);
+    return Troubled(inner(), std::move(context), std::move(key), range, cut_get >= 0 && gets++ >= cut_get);
   }
 
  private:
@@ -214,7 +215,7 @@ class TroubledStore final : public ForwardingObjectStore {
   }
 };
 
-TEST_F(CompactedCacheTest, AShortAnswerIsCorruptAndNotKept) {
+TEST_F(CompactedCacheTest, ShortAnswersAreCorruptAndNotKept) {
   for (int cut = 0; cut < 3; ++cut) {
     TroubledStore store(world_.memory_compacted);
     store.cut_get = cut;
@@ -222,6 +223,7 @@ TEST_F(CompactedCacheTest, AShortAnswerIsCorruptAndNotKept) {
     const Result<LogRead> read = world_.ReadWith(reader, kLog, 1000, ReadBounds{1, 1});
     EXPECT_EQ(read.status().code(), StatusCode::kCorrupt) << ReaderWorld::Text(read);
     EXPECT_NE(read.status().message().find("object=default/log-7/lks-1."), std::string_view::npos);
+    store.cut_get = -1;
     ReadOne(reader, 1000);
   }
 }
@@ -257,6 +259,34 @@ TEST(CompactedDamage, EachFlippedByteIsFoundOrHarmless) {
   }
   EXPECT_GT(found, flips / 4);
   EXPECT_EQ(world.FreshText(kLog, 0), whole);
+}
+
+TEST(CompactedDamage, WhatIsDamagedOnItsWayOnceFailsNoRead) {
+  CompactedWorld world;
+  for (int i = 0; i < 2; ++i) world.Append(kLog, "o" + std::to_string(i), {{2, "first"}, {1, "second"}});
+  const CompactedDraft draft = world.Compact(kLog, 0, 3);
+  FaultPlan faults(world.sim.runtime());
+  FaultObjectStore wal(world.sim.runtime(), world.objects, faults);
+  FaultObjectStore files(world.sim.runtime(), world.compacted, faults);
+  const auto read_after = [&](const std::string& key, Fault fault, std::int64_t from) {
+    faults.OnNext(ObjectOp::kGet, key, std::move(fault));
+    LogReader reader(world.sim.runtime(), world.meta, wal, files, world.homes, ReaderOptions());
+    return world.ReadWith(reader, kLog, from);
+  };
+  const std::string whole = world.FreshText(kLog, 0);
+  for (const std::string& key : {draft.PathOf(0), draft.CompanionOf(0)}) {
+    for (std::size_t at = 0; at < world.CompactedBytes(key).size(); at += 3) {
+      EXPECT_EQ(ReaderWorld::Text(read_after(key, Fault::FlipByte(at), 0)), whole) << key << " " << at;
+    }
+    EXPECT_EQ(ReaderWorld::Text(read_after(key, Fault::ShortBody(9), 0)), whole) << key;
+  }
+  const std::uint64_t size = world.sim.Run(world.objects.Head(OpContext(), "o1"))->size;
+  for (std::uint64_t at = 0; at < size; ++at) {
+    // The format has no checksum of a WAL object's payloads, so that a flip there is not noticed.
+    EXPECT_EQ(read_after("o1", Fault::FlipByte(at), 3).status().code(), StatusCode::kOk) << at;
+    EXPECT_EQ(ReaderWorld::Text(read_after("o1", Fault::ShortBody(at), 3)), world.FreshText(kLog, 3)) << at;
+  }
+  EXPECT_EQ(faults.rules_left(), 0);
 }
 
 /// Answers only when told to.

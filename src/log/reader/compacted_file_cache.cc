@@ -84,6 +84,12 @@ void CompactedFileCache::Keep(Key key, Item item, std::size_t bytes) {
   budget_.ShrinkLocked();
 }
 
+void CompactedFileCache::Forget(const std::string& path) {
+  const std::lock_guard lock(budget_.mutex());
+  auto at = items_.lower_bound(Key(path, kRowsKey));
+  while (at != items_.end() && at->first.first == path) budget_.DropLocked((at++)->second.slot);
+}
+
 CompanionPtr CompactedFileCache::KeptRows(const std::string& path) {
   const std::lock_guard lock(budget_.mutex());
   const Item* item = TouchLocked(Key(path, kRowsKey));

@@ -60,6 +60,9 @@ class CompactedFileCache {
   Task<Result<std::vector<Buffer>>> Payloads(OpContext context, std::string path, CompanionPtr rows,
                                              CompactedTailPtr tail, std::int64_t first, std::int64_t count);
 
+  /// Drops all that is kept of the file and its companion.
+  void Forget(const std::string& path);
+
  private:
   /// A page's payloads: slices of one piece of memory.
   struct Page {

@@ -54,10 +54,13 @@ Task<Result<CompanionPtr>> CompactedFiles::Rows(OpContext context, IndexRecordPt
   const FileIndex& files = *record->files;
   const std::string name = CompanionNameOf(path);
   const auto most = static_cast<std::size_t>(model::OffsetsOfFile(record->span, files, i));
-  Task<Result<CompanionPtr>> fetch = cache_.Rows(std::move(context), std::move(path), most);
+  Task<Result<CompanionPtr>> fetch = cache_.Rows(std::move(context), path, most);
   Result<CompanionPtr> rows = co_await fetch;
   if (rows.status().code() == StatusCode::kNotFound) co_return MissingObject(name);
-  if (rows.ok()) LS_CO_TRY(model::CheckFileRows(record->span, files, i, **rows, name));
+  if (!rows.ok()) co_return rows;
+  const Status fits = model::CheckFileRows(record->span, files, i, **rows, name);
+  if (!fits.ok()) cache_.Forget(path);
+  LS_CO_TRY(fits);
   co_return rows;
 }
 

@@ -40,6 +40,9 @@ class CompactedFiles {
   Task<Result<std::vector<Buffer>>> Payloads(OpContext context, std::string path, CompanionPtr rows,
                                              CompactedTailPtr tail, model::RowRange range);
 
+  /// As CompactedFileCache::Forget.
+  void Forget(const std::string& path) { cache_.Forget(path); }
+
  private:
   LogHomes& homes_;
   CompactedFileCache cache_;

@@ -26,6 +26,7 @@ class CompactedPart final : public ReadPart {
   Status Plan(Offset wanted, model::ReadAllowance& allowance) override;
   Task<Status> Fetch(OpContext context) override;
   Status AppendTo(LogRead* read) override;
+  void Forget() override { files_.Forget(place_.path); }
 
  private:
   Task<Status> OpenRows(OpContext context);

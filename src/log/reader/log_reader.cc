@@ -36,6 +36,17 @@ int PageFor(const model::ReadAllowance& allowance, std::int64_t record_messages,
   return static_cast<int>(std::clamp(std::min(by_records, by_bytes), kMinPage, kMaxPage));
 }
 
+/// A flipped bit in a footer can also name a codec or a binding that is not known.
+bool LooksDamaged(const Status& status) {
+  return status.code() == StatusCode::kCorrupt || status.code() == StatusCode::kUnimplemented;
+}
+
+/// Bytes that were damaged on their way must not answer the reads to come.
+Status ForgetIfDamaged(ReadPart& part, Status status) {
+  if (LooksDamaged(status) && !Broken(Rule::kDamageIsNotCached)) part.Forget();
+  return status;
+}
+
 Status CheckArguments(LogId log, Offset from, const ReadBounds& bounds) {
   if (log.value() < 0) return InvalidArgument("a log id is not negative").With("log", log.value());
   if (from.value() < 0) return InvalidArgument("an offset is not negative").With("offset", from.value());
@@ -167,10 +178,11 @@ Task<Status> LogReader::Parts::ReadParts(OpContext context, LogId log, Offset wa
     }
     const std::vector<Status> fetched = co_await WhenAll(runtime, std::move(fetches));
     for (std::size_t i = 0; i < fetched.size(); ++i) {
-      LS_CO_TRY(fetched[i]);
-      LS_CO_TRY(parts[i]->AppendTo(read));
+      LS_CO_TRY(ForgetIfDamaged(*parts[i], fetched[i].ok() ? parts[i]->AppendTo(read) : fetched[i]));
     }
-    if (fetched.size() < parts.size() && !allowance.full()) co_return opened[fetched.size()];
+    if (fetched.size() < parts.size() && !allowance.full()) {
+      co_return ForgetIfDamaged(*parts[fetched.size()], opened[fetched.size()]);
+    }
     if (scan && !allowance.full()) LS_CO_TRY(opened.back());
   }
   co_return OkStatus();
@@ -198,6 +210,7 @@ Task<Result<LogRead>> LogReader::Read(OpContext context, LogId log, Offset from,
 Task<Result<LogRead>> LogReader::ReadUncounted(OpContext context, LogId log, Offset from, ReadBounds bounds) {
   LS_CO_TRY(CheckArguments(log, from, bounds));
   MissingTwice missing;
+  bool fetched_again = false;
   while (missing.looks() < MissingTwice::kMostLooks) {
     Task<Result<FoundRecord>> find = parts_->index.Find(context, log, from, missing.looks() > 0);
     LS_CO_ASSIGN(const FoundRecord found, co_await find);
@@ -213,6 +226,7 @@ Task<Result<LogRead>> LogReader::ReadUncounted(OpContext context, LogId log, Off
     const Status status = co_await reading;
     if (status.code() == StatusCode::kNotFound) parts_->index.Forget(log, read.next);
     if (status.ok() || !read.entries.empty()) co_return read;
+    if (LooksDamaged(status) && !std::exchange(fetched_again, true)) continue;
     LS_CO_TRY(missing.Judge(status, *found.record, log, found.wanted));
   }
   co_return Unavailable("index records change faster than they can be followed").With("log", log.value());

@@ -71,7 +71,7 @@ class LogReader {
   /// Entries from the one that holds the greater of `from` and the trim marker. An empty answer means that
   /// the log ends at or before `from`. Errors: corrupt (a gap, damaged bytes, what a record and its objects tell
   /// differently: object, offset and field are named), unavailable, unimplemented (a compacted file with payloads that
-  /// are not of the log's binding).
+  /// are not of the log's binding). What looks damaged is fetched once more before that is said, and is not kept.
   Task<Result<LogRead>> Read(OpContext context, LogId log, Offset from, ReadBounds bounds);
 
   /// As Read, but waits for an entry until the context's deadline; then the answer is empty and ok.

@@ -24,6 +24,7 @@ class RawPart final : public ReadPart {
   Status Plan(Offset wanted, model::ReadAllowance& allowance) override;
   Task<Status> Fetch(OpContext context) override;
   Status AppendTo(LogRead* read) override;
+  void Forget() override { objects_.Forget(record_->index.location); }
 
  private:
   Buffer PayloadOf(const model::PlannedEntry& entry) const;

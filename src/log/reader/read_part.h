@@ -12,7 +12,7 @@ namespace lakestream {
 
 /// What one object holds of what an index record covers, on its way to entries: Open, then Plan, Fetch and AppendTo.
 /// Several parts are opened and fetched side by side; they are planned and appended in the order of the log.
-/// not_found: something that the record names is not there; all other errors are final. Thread safety: one thread.
+/// not_found: something that the record names is not there. Thread safety: one thread.
 class ReadPart {
  public:
   virtual ~ReadPart() = default;
@@ -31,6 +31,8 @@ class ReadPart {
   virtual Task<Status> Fetch(OpContext context) = 0;
   /// Adds them to the read.
   virtual Status AppendTo(LogRead* read) = 0;
+  /// Drops what the caches keep of its object, so that the next read asks the store.
+  virtual void Forget() = 0;
 };
 
 }  // namespace lakestream

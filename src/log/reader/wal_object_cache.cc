@@ -47,6 +47,21 @@ WalObjectCache::Entry& WalObjectCache::TouchLocked(const std::string& name) {
   return at->second;
 }
 
+void WalObjectCache::Forget(const std::string& name) {
+  const std::lock_guard lock(budget_.mutex());
+  const auto at = entries_.find(name);
+  if (at == entries_.end()) return;
+  const bool whole = at->second.was_whole || (at->second.object != nullptr && at->second.object->whole);
+  budget_.DropLocked(at->second.slot);
+  if (whole) TouchLocked(name).was_whole = true;
+}
+
+bool WalObjectCache::WasWhole(const std::string& name) {
+  const std::lock_guard lock(budget_.mutex());
+  const auto at = entries_.find(name);
+  return at != entries_.end() && at->second.was_whole;
+}
+
 WalObjectCache::ObjectPtr WalObjectCache::Cached(const std::string& name) {
   const std::lock_guard lock(budget_.mutex());
   if (entries_.count(name) == 0) return nullptr;
@@ -161,7 +176,7 @@ Task<Result<Buffer>> WalObjectCache::FetchRange(OpContext context, std::string n
 Task<Result<std::shared_ptr<const FetchedObject>>> WalObjectCache::Open(OpContext context, std::string name,
                                                                     std::uint64_t region_bytes) {
   if (ObjectPtr cached = Cached(name)) co_return cached;
-  if (region_bytes <= static_cast<std::uint64_t>(options_.whole_object_bytes)) {
+  if (region_bytes <= static_cast<std::uint64_t>(options_.whole_object_bytes) || WasWhole(name)) {
     Task<Result<ObjectPtr>> whole = OpenWhole(std::move(context), std::move(name));
     co_return co_await whole;
   }

@@ -50,6 +50,9 @@ class WalObjectCache {
                                              std::shared_ptr<const FetchedObject> object, LogId log,
                                              std::vector<model::PayloadRange> ranges);
 
+  /// Drops all that is kept of the object. For whoever finds it damaged: that may have happened on its way here.
+  void Forget(const std::string& name);
+
  private:
   using ObjectPtr = std::shared_ptr<const FetchedObject>;
 
@@ -57,10 +60,12 @@ class WalObjectCache {
     ObjectPtr object;
     std::map<std::uint64_t, Buffer> pieces;  ///< parts of the payload region, by where they begin
     std::optional<LogId> first_log;          ///< the first log that missed in it
+    bool was_whole = false;                  ///< when it was forgotten: less would hide again what its size has shown
     CacheBudget::Slot slot;
   };
 
   ObjectPtr Cached(const std::string& name);
+  bool WasWhole(const std::string& name);
   /// The range out of one cached piece; nothing where no piece holds all of it.
   std::optional<Buffer> CachedRange(const std::string& name, model::PayloadRange range);
   /// True where another log than this one has missed in the object before.

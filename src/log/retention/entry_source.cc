@@ -34,12 +34,15 @@ Task<Result<std::vector<LogEntryHeader>>> EntrySource::OfRaw(OpContext context, 
       objects_.Open(std::move(context), index.location, static_cast<std::uint64_t>(index.file_size));
   LS_CO_ASSIGN(const std::shared_ptr<const FetchedObject> object, co_await opening);
   const WalSection* const section = object->header.index.Find(log);
-  if (section == nullptr) {
-    co_return Corrupt("a wal object has no section of the log whose index record names it")
-        .With("object", index.location)
-        .With("log", log.value());
+  const Status fits = section != nullptr
+                          ? model::CheckSection(index, *section, object->header.payload_size)
+                          : Corrupt("a wal object has no section of the log whose index record names it")
+                                .With("object", index.location)
+                                .With("log", log.value());
+  if (!fits.ok()) {
+    objects_.Forget(index.location);
+    co_return fits;
   }
-  LS_CO_TRY(model::CheckSection(index, *section, object->header.payload_size));
   constexpr std::int64_t kAll = std::numeric_limits<std::int64_t>::max();
   model::ReadAllowance all(kAll, kAll);
   std::vector<LogEntryHeader> headers;

@@ -298,6 +298,19 @@ TEST_F(RetainerTest, WhatAnotherOneRemovesMeanwhileIsNoGap) {
   EXPECT_EQ(outcome.after, Offset(12));
 }
 
+TEST_F(RetainerTest, ADirectoryThatWasWrongOnceIsNotKept) {
+  Fill();
+  Retainer retainer(world_.Parts(), RetainerOptions());
+  const auto store_as = [this](LogId log) {
+    world_.RemoveObject("7-1");
+    world_.PutObject("7-1", {{log, {{2, "0123456789"}, {1, "01234"}}}});
+  };
+  store_as(LogId(8));
+  EXPECT_EQ(world_.RetainBy(retainer, kLog, Bytes(65)).status.code(), StatusCode::kCorrupt);
+  store_as(kLog);
+  EXPECT_EQ(world_.RetainBy(retainer, kLog, Bytes(65)).after, Offset(5));
+}
+
 TEST_F(RetainerTest, ALogThatIsBeingDeletedIsLeftAlone) {
   Fill();
   world_.PutMeta(kLog, WriteFenceKey(kLog), std::string(kWriteFenceValue));
