@@ -155,7 +155,8 @@ Task<Status> Retainer::Impl::Reclaim(OpContext context, const RetentionLook& loo
     LS_CO_ASSIGN(const HardTrimOutcome trimmed, co_await trim);
     outcome->index_records = trimmed.records;
     outcome->files = trimmed.files;
-    outcome->reclaimed_bytes = found.bytes;
+    outcome->reclaimed_bytes = trimmed.bytes;
+    outcome->held |= trimmed.held;
   }
   co_return found.flaw;
 }

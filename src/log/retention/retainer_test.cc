@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "log/holds/holds.h"
 #include "log/retention/testing/retainer_world.h"
 #include "runtime/gate.h"
 #include "sim/mutants/rule_breaker.h"
@@ -309,6 +310,22 @@ TEST_F(RetainerTest, ADirectoryThatWasWrongOnceIsNotKept) {
   EXPECT_EQ(world_.RetainBy(retainer, kLog, Bytes(65)).status.code(), StatusCode::kCorrupt);
   store_as(kLog);
   EXPECT_EQ(world_.RetainBy(retainer, kLog, Bytes(65)).after, Offset(5));
+}
+
+TEST_F(RetainerTest, WhatALateHoldKeepsIsNotCountedAsRemoved) {
+  Fill();
+  world_.Compact(kLog, 3, 9);
+  world_.meta_faults.OnNext(MetadataOp::kRead, std::string(kCollectionHoldsKey), MetadataFault::Delay(0s, 2s));
+  Retainer slow(world_.Parts(), RetainerOptions());
+  RetentionOutcome outcome;
+  Gate gate(world_.sim.runtime());
+  gate.Spawn(RetainInto(&slow, RetainedLog{kLog, Records(6)}, &outcome));
+  ASSERT_TRUE(world_.sim.RunFor(1s).ok());
+  ASSERT_TRUE(world_.sim.Run(AddHold(world_.sim.runtime(), world_.meta, OpContext(), "copy", "a copy")).ok());
+  ASSERT_TRUE(world_.sim.Run(gate.Close()).ok());
+  EXPECT_EQ(world_.Index(kLog), "P9 R12 R15 R18");
+  EXPECT_EQ(outcome.reclaimed_bytes, 15);
+  EXPECT_TRUE(outcome.held);
 }
 
 TEST_F(RetainerTest, ALogThatIsBeingDeletedIsLeftAlone) {

@@ -38,6 +38,11 @@ Result<FileIndex> FilesOf(const MetadataRecord& record) {
   return FileIndexOf(index, record.key);
 }
 
+std::int64_t PayloadBytesOf(const MetadataRecord& record) {
+  const Result<EntryIndex> index = DecodeEntryIndex(record.value.span(), record.key);
+  return index.ok() ? index->entry_size_bytes : 0;
+}
+
 bool NamesFiles(const MetadataRecord& record) {
   const Result<FileIndex> files = FilesOf(record);
   return files.ok() && !files->files.empty();
@@ -116,6 +121,7 @@ class Trimmer {
     if (holds.empty()) co_return OkStatus();
     LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(first->key));
     outcome_.limit = key.end - 1;
+    outcome_.held = true;
     records->erase(first, records->end());
     co_return OkStatus();
   }
@@ -143,6 +149,7 @@ class Trimmer {
     if (!files_first) LS_CO_TRY(co_await files);
     outcome_.records += static_cast<std::int64_t>(records.size());
     outcome_.files += static_cast<std::int64_t>(names.size());
+    for (const MetadataRecord& record : records) outcome_.bytes += PayloadBytesOf(record);
     co_return OkStatus();
   }
 

@@ -17,6 +17,8 @@ struct HardTrimOutcome {
   Offset limit;                  ///< no index record ends at or below it any more; 0 where nothing could be removed
   std::int64_t records = 0;      ///< index records removed
   std::int64_t files = 0;        ///< compacted files removed, each with its companion
+  std::int64_t bytes = 0;        ///< of the payloads of those records, as far as they could be read
+  bool held = false;             ///< it ended early, for a hold
 };
 
 /// Removes the index records of a log that end at or below `through`, as far as the trim marker allows and never the
