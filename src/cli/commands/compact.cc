@@ -142,7 +142,7 @@ class CompactRun {
     LogGroups groups(deployment_.catalog(), only_, damaged);
     CompactionRound round;
     Task<Status> all =
-        CompactAll(environment_.runtime(), *compactor_, std::move(context), std::move(groups), drain, told, round);
+        CompactAll(*compactor_, std::move(context), std::move(groups), drain, told, round);
     LS_CO_TRY(co_await all);
     co_return round;
   }
@@ -201,10 +201,8 @@ class CompactRun {
     } else {
       environment_.out().Write(OutcomeText(log, outcome));
     }
-    const bool set_aside = outcome.retry_at <= environment_.runtime().Now();
-    // A range that was trimmed or taken meanwhile is planned anew at once.
-    const bool overtaken = set_aside && outcome.status.code() == StatusCode::kUnavailable;
-    if (outcome.kind == CompactionOutcome::Kind::kStuck && !overtaken) {
+    if (outcome.kind == CompactionOutcome::Kind::kStuck && !outcome.overtaken()) {
+      const bool set_aside = outcome.again_at_once;
       worst_ = std::max<int>(worst_, set_aside ? kExitCorrupt : ExitCodeForPart(outcome.status.code()));
       // What was set aside is named below.
       if (!set_aside) {

@@ -119,6 +119,7 @@ void Compactor::Impl::Tell(const LogJob& job, Run* run) {
     entry.wait = job.again_at_once() ? Duration(0) : std::min(longer, shared.options.retry_most);
     entry.until = runtime.Now() + entry.wait;
     outcome.retry_at = entry.until;
+    outcome.again_at_once = job.again_at_once();
   }
   if (run->observer) run->observer(outcome);
 }

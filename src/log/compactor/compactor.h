@@ -90,6 +90,11 @@ struct CompactionOutcome {
   Status status;                      ///< kStuck
   std::int64_t pinned_bytes = 0;      ///< kStuck: payload bytes of all WAL objects that the log names, as far as known
   MonotonicTime retry_at{};           ///< kStuck
+  /// kStuck: what was in the way is gone. Damage was set aside, or the range was trimmed or taken meanwhile.
+  bool again_at_once = false;
+
+  /// kStuck, and nothing is wrong: others were faster, and the range is planned anew.
+  bool overtaken() const { return again_at_once && status.code() == StatusCode::kUnavailable; }
 };
 
 std::string_view CompactionOutcomeName(CompactionOutcome::Kind kind);

@@ -222,6 +222,37 @@ TEST(CompactorFaults, WhatOthersDoBeforeTheRangeIsCheckedAgainIsNoDamage) {
   }
 }
 
+TEST(CompactorFaults, ToBeOvertakenIsToldFromAFailure) {
+  OneLog failed;
+  failed.second.meta_faults.Always(Op::kRead, kRecord, MetadataFault::FailUnavailable());
+  const CompactionOutcome& failure = failed.Second();
+  EXPECT_EQ(failure.status.code(), StatusCode::kUnavailable);
+  EXPECT_FALSE(failure.overtaken());
+
+  OneLog log;
+  const Hold scan = log.HoldFirst(Op::kScan, kIndexKeys, 3);
+  log.LoseFirst();
+  EXPECT_EQ(log.Second().kind, Kind::kCompacted);
+  log.world.Append(kLog, "d", {{1, "d"}});
+  log.world.Settle();
+  scan.Release();
+  log.EndFirst();
+  EXPECT_TRUE(log.first.Outcome(kLog).overtaken()) << log.first.Outcome(kLog).status.ToString();
+}
+
+TEST(CompactorFaults, WhatCouldNotBeSetAsideWaitsAsAnyFailure) {
+  OneLog log;
+  const Hold get = log.first.wal_faults.HoldNext(ObjectOp::kGet, "a", HoldPoint::kBeforeApply);
+  log.world.RemoveObject("b");
+  log.pass = log.first.Start(One(), 24h);
+  log.world.Until([&] { return get.reached(); });
+  log.first.meta_faults.Always(Op::kCompareAndSet, kRecord, MetadataFault::FailUnavailable());
+  get.Release();
+  log.EndFirst();
+  EXPECT_EQ(log.first.Outcome(kLog).kind, Kind::kStuck);
+  EXPECT_FALSE(log.first.Outcome(kLog).again_at_once);
+}
+
 TEST(CompactorFaults, APausedInstallerIsWaitedForWhileItsSessionLives) {
   for (const bool guarded : {true, false}) {
     OneLog log(guarded);

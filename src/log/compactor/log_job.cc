@@ -119,7 +119,10 @@ Task<Status> LogJob::Act(OpContext context, Action action, CompactionLook look) 
 /// The record is idle: because nothing has begun, or because it is over.
 Task<Status> LogJob::Claim(OpContext context, CompactionLook look) {
   outcome_.quarantined = look.record.quarantined;
-  if (!failure_.ok()) co_return failure_;
+  if (!failure_.ok()) {
+    again_at_once_ = set_aside_;
+    co_return failure_;
+  }
   if (installed_to_ && std::get<CompactionIdle>(look.record.state).next >= *installed_to_) {
     EndCompacted(look.record);
     co_return OkStatus();
@@ -328,7 +331,7 @@ Task<Status> LogJob::Abandon(OpContext context, CompactionLook look) {
           next.quarantined.begin(), next.quarantined.end(),
           [&](const QuarantinedRange& other) { return other.range.start > quarantined->range.start; });
       next.quarantined.insert(at, std::move(*quarantined));
-      again_at_once_ = true;
+      set_aside_ = true;
     }
   }
   written_.reset();

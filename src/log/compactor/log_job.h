@@ -146,6 +146,7 @@ class LogJob {
   std::optional<Offset> installed_to_;
 
   bool over_ = false;
+  bool set_aside_ = false;  ///< a quarantine was to be written; it counts once the record is seen idle
   bool again_at_once_ = false;
   Status interrupted_;
   CompactionOutcome outcome_;

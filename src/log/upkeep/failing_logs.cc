@@ -3,7 +3,7 @@
 namespace lakestream {
 
 void FailingLogs::Note(const CompactionOutcome& outcome) {
-  if (outcome.kind != CompactionOutcome::Kind::kStuck) {
+  if (outcome.kind != CompactionOutcome::Kind::kStuck || outcome.overtaken()) {
     logs_.erase(outcome.log);
     return;
   }

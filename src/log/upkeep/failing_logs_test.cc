@@ -33,6 +33,15 @@ TEST(FailingLogs, CountUntilTheyDoNotFail) {
   EXPECT_EQ(logs.pinned_bytes(), 30);
 }
 
+TEST(FailingLogs, ToBeOvertakenIsNoFailure) {
+  FailingLogs logs;
+  CompactionOutcome outcome = Failed(1, 100, At(10));
+  outcome.status = Unavailable("a range was taken away");
+  outcome.again_at_once = true;
+  logs.Note(outcome);
+  EXPECT_EQ(logs.count(), 0);
+}
+
 TEST(FailingLogs, WhatIsDroppedDoesNotFailForEver) {
   FailingLogs logs;
   logs.Note(Failed(1, 100, At(10)));  // is dropped after that

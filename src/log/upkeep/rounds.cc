@@ -25,13 +25,13 @@ void Add(CompactionTotals* sum, const CompactionTotals& pass) {
   sum->most_held = std::max(sum->most_held, pass.most_held);
 }
 
-bool HasMore(const CompactionOutcome& outcome, MonotonicTime now) {
+bool HasMore(const CompactionOutcome& outcome) {
   switch (outcome.kind) {
     case CompactionOutcome::Kind::kCompacted:
     case CompactionOutcome::Kind::kTrimmed:
       return true;
     case CompactionOutcome::Kind::kStuck:
-      return outcome.retry_at <= now;  // what is damaged was set aside; the rest can go on
+      return outcome.again_at_once;
     case CompactionOutcome::Kind::kNothing:
     case CompactionOutcome::Kind::kWaiting:
       return false;
@@ -98,7 +98,7 @@ void AddTo(RetentionRound* sum, const RetentionRound& round) {
   sum->failed += round.failed;
 }
 
-Task<Status> CompactAll(Runtime& runtime, Compactor& compactor, OpContext context, LogGroups groups, bool drain,
+Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups groups, bool drain,
                         CompactionTold told, CompactionRound& round) {
   while (true) {
     LS_CO_ASSIGN(const std::vector<NamedLog> group, co_await groups.Next(context));
@@ -113,7 +113,7 @@ Task<Status> CompactAll(Runtime& runtime, Compactor& compactor, OpContext contex
     while (!logs.empty()) {
       std::vector<LogId> more;
       const CompactionObserver observer = [&](const CompactionOutcome& outcome) {
-        if (HasMore(outcome, runtime.Now())) more.push_back(outcome.log);
+        if (HasMore(outcome)) more.push_back(outcome.log);
         round.files += static_cast<std::int64_t>(outcome.files.size());
         told(*named.at(outcome.log), outcome);
       };

@@ -31,7 +31,7 @@ using CompactionTold = std::function<void(const NamedLog&, const CompactionOutco
 
 /// With `drain`, logs that have more to do are taken again until they have not. Errors: those of LogGroups::Next and
 /// Compactor::Pass, with outcomes for the logs that were done. What is referred to outlives the task.
-Task<Status> CompactAll(Runtime& runtime, Compactor& compactor, OpContext context, LogGroups groups, bool drain,
+Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups groups, bool drain,
                         CompactionTold told, CompactionRound& round);
 
 struct RetentionRound {

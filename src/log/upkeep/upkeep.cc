@@ -124,7 +124,7 @@ void Upkeep::Impl::Tell(const NamedLog& log, const CompactionOutcome& outcome) {
     const std::lock_guard lock(mutex);
     failing.Note(outcome);
   }
-  if (outcome.kind == CompactionOutcome::Kind::kStuck) {
+  if (outcome.kind == CompactionOutcome::Kind::kStuck && !outcome.overtaken()) {
     Log(LogLevel::kWarning, "the compaction of a log failed",
         Named(outcome.status, log).With("pinned_bytes", outcome.pinned_bytes));
   }
@@ -140,7 +140,7 @@ Task<Result<model::PassEnd>> Upkeep::Impl::Compact(OpContext context, const JobL
   const CompactionTold told = [this](const NamedLog& log, const CompactionOutcome& outcome) { Tell(log, outcome); };
   LogGroups all(deployment.catalog(), std::vector<StreamIdentifier>(), WarnOfDamage(job));
   CompactionRound round;
-  Task<Status> pass = CompactAll(runtime, *compactor, std::move(context), std::move(all), false, told, round);
+  Task<Status> pass = CompactAll(*compactor, std::move(context), std::move(all), false, told, round);
   const Status passed = co_await pass;
   {
     const std::lock_guard lock(mutex);
