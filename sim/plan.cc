@@ -38,6 +38,13 @@ void Swarm(Random& random, N& rate, bool allowed) {
   if (drawn == 1) rate = rate * 4;
 }
 
+template <class Options>
+void DrawRetries(Options& options, Random& random) {
+  options.max_attempts = static_cast<int>(Spread(random, 1, 12));
+  options.first_wait = Spread(random, Duration(0), options.first_wait);
+  options.max_wait = Spread(random, options.first_wait, options.max_wait);
+}
+
 void DrawNasty(Plan& plan, Random& random) {
   WriterOptions& writer = plan.writer;
   if (OneIn(random, 2)) writer.target_object_bytes = Spread(random, 1, 4096);
@@ -72,6 +79,8 @@ void DrawNasty(Plan& plan, Random& random) {
   if (OneIn(random, 2)) reader.index_cache_age = Spread(random, Duration(0), seconds(10));
   if (OneIn(random, 2)) plan.shards = static_cast<int>(Spread(random, 1, 16));
   if (OneIn(random, 3)) plan.max_payload = Spread(random, 20, 20'000);
+  if (OneIn(random, 2)) DrawRetries(plan.object_retries, random);
+  if (OneIn(random, 2)) DrawRetries(plan.metadata_retries, random);
 }
 
 void SwarmCompaction(Plan& plan, Random& random, unsigned troubles) {
@@ -178,6 +187,7 @@ void DrawCompaction(Plan& plan, Random& random) {
   options.group_bytes = Spread(random, 1, 20'000);
   options.group_records = Spread(random, 1, 100);
   options.compression = static_cast<Compression>(random.Below(kCompressions));
+  options.zstd_level = static_cast<int>(Spread(random, 1, 9));
   options.work_deadline = Spread(random, milliseconds(500), seconds(30));
   options.session_timeout = Spread(random, seconds(2), seconds(15));
   options.retry_first = Spread(random, milliseconds(10), seconds(5));
@@ -221,9 +231,12 @@ Plan MakePlan(const Scenario& scenario, Random& random, unsigned troubles) {
     Swarm(random, *rate, troubles & kObjects);
   }
   MetadataFaultRates& metadata = plan.metadata;
+  // A store that fails is throttled, too; about as many calls meet either.
+  metadata.max_burst = objects.max_burst;
+  metadata.throttle = metadata.fail / metadata.max_burst;
   for (int* rate : {&metadata.fail, &metadata.lose_answer, &metadata.apply_late, &metadata.delay, &metadata.short_page,
                     &metadata.cut_pages, &metadata.watch_late, &metadata.watch_missed, &metadata.tear_scan,
-                    &metadata.watch_twice}) {
+                    &metadata.watch_twice, &metadata.throttle}) {
     Swarm(random, *rate, troubles & kMetadata);
   }
   Swarm(random, metadata.lose_sessions, troubles & kSessions);
@@ -261,7 +274,7 @@ unsigned TroublesOf(const Plan& plan) {
   add(any(chaos.restarts), kRestarts);
   add(any_of(plan.objects) || any_of(plan.compacted), kObjects);
   add(any(m.fail, m.lose_answer, m.apply_late, m.delay, m.short_page, m.cut_pages, m.watch_late, m.watch_missed,
-          m.tear_scan, m.watch_twice), kMetadata);
+          m.tear_scan, m.watch_twice, m.throttle), kMetadata);
   add(plan.nasty, kNasty);
   return troubles;
 }

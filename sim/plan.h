@@ -13,8 +13,10 @@
 #include "log/gc/collector.h"
 #include "log/retention/retainer.h"
 #include "meta/wrap/metadata_fault_plan.h"
+#include "meta/wrap/retry_metadata_store.h"
 #include "model/retention.h"
 #include "objstore/wrap/fault_plan.h"
+#include "objstore/wrap/retry_object_store.h"
 #include "runtime/random.h"
 
 namespace lakestream::sim {
@@ -103,6 +105,8 @@ struct Plan {
   /// silent for too long, and a put that is on its way is not stopped by that.
   bool guarded = true;
   bool retries = false;  ///< the engine's stores repeat what was not done, as those of a deployment
+  RetryOptions object_retries;
+  MetadataRetryOptions metadata_retries;
   WriterOptions writer;
   ReaderOptions reader;
   CompactorOptions compactor;  ///< its settle_time is the writer's

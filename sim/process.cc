@@ -143,7 +143,7 @@ Process::Process(SimScheduler& scheduler, Far& far, const Plan& plan, std::strin
   watched_meta_ = std::make_unique<WatchedMetadata>(*leased, title_, observer);
   engine_meta_ = watched_meta_.get();
   if (plan.retries) {
-    retried_meta_ = std::make_unique<RetryMetadataStore>(runtime, *watched_meta_, MetadataRetryOptions());
+    retried_meta_ = std::make_unique<RetryMetadataStore>(runtime, *watched_meta_, plan.metadata_retries);
     engine_meta_ = retried_meta_.get();
   }
   catalog_ = std::make_unique<StreamCatalog>(runtime, *engine_meta_, plan.catalog_options);
@@ -151,13 +151,13 @@ Process::Process(SimScheduler& scheduler, Far& far, const Plan& plan, std::strin
   faulty_objects_ = std::make_unique<FaultObjectStore>(runtime, objects_, object_faults_, far.runtime, *late_objects_);
   watched_ = std::make_unique<WatchedObjects>(*faulty_objects_, title_, observer);
   damaged_ = std::make_unique<DamagedReads>(*faulty_objects_, objects_, [&observer] { observer.OnDamage(); });
-  if (plan.retries) retried_reads_ = std::make_unique<RetryObjectStore>(runtime, *damaged_, RetryOptions());
+  if (plan.retries) retried_reads_ = std::make_unique<RetryObjectStore>(runtime, *damaged_, plan.object_retries);
   faulty_compacted_ =
       std::make_unique<FaultObjectStore>(runtime, compacted_, compacted_faults_, far.runtime, far.compacted);
   watched_compacted_ = std::make_unique<WatchedCompacted>(*faulty_compacted_, title_, observer);
-  retried_compacted_ = std::make_unique<RetryObjectStore>(runtime, *watched_compacted_, RetryOptions());
+  retried_compacted_ = std::make_unique<RetryObjectStore>(runtime, *watched_compacted_, plan.object_retries);
   if (plan.collects) {
-    collected_ = std::make_unique<RetryObjectStore>(runtime, *watched_, RetryOptions());
+    collected_ = std::make_unique<RetryObjectStore>(runtime, *watched_, plan.object_retries);
     const CollectorParts parts{runtime, *engine_meta_, *collected_, *retried_compacted_, *catalog_};
     collector_ = std::make_unique<Collector>(parts, plan.collector);
   }

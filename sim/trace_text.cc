@@ -71,6 +71,16 @@ std::vector<std::string> TraceText(const Evidence& evidence) {
     const char* const names[] = {"asked for", "wrote", "removed"};
     lines.Add(event.place, "files  {} {}", names[static_cast<int>(event.kind)], event.key);
   }
+  for (const Collection& pass : evidence.collections) {
+    lines.Add(pass.began, "began  a collection of {}", pass.process);
+    if (pass.ended) lines.Add(*pass.ended, "ended  a collection of {}: {}", pass.process, pass.status.ToString());
+  }
+  for (const Checked& check : evidence.checks) {
+    lines.Add(check.began, "began  a check of {}", check.process);
+    if (!check.ended) continue;
+    for (const std::string& damage : check.damage) lines.Add(*check.ended, "found  {}", damage);
+    lines.Add(*check.ended, "ended  a check of {}: {}", check.process, check.status.ToString());
+  }
   for (const CollectedEvent& event : evidence.collected) {
     lines.Add(event.place, "gc     of {} deletes {}", event.process, event.object);
   }

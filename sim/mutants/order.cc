@@ -6,7 +6,7 @@ namespace {
 const MutantRegistration kRegistered[] = {
     MutantRegistration({"any_section_first",
                         "the sections of a log are put in any order",
-                        Rule::kOrderInALog, "appends", {"call_order"}, 100}),
+                        Rule::kOrderInALog, "tails", {"call_order"}, 100}),
     MutantRegistration({"unknown_section_passed",
                         "sections behind an unknown one are put",
                         Rule::kUnknownSectionParksItsLog, "parked", {"call_order"}, 100}),

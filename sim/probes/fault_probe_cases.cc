@@ -89,8 +89,22 @@ MadeHistory Created(Duration ahead) {
   return h;
 }
 MadeHistory CreatedInTime() { return Created(std::chrono::seconds(50)); }
+MadeHistory OldOneReplaced() {
+  MadeHistory h = CreatedInTime();
+  h.Store("c", "").change.record.created_ms = 106'000;
+  h.Store("a", "").change.record.created_ms = 5000;
+  h.Store("d", "").change.record.created_ms = 107'000;
+  return h;
+}
 MadeHistory CreatedAhead() { return Created(std::chrono::hours(1)); }
 MadeHistory CreatedAYearAhead() { return Created(std::chrono::hours(24 * 365)); }
+
+template <Happening::Kind kind>
+MadeHistory Had() {
+  MadeHistory h = Plain();
+  h.Happened(kind);
+  return h;
+}
 
 template <Operation::Kind kind>
 MadeHistory Restarted() {
@@ -165,7 +179,14 @@ const ProbeCaseRegistration kRegistered[] = {
     ProbeCaseRegistration(CountCase<&Met::lock_waits>("write_lock_stopped")),
     ProbeCaseRegistration({"put_after_lease_gone", PutWithoutLease, PutWithAnotherLease}),
     ProbeCaseRegistration({"creation_time_jumps", CreatedAhead, CreatedInTime}),
+    ProbeCaseRegistration({"creation_time_jumps", CreatedAhead, OldOneReplaced}),
     ProbeCaseRegistration({"clock_a_year_ahead", CreatedAYearAhead, CreatedAhead}),
+    ProbeCaseRegistration(MetCase<FaultKind::kFlipByte>("compacted_file_flipped")),
+    ProbeCaseRegistration(MetCase<FaultKind::kShortPage>("object_page_short")),
+    ProbeCaseRegistration(MetCase<MetadataFaultKind::kThrottle>("metadata_store_throttles")),
+    ProbeCaseRegistration(MetCase<MetadataFaultKind::kShortPage>("scan_page_short")),
+    ProbeCaseRegistration({"process_frozen", Had<Happening::Kind::kFrozen>, Had<Happening::Kind::kCutOff>}),
+    ProbeCaseRegistration({"process_cut_off", Had<Happening::Kind::kCutOff>, Had<Happening::Kind::kFrozen>}),
     ProbeCaseRegistration(RestartCase<Operation::Kind::kAppend>("restarted_with_appends")),
     ProbeCaseRegistration(RestartCase<Operation::Kind::kRead>("restarted_with_reads")),
 };

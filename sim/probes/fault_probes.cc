@@ -25,6 +25,10 @@ template <std::int64_t Met::* count>
 bool Counted(const Evidence& evidence) {
   return evidence.met.*count > 0;
 }
+template <Kind kind>
+bool Had(const Evidence& evidence) {
+  return std::ranges::any_of(evidence.happenings, [](const Happening& happening) { return happening.kind == kind; });
+}
 
 bool LatePutArrives(const Evidence& evidence) { return !evidence.late_puts.empty(); }
 
@@ -68,8 +72,11 @@ bool PutAfterLeaseGone(const Evidence& evidence) {
 Duration LongestJump(const Evidence& evidence) {
   Duration longest{0};
   const StoreEvent* last = nullptr;
+  std::set<std::string_view> standing;
   for (const StoreEvent& event : evidence.store) {
-    if (event.change.removed) continue;
+    if (event.change.removed) standing.erase(event.change.record.key);
+    // A record that is replaced keeps its time.
+    if (event.change.removed || !standing.insert(event.change.record.key).second) continue;
     if (last != nullptr) {
       const std::chrono::milliseconds by(event.change.record.created_ms - last->change.record.created_ms);
       longest = std::max<Duration>(longest, by - (event.at - last->at));
@@ -119,6 +126,10 @@ const ProbeRegistration kRegistered[] = {
     ProbeRegistration({"object_short_body", "a Get gives too little", MetObject<FaultKind::kShortBody>}),
     ProbeRegistration({"object_header_flipped", "a Get gives a header with a flipped bit",
                        Counted<&Met::flipped_headers>}),
+    ProbeRegistration({"compacted_file_flipped", "a Get gives a compacted file or a companion with a flipped byte",
+                       MetObject<FaultKind::kFlipByte>}),
+    ProbeRegistration({"object_page_short", "a page of objects has fewer than were asked for",
+                       MetObject<FaultKind::kShortPage>}),
     ProbeRegistration({"object_listing_cut", "a listing of objects ends too early", MetObject<FaultKind::kCutList>}),
     ProbeRegistration({"object_listing_stale", "a listing lacks what is new", MetObject<FaultKind::kStaleList>}),
     ProbeRegistration({"checked_under_load", "an fsck runs to its end while appends succeed", CheckedUnderLoad}),
@@ -126,6 +137,8 @@ const ProbeRegistration kRegistered[] = {
     ProbeRegistration({"late_object_after_fence", "an object arrives when a log in it is fenced", LatePutAfterFence}),
     ProbeRegistration({"metadata_call_fails", "a call of the metadata store fails",
                        MetMetadata<MetadataFaultKind::kFail>}),
+    ProbeRegistration({"metadata_store_throttles", "the metadata store takes no calls for now",
+                       MetMetadata<MetadataFaultKind::kThrottle>}),
     ProbeRegistration({"metadata_answer_lost", "the metadata store does a call and its answer is lost",
                        MetMetadata<MetadataFaultKind::kLoseAnswer>}),
     ProbeRegistration({"metadata_call_late", "a call reaches the metadata store when its caller has given up",
@@ -133,6 +146,8 @@ const ProbeRegistration kRegistered[] = {
     ProbeRegistration({"metadata_store_slow", "a call of the metadata store takes long",
                        MetMetadata<MetadataFaultKind::kDelay>}),
     ProbeRegistration({"listing_cut", "a listing ends too early", MetMetadata<MetadataFaultKind::kCutPages>}),
+    ProbeRegistration({"scan_page_short", "a page of records has fewer than were asked for",
+                       MetMetadata<MetadataFaultKind::kShortPage>}),
     ProbeRegistration({"scan_torn", "something changes between two pages of a scan", Counted<&Met::torn_scans>}),
     ProbeRegistration({"watch_late", "a change is told late", MetMetadata<MetadataFaultKind::kWatchLate>}),
     ProbeRegistration({"watch_missed", "a change is never told", MetMetadata<MetadataFaultKind::kWatchMissed>}),
@@ -145,6 +160,8 @@ const ProbeRegistration kRegistered[] = {
                        PutAfterLeaseGone}),
     ProbeRegistration({"creation_time_jumps", "creation times jump ahead", CreationTimeJumps}),
     ProbeRegistration({"clock_a_year_ahead", "a process whose clock is a year ahead writes a record", ClockAYearAhead}),
+    ProbeRegistration({"process_frozen", "a process stands still", Had<Kind::kFrozen>}),
+    ProbeRegistration({"process_cut_off", "a process does not reach a store", Had<Kind::kCutOff>}),
     ProbeRegistration({"restarted_with_appends", "a writer is stopped and started with appends under way",
                        RestartedWith<Operation::Kind::kAppend>}),
     ProbeRegistration({"restarted_with_reads", "a reader is replaced with a read under way",

@@ -17,7 +17,7 @@ void Fill(Plan& plan, Random& random) {
   plan.objects.lose_answer = 1000;
   plan.objects.cut_list = plan.objects.stale_list = 500;
   plan.objects.short_page = 2000;
-  plan.compacted.cut_list = plan.compacted.short_page = 500;
+  plan.compacted.cut_list = plan.compacted.stale_list = plan.compacted.short_page = 500;
   plan.metadata.cut_pages = 2500;
   plan.metadata.short_page = plan.metadata.tear_scan = 1000;
   plan.metadata.fail = 100;

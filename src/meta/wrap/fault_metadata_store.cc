@@ -105,6 +105,7 @@ template <class R>
 Task<R> FaultMetadataStore::Meet(OpContext context, Call call, MetadataFault fault, Inner<R> inner) {
   switch (fault.kind()) {
     case MetadataFaultKind::kFail:
+    case MetadataFaultKind::kThrottle:
       co_return Failure<R>(call, fault.answer_);
     case MetadataFaultKind::kLoseAnswer: {
       // The answer, whatever it says, is what gets lost.
@@ -378,7 +379,7 @@ Task<Status> FaultMetadataStore::AwaitChange(OpContext context, Partition partit
   }
   const std::optional<MetadataFaultPlan::Taken> taken = plan_.Take(MetadataOp::kAwaitChange, keys);
   const MetadataFaultKind kind = taken ? taken->fault.kind() : MetadataFaultKind::kDelay;
-  if (kind == MetadataFaultKind::kFail) co_return taken->fault.answer_;
+  if (kind == MetadataFaultKind::kFail || kind == MetadataFaultKind::kThrottle) co_return taken->fault.answer_;
   Status ended;
   if (kind == MetadataFaultKind::kWatchMissed) {
     ended = co_await SleepFor(runtime_, context, std::chrono::minutes(1));

@@ -14,6 +14,11 @@ MetadataFault MetadataFault::Fail(Status answer) {
   return fault;
 }
 MetadataFault MetadataFault::FailUnavailable() { return Fail(Unavailable("injected failure")); }
+MetadataFault MetadataFault::Throttle() {
+  MetadataFault fault(MetadataFaultKind::kThrottle);
+  fault.answer_ = ResourceExhausted("the store takes no calls for now");
+  return fault;
+}
 MetadataFault MetadataFault::LoseAnswer() { return MetadataFault(MetadataFaultKind::kLoseAnswer); }
 MetadataFault MetadataFault::ApplyLate(Duration after) {
   MetadataFault fault(MetadataFaultKind::kApplyLate);
@@ -58,9 +63,13 @@ MetadataFault MetadataFault::Holding(std::shared_ptr<Hold::State> hold) {
 }
 
 void MetadataFaultPlan::Randomize(MetadataFaultRates rates, Random& random) {
-  SetChance([rates, &random](MetadataOp op, const std::vector<std::string>& keys) {
+  SetChance([rates, &random, burst = std::uint64_t{0}](MetadataOp op, const std::vector<std::string>& keys) mutable {
     std::optional<Taken> taken;
-    if (std::optional<MetadataFault> drawn = Draw(rates, random, op)) {
+    if (burst > 0 && op != MetadataOp::kAwaitChange) {
+      --burst;
+      taken = Taken{MetadataFault::Throttle(), std::string()};
+    } else if (std::optional<MetadataFault> drawn = Draw(rates, random, op)) {
+      if (drawn->kind() == MetadataFaultKind::kThrottle) burst = random.Below(static_cast<std::uint64_t>(rates.max_burst));
       taken = Taken{*std::move(drawn), std::string()};
       if (op == MetadataOp::kSequencedPut && keys.size() > 1 && random.Below(2) == 0) {
         taken->prefix = keys[random.Below(keys.size())];
@@ -87,6 +96,7 @@ std::optional<MetadataFault> MetadataFaultPlan::Draw(const MetadataFaultRates& r
     return std::nullopt;
   }
   if (hit(rates.fail)) return MetadataFault::FailUnavailable();
+  if (hit(rates.throttle)) return MetadataFault::Throttle();
   if (hit(rates.lose_answer)) return MetadataFault::LoseAnswer();
   if (hit(rates.delay)) {
     const Duration before = up_to(rates.max_delay);

@@ -13,6 +13,7 @@ namespace lakestream {
 
 enum class MetadataFaultKind {
   kFail,
+  kThrottle,
   kLoseAnswer,
   kApplyLate,
   kDelay,
@@ -25,7 +26,7 @@ enum class MetadataFaultKind {
   kWatchTwice,
   kHold,
 };
-inline constexpr int kMetadataFaultKinds = 12;
+inline constexpr int kMetadataFaultKinds = 13;
 
 /// One thing that goes wrong with a call. A value.
 class MetadataFault {
@@ -34,6 +35,8 @@ class MetadataFault {
   /// requests that the rule names fail; the others reach the store.
   static MetadataFault Fail(Status answer);
   static MetadataFault FailUnavailable();
+  /// As Fail, with resource_exhausted: a store whose queue is full.
+  static MetadataFault Throttle();
   /// The store does its work; the caller gets indeterminate for a write, unavailable for a read.
   static MetadataFault LoseAnswer();
   /// The caller gets no answer: when its context ends (at once, where it never does) a write is indeterminate.
@@ -88,6 +91,8 @@ struct MetadataFaultRates {
   int watch_missed = 0;
   int tear_scan = 0;
   int watch_twice = 0;
+  int throttle = 0;
+  int max_burst = 1;  ///< calls in a row that are refused once one is throttled, at most; at least 1
   Duration max_delay = std::chrono::seconds(1);  ///< drawn anew for each way, late watches and torn scans
   Duration max_late = std::chrono::seconds(60);
 };
