@@ -193,7 +193,7 @@ Task<void> RunChecker(World& world, Process& process, int client) {
     const std::size_t number = world.BeginCheck(process);
     std::vector<std::string> damage;
     Task<Status> checking =
-        Check(process.node().runtime(), process.Stores(), context, options, &damage);
+        Check(process.node().runtime(), process.Stores(), context, options, world.logs(), &damage);
     const Status status = co_await checking;
     world.EndCheck(number, status, std::move(damage));
     (void)co_await PauseUpTo(process, random, world.plan().pause);
@@ -201,10 +201,13 @@ Task<void> RunChecker(World& world, Process& process, int client) {
 }
 
 Task<Status> Check(Runtime& runtime, FsckStores stores, OpContext context, FsckOptions options,
-                   std::vector<std::string>* damage) {
-  const FindingSink sink = [damage](const Finding& finding) {
+                   std::vector<LogId> uncataloged, std::vector<std::string>* damage) {
+  const FindingSink sink = [&uncataloged, damage](const Finding& finding) {
+    if (!IsDamage(finding.kind)) return;
+    const std::string text = FindingText(finding);
+    const auto named = [&text](LogId log) { return text.find(" log=" + log.ToString() + " ") != std::string::npos; };
     const bool catalog = finding.kind == FindingKind::kUnregisteredLog || finding.kind == FindingKind::kLogIdNotGivenOut;
-    if (IsDamage(finding.kind) && !catalog) damage->push_back(FindingText(finding));
+    if (!catalog || std::ranges::none_of(uncataloged, named)) damage->push_back(text);
   };
   Task<Result<FsckTotals>> checking =
       CheckDeployment(runtime, stores, std::move(context), std::move(options), sink);

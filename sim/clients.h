@@ -24,8 +24,8 @@ Task<void> RunChecker(World& world, Process& process, int client);
 /// Reads a log from its marker to its end; gives the first error.
 Task<Status> ReadWhole(World& world, Process& process, LogId log, OpContext context);
 
-/// What fsck calls damage. The logs of a run have no catalog, so that it finds none of them registered.
+/// What fsck calls damage, but for that the catalog does not know the logs that the world made without it.
 Task<Status> Check(Runtime& runtime, FsckStores stores, OpContext context, FsckOptions options,
-                   std::vector<std::string>* damage);
+                   std::vector<LogId> uncataloged, std::vector<std::string>* damage);
 
 }  // namespace lakestream::sim

@@ -103,6 +103,8 @@ struct Met {
     return flipped_headers > 0 || objects[static_cast<std::size_t>(FaultKind::kShortBody)] > 0 ||
            objects[static_cast<std::size_t>(FaultKind::kFlipByte)] > 0;
   }
+  /// Some scan ended early without a word, which looks like records that are not there.
+  bool cut_scans() const { return metadata[static_cast<std::size_t>(MetadataFaultKind::kCutPages)] > 0; }
 };
 
 /// No trouble of a process lasts for longer; a machine that sleeps is the longest.

@@ -521,7 +521,7 @@ void World::CollectFinal() {
   options.times = plan_.writer.times;
   PlainLogHomes homes;
   const FsckStores stores{far_.meta, far_.objects, far_.compacted, homes};
-  Task<Status> checking = Check(far_.runtime, stores, OpContext(), options, &evidence_.final_damage);
+  Task<Status> checking = Check(far_.runtime, stores, OpContext(), options, logs_, &evidence_.final_damage);
   const Status checked = scheduler_.Run(std::move(checking));
   if (!checked.ok()) evidence_.stuck.push_back("fsck cannot be finished at the end: " + checked.ToString());
   const auto fetch_from = [this](ObjectStore& store) {

@@ -47,6 +47,7 @@ Contradiction Check(const Evidence& evidence) {
                        });
       if (!was) return fmt::format("{}: {} is listed as active, and was not meanwhile", ToString(call), stream);
     }
+    if (evidence.met.cut_scans()) continue;  // a list has no more than the store tells
     for (const auto& [stream, all] : times) {
       const bool stayed = std::any_of(all.begin(), all.end(), [&call](const Active& active) {
         return active.from < call.began && active.until > *call.ended;

@@ -16,7 +16,7 @@ bool SaysDamaged(const Status& status) {
 
 /// They scan the index, and a scan that ends early without a word looks like records that are lost.
 Contradiction CheckJobs(const Evidence& evidence) {
-  if (evidence.met.metadata[static_cast<std::size_t>(MetadataFaultKind::kCutPages)] > 0) return std::nullopt;
+  if (evidence.met.cut_scans()) return std::nullopt;
   for (const auto& [log, status] : evidence.retention_failures) {
     if (SaysDamaged(status) && !IsDeleted(evidence, log)) return "retention: " + status.ToString();
   }
