@@ -135,7 +135,7 @@ TEST(CompactionTable, C4FollowsC3AndC5FollowsC4) {
 }
 
 TEST(StandOf, TheOwnerDecides) {
-  constexpr Duration kDeadline = 10min;
+  static constexpr Duration kDeadline = 10min;
   const auto of = [](CompactionState state, bool own, bool at_it, bool complete, bool lives, Duration unchanged) {
     return StandOf(CompactionFacts{state, own, at_it, complete, lives, unchanged}, kDeadline);
   };
