@@ -2,14 +2,15 @@
 """Builds and tests; test.sh calls this when the packages are there.
 
 Without --ci: the release build and all tests. With it: also g++ with ASan and UBSan for everything, each fuzz target
-for a fixed time, then clang and TSan for the folders that ci_plan.py names. Those two stop when the time budget is
-spent, and say what they left out.
+for a fixed time, fresh seeds in the simulator, and its traces with each compiler; then clang and TSan for the folders
+that ci_plan.py names. Those two stop when the time budget is spent, and say what they left out.
 The last lines are ctest's own, of the release build when all is well.
 """
 
 import argparse
 import concurrent.futures
 import contextlib
+import itertools
 import os
 import re
 import signal
@@ -26,14 +27,13 @@ import proof
 
 ROOT = Path(__file__).resolve().parents[1]
 JOBS = "2"
-OPTIONAL_BUDGET = 40 * 60  # seconds from the start of test.sh; optional work running then is ended
+OPTIONAL_BUDGET = 44 * 60  # seconds from the start of test.sh; optional work running then is ended
 WORTH_STARTING = 60  # with fewer seconds left, an optional folder is not begun
 HARD_LIMIT = 80 * 60  # what is not optional fails here, before the CI would cut it off without a word
 FUZZ_SECONDS = 10  # for each fuzz target; two run at a time
 TEST_TIMEOUT = "300"  # seconds for a test that states none
-# Minutes of fresh seeds in the simulator, in two processes at a time; those that must be the same with each compiler.
-SIMULATED = {"release": 2, "asan": 1}
-COMPARED_SEEDS = (2, 3)  # one process each; the tests with sanitizers run seed 1
+SIMULATED_MINUTES = 5  # of fresh seeds, in release
+COMPARED = ("asan", "clang")  # each runs a fresh seed of every scenario, whose traces must be those of release
 # Scenarios of which a run takes seconds, so that they are not among the fresh seeds: one of each in release.
 DAYS = ("day", "day_with_a_stuck_log")
 # Fresh streams of calls, against the memory stores: the program, its test, and how many.
@@ -46,14 +46,11 @@ SANITIZERS = {
 }
 SYMBOLIZER = "/usr/bin/llvm-symbolizer-16"
 
-
 class Failed(Exception):
     """A step failed; what has to be said about it, apart from its output, is the text."""
 
-
 class OutOfTime(Exception):
     """An optional step was ended, or not begun, because the budget is spent."""
-
 
 class Commands:
     """The commands that run now, each a process group of its own: they end with the driver, whichever thread started
@@ -69,7 +66,8 @@ class Commands:
         if is_main:
             self.starting = True
         try:
-            process = subprocess.Popen(command, start_new_session=True, **options)
+            # Not a session of its own: the kernel may share processors out by session, whatever `nice` says.
+            process = subprocess.Popen(command, process_group=0, **options)
             self.running.add(process)
         finally:
             if is_main:
@@ -78,17 +76,29 @@ class Commands:
             self.end()
         return process
 
-    def end(self, *_):
+    def kill(self):
         self.ending = True
         for process in list(self.running):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
+
+    def end(self, *_):
+        self.kill()
         if not self.starting:
             sys.exit(128 + signal.SIGTERM)
 
-
 COMMANDS = Commands()
 
+
+@contextlib.contextmanager
+def threads(count):
+    """A pool for commands. A failure in the block does not wait for them: it ends them, and none starts any more."""
+    with concurrent.futures.ThreadPoolExecutor(count) as pool:
+        try:
+            yield pool
+        except BaseException:
+            COMMANDS.kill()
+            raise
 
 @dataclass
 class Part:
@@ -101,7 +111,6 @@ class Part:
     notes: list = field(default_factory=list)
     closing: str = ""  # the last lines of its last ctest
 
-
 class Driver:
     def __init__(self, strict, allowed_skips):
         self.strict = strict  # --ci: a skip for a reason that is not in the list fails
@@ -109,12 +118,13 @@ class Driver:
         self.started = float(os.environ.get("LAKESTREAM_STARTED", time.time()))
         self.parts = []
         self.skips = []
+        self.ahead = {}  # by preset, the future of a build that was begun before it was needed
 
     def elapsed(self):
         return time.time() - self.started
 
-    def run(self, command, env=None, optional=False):
-        """Runs a command with its output shown; returns exit status and output."""
+    def run(self, command, env=None, optional=False, shown=True):
+        """Runs a command; returns exit status and output."""
         left = (OPTIONAL_BUDGET if optional else HARD_LIMIT) - self.elapsed()
         if optional and left < WORTH_STARTING:
             raise OutOfTime()
@@ -135,7 +145,8 @@ class Driver:
             try:
                 for line in process.stdout:
                     output.append(line)
-                    print(line, end="", flush=True)
+                    if shown:
+                        print(line, end="", flush=True)
                 status = process.wait()
             except BaseException:
                 os.killpg(process.pid, signal.SIGKILL)
@@ -152,14 +163,28 @@ class Driver:
     def build(self, part, preset, target="all", optional=False):
         began = time.time()
         try:
+            if preset in self.ahead:
+                self.ahead.pop(preset).result()
             if not (ROOT / "build" / preset / "build.ninja").exists() or target == "all":
-                if self.run(["cmake", "--preset", preset, "-DLAKESTREAM_TESTS=ON"], optional=optional)[0] != 0:
+                if self.run(configure_command(preset), optional=optional)[0] != 0:
                     raise Failed(f"cmake failed: {preset}")
-            build = ["cmake", "--build", f"build/{preset}", "-j", JOBS, "--target", target]
-            if self.run(build, optional=optional)[0] != 0:
+            if self.run(build_command(preset, target), optional=optional)[0] != 0:
                 raise Failed(f"the build failed: {preset}")
         finally:
             part.build_seconds += time.time() - began
+
+    @contextlib.contextmanager
+    def building_ahead(self, targets):
+        """Builds the target of each preset, one after the other, with what the block leaves of the processors: tests
+        wait for disks and timers a third of their time. What fails here is told by the build that follows it."""
+
+        def build(preset, target):
+            for command in (configure_command(preset), build_command(preset, target)):
+                self.run(["nice", "-n", "19", *command], shown=False)
+
+        with threads(1) as pool:
+            self.ahead = {preset: pool.submit(build, preset, target) for preset, target in targets.items()}
+            yield
 
     def test(self, part, preset, folder="", label=None, optional=False):
         """Runs the tests of a folder; there must be some."""
@@ -193,11 +218,12 @@ class Driver:
         if refused and self.strict:
             raise Failed("tests were skipped for reasons that are not in tests/allowed_skips.txt:\n" + "\n".join(refused))
 
-    def everything(self, preset):
+    def built(self, preset):
+        """A new part, for which everything is built."""
         part = Part(preset)
         self.parts.append(part)
         self.build(part, preset)
-        self.test(part, preset)
+        return part
 
     def fuzz(self):
         part = Part("fuzz")
@@ -213,38 +239,26 @@ class Driver:
         if status != 0:
             raise Failed("fuzz targets failed")
 
-    def simulate(self, preset):
-        """Fresh seeds in every commit, for a fixed time; in release each mutant, and streams of calls, too."""
-        part = Part(f"sim {preset}")
+    def simulate(self, first):
+        """Seeds from `first` on for a fixed time; beside them each mutant, the days, and streams of calls."""
+        part = Part("simulator")
         self.parts.append(part)
+        part.notes.append(f"{SIMULATED_MINUTES} min of seeds from {first}")
         began = time.time()
-        prefix = fixed_addresses() if preset != "release" else []
-        program = [*prefix, f"build/{preset}/bin/lakestream-sim"]
-        first = int(ci_plan.git(ROOT, "rev-parse", "HEAD")[:8], 16)
-        seeds = [first, first + 2**32]
-
-        def run_fresh(seed):
-            command = [*program, "--minutes", str(SIMULATED[preset]), "--seed", str(seed)]
-            return self.run(command, env=sanitizer_environment(preset))[0]
-
+        program = "build/release/bin/lakestream-sim"
         try:
-            with concurrent.futures.ThreadPoolExecutor(len(seeds)) as pool:
-                if any(list(pool.map(run_fresh, seeds))):
-                    raise Failed(f"a seed failed in the simulator: {preset}")
-            if preset == "release":
-                with concurrent.futures.ThreadPoolExecutor(1) as pool:
-                    mutants = pool.submit(self.run, [*program, "--mutants"])
-                    for day in DAYS:
-                        if self.run([*program, "--scenario", day, "--seed", str(first)])[0] != 0:
-                            raise Failed(f"a seed of {day} failed in the simulator")
-                    self.run_streams(first)
-                if mutants.result()[0] != 0:
+            with threads(1) as pool:
+                fresh = pool.submit(self.run, [program, "--minutes", str(SIMULATED_MINUTES), "--seed", str(first)])
+                if self.run([program, "--mutants"])[0] != 0:
                     raise Failed("a mutant survived in the simulator")
-            else:
-                self.compare_traces(preset)
+                for day in DAYS:
+                    if self.run([program, "--scenario", day, "--seed", str(first)])[0] != 0:
+                        raise Failed(f"a seed of {day} failed in the simulator")
+                self.run_streams(first)
+            if fresh.result()[0] != 0:
+                raise Failed("a seed failed in the simulator")
         finally:
             part.test_seconds += time.time() - began
-        part.notes.append(f"{SIMULATED[preset]} min each of seeds from " + " and ".join(str(seed) for seed in seeds))
 
     def run_streams(self, first):
         """Each store answers calls drawn from a seed as the memory store does."""
@@ -254,23 +268,34 @@ class Driver:
             if status != 0 or "[  PASSED  ] 0 tests" in output:
                 raise Failed(f"a stream of calls was answered in another way: {program}")
 
-    def compare_traces(self, preset):
+    def compare_traces(self, first):
         """A run follows from its seed, whatever the compiler."""
+        part = Part("traces")
+        self.parts.append(part)
 
-        def hashes_of(built, seed):
-            prefix = fixed_addresses() if built != "release" else []
-            command = prefix + [f"build/{built}/bin/lakestream-sim", "--seeds", f"{seed}..{seed}", "--hashes"]
-            status, output = self.run(command, env=sanitizer_environment(built))
-            hashes = re.findall(r"^\w+ \d+ [0-9a-f]{16}$", output, re.MULTILINE)
+        def hashes_of(preset, seed):
+            prefix = fixed_addresses() if preset != "release" else []
+            command = prefix + [f"build/{preset}/bin/lakestream-sim", "--seed", str(seed), "--hashes"]
+            status, output = self.run(command, env=sanitizer_environment(preset))
+            hashes = set(re.findall(r"^(\w+) \d+ ([0-9a-f]{16})$", output, re.MULTILINE))
             if status != 0 or not hashes:
-                raise Failed(f"the simulator gave no traces to compare: {built}")
+                raise Failed(f"seed {seed} failed in the simulator, or gave no traces: {preset}")
             return hashes
 
-        with concurrent.futures.ThreadPoolExecutor(len(COMPARED_SEEDS)) as pool:
-            pairs = [list(pool.map(lambda seed, built=built: hashes_of(built, seed), COMPARED_SEEDS))
-                     for built in ("release", preset)]  # fmt: skip
-        if pairs[0] != pairs[1]:
-            raise Failed(f"the same seeds gave other traces in {preset} than in release")
+        def compare(preset, seed):
+            expected = hashes_of("release", seed)
+            if others := sorted({scenario for scenario, _ in expected ^ hashes_of(preset, seed)}):
+                raise Failed(f"seed {seed} gives other traces in {preset} than in release: {' '.join(others)}")
+            return f"{preset}: seed {seed} of {len(expected)} scenarios, as in release"
+
+        for preset in COMPARED:
+            self.build(part, preset, "lakestream-sim")
+        began = time.time()
+        try:
+            with threads(len(COMPARED)) as pool:
+                part.notes += pool.map(compare, COMPARED, itertools.count(first))
+        finally:
+            part.test_seconds += time.time() - began
 
     def check_proof(self, run):
         """The traces of the newest record; where the sources are no longer its own, its revision is built in its turn."""
@@ -308,8 +333,6 @@ class Driver:
                 self.build(part, preset, f"{unit}/all", optional=True)
                 if unit in with_tests:
                     self.test(part, preset, unit, label, optional=True)
-                if unit == "sim" and label is None:
-                    self.compare_traces(preset)
                 done.append(unit)
             except OutOfTime:
                 rest = " ".join(u for u, _ in plan.chosen[position:])
@@ -331,22 +354,32 @@ class Driver:
         if self.skips:
             print("Skipped\n  " + "\n  ".join(self.skips))
 
+    def run_ci(self, release, repository):
+        run = repository.run_number()
+        clang, tsan, with_tests = make_plans(repository, run)
+        seed = int(ci_plan.git(ROOT, "rev-parse", "HEAD")[:8], 16)
+        with self.building_ahead({"asan": "all", "fuzz": "fuzz_targets", "clang": "lakestream-sim"}):
+            self.test(release, "release")
+            self.simulate(seed)
+            self.test(self.built("asan"), "asan")
+            self.fuzz()
+            self.compare_traces(seed)
+        self.check_proof(run)
+        # Whichever comes second may get no time.
+        second_opinions = [("clang", clang, None), ("tsan", tsan, "tsan")]
+        for preset, plan, label in second_opinions[:: 1 if run % 2 == 0 else -1]:
+            self.in_rotation(preset, plan, with_tests, label)
+        repository.record(run, green=all_taken(self.parts))
+
     def main(self, ci):
         self.began_parts = time.time()
         repository = ci_plan.Repository(ROOT, state_file())
         try:
-            self.everything("release")
+            release = self.built("release")
             if ci:
-                run = repository.run_number()
-                clang, tsan, with_tests = make_plans(repository, run)
-                self.simulate("release")
-                self.everything("asan")
-                self.fuzz()
-                self.simulate("asan")
-                self.check_proof(run)
-                self.in_rotation("clang", clang, with_tests)
-                self.in_rotation("tsan", tsan, with_tests, label="tsan")
-                repository.record(run, green=all_taken(self.parts))
+                self.run_ci(release, repository)
+            else:
+                self.test(release, "release")
         except Failed as failure:
             if ci:
                 repository.record(repository.run_number(), green=False)
@@ -358,22 +391,26 @@ class Driver:
         print(f"\n{self.parts[0].closing}", flush=True)
         return 0
 
+def configure_command(preset):
+    return ["cmake", "--preset", preset, "-DLAKESTREAM_TESTS=ON"]
+
+
+def build_command(preset, target):
+    return ["cmake", "--build", f"build/{preset}", "-j", JOBS, "--target", target]
+
 
 def share_objects():
     """Lets ccache know a file again that was compiled in another clone."""
     os.environ.setdefault("CCACHE_BASEDIR", str(ROOT))
     os.environ.setdefault("CCACHE_NOHASHDIR", "1")
 
-
 def take_commands_along():
     """An end from outside ends the commands; else a build would go on alone."""
     signal.signal(signal.SIGTERM, COMMANDS.end)
 
-
 def all_taken(parts):
     """Whether nothing that had changed was left out for want of time: only then may the next run compare with this."""
     return not any("time budget" in note for part in parts for note in part.notes)
-
 
 def make_plans(repository, run):
     cmake_texts, sources = repository.read_tree()
@@ -386,16 +423,13 @@ def make_plans(repository, run):
     tsan = ci_plan.make_plan(ci_plan.units_with_label("tsan", units, cmake_texts), hit, run)
     return clang, tsan, ci_plan.units_with_tests(units, cmake_texts)
 
-
 def allowed_skips():
     lines = (ROOT / "tests/allowed_skips.txt").read_text().splitlines()
     return [line.strip() for line in lines if line.strip() and not line.startswith("#")]
 
-
 def state_file():
     cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
     return Path(cache, "lakestream", "ci.json")
-
 
 def sanitizer_environment(preset):
     if preset == "release":
@@ -405,7 +439,6 @@ def sanitizer_environment(preset):
     if preset in ("clang", "tsan") and os.path.exists(SYMBOLIZER):
         env = {name: f"{value}:external_symbolizer_path={SYMBOLIZER}" for name, value in env.items()}
     return env
-
 
 def fixed_addresses():
     """Kernels with more than 28 random bits put mappings where these sanitizers keep their shadow."""
@@ -417,7 +450,6 @@ def fixed_addresses():
     if bits <= 28 or subprocess.run([*prefix, "true"], capture_output=True, check=False).returncode != 0:
         return []
     return prefix
-
 
 def skipped_tests(report):
     """(name, reason) of each skipped test; gtest gives the reason on the lines after "file:line: Skipped"."""
@@ -431,7 +463,6 @@ def skipped_tests(report):
         reason = re.search(r": Skipped\n(.+?)(?:\n\s*\n|\n\[)", text, re.DOTALL) or re.search(r"SKIPPED: (.+)", text)
         found.append((case.get("name"), " ".join(reason.group(1).split()) if reason else "no reason given"))
     return found
-
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description="Builds and tests; see test.sh.")

@@ -167,17 +167,14 @@ class Time(unittest.TestCase):
 class Closing(unittest.TestCase):
     def test_the_last_lines_are_those_of_ctest(self):
         with tempfile.TemporaryDirectory() as folder:
-            for name, command, status in (("good", "true", None), ("bad", "false", "tests failed: release bad")):
-                tree = Path(folder, "build/release", name)
+            for name, command, status in (("good", "true", None), ("bad", "false", "tests failed: release")):
+                tree = Path(folder, name, "build/release")
                 tree.mkdir(parents=True)
                 (tree / "CTestTestfile.cmake").write_text(f'add_test(A "{command}")\nadd_test(B "true")')
                 driver = ci.Driver(strict=True, allowed_skips=[])
-                driver.everything = lambda preset, d=driver, n=name: (
-                    d.parts.append(ci.Part(preset)),
-                    d.test(d.parts[-1], preset, n),
-                )
+                driver.build = lambda *_: None
                 shown = io.StringIO()
-                with mock.patch.object(ci, "ROOT", Path(folder)), contextlib.redirect_stdout(shown):
+                with mock.patch.object(ci, "ROOT", Path(folder, name)), contextlib.redirect_stdout(shown):
                     self.assertEqual(driver.main(ci=False), 1 if status else 0)
                 end = shown.getvalue().rpartition("Minutes by part")[2]
                 self.assertEqual(f"FAILED: {status}" in end, bool(status))
@@ -190,6 +187,54 @@ class Closing(unittest.TestCase):
             driver = ci.Driver(strict=True, allowed_skips=[])
             with mock.patch.object(ci, "ROOT", Path(folder)), quiet(), self.assertRaises(ci.Failed):
                 driver.test(ci.Part("release"), "release")
+
+
+class Ahead(unittest.TestCase):
+    def driver(self, script):
+        """One whose builds are this script."""
+        commands = {"configure_command": lambda _: ["true"], "build_command": lambda *_: ["sh", "-c", script]}
+        self.enterContext(mock.patch.multiple(ci, COMMANDS=ci.Commands(), **commands))
+        self.shown = self.enterContext(quiet())
+        return ci.Driver(strict=True, allowed_skips=[])
+
+    def test_what_failed_ahead_is_told_once_when_it_is_needed(self):
+        driver = self.driver("echo $((6 * 7)); false")
+        with self.assertRaisesRegex(ci.Failed, "the build failed: asan"), driver.building_ahead({"asan": "all"}):
+            driver.built("asan")
+        self.assertEqual(self.shown.getvalue().count("42"), 1)
+
+    def test_a_failure_does_not_wait_for_builds(self):
+        driver = self.driver("exec sleep 100")  # longer than this test may take
+        with self.assertRaises(ci.Failed), driver.building_ahead({"asan": "all", "fuzz": "all"}):
+            raise ci.Failed("tests failed")
+        self.assertTrue(all(future.done() for future in driver.ahead.values()))
+
+
+class Traces(unittest.TestCase):
+    SAME = "calm 7 0123456789abcdef\ntrims 7 00000000000000aa\n"
+
+    def compare(self, of_clang):
+        self.enterContext(mock.patch.object(ci, "COMMANDS", ci.Commands()))
+        driver = ci.Driver(strict=True, allowed_skips=[])
+        driver.started -= ci.OPTIONAL_BUDGET
+        driver.build = lambda part, preset, target: None
+        driver.run = lambda command, env: of_clang if "build/clang/bin/lakestream-sim" in command else (0, self.SAME)
+        driver.compare_traces(7)
+        return driver.parts[0].notes
+
+    def test_each_compiler_is_compared_however_late_it_is(self):
+        notes = ["asan: seed 7 of 2 scenarios, as in release", "clang: seed 8 of 2 scenarios, as in release"]
+        self.assertEqual(self.compare((0, self.SAME)), notes)
+
+    def test_another_trace_and_a_missing_one_are_named(self):
+        for output in (self.SAME.replace("aa", "ab"), self.SAME.partition("\n")[0]):
+            with self.assertRaisesRegex(ci.Failed, "in clang than in release: trims$"):
+                self.compare((0, output))
+
+    def test_a_failure_and_silence_are_no_agreement(self):
+        for answer in ((1, self.SAME), (0, "")):
+            with self.assertRaises(ci.Failed):
+                self.compare(answer)
 
 
 class Streams(unittest.TestCase):
