@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <vector>
 
+#include "base/testing/sanitized.h"
 #include "model/compaction_plan.h"
 
 namespace lakestream::model {
@@ -14,11 +15,7 @@ namespace {
 
 constexpr std::int64_t kDayMs = 86'400'000;
 constexpr std::int64_t kMinuteMs = 60'000;
-#if defined(__SANITIZE_ADDRESS__)
-constexpr int kLogs = 100;
-#else
-constexpr int kLogs = 1000;
-#endif
+constexpr int kLogs = kSanitized ? 100 : 1000;
 constexpr std::int64_t kAlwaysCloseMs = 180'000;
 
 /// How often a log is looked at where the planner names no earlier time.

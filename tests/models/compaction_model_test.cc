@@ -4,16 +4,14 @@
 
 #include <string>
 
+#include "base/testing/sanitized.h"
+
 namespace lakestream::models {
 namespace {
 
 constexpr std::size_t kMostStates = 300'000;
 // A few seconds; with sanitizers less is enough to see that the model itself is sound.
-#if defined(__SANITIZE_ADDRESS__)
-constexpr std::size_t kMostSafeStates = 20'000;
-#else
-constexpr std::size_t kMostSafeStates = kMostStates;
-#endif
+constexpr std::size_t kMostSafeStates = kSanitized ? 20'000 : kMostStates;
 
 std::string Words(const ModelResult& result) {
   std::string text = std::to_string(result.states) + " states";

@@ -15,6 +15,8 @@
 // What streams of calls that follow from a seed have in common: drawing, the range of seeds, and making a stream that
 // fails shorter. See "Streams of calls" in docs/testing.md.
 
+#include "base/testing/sanitized.h"
+
 namespace lakestream {
 
 /// Draws that follow from a seed, the same with every compiler (SplitMix64).
@@ -70,14 +72,7 @@ inline SeedRange OpStreamSeeds(std::uint64_t usual) {
     const bool whole = first.ec == std::errc() && first.ptr == text + dots && last.ec == std::errc() && last.ptr == end;
     return whole ? seeds : SeedRange();
   }
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-  return SeedRange{1, usual / 5};
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-  return SeedRange{1, usual / 5};
-#endif
-#endif
-  return SeedRange{1, usual};
+  return SeedRange{1, kSanitized ? usual / 5 : usual};
 }
 
 /// Makes a stream that fails shorter: leaves calls out as long as it still fails. So:

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/testing/bytes.h"
+#include "base/testing/sanitized.h"
 #include "parquet/plain_arrow/plain_arrow.h"
 #include "parquet/writer/parquet_writer.h"
 
@@ -94,18 +95,6 @@ TEST(ParquetWriterMemory, WithoutAnyTheEndFailsAndIsNoEnd) {
   ExpectStatus(finished, StatusCode::kResourceExhausted, {"no memory"});
   ExpectBroken(*writer);
 }
-
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr bool kSanitized = true;
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-constexpr bool kSanitized = true;
-#else
-constexpr bool kSanitized = false;
-#endif
-#else
-constexpr bool kSanitized = false;
-#endif
 
 /// What Add says where there are no pages for its payload. Ends the process.
 [[noreturn]] void AddWithoutMemory() {
