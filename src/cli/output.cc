@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "cli/exit_code.h"
 #include "codec/utf8.h"
 
 namespace lakestream {
@@ -76,5 +77,10 @@ void PrintNote(std::string_view text) {
 }
 
 void PrintError(const Status& status) { PrintNote(status.message()); }
+
+int Ended(const Status& status) {
+  if (!status.ok()) PrintError(status);
+  return ExitCodeFor(status.code());
+}
 
 }  // namespace lakestream

@@ -39,6 +39,8 @@ class Output {
 void PrintNote(std::string_view text);
 /// One line for an error: its sentence and pairs.
 void PrintError(const Status& status);
+/// The exit code of a command that ends with this; an error is printed.
+int Ended(const Status& status);
 /// Text on standard error as it is; failing to write it is ignored.
 void PrintRaw(std::string_view text);
 /// A line on a terminal that whatever is printed next takes the place of.

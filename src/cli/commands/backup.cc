@@ -23,11 +23,6 @@ namespace {
 
 JsonValue Number(std::uint64_t value) { return JsonValue::Int(static_cast<std::int64_t>(value)); }
 
-int BackupEnded(const Status& status) {
-  if (!status.ok()) PrintError(status);
-  return ExitCodeFor(status.code());
-}
-
 Status BackUp(Environment& environment, const BackupOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   std::optional<std::string> config;
@@ -154,16 +149,16 @@ Status Release(Environment& environment, const HoldReleaseOptions& options) {
 
 }  // namespace
 
-int RunBackup(Environment& environment, const BackupOptions& options) { return BackupEnded(BackUp(environment, options)); }
+int RunBackup(Environment& environment, const BackupOptions& options) { return Ended(BackUp(environment, options)); }
 int RunRestore(Environment& environment, const RestoreOptions& options) {
-  return BackupEnded(Restore(environment, options));
+  return Ended(Restore(environment, options));
 }
 int RunHoldList(Environment& environment, const HoldListOptions& options) {
-  return BackupEnded(ListAll(environment, options));
+  return Ended(ListAll(environment, options));
 }
-int RunHoldAdd(Environment& environment, const HoldAddOptions& options) { return BackupEnded(Add(environment, options)); }
+int RunHoldAdd(Environment& environment, const HoldAddOptions& options) { return Ended(Add(environment, options)); }
 int RunHoldRelease(Environment& environment, const HoldReleaseOptions& options) {
-  return BackupEnded(Release(environment, options));
+  return Ended(Release(environment, options));
 }
 
 }  // namespace lakestream

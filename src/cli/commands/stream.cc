@@ -200,21 +200,15 @@ Status DescribeStream(Environment& environment, const StreamDescribeOptions& opt
 }  // namespace
 
 int RunStreamCreate(Environment& environment, const StreamCreateOptions& options) {
-  const Status status = Create(environment, options);
-  if (!status.ok()) PrintError(status);
-  return ExitCodeFor(status.code());
+  return Ended(Create(environment, options));
 }
 
 int RunStreamList(Environment& environment, const StreamListOptions& options) {
-  const Status status = List(environment, options);
-  if (!status.ok()) PrintError(status);
-  return ExitCodeFor(status.code());
+  return Ended(List(environment, options));
 }
 
 int RunStreamDescribe(Environment& environment, const StreamDescribeOptions& options) {
-  const Status status = DescribeStream(environment, options);
-  if (!status.ok()) PrintError(status);
-  return ExitCodeFor(status.code());
+  return Ended(DescribeStream(environment, options));
 }
 
 }  // namespace lakestream

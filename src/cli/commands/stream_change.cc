@@ -166,11 +166,6 @@ Status Purge(Environment& environment, const StreamPurgeOptions& options) {
   return OkStatus();
 }
 
-int Ended(const Status& status) {
-  if (!status.ok()) PrintError(status);
-  return ExitCodeFor(status.code());
-}
-
 }  // namespace
 
 int RunStreamGrow(Environment& environment, const StreamGrowOptions& options) {

@@ -42,9 +42,7 @@ Status Trim(Environment& environment, const TrimOptions& options) {
 }  // namespace
 
 int RunTrim(Environment& environment, const TrimOptions& options) {
-  const Status status = Trim(environment, options);
-  if (!status.ok()) PrintError(status);
-  return ExitCodeFor(status.code());
+  return Ended(Trim(environment, options));
 }
 
 }  // namespace lakestream
