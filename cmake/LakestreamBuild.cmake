@@ -128,6 +128,13 @@ function(lakestream_library name)
   endif()
 endfunction()
 
+# lakestream_preloaded(NAME SOURCES...): a library for LD_PRELOAD. Without sanitizers, as programs of the system load it too.
+function(lakestream_preloaded name)
+  add_library(${name} MODULE ${ARGN})
+  target_compile_options(${name} PRIVATE -fno-sanitize=all)
+  target_link_options(${name} PRIVATE -fno-sanitize=all)
+endfunction()
+
 # lakestream_runs(TARGETS...): the tests of this folder start these programs of other folders, so that building the
 # folder builds them too.
 function(lakestream_runs)

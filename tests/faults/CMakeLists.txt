@@ -3,7 +3,7 @@ find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 lakestream_runs(lakestream)
 
-add_library(fault_clock MODULE shifted_clock.cc)
+lakestream_preloaded(fault_clock shifted_clock.cc)
 
 # With sanitizers each life of a process takes several times as long.
 set(flips 300)

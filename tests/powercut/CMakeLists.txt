@@ -3,7 +3,7 @@ find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 lakestream_runs(lakestream)
 
-add_library(powercut_recorder MODULE recorder.cc)
+lakestream_preloaded(powercut_recorder recorder.cc)
 target_link_libraries(powercut_recorder PRIVATE ${CMAKE_DL_LIBS})
 
 # With sanitizers each life of a process takes several times as long.
