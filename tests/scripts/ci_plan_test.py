@@ -54,7 +54,7 @@ class Units(unittest.TestCase):
 class WhatTestsStart(unittest.TestCase):
     """A folder is built by itself, so it must name the programs of other folders that its tests start."""
 
-    OWN = re.compile(r"(?:add_executable|add_library|lakestream_library)\s*\(\s*([\w-]+)")
+    OWN = re.compile(r"(?:add_executable|add_library|lakestream_library|lakestream_preloaded)\s*\(\s*([\w-]+)")
     RUNS = re.compile(r"lakestream_runs\s*\(([^)]*)\)")
     STARTS = re.compile(r"\$<TARGET_FILE:([\w-]+)>")
 
