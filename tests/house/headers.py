@@ -1,36 +1,60 @@
 #!/usr/bin/env python3
-"""Compiles each header alone: headers.py --root TREE --compiler PROGRAM. Headers with a .cc of their name are left
-out: it includes them first (house.py sees to that), so the build shows it. Exits with 1 when one needs another."""
+"""Compiles each header alone: headers.py --root TREE --compiler PROGRAM. Exits with 1 when one needs another."""
 
 import argparse
 import concurrent.futures
 import os
+import re
 import subprocess
 import sys
+import tempfile
 
 import house
 
-
-def list_headers(root):
-    paths = set(house.list_files(root))
-    return sorted(p for p in paths if p.endswith('.h')
-                  and not (p.startswith('src/') and p[:-2] + '.cc' in paths))
+INCLUDE_FOLDERS = ('.', 'include', 'src')
+# Most of the time goes into these, the largest first. A header gets one of them precompiled only if it includes it anyway.
+COMMON = ('src/meta/metadata_store.h', 'src/runtime/runtime.h', 'include/lakestream/task.h', 'include/lakestream/status.h')
 
 
-def compile_alone(root, compiler, path):
-    """What the compiler says against the header, or nothing."""
-    command = [compiler, '-std=c++20', '-fsyntax-only', '-Wall', '-Wextra', '-I', root, '-I', os.path.join(root, 'include'),
-               '-I', os.path.join(root, 'src'), '-x', 'c++', '-']
-    done = subprocess.run(command, input=f'#include "{os.path.join(root, path)}"\n', capture_output=True, text=True)
-    return done.stderr if done.returncode != 0 else ''
+def included_by(root, path):
+    """The project's headers that it includes, also through others."""
+    found = set()
+    unread = [path]
+    while unread:
+        with open(os.path.join(root, unread.pop()), encoding='utf-8') as file:
+            names = re.findall(r'^#include "(.+?)"', file.read(), re.MULTILINE)
+        places = {os.path.normpath(os.path.join(folder, name)) for name in names for folder in INCLUDE_FOLDERS}
+        new = {place for place in places - found if os.path.isfile(os.path.join(root, place))}
+        found |= new
+        unread += new
+    return found
 
 
 def check(root, compiler, jobs):
     """(number of headers, [(path, what is wrong)])."""
-    headers = list_headers(root)
-    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        answers = pool.map(lambda path: compile_alone(root, compiler, path), headers)
-        return len(headers), [(path, answer) for path, answer in zip(headers, answers) if answer]
+    headers = sorted(path for path in house.list_files(root) if path.endswith('.h'))
+    command = [compiler, '-std=c++20', '-Wall', '-Wextra', *(f'-I{os.path.join(root, name)}' for name in INCLUDE_FOLDERS)]
+
+    with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        def includer_of(path):
+            name = os.path.join(folder, path.replace('/', '-'))
+            with open(name, 'w', encoding='utf-8') as file:
+                file.write(f'#include "{os.path.abspath(os.path.join(root, path))}"\n')
+            return name
+
+        def compile_alone(path):
+            """What the compiler says against the header, or nothing."""
+            included = included_by(root, path)
+            first = next((['-include', includers[common]] for common in COMMON if common in included), [])
+            options = ['-x', 'c++-header'] if path in COMMON else [*first, '-fsyntax-only', '-x', 'c++']
+            done = subprocess.run([*command, *options, includers[path]], capture_output=True, text=True)
+            return done.stderr if done.returncode != 0 else ''
+
+        includers = {path: includer_of(path) for path in headers}
+        wrong = []
+        for paths in ([path for path in headers if path in COMMON], [path for path in headers if path not in COMMON]):
+            wrong += [(path, answer) for path, answer in zip(paths, pool.map(compile_alone, paths)) if answer]
+    return len(headers), wrong
 
 
 def main():

@@ -415,13 +415,18 @@ class Headers(Tree):
     def test_a_header_that_needs_another_before_it(self):
         self.write('include/lakestream/a.h', '#pragma once\n#include <string>\ninline std::string A() { return {}; }\n')
         self.write('src/base/good.h', '#pragma once\n#include "lakestream/a.h"\ninline std::string B() { return A(); }\n')
-        self.write('src/base/own.h', '#pragma once\nint own(std::string);\n')
-        self.write('src/base/own.cc', '#include "base/own.h"\n')  # the build shows this one
         self.assertEqual(self.check(), [])
         self.write('src/base/bad.h', '#pragma once\ninline std::string C() { return {}; }\n')
         (path, message), = self.check()
         self.assertEqual(path, 'src/base/bad.h')
         self.assertIn('bad.h:2', message)
+
+    def test_neither_a_precompiled_header_nor_a_source_file_hides_it(self):
+        self.write('include/lakestream/status.h', '#pragma once\nstruct Status {};\n')
+        self.write('src/base/good.h', '#pragma once\n#include "lakestream/status.h"\nStatus Good();\n')
+        self.write('src/base/bad.h', '#pragma once\nStatus Bad();\n')
+        self.write('src/base/bad.cc', '#include "base/bad.h"\n')
+        self.assertEqual([path for path, _ in self.check()], ['src/base/bad.h'])
 
 
 class Shape(Tree):

@@ -43,7 +43,7 @@ def _inside_function(frame):
 
 
 def _check_own_header(path, source, files):
-    """A .cc includes its own header first, which shows that the header stands alone."""
+    """A .cc includes its own header first."""
     if not path.startswith('src/') or not path.endswith('.cc'):
         return
     header = path[:-3] + '.h'
@@ -52,7 +52,7 @@ def _check_own_header(path, source, files):
     includes = source.includes()
     if not includes or includes[0][2] not in (header[len('src/'):], os.path.basename(header)):
         yield path, includes[0][0] if includes else 1, 'own-header', \
-            f'include {header[len("src/"):]} first: that shows that it needs nothing before it'
+            f'include {header[len("src/"):]} first, as every other source file does'
 
 
 def check_texts(texts):
