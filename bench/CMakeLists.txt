@@ -10,7 +10,6 @@ lakestream_library(bench
     log_compactor log_deployment log_fsck log_gc log_lease log_reader log_writer
   PRIVATE_DEPS meta_lmdb meta_memory meta_wrap objstore_local objstore_memory objstore_wrap
     parquet_plain_arrow parquet_writer fmt::fmt)
-lakestream_unity(lakestream_bench)
 target_include_directories(lakestream_bench PUBLIC ${CMAKE_SOURCE_DIR})
 set_source_files_properties(surroundings.cc PROPERTIES
   COMPILE_DEFINITIONS "LAKESTREAM_VERSION=\"${PROJECT_VERSION}\";LAKESTREAM_LMDB_VERSION=\"${LMDB_VERSION}\"")
