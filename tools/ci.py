@@ -128,7 +128,7 @@ class Driver:
         left = (OPTIONAL_BUDGET if optional else HARD_LIMIT) - self.elapsed()
         if optional and left < WORTH_STARTING:
             raise OutOfTime()
-        print("+", " ".join(command), flush=True)
+        print(f"+ {' '.join(command)}\n", end="", flush=True)  # one write: other threads print too
         expired = threading.Event()
         output = []
         with COMMANDS.start(
@@ -195,6 +195,8 @@ class Driver:
                    "--timeout", TEST_TIMEOUT, "--no-tests=error", "--output-junit", str(report)]  # fmt: skip
         if label:
             command += ["-L", f"^{label}$"]
+        if preset in COMPARED:
+            command += ["-E", r"^sim\.seeds$"]  # there it is one seed of each scenario; compare_traces runs a fresh one
         if preset != "release":
             command = fixed_addresses() + command
         try:
@@ -273,27 +275,30 @@ class Driver:
         part = Part("traces")
         self.parts.append(part)
 
-        def hashes_of(preset, seed):
+        def hashes_of(preset, seed, *options):
             prefix = fixed_addresses() if preset != "release" else []
-            command = prefix + [f"build/{preset}/bin/lakestream-sim", "--seed", str(seed), "--hashes"]
-            status, output = self.run(command, env=sanitizer_environment(preset))
-            hashes = set(re.findall(r"^(\w+) \d+ ([0-9a-f]{16})$", output, re.MULTILINE))
+            command = prefix + [f"build/{preset}/bin/lakestream-sim", "--seed", str(seed), "--hashes", *options]
+            status, output = self.run(command, env=sanitizer_environment(preset), shown=False)
+            hashes = dict(re.findall(r"^(\w+) \d+ ([0-9a-f]{16})$", output, re.MULTILINE))
             if status != 0 or not hashes:
-                raise Failed(f"seed {seed} failed in the simulator, or gave no traces: {preset}")
+                raise Failed(f"seed {seed} failed in the simulator, or gave no traces: {preset}\n{output}")
             return hashes
-
-        def compare(preset, seed):
-            expected = hashes_of("release", seed)
-            if others := sorted({scenario for scenario, _ in expected ^ hashes_of(preset, seed)}):
-                raise Failed(f"seed {seed} gives other traces in {preset} than in release: {' '.join(others)}")
-            return f"{preset}: seed {seed} of {len(expected)} scenarios, as in release"
 
         for preset in COMPARED:
             self.build(part, preset, "lakestream-sim")
         began = time.time()
         try:
-            with threads(len(COMPARED)) as pool:
-                part.notes += pool.map(compare, COMPARED, itertools.count(first))
+            seeds = dict(zip(COMPARED, itertools.count(first)))
+            expected = {preset: hashes_of("release", seed) for preset, seed in seeds.items()}
+            # A process for each run, so that no processor idles: one seed may take three times as long as another.
+            with threads(int(JOBS)) as pool:
+                runs = {(preset, scenario): pool.submit(hashes_of, preset, seed, "--scenario", scenario)
+                        for preset, seed in seeds.items() for scenario in expected[preset]}  # fmt: skip
+                for (preset, scenario), run in runs.items():
+                    if run.result().get(scenario) != expected[preset][scenario]:
+                        raise Failed(f"seed {seeds[preset]} gives another trace in {preset} than in release: {scenario}")
+            for preset, seed in seeds.items():
+                part.notes.append(f"{preset}: seed {seed} of {len(expected[preset])} scenarios, as in release")
         finally:
             part.test_seconds += time.time() - began
 

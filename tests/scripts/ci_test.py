@@ -218,7 +218,7 @@ class Traces(unittest.TestCase):
         driver = ci.Driver(strict=True, allowed_skips=[])
         driver.started -= ci.OPTIONAL_BUDGET
         driver.build = lambda part, preset, target: None
-        driver.run = lambda command, env: of_clang if "build/clang/bin/lakestream-sim" in command else (0, self.SAME)
+        driver.run = lambda command, **_: of_clang if "build/clang/bin/lakestream-sim" in command else (0, self.SAME)
         driver.compare_traces(7)
         return driver.parts[0].notes
 
