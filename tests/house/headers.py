@@ -4,35 +4,25 @@
 import argparse
 import concurrent.futures
 import os
-import re
+import pathlib
 import subprocess
 import sys
 import tempfile
 
 import house
+import rules_includes
+from source import Source
 
 INCLUDE_FOLDERS = ('.', 'include', 'src')
 # Most of the time goes into these, the largest first. A header gets one of them precompiled only if it includes it anyway.
 COMMON = ('src/meta/metadata_store.h', 'src/runtime/runtime.h', 'include/lakestream/task.h', 'include/lakestream/status.h')
 
 
-def included_by(root, path):
-    """The project's headers that it includes, also through others."""
-    found = set()
-    unread = [path]
-    while unread:
-        with open(os.path.join(root, unread.pop()), encoding='utf-8') as file:
-            names = re.findall(r'^#include "(.+?)"', file.read(), re.MULTILINE)
-        places = {os.path.normpath(os.path.join(folder, name)) for name in names for folder in INCLUDE_FOLDERS}
-        new = {place for place in places - found if os.path.isfile(os.path.join(root, place))}
-        found |= new
-        unread += new
-    return found
-
-
 def check(root, compiler, jobs):
     """(number of headers, [(path, what is wrong)])."""
     headers = sorted(path for path in house.list_files(root) if path.endswith('.h'))
+    sources = {path: Source(path, pathlib.Path(root, path).read_text(encoding='utf-8')) for path in headers}
+    graph = rules_includes.build_graph(sources)
     command = [compiler, '-std=c++20', '-Wall', '-Wextra', *(f'-I{os.path.join(root, name)}' for name in INCLUDE_FOLDERS)]
 
     with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(jobs) as pool:
@@ -44,7 +34,7 @@ def check(root, compiler, jobs):
 
         def compile_alone(path):
             """What the compiler says against the header, or nothing."""
-            included = included_by(root, path)
+            included = rules_includes.reached(path, sources, graph)
             first = next((['-include', includers[common]] for common in COMMON if common in included), [])
             options = ['-x', 'c++-header'] if path in COMMON else [*first, '-fsyntax-only', '-x', 'c++']
             done = subprocess.run([*command, *options, includers[path]], capture_output=True, text=True)

@@ -424,7 +424,7 @@ class Headers(Tree):
     def test_neither_a_precompiled_header_nor_a_source_file_hides_it(self):
         self.write('include/lakestream/status.h', '#pragma once\nstruct Status {};\n')
         self.write('src/base/good.h', '#pragma once\n#include "lakestream/status.h"\nStatus Good();\n')
-        self.write('src/base/bad.h', '#pragma once\nStatus Bad();\n')
+        self.write('src/base/bad.h', '#pragma once\n/*\n#include "lakestream/status.h"\n*/\nStatus Bad();\n')
         self.write('src/base/bad.cc', '#include "base/bad.h"\n')
         self.assertEqual([path for path, _ in self.check()], ['src/base/bad.h'])
 
