@@ -195,8 +195,6 @@ class Driver:
                    "--timeout", TEST_TIMEOUT, "--no-tests=error", "--output-junit", str(report)]  # fmt: skip
         if label:
             command += ["-L", f"^{label}$"]
-        if preset in COMPARED:
-            command += ["-E", r"^sim\.seeds$"]  # there it is one seed of each scenario; compare_traces runs a fresh one
         if preset != "release":
             command = fixed_addresses() + command
         try:
