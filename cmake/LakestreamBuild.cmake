@@ -79,12 +79,10 @@ if(LAKESTREAM_TESTS)
   target_compile_options(precompiled_test PRIVATE "$<$<CONFIG:Release>:-Og;-g0;-Wno-maybe-uninitialized>")
 endif()
 
-# lakestream_precompiled(TARGET std|test): compiled with these headers and their options, where the build has them.
+# lakestream_precompiled(TARGET std|test): compiled with these headers and their options.
 function(lakestream_precompiled target kind)
-  if(TARGET precompiled_${kind})
-    target_precompile_headers(${target} REUSE_FROM precompiled_${kind})
-    target_compile_options(${target} PRIVATE $<TARGET_PROPERTY:precompiled_${kind},COMPILE_OPTIONS>)
-  endif()
+  target_precompile_headers(${target} REUSE_FROM precompiled_${kind})
+  target_compile_options(${target} PRIVATE $<TARGET_PROPERTY:precompiled_${kind},COMPILE_OPTIONS>)
 endfunction()
 
 # Names with "::" or "/" are taken as they are; a bare name is one of the project's own folders.
