@@ -46,4 +46,10 @@ if(LAKESTREAM_TESTS)
     set_tests_properties(sim.twice sim.day sim.day_with_a_stuck_log PROPERTIES TIMEOUT 300)
   endif()
   set_tests_properties(sim.seeds PROPERTIES TIMEOUT 300)
+  # What would try nothing, or write nothing, must not look like success.
+  foreach(wrong seeds=9..1 minutes=0 operations=-1 trace=/dev/null/file space=/dev/null/file)
+    string(REGEX MATCH "^[a-z]+" option ${wrong})
+    add_test(NAME sim.refuses_${option}
+      COMMAND sh -c "\"$0\" --scenario appends --${wrong}; test $? = 2" $<TARGET_FILE:lakestream-sim>)
+  endforeach()
 endif()

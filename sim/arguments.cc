@@ -83,8 +83,11 @@ Result<std::optional<Arguments>> ParseArguments(int argc, const char* const* arg
     } else {
       wrong = CheckNumber(seeds.substr(0, dots), arguments.first);
       if (wrong.empty()) wrong = CheckNumber(seeds.substr(dots + 2), arguments.last);
+      if (wrong.empty() && arguments.last < arguments.first) wrong = "--seeds " + seeds + " holds no seed";
     }
   }
+  if (arguments.minutes && *arguments.minutes < 1) wrong = "--minutes is at least 1";
+  if (operations < 0) wrong = "--operations is at least 0";
   if (!faults.empty()) {
     arguments.run.troubles = 0;
     for (const std::string& name : faults) {

@@ -151,6 +151,11 @@ int Main(int argc, const char* const* argv) {
     const Mutant& mutant = *FindMutant(arguments.mutant);
     return Print(mutant, Try(mutant)) ? 0 : 1;
   }
+  for (const std::string& path : {arguments.trace, arguments.space}) {
+    if (path.empty() || std::ofstream(path)) continue;
+    fmt::print(stderr, "lakestream-sim: cannot write \"{}\"\n", path);
+    return 2;
+  }
   std::vector<const Scenario*> scenarios;
   for (const Scenario& scenario : AllScenarios()) {
     const bool asked = arguments.scenario.empty() ? !scenario.by_name : arguments.scenario == scenario.name;
