@@ -31,8 +31,14 @@ std::optional<std::string> Environment::ConfigFile() const {
   return std::nullopt;
 }
 
-Result<Deployment*> Environment::Open(bool create) {
+Result<DeploymentOptions> Environment::Locate() const {
   LS_ASSIGN(DeploymentOptions located, ResolveDeployment(options_.deployment));
+  if (adjust_) adjust_(located);
+  return located;
+}
+
+Result<Deployment*> Environment::Open(bool create) {
+  LS_ASSIGN(DeploymentOptions located, Locate());
   LS_ASSIGN(Deployment * deployment, Open(std::move(located), create));
   // Maintenance decodes version 3 only, and would report legacy records as corrupt before its first write is refused.
   if (deployment->record().format_version == kFormatVersion) return deployment;
@@ -41,20 +47,19 @@ Result<Deployment*> Environment::Open(bool create) {
 }
 
 Result<Deployment*> Environment::OpenToRead() {
-  LS_ASSIGN(DeploymentOptions located, ResolveDeployment(options_.deployment));
+  LS_ASSIGN(DeploymentOptions located, Locate());
   located.read_only = true;
   return Open(std::move(located), false);
 }
 
 Result<Deployment*> Environment::OpenUnchecked() {
-  LS_ASSIGN(DeploymentOptions located, ResolveDeployment(options_.deployment));
+  LS_ASSIGN(DeploymentOptions located, Locate());
   located.check_metadata = false;
   located.read_only = true;
   return Open(std::move(located), false);
 }
 
 Result<Deployment*> Environment::Open(DeploymentOptions located, bool create) {
-  if (adjust_) adjust_(located);
   located.create = false;
   Result<std::unique_ptr<Deployment>> opened = Wait(Deployment::Open(runtime_, located));
   if (!opened.ok() && opened.status().code() == StatusCode::kNotFound) {

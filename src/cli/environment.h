@@ -38,6 +38,9 @@ class Environment {
   /// Has `adjust` applied to the configuration when the deployment is opened.
   void AdjustOptions(std::function<void(DeploymentOptions&)> adjust) { adjust_ = std::move(adjust); }
 
+  /// Reads the configuration and applies the adjustments, without opening anything.
+  Result<DeploymentOptions> Locate() const;
+
   /// Opens the deployment; it stays open until Close. With `create`, it is made where there is none.
   /// Errors: not_found names the place and says what makes a deployment there.
   Result<Deployment*> Open(bool create);

@@ -78,6 +78,13 @@ Status TakeOwnership(JsonFields& fields, DeploymentRecord& r) {
 
 }  // namespace
 
+Status CheckMaintenance(const DeploymentRecord& record) {
+  if (record.maintenance) return OkStatus();
+  return PermissionDenied(
+      "compaction, trimming and deletion are turned off in this adopted deployment; stop Ursa's compaction service, "
+      "then run \"lakestream adopt --maintenance on\"");
+}
+
 Result<std::string> EncodeDeploymentRecord(const DeploymentRecord& r) {
   if (r.format_version != kFormatVersion) {
     return InvalidArgument("format version is not written by this release").With("version", r.format_version);
@@ -98,6 +105,10 @@ Result<std::string> EncodeDeploymentRecord(const DeploymentRecord& r) {
   }
   if (!r.owner_id.empty()) json.Add("owner_id", JsonValue::String(r.owner_id));
   if (r.moving) json.Add("moving", JsonValue::Bool(true));
+  if (r.settle_time_ms) json.Add("settle_time_ms", JsonValue::Int(*r.settle_time_ms));
+  if (r.adopted) json.Add("adopted", JsonValue::Bool(true));
+  if (!r.maintenance) json.Add("maintenance", JsonValue::Bool(false));
+  if (r.separate_catalog) json.Add("separate_catalog", JsonValue::Bool(true));
   for (const JsonMember& member : r.unknown) json.Add(member.name, member.value);
   std::string text = DumpJson(json);
   const Result<DeploymentRecord> again = DecodeDeploymentRecord(text);
@@ -129,6 +140,10 @@ Result<DeploymentRecord> DecodeDeploymentRecord(std::string_view value) {
   LS_ASSIGN(std::optional<std::string> family, fields.TakeOptionalString("compactor_family"));
   if (family) r.compactor_family = std::move(*family);
   LS_TRY(TakeOwnership(fields, r));
+  LS_ASSIGN(r.settle_time_ms, fields.TakeOptionalInt("settle_time_ms", 0, kMaxMillis));
+  LS_ASSIGN(r.adopted, fields.TakeOptionalBool("adopted", false));
+  LS_ASSIGN(r.maintenance, fields.TakeOptionalBool("maintenance", true));
+  LS_ASSIGN(r.separate_catalog, fields.TakeOptionalBool("separate_catalog", false));
   r.unknown = fields.TakeRest();
   LS_TRY(CheckRecord(r));
   return r;

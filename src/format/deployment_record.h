@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,9 +40,18 @@ struct DeploymentRecord {
   RootState root_state = RootState::kUnmarked;
   std::string owner_id;  ///< the UUID in the names of the owner markers; empty exactly for kUnmarked
   bool moving = false;   ///< the objects are being moved to other roots; nothing may be written
+  /// How long a writer may search for an append whose outcome is unknown, and maintenance must leave it visible.
+  /// Absent where the metadata store has no unknown outcomes.
+  std::optional<std::int64_t> settle_time_ms;
+  bool adopted = false;           ///< created by another implementation
+  bool maintenance = true;        ///< false: nothing may be compacted, trimmed or deleted
+  bool separate_catalog = false;  ///< the stream catalog is in another metadata store
   std::vector<JsonMember> unknown;            ///< fields of later releases; kept and written last
   friend bool operator==(const DeploymentRecord&, const DeploymentRecord&) = default;
 };
+
+/// Fails with permission_denied if maintenance is turned off.
+Status CheckMaintenance(const DeploymentRecord& record);
 
 /// Errors: invalid_argument for values out of range.
 Result<std::string> EncodeDeploymentRecord(const DeploymentRecord& record);

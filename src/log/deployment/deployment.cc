@@ -82,6 +82,7 @@ Status Deployment::Parts::StartEngine() {
   writer_options.times.grace = std::chrono::milliseconds(record.grace_ms);
   writer_options.times.publish_deadline = std::chrono::milliseconds(record.publish_deadline_ms);
   writer_options.times.index_deadline = std::chrono::milliseconds(record.index_deadline_ms);
+  if (record.settle_time_ms) writer_options.settle_time = std::chrono::milliseconds(*record.settle_time_ms);
   options.times = writer_options.times;
   options.reader.format_version = record.format_version;
   writer_options.embedded_names = stores->urls().wal.kind == StoreUrl::Kind::kFile;
@@ -140,6 +141,8 @@ LogWriter& Deployment::writer() { return *parts_->writer; }
 LogReader& Deployment::reader() { return *parts_->reader; }
 LeaseKeeper& Deployment::leases() { return *parts_->leases; }
 
+Status Deployment::CheckMaintenanceAllowed() const { return CheckMaintenance(record()); }
+
 CompactorOptions Deployment::DefaultCompactorOptions() const {
   CompactorOptions options;
   // A writer that never gets an unknown answer never looks for one.
@@ -193,6 +196,7 @@ std::unique_ptr<Collector> Deployment::MakeCollector(CollectorOptions options) {
 const std::string& Deployment::id() const { return record().deployment_id; }
 const DeploymentRecord& Deployment::record() const { return parts_->stores->record(); }
 const DeploymentOptions& Deployment::options() const { return parts_->options; }
+bool Deployment::distributed() const { return parts_->stores->urls().metadata.kind == StoreUrl::Kind::kOxia; }
 
 DeploymentStats Deployment::stats() const {
   DeploymentStats stats;
@@ -218,6 +222,7 @@ Task<Result<std::uint64_t>> Deployment::VerifyMetadata(OpContext context) {
 }
 
 MetadataStore& Deployment::metadata() { return parts_->stores->metadata(); }
+MetadataStore& Deployment::sessions() { return *parts_->sessions; }
 ObjectStore& Deployment::wal() { return parts_->stores->wal().access.retrying(); }
 ObjectStore& Deployment::compacted() { return parts_->stores->compacted().access.retrying(); }
 LogHomes& Deployment::homes() { return *parts_->homes; }

@@ -57,6 +57,10 @@ class Deployment {
   LeaseKeeper& leases();
   Task<Result<SoftTrimOutcome>> SoftTrim(OpContext context, LogId log, Offset through);
 
+  /// Fails with permission_denied while compaction, trimming and deletion are turned off, as they are in an adopted
+  /// deployment until the operator turns them on. The stores refuse those changes too. Reflects the state at Open.
+  Status CheckMaintenanceAllowed() const;
+
   /// What suits this deployment: what a small range costs where its objects are, and its writers' settle_time.
   CompactorOptions DefaultCompactorOptions() const;
   /// A compactor of this deployment. Stop it, and let it go, before the deployment. Errors: precondition_failed (the
@@ -75,6 +79,8 @@ class Deployment {
   const std::string& id() const;  ///< the deployment's UUID
   const DeploymentRecord& record() const;
   const DeploymentOptions& options() const;  ///< with the times of the record
+  /// True if the metadata store is a cluster, so that processes on other machines may use the deployment.
+  bool distributed() const;
 
   /// Thread safety: any thread, until the deployment goes.
   DeploymentStats stats() const;
@@ -89,6 +95,8 @@ class Deployment {
 
   /// The stores beneath, for looking inside: what is written past the engine breaks its rules.
   MetadataStore& metadata();
+  /// metadata(), but OpenSession fails with fenced after a restore. Open sessions through this one.
+  MetadataStore& sessions();
   ObjectStore& wal();
   ObjectStore& compacted();
   LogHomes& homes();

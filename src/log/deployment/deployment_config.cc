@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <initializer_list>
+#include <map>
 #include <sstream>
 #include <utility>
 #include <variant>
@@ -159,6 +161,52 @@ Status FillRemote(const Reader& reader, const toml::table& table, RemoteOptions&
                       {"get_hedge_percent", &options.get_hedge_percent}});
 }
 
+Status FillOxia(const Reader& reader, const toml::table& table, OxiaConnectionOptions& options) {
+  if (const toml::node* token = table.get("token")) {
+    return reader.Fail("the token must not be in the configuration; use oxia.token_file or $LAKESTREAM_OXIA_TOKEN",
+                       "oxia.token", token->source().begin.line);
+  }
+  return reader.Fill(table, "oxia.",
+                     {{"tls", &options.tls},
+                      {"ca_file", &options.ca_file},
+                      {"cert_file", &options.cert_file},
+                      {"key_file", &options.key_file},
+                      {"server_name", &options.server_name},
+                      {"token_file", &options.token_file},
+                      {"connect_timeout", &options.connect_timeout},
+                      {"request_timeout", &options.request_timeout}});
+}
+
+/// TOML reads a dotted key as nested tables, so `a.b = 1` and `"a.b" = 1` must end up under the same name.
+Status FlattenGateway(const Reader& reader, const toml::table& table, const std::string& prefix,
+                      std::map<std::string, std::string>& properties) {
+  for (const auto& [key, node] : table) {
+    const std::string name = prefix + std::string(key.str());
+    const std::uint32_t line = node.source().begin.line;
+    std::string text;
+    if (const toml::table* nested = node.as_table()) {
+      LS_TRY(FlattenGateway(reader, *nested, name + ".", properties));
+      continue;
+    }
+    if (node.is_string()) {
+      text = node.as_string()->get();
+    } else if (node.is_integer()) {
+      text = std::to_string(node.as_integer()->get());
+    } else if (node.is_boolean()) {
+      text = node.as_boolean()->get() ? "true" : "false";
+    } else if (node.is_floating_point()) {
+      std::array<char, 32> digits{};
+      text.assign(digits.data(), std::to_chars(digits.begin(), digits.end(), node.as_floating_point()->get()).ptr);
+    } else {
+      return reader.Fail("value must be a string, a number, true or false", "gateway." + name, line);
+    }
+    if (!properties.emplace(name, std::move(text)).second) {
+      return reader.Fail("key is set twice", "gateway." + name, line);
+    }
+  }
+  return OkStatus();
+}
+
 void ApplyStoreDefaults(DeploymentOptions& options) {
   if (IsS3Url(options.wal_url)) options.writer = RemoteWriterOptions();
   if (IsS3Url(options.wal_url) || IsS3Url(options.compacted_url)) options.reader.read_ahead_bytes = kRemoteReadAhead;
@@ -195,10 +243,12 @@ Result<DeploymentOptions> ParseDeploymentConfig(std::string_view text, std::stri
                      {{"metadata", &options.metadata_url},
                       {"wal", &options.wal_url},
                       {"compacted", &options.compacted_url},
+                      {"catalog", &options.catalog_url},
+                      {"format_version", &options.format_version},
                       {"compactor_family", &options.compactor_family},
                       {"scratch", &options.scratch_directory},
                       {"read_only", &options.read_only}},
-                     {"times", "writer", "reader", "s3"}));
+                     {"times", "writer", "reader", "s3", "oxia", "gateway"}));
   ApplyStoreDefaults(options);
   if (const toml::table* times = root["times"].as_table()) {
     LS_TRY(reader.Fill(*times, "times.",
@@ -209,6 +259,10 @@ Result<DeploymentOptions> ParseDeploymentConfig(std::string_view text, std::stri
   if (const toml::table* writer = root["writer"].as_table()) LS_TRY(FillWriter(reader, *writer, options.writer));
   if (const toml::table* table = root["reader"].as_table()) LS_TRY(FillReader(reader, *table, options.reader));
   if (const toml::table* table = root["s3"].as_table()) LS_TRY(FillRemote(reader, *table, options.s3));
+  if (const toml::table* table = root["oxia"].as_table()) LS_TRY(FillOxia(reader, *table, options.oxia));
+  if (const toml::table* table = root["gateway"].as_table()) {
+    LS_TRY(FlattenGateway(reader, *table, "", options.gateway));
+  }
   const std::array<Field, 3> needed = {{{"metadata", &options.metadata_url},
                                         {"wal", &options.wal_url},
                                         {"compacted", &options.compacted_url}}};
@@ -230,6 +284,9 @@ Result<DeploymentOptions> ResolveDeployment(const std::string& name) {
   if (IsConfigFileName(name)) return LoadDeploymentConfig(name);
   if (name.starts_with("s3://")) {
     return InvalidArgument("a deployment on S3 needs a .toml configuration with metadata, wal and compacted URLs");
+  }
+  if (name.starts_with("oxia://")) {
+    return InvalidArgument("a deployment on Oxia needs a .toml configuration with metadata, wal and compacted URLs");
   }
   std::error_code error;
   if (std::filesystem::is_regular_file(name, error)) {

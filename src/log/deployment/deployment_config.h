@@ -39,6 +39,10 @@ Result<DeploymentOptions> ResolveDeployment(const std::string& name);
 ///   cache_bytes = "128MiB"
 ///   [s3]                         # the fields of RemoteOptions by their names
 ///   request_timeout = "6s"
+///   [oxia]                       # the fields of OxiaConnectionOptions by their names
+///   token_file = "/run/secrets/oxia"
+///   [gateway]                    # any scalar values, passed on as text
+///   num.partitions = 4
 ///
 /// Blocks. Errors: not_found (no file), unavailable (it cannot be read), invalid_argument (broken TOML, an
 /// unknown key, a bad value; key and line are named).

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "format/deployment_record.h"
@@ -17,12 +18,30 @@ struct RemoteOptions {
   int get_hedge_percent = 5;  ///< slow GETs that are sent twice, as a share of all; 0 disables hedging
 };
 
+/// How to connect to Oxia. Holds no secret: the bearer token is read from `token_file`, else from
+/// $LAKESTREAM_OXIA_TOKEN.
+struct OxiaConnectionOptions {
+  bool tls = false;         ///< implied by any of the next four
+  std::string ca_file;      ///< PEM; the system's trust store if empty
+  std::string cert_file;    ///< PEM client certificate, for mutual TLS
+  std::string key_file;     ///< its private key
+  std::string server_name;  ///< the name to expect in server certificates, if not the host's
+  std::string token_file;
+  Duration connect_timeout = std::chrono::seconds(8);  ///< for reaching the cluster when the deployment is opened
+  Duration request_timeout = std::chrono::seconds(30);
+};
+
 /// Where a deployment lives and how this process uses it.
 struct DeploymentOptions {
-  /// URLs: lmdb:///dir or memory: for the metadata; file:///dir, s3://bucket/prefix or memory: for the objects.
+  /// URLs: lmdb:///dir, oxia://host:port[,host:port]/namespace or memory: for the metadata; file:///dir,
+  /// s3://bucket/prefix or memory: for the objects.
   std::string metadata_url;
   std::string wal_url;
   std::string compacted_url;
+  /// A second oxia:// URL if the stream catalog is kept apart from the index, as Ursa allows.
+  std::string catalog_url;
+  /// The format version of a deployment that has no deployment record, because another implementation created it.
+  int format_version = kFormatVersion;
   /// For compaction's temporary files. By default the compacted root if it is local, else the metadata directory.
   std::string scratch_directory;
   bool create = false;         ///< create the deployment if there is none; any number of processes may race
@@ -33,6 +52,9 @@ struct DeploymentOptions {
   WriterOptions writer;                                          ///< its times are taken from the deployment record
   ReaderOptions reader;
   RemoteOptions s3;
+  OxiaConnectionOptions oxia;
+  /// The configuration's [gateway] table, not validated here. Nested keys are joined with dots.
+  std::map<std::string, std::string> gateway;
   /// Refuse appends to logs that the catalog has not registered. For callers that take log ids from users.
   bool require_registered_logs = false;
 };

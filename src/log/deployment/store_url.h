@@ -9,7 +9,7 @@ namespace lakestream {
 
 /// Where a store is. Local paths stand in URLs as they are, without escapes.
 struct StoreUrl {
-  enum class Kind { kMemory, kLmdb, kFile, kS3 };
+  enum class Kind { kMemory, kLmdb, kFile, kS3, kOxia };
   Kind kind = Kind::kMemory;
   std::string path;  ///< absolute and without "." and ".."; empty for kMemory; "/bucket/prefix" for kS3
   std::string s3_url = {};  ///< for kS3: the whole URL, with its options
