@@ -23,11 +23,10 @@ LAYERS = {
     'bindings': _BELOW_LOG | {'log', 'kafka'},
     'api': _BELOW_SERVER,
     'export': _BELOW_SERVER | {'api'},
-    'server': _BELOW_SERVER,
+    'server': _BELOW_SERVER | {'api', 'runtime/asio'},
     'bench': _BELOW_SERVER | {'api', 'export'},
     'cli': _BELOW_SERVER | {'api', 'export', 'server', 'runtime/asio', 'metrics'},
 }
-LAYERS['server'] = _BELOW_SERVER | {'runtime/asio'}
 
 # Each back end's headers and where they may be seen.
 BACK_ENDS = [

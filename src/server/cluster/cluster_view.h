@@ -1,0 +1,43 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lakestream/types.h"
+#include "server/core/endpoint.h"
+
+namespace lakestream::server {
+
+/// A live gateway.
+struct Node {
+  std::int32_t id = -1;
+  std::string zone;  ///< Kafka's rack; may be empty
+  std::vector<Endpoint> endpoints;
+
+  /// The advertised address for clients of this protocol, or null.
+  const Endpoint* EndpointFor(SecurityProtocol protocol) const;
+  friend bool operator==(const Node&, const Node&) = default;
+};
+
+/// The live gateways at one moment. Placement is by rendezvous hashing, so gateways with the same view agree, and a
+/// change moves only what belongs to the gateway that came or went. Views can differ for a moment: exclusive ownership
+/// also needs a claim in the metadata store. Each lookup returns null if there is no candidate.
+struct ClusterView {
+  std::vector<Node> nodes;    ///< ordered by ID
+  std::int32_t self_id = -1;  ///< -1 while this gateway is not a member
+
+  const Node* Find(std::int32_t id) const;
+  const Node* LeaderOf(LogId log) const;
+  /// The gateway in `zone` that serves reads of the log. It is the leader if that is in the zone.
+  const Node* ReplicaOf(LogId log, std::string_view zone) const;
+  const Node* CoordinatorOf(std::int64_t slot) const;
+  /// The distinct zones that are not empty, in order.
+  std::vector<std::string> Zones() const;
+
+  bool IsSelf(const Node* node) const { return node != nullptr && node->id == self_id; }
+  friend bool operator==(const ClusterView&, const ClusterView&) = default;
+};
+
+}  // namespace lakestream::server

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "lakestream/status.h"
+#include "lakestream/task.h"
+#include "meta/metadata_store.h"
+#include "runtime/runtime.h"
+#include "server/cluster/cluster_view.h"
+
+namespace lakestream::server {
+
+class Settings;
+
+/// This gateway's place in the cluster: an ephemeral record in the metadata store, and a view of the others' records.
+/// Thread safety: any thread.
+class Membership {
+ public:
+  Membership(Runtime& runtime, MetadataStore& metadata, Settings& settings);
+  ~Membership();
+
+  /// The latest view; never null. It is empty before Join, and keeps its last value while the store is unreachable.
+  std::shared_ptr<const ClusterView> view() const;
+  /// Calls `callback` after each change of the view, one call at a time and with no lock held. It must not block.
+  /// Register before Join; no call is made after Leave has returned.
+  void OnChange(std::function<void()> callback);
+  /// Reads the view now, for a caller that has reason to think that it is out of date. Rate-limited.
+  void RequestRefresh();
+
+  /// A live session for ephemeral records in `partition`. There is one per shard, shared by all services: do not close
+  /// it. If it is lost, the next call opens another. All are closed by Stop, after the services have stopped.
+  Task<Result<std::shared_ptr<MetadataSession>>> Session(OpContext context, Partition partition);
+  /// How long a remote store keeps the session of a silent gateway.
+  Duration session_timeout() const;
+
+  /// Registers this gateway under `node.id` or the lowest free ID. Errors: already_exists, and the store's.
+  Task<Status> Join(OpContext context, std::vector<Endpoint> endpoints);
+  /// Removes this gateway from the view and from the store.
+  Task<void> Leave(OpContext context);
+  Task<void> Stop(OpContext context);
+  /// ok while this gateway is a member and has recently read the store.
+  Status Health() const;
+
+ private:
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lakestream::server

@@ -1,0 +1,93 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "lakestream/buffer.h"
+#include "lakestream/task.h"
+#include "runtime/op_context.h"
+#include "server/core/authorizer.h"
+#include "server/core/endpoint.h"
+
+namespace lakestream::server {
+
+class RequestContext;
+
+/// What is known about one connection. Only a handler that has not called Proceed may change it.
+struct ClientSession {
+  std::uint64_t connection_id = 0;  ///< unique in this process
+  SecurityProtocol protocol = SecurityProtocol::kPlaintext;
+  std::string host;  ///< the client's IP address
+  std::int32_t port = 0;
+  /// "User:NAME"; after mutual TLS, NAME is the certificate's subject (RFC 2253).
+  std::string principal = "User:ANONYMOUS";
+  /// False on a SASL listener until a handler sets it. Until then, other requests than those registered with
+  /// ApiTraits::before_authentication close the connection.
+  bool authenticated = false;
+  std::shared_ptr<void> sasl_state;  ///< belongs to the SASL handlers
+  /// While set, frames have no Kafka header and go to this function (SaslHandshake v0). A result is sent as a frame.
+  std::function<Task<std::optional<Buffer>>(RequestContext&, Buffer)> raw_token_handler;
+};
+
+/// One request. It is valid until its handler returns.
+///
+/// A connection's requests are handled one at a time, in order, unless a handler calls Proceed.
+class RequestContext {
+ public:
+  RequestContext(ClientSession& session, const Authorizer* authorizer, OpContext op, std::function<void()> proceed)
+      : session_(session), authorizer_(authorizer), op_(std::move(op)), proceed_(std::move(proceed)) {}
+  RequestContext(const RequestContext&) = delete;
+  RequestContext& operator=(const RequestContext&) = delete;
+
+  std::int16_t version() const { return version_; }
+  /// Chosen by the client; empty if it sent none.
+  const std::string& client_id() const { return client_id_; }
+  ClientSession& session() const { return session_; }
+  /// Cancelled when the client disconnects or the gateway shuts down. It has no deadline. Use it for waits and reads,
+  /// not for writes that must finish: a client with acks=0 may disconnect right after its last request.
+  const OpContext& op() const { return op_; }
+
+  bool Allowed(AclOperation operation, ResourceType type, std::string_view name) const {
+    return authorizer_ == nullptr || authorizer_->Allowed(session_, operation, type, name);
+  }
+  bool AllowedOnCluster(AclOperation operation) const {
+    return Allowed(operation, ResourceType::kCluster, kClusterResource);
+  }
+  bool AllowedOnAny(AclOperation operation, ResourceType type) const {
+    return authorizer_ == nullptr || authorizer_->AllowedOnAny(session_, operation, type);
+  }
+  /// The bit set for an authorized_operations field of a topic, a group or the cluster.
+  std::int32_t AuthorizedOperations(ResourceType type, std::string_view name) const;
+
+  /// Lets the connection's next request start if it is of the same API. Responses are still sent in request order.
+  /// Call it without holding a lock.
+  void Proceed() {
+    if (proceed_) std::exchange(proceed_, nullptr)();
+  }
+  /// The handler's response is not sent (acks=0).
+  void SuppressResponse() { respond_ = false; }
+  /// Closes the connection after the responses up to this one. No further request is started.
+  void CloseConnection() { close_ = true; }
+  /// Keeps `resource` alive until the response has been written to the socket or dropped. For memory budgets.
+  void HoldUntilSent(std::shared_ptr<void> resource) { held_ = std::move(resource); }
+
+ private:
+  friend class Router;
+
+  ClientSession& session_;
+  const Authorizer* const authorizer_;
+  const OpContext op_;
+  std::function<void()> proceed_;
+  std::int16_t version_ = 0;
+  std::string client_id_;
+  bool respond_ = true;
+  bool close_ = false;
+  std::shared_ptr<void> held_;
+};
+
+}  // namespace lakestream::server

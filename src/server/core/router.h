@@ -1,0 +1,97 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kafka/protocol/codec.h"
+#include "lakestream/buffer.h"
+#include "lakestream/task.h"
+#include "runtime/runtime.h"
+#include "server/core/request_context.h"
+
+namespace lakestream::server {
+
+class MetricSink;
+
+struct ApiTraits {
+  bool before_authentication = false;
+  /// Served versions, where they are fewer than the codec's.
+  std::int16_t min_version = 0;
+  std::int16_t max_version = INT16_MAX;
+};
+
+/// What a request leaves for its connection to do.
+struct Reply {
+  std::vector<Buffer> frame;  ///< with its size prefix; empty if there is no response
+  bool close = false;
+  std::shared_ptr<void> held;  ///< released once the frame is sent
+};
+
+/// Decodes requests, calls their handlers and encodes the responses. It answers ApiVersions itself, with exactly what
+/// was added. Thread safety: Add and SetAuthorizer before the first request; the rest on any thread.
+class Router {
+ public:
+  template <class Request>
+  using Handler = std::function<Task<typename Request::Response>(RequestContext&, Request)>;
+
+  explicit Router(Runtime& runtime);
+  ~Router();
+
+  /// The handler is kept until the router is destroyed, so it may be a capturing lambda.
+  template <class Request>
+  void Add(Handler<Request> handler, ApiTraits traits = ApiTraits()) {
+    const Versions versions{Request::kMinVersion, Request::kMaxVersion, Request::kFirstFlexibleVersion};
+    AddRoute(Request::kApiKey, versions, traits,
+             [handler = std::move(handler)](RequestContext& context, Buffer body, kafka::protocol::Encoder& out) {
+               return Call<Request>(handler, context, std::move(body), out);
+             });
+  }
+  /// Without one, everything is allowed.
+  void SetAuthorizer(const Authorizer* authorizer) { authorizer_ = authorizer; }
+  const Authorizer* authorizer() const { return authorizer_; }
+  /// Reports a finalized feature in ApiVersions, such as "group.version".
+  void AddFeature(std::string name, std::int16_t level) { features_[std::move(name)] = level; }
+
+  /// Handles one frame, given without its size prefix.
+  Task<Reply> Handle(RequestContext& context, Buffer frame);
+  void Collect(MetricSink& sink) const;
+
+ private:
+  using Invoke = std::function<Task<Status>(RequestContext&, Buffer, kafka::protocol::Encoder&)>;
+  struct Versions {
+    int min;
+    int max;
+    int first_flexible;
+  };
+  struct Route;
+
+  template <class Request>
+  static Task<Status> Call(const Handler<Request>& handler, RequestContext& context, Buffer body,
+                           kafka::protocol::Encoder& out) {
+    Request request;
+    const Status decoded = kafka::protocol::Decode(std::move(body), context.version(), request);
+    if (!decoded.ok()) co_return decoded;
+    Task<typename Request::Response> call = handler(context, std::move(request));
+    const typename Request::Response response = co_await call;
+    kafka::protocol::Encode(response, context.version(), out);
+    co_return OkStatus();
+  }
+
+  void AddRoute(kafka::protocol::ApiKey key, Versions versions, ApiTraits traits, Invoke invoke);
+  void AddApiVersions();
+  Task<Status> Dispatch(RequestContext& context, Buffer frame, kafka::protocol::Encoder& out);
+
+  Runtime& runtime_;
+  const Authorizer* authorizer_ = nullptr;
+  std::map<std::int16_t, std::unique_ptr<Route>> routes_;
+  std::map<std::string, std::int16_t> features_;
+  std::atomic<std::int64_t> refused_ = 0;
+};
+
+}  // namespace lakestream::server
