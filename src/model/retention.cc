@@ -100,14 +100,21 @@ bool RetentionCut::TakeIf(RetentionReason reason, Offset end, std::int64_t cumul
   return true;
 }
 
+bool RetentionCut::NoteExpiry(bool taken, std::optional<std::int64_t> timestamp_ms) {
+  expires_ms_.reset();
+  if (!taken && rules_.ms && timestamp_ms) expires_ms_ = CheckedAdd(*timestamp_ms, *rules_.ms);
+  return taken;
+}
+
 bool RetentionCut::Take(const LogEntryHeader& entry) {
   const Sizes sizes{entry.cumulative_size - entry.entry_size, entry.cumulative_size};
-  return TakeIf(Judge(entry.end(), sizes, entry.timestamp_ms), entry.end(), entry.cumulative_size);
+  const bool taken = TakeIf(Judge(entry.end(), sizes, entry.timestamp_ms), entry.end(), entry.cumulative_size);
+  return NoteExpiry(taken, entry.timestamp_ms);
 }
 
 bool RetentionCut::TakeRecord(const IndexSpan& span, std::optional<std::int64_t> timestamp_ms) {
   const Sizes sizes{span.cumulative_size - span.bytes, span.cumulative_size};
-  return TakeIf(Judge(span.end, sizes, timestamp_ms), span.end, span.cumulative_size);
+  return NoteExpiry(TakeIf(Judge(span.end, sizes, timestamp_ms), span.end, span.cumulative_size), timestamp_ms);
 }
 
 bool RetentionCut::MayEnter(const IndexSpan& span, std::optional<std::int64_t> timestamp_ms) const {

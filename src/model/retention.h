@@ -69,6 +69,8 @@ class RetentionCut {
   std::optional<std::int64_t> size_before() const { return size_before_; }
   /// Of the last entry that goes.
   RetentionReason reason() const { return reason_; }
+  /// When the entry that stopped the cut expires; none without a time rule, or if nothing stopped it.
+  std::optional<std::int64_t> expires_ms() const { return expires_ms_; }
 
  private:
   /// Payload bytes before and up to the end of what is judged.
@@ -78,6 +80,7 @@ class RetentionCut {
   };
   RetentionReason Judge(Offset end, Sizes sizes, std::optional<std::int64_t> timestamp_ms) const;
   bool TakeIf(RetentionReason reason, Offset end, std::int64_t cumulative_size);
+  bool NoteExpiry(bool taken, std::optional<std::int64_t> timestamp_ms);
 
   const RetentionRules rules_;
   const Offset end_;
@@ -86,6 +89,7 @@ class RetentionCut {
   Offset keep_from_;
   std::optional<std::int64_t> size_before_;
   RetentionReason reason_ = RetentionReason::kNone;
+  std::optional<std::int64_t> expires_ms_;
 };
 
 /// Whether a RAW record below the trim marker has to stay for now: a writer whose answer was lost may look for it

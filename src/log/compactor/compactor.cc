@@ -42,6 +42,13 @@ Status CheckLogs(const std::vector<LogId>& logs) {
 
 }  // namespace
 
+CompactorOptions ForRemoteStore(CompactorOptions options) {
+  options.objects_ahead = 64;
+  options.upload_bytes = std::int64_t{96} << 20;
+  options.upload_files = 64;
+  return options;
+}
+
 std::string_view CompactionOutcomeName(CompactionOutcome::Kind kind) {
   constexpr std::array<std::string_view, 5> kNames = {"compacted", "trimmed", "nothing", "waiting", "stuck"};
   return kNames[static_cast<std::size_t>(kind)];

@@ -54,15 +54,13 @@ struct CompactorOptions {
   /// writing the files of one group.
   Duration step_deadline = std::chrono::minutes(5);
   Duration group_deadline = std::chrono::hours(4);
+  /// If a step takes this long and its metadata shard then does not respond within the same time, the pass skips that
+  /// shard's logs. 0: only `step_deadline` applies.
+  Duration shard_timeout = Duration::zero();
 };
 
 /// Widens the fetch and upload windows for a store such as S3, where each request takes 30 to 100 ms.
-inline CompactorOptions ForRemoteStore(CompactorOptions options) {
-  options.objects_ahead = 64;
-  options.upload_bytes = std::int64_t{96} << 20;
-  options.upload_files = 64;
-  return options;
-}
+CompactorOptions ForRemoteStore(CompactorOptions options);
 
 /// What a compactor works on. All of it outlives the compactor.
 struct CompactorParts {
@@ -122,7 +120,7 @@ struct CompactionTotals {
   std::int64_t nothing = 0;
   std::int64_t waiting = 0;
   std::int64_t stuck = 0;
-  std::int64_t left_alone = 0;  ///< stuck before, and not tried in this pass
+  std::int64_t left_alone = 0;  ///< not tried in this pass: stuck before, or on a shard that does not respond
   std::int64_t payload_bytes = 0;
   std::int64_t file_bytes = 0;
   std::int64_t objects_read = 0;

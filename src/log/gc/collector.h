@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,8 @@
 
 namespace lakestream {
 
+class SweepSchedule;
+
 struct CollectorOptions {
   Duration grace = std::chrono::hours(24);  ///< the deployment's own; greater than 0
   /// Names the boot whose time Clock::Boot tells, for a deployment whose processes all run in one; else empty. Waiting is
@@ -28,6 +31,9 @@ struct CollectorOptions {
   int lists_at_once = 1;         ///< hours of WAL objects listed side by side; at least 1
   /// For PassIfDue: all processes of a deployment together make one pass in this time. 0: every call makes a pass.
   Duration shared_interval = Duration::zero();
+  /// For PassIfDue: stretches that interval, up to a quarter of the grace, so that passes read no more metadata records
+  /// than this on average. 0: no limit.
+  int records_per_second = 0;
 };
 
 /// For a store such as S3, where listing is slow and billed. Set `grace` first.
@@ -139,6 +145,8 @@ class Collector {
   CollectorParts parts_;
   CollectorOptions options_;
   std::int64_t failed_pass_ = 0;  ///< the last one that PassIfDue started and did not finish
+  Duration paced_interval_{};     ///< what `records_per_second` asks for after the last pass
+  std::shared_ptr<SweepSchedule> sweeps_;  ///< of PassIfDue
 };
 
 }  // namespace lakestream

@@ -98,46 +98,57 @@ void AddTo(RetentionRound* sum, const RetentionRound& round) {
   sum->failed += round.failed;
 }
 
+Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<NamedLog> group, bool drain,
+                          CompactionTold told, CompactionRound& round) {
+  round.logs += static_cast<std::int64_t>(group.size());
+  std::vector<LogId> logs;
+  std::unordered_map<LogId, const NamedLog*> named;
+  for (const NamedLog& one : group) {
+    logs.push_back(one.log());
+    named.emplace(one.log(), &one);
+  }
+  while (!logs.empty()) {
+    std::vector<LogId> more;
+    const CompactionObserver observer = [&](const CompactionOutcome& outcome) {
+      if (HasMore(outcome)) more.push_back(outcome.log);
+      round.files += static_cast<std::int64_t>(outcome.files.size());
+      told(*named.at(outcome.log), outcome);
+    };
+    Task<Result<CompactionTotals>> pass = compactor.Pass(context, std::exchange(logs, std::vector<LogId>()), observer);
+    LS_CO_ASSIGN(const CompactionTotals totals, co_await pass);
+    Add(&round.totals, totals);
+    round.more = round.more || !more.empty();
+    if (drain) logs = std::move(more);
+  }
+  co_return OkStatus();
+}
+
 Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups groups, bool drain,
                         CompactionTold told, CompactionRound& round) {
   while (true) {
-    LS_CO_ASSIGN(const std::vector<NamedLog> group, co_await groups.Next(context));
+    LS_CO_ASSIGN(std::vector<NamedLog> group, co_await groups.Next(context));
     if (group.empty()) co_return OkStatus();
-    round.logs += static_cast<std::int64_t>(group.size());
-    std::vector<LogId> logs;
-    std::unordered_map<LogId, const NamedLog*> named;
-    for (const NamedLog& one : group) {
-      logs.push_back(one.log());
-      named.emplace(one.log(), &one);
-    }
-    while (!logs.empty()) {
-      std::vector<LogId> more;
-      const CompactionObserver observer = [&](const CompactionOutcome& outcome) {
-        if (HasMore(outcome)) more.push_back(outcome.log);
-        round.files += static_cast<std::int64_t>(outcome.files.size());
-        told(*named.at(outcome.log), outcome);
-      };
-      Task<Result<CompactionTotals>> pass = compactor.Pass(context, std::exchange(logs, std::vector<LogId>()), observer);
-      LS_CO_ASSIGN(const CompactionTotals totals, co_await pass);
-      Add(&round.totals, totals);
-      round.more = round.more || !more.empty();
-      if (drain) logs = std::move(more);
-    }
+    LS_CO_TRY(co_await CompactGroup(compactor, context, std::move(group), drain, told, round));
   }
+}
+
+Task<Status> RetainGroup(Retainer& retainer, OpContext context, std::vector<NamedLog> group, RetentionTold told,
+                         RetentionRound& round) {
+  const GroupRules rules(group, told, &round);
+  const RetentionObserver observer = [&](const RetentionOutcome& outcome) {
+    Count(outcome, &round);
+    const GroupRules::Of& of = rules.of(outcome.log);
+    told.log(*of.log, of.rules, outcome);
+  };
+  Task<Status> pass = retainer.Pass(std::move(context), rules.logs(), observer);
+  co_return co_await pass;
 }
 
 Task<Status> RetainAll(Retainer& retainer, OpContext context, LogGroups groups, RetentionTold told, RetentionRound& round) {
   while (true) {
-    LS_CO_ASSIGN(const std::vector<NamedLog> group, co_await groups.Next(context));
+    LS_CO_ASSIGN(std::vector<NamedLog> group, co_await groups.Next(context));
     if (group.empty()) co_return OkStatus();
-    const GroupRules rules(group, told, &round);
-    const RetentionObserver observer = [&](const RetentionOutcome& outcome) {
-      Count(outcome, &round);
-      const GroupRules::Of& of = rules.of(outcome.log);
-      told.log(*of.log, of.rules, outcome);
-    };
-    Task<Status> pass = retainer.Pass(context, rules.logs(), observer);
-    LS_CO_TRY(co_await pass);
+    LS_CO_TRY(co_await RetainGroup(retainer, context, std::move(group), told, round));
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <vector>
 
 #include "lakestream/status.h"
 #include "lakestream/task.h"
@@ -33,6 +34,9 @@ using CompactionTold = std::function<void(const NamedLog&, const CompactionOutco
 /// Compactor::Pass, with outcomes for the logs that were done. What is referred to outlives the task.
 Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups groups, bool drain,
                         CompactionTold told, CompactionRound& round);
+/// The same for one group.
+Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<NamedLog> group, bool drain,
+                          CompactionTold told, CompactionRound& round);
 
 struct RetentionRound {
   std::int64_t logs = 0;
@@ -57,5 +61,8 @@ struct RetentionTold {
 /// Errors: those of LogGroups::Next and Retainer::Pass, with outcomes for the logs that were done. What is referred to
 /// outlives the task.
 Task<Status> RetainAll(Retainer& retainer, OpContext context, LogGroups groups, RetentionTold told, RetentionRound& round);
+/// The same for one group.
+Task<Status> RetainGroup(Retainer& retainer, OpContext context, std::vector<NamedLog> group, RetentionTold told,
+                         RetentionRound& round);
 
 }  // namespace lakestream

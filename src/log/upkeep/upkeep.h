@@ -35,7 +35,7 @@ struct UpkeepStats {
   };
   std::vector<Job> jobs;
   CompactionRound compaction;        ///< the sum of all passes
-  std::int64_t compacted_logs = 0;   ///< that the last pass looked at
+  std::int64_t compacted_logs = 0;   ///< that this process is responsible for
   std::int64_t failing_logs = 0;     ///< whose last compaction failed
   std::int64_t pinned_bytes = 0;     ///< that they keep from being deleted
   RetentionRound retention;          ///< the sum of all passes
@@ -49,7 +49,7 @@ struct UpkeepStats {
 };
 
 /// What has to be done for a deployment again and again, each job by itself: a slow or failing one stops no other. Any
-/// number of processes may do it for one deployment. A line is logged for each pass (of level info where it did
+/// number of processes may do it for one deployment; they divide the logs among them. A line is logged for each pass (of level info where it did
 /// something, else debug), and a warning for each log that failed. Where compactors of another family work, it does not
 /// compact. Thread safety: any thread; Run once.
 class Upkeep {
