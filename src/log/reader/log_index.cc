@@ -277,6 +277,7 @@ Result<std::optional<LogEnds>> LogIndex::EndsOf(LogId log, const ReadAnswer* ans
   if (first == nullptr) return std::optional(ends);
   LS_ASSIGN(const IndexRecordPtr begin, Decode(*first));
   extent.first = std::max(begin->span.start, extent.trim_marker);
+  extent.stored_size = extent.cumulative_size - (begin->span.cumulative_size - begin->span.bytes);
   if (begin->span.end > extent.trim_marker) return std::optional(ends);
   *known_marker = extent.trim_marker;
   return std::optional<LogEnds>();

@@ -60,6 +60,7 @@ struct LogExtent {
   Offset trim_marker;                 ///< B; 0 where there is none
   std::int64_t cumulative_size = 0;   ///< payload bytes ever appended
   bool has_records = false;
+  std::int64_t stored_size = 0;       ///< payload bytes of the index records that end above the trim marker
 };
 
 /// One log of a call that reads or awaits several.
@@ -116,8 +117,8 @@ class LogReader {
 
   /// Reads several logs with one batch of lookups, and fetches what they need from a shared object together. Results
   /// are in the order of the targets, and earlier targets are served first. All entries together hold at most
-  /// `max_bytes`, except that the first entry of the call is always returned. The call itself fails only on invalid
-  /// arguments or if the batch of lookups fails.
+  /// `max_bytes`, except that the first entry of the call is always returned. A failed shard fails only its own
+  /// logs. The call itself fails only on invalid arguments or if the lookups of all logs fail.
   Task<Result<std::vector<TargetRead>>> ReadMany(OpContext context, std::vector<ReadTarget> targets,
                                                  std::int64_t max_bytes);
 

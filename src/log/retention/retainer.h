@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -81,6 +82,7 @@ struct RetentionOutcome {
   bool held = false;         ///< compacted files are trimmed, and stay while the deployment has a hold
   RetentionObstacle obstacle = RetentionObstacle::kNone;  ///< the first that applies
   Status status;             ///< kFailed
+  std::optional<std::int64_t> expires_ms;  ///< when the first kept entry expires; none if time alone trims nothing
 };
 std::string_view RetentionOutcomeName(RetentionOutcome::Kind kind);
 

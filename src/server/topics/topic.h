@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "kafka/protocol/uuid.h"
+#include "lakestream/stream.h"
+#include "lakestream/types.h"
+
+namespace lakestream::server {
+
+/// Every partition reports this leader epoch. All gateways read the same log, so there is no truncation to detect.
+inline constexpr std::int32_t kLeaderEpoch = 0;
+
+/// The topic configs that the gateway acts on, with the broker's defaults applied.
+struct TopicConfig {
+  std::int32_t max_message_bytes = 1'048'588;
+  bool log_append_time = false;  ///< message.timestamp.type
+  std::int64_t timestamp_before_max_ms = std::numeric_limits<std::int64_t>::max();
+  std::int64_t timestamp_after_max_ms = 3'600'000;
+  bool compact = false;  ///< cleanup.policy includes "compact", so records need keys
+  bool deletes = true;   ///< cleanup.policy includes "delete", or is empty
+};
+
+/// One incarnation of a topic at one revision. Immutable: a change makes a new object.
+struct Topic {
+  std::string name;
+  kafka::protocol::Uuid id;
+  std::string id_text;    ///< the ID as Kafka prints it: 22 characters of base64url
+  StreamMetadata stream;  ///< can be passed to StreamCatalog::OpenLog
+  TopicConfig config;
+
+  std::int32_t partitions() const { return static_cast<std::int32_t>(stream.logs.size()); }
+  /// Nothing if the topic has no such partition.
+  std::optional<LogId> LogOf(std::int32_t partition) const {
+    if (partition < 0 || partition >= partitions()) return std::nullopt;
+    return stream.logs[static_cast<std::size_t>(partition)];
+  }
+};
+
+using TopicPtr = std::shared_ptr<const Topic>;
+
+}  // namespace lakestream::server

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <memory>
+
+#include "server/core/service.h"
+#include "server/topics/time_index.h"
+#include "server/topics/topic_cache.h"
+
+namespace lakestream::server {
+
+/// Metadata and the admin APIs for topics and configs. It owns what other services know about topics, so it starts
+/// before them and stops after them.
+class TopicsService final : public Service {
+ public:
+  explicit TopicsService(GatewayContext& gateway);
+  ~TopicsService() override;
+
+  TopicCache& cache();
+  TimeIndex& time_index();
+
+  void Register(Router& router) override;
+  Task<Status> Start(OpContext context) override;
+  Task<void> Stop(OpContext context) override;
+  void Collect(MetricSink& sink) const override;
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lakestream::server
