@@ -10,6 +10,7 @@ lakestream_test(meta
 add_subdirectory(memory)
 add_subdirectory(testing)
 add_subdirectory(lmdb)
+add_subdirectory(oxia)
 add_subdirectory(wrap)
 
 lakestream_fuzz(metadata_keys DEPS meta)
