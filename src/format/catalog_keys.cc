@@ -98,12 +98,12 @@ std::string PartitionKeyOf(std::string_view ns, std::string_view name, std::int3
 }
 
 std::string LogNameOf(std::string_view ns, std::string_view name, std::int32_t partition) {
-  LS_INVARIANT(partition >= 0, "a partition is not negative");
+  LS_INVARIANT(partition >= 0, "partition must be non-negative");
   return Join({ns, "/", name, kPartitionMark, std::to_string(partition)});
 }
 
 std::string LogMappingNameOf(std::string_view ns, std::string_view name, std::int32_t partition) {
-  LS_INVARIANT(partition >= 0, "a partition is not negative");
+  LS_INVARIANT(partition >= 0, "partition must be non-negative");
   return Join({kMappingNames, ns, "/", name, kMappingMark, std::to_string(partition)});
 }
 

@@ -82,7 +82,7 @@ Result<ProvisioningState> TakeState(JsonFields& fields) {
     return ProvisioningState::kActive;
   }
   const auto it = std::find(kStates.begin(), kStates.end(), *name);
-  if (it == kStates.end()) return fields.Fail("state is unknown", "_provisioningState").With("value", *name);
+  if (it == kStates.end()) return fields.Fail("unknown state", "_provisioningState").With("value", *name);
   const auto state = static_cast<ProvisioningState>(it - kStates.begin());
   if (provisioning != (state != ProvisioningState::kActive)) {
     return fields.Fail("state and flag disagree", "_provisioningState").With("value", *name);
@@ -265,7 +265,7 @@ Result<StreamConfigRecord> DecodeStreamConfig(std::string_view value, std::strin
   LS_ASSIGN(r.metadata_source_generation, fields.TakeOptionalInt("_metadataSourceGeneration", 0));
   LS_ASSIGN(r.creation_kind, fields.TakeString("_creationKind"));
   if (r.creation_kind != kNativeCreate) {
-    return fields.Fail("stream was created in a way that is not known", "_creationKind")
+    return fields.Fail("unsupported stream creation kind", "_creationKind")
         .With("value", r.creation_kind);
   }
   LS_ASSIGN(r.state, TakeState(fields));
@@ -328,7 +328,7 @@ Result<LogMappingRecord> DecodeLogMapping(std::string_view value, std::string_vi
   LS_TRY(fields.TakeInt("version", 1, 1).status());
   LS_ASSIGN(const std::string state, fields.TakeString("state"));
   if (state != "ACTIVE" && state != "TOMBSTONE")
-    return fields.Fail("state is unknown", "state").With("value", state);
+    return fields.Fail("unknown state", "state").With("value", state);
   r.tombstone = state == "TOMBSTONE";
   LS_ASSIGN(const std::int64_t log, fields.TakeInt("streamId", r.tombstone ? -1 : 0));
   r.log = LogId(log);

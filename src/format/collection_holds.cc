@@ -67,7 +67,7 @@ Result<CollectionHolds> DecodeCollectionHolds(std::string_view value, std::strin
     if (item.kind != JsonValue::Kind::kObject) return fields.Fail("json field is not an object", kHolds);
     LS_ASSIGN(CollectionHold hold, TakeHold(JsonFields(item, object, "holds.")));
     if (!holds.holds.empty() && hold.name <= holds.holds.back().name) {
-      return fields.Fail("holds do not ascend", kHolds).With("value", hold.name);
+      return fields.Fail("holds are not in ascending order", kHolds).With("value", hold.name);
     }
     holds.holds.push_back(std::move(hold));
   }

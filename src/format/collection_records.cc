@@ -22,7 +22,7 @@ constexpr std::size_t kNumberDigits = 20;
 constexpr std::size_t kRecordDigits = 10;
 
 std::string Padded(std::int64_t number, std::size_t digits) {
-  LS_INVARIANT(number >= 0, "numbers of passes and records are not negative");
+  LS_INVARIANT(number >= 0, "pass and record numbers must be non-negative");
   const std::string text = std::to_string(number);
   return std::string(digits - std::min(digits, text.size()), '0') + text;
 }
@@ -46,7 +46,7 @@ KeyBounds Below(std::string_view family) {
 Result<BootStamp> TakeBoot(JsonFields fields) {
   BootStamp boot;
   LS_ASSIGN(boot.boot_id, fields.TakeString("id"));
-  if (boot.boot_id.empty()) return fields.Fail("a boot has no name", "id");
+  if (boot.boot_id.empty()) return fields.Fail("boot ID is empty", "id");
   LS_ASSIGN(boot.ms, fields.TakeInt("ms", 0));
   return boot;
 }
@@ -58,7 +58,7 @@ Result<CollectionCandidate> TakeCandidate(JsonFields fields) {
   const std::string_view root = std::string_view(candidate.object).substr(0, slash);
   const bool below = slash != std::string::npos && slash + 1 < candidate.object.size();
   if (!below || (root != "wal" && root != "compacted")) {
-    return fields.Fail("an object is below no root", "object").With("value", candidate.object);
+    return fields.Fail("object is not under a known root", "object").With("value", candidate.object);
   }
   LS_ASSIGN(candidate.bytes, fields.TakeInt("bytes", 0));
   LS_ASSIGN(candidate.since_ms, fields.TakeOptionalInt("since_ms", 0));
@@ -90,7 +90,7 @@ std::string EncodeCollectionMark(std::int64_t pass) { return std::to_string(pass
 Result<std::int64_t> DecodeCollectionMark(std::string_view value, std::string_view object) {
   const std::optional<std::int64_t> pass = ParseDecimal(value);
   if (pass) return *pass;
-  return Corrupt("a collector's mark is no number").With("object", object);
+  return Corrupt("collector mark is not a number").With("object", object);
 }
 
 std::string CollectionProbeName(std::string_view uuid) { return std::string(kProbes) + std::string(uuid); }
@@ -111,7 +111,7 @@ Result<CollectionPassRecord> DecodeCollectionPass(std::string_view value, std::s
   LS_ASSIGN(JsonFields fields, JsonFields::Parse(value, object));
   CollectionPassRecord record;
   LS_ASSIGN(record.collector, fields.TakeString("collector"));
-  if (record.collector.empty()) return fields.Fail("a collector has no name", "collector");
+  if (record.collector.empty()) return fields.Fail("collector name is empty", "collector");
   return record;
 }
 
@@ -178,7 +178,7 @@ Result<CollectionResultRecord> DecodeCollectionResult(std::string_view value, st
   record.records = static_cast<std::int32_t>(records);
   const std::int64_t room = records * static_cast<std::int64_t>(kMaxCandidatesOfRecord);
   if (record.candidates < records || record.candidates > room) {
-    return fields.Fail("candidates do not fit their records", "candidates").With("records", records);
+    return fields.Fail("candidate count does not match the record count", "candidates").With("records", records);
   }
   if (std::optional<JsonValue> boot = fields.Take("boot")) {
     if (boot->kind != JsonValue::Kind::kObject) return fields.Fail("json field is not an object", "boot");
@@ -229,14 +229,14 @@ Result<std::string> EncodeCandidates(const std::vector<CollectionCandidate>& can
 Result<std::vector<CollectionCandidate>> DecodeCandidates(std::string_view value, std::string_view object) {
   LS_ASSIGN(JsonFields fields, JsonFields::Parse(value, object));
   LS_ASSIGN(std::vector<JsonValue> items, fields.TakeArray("candidates"));
-  if (items.empty()) return fields.Fail("a record holds no candidates", "candidates");
-  if (items.size() > kMaxCandidatesOfRecord) return fields.Fail("a record holds too many candidates", "candidates");
+  if (items.empty()) return fields.Fail("record has no candidates", "candidates");
+  if (items.size() > kMaxCandidatesOfRecord) return fields.Fail("record has too many candidates", "candidates");
   std::vector<CollectionCandidate> candidates;
   for (JsonValue& item : items) {
     if (item.kind != JsonValue::Kind::kObject) return fields.Fail("json field is not an object", "candidates");
     LS_ASSIGN(CollectionCandidate one, TakeCandidate(JsonFields(std::move(item), object, "candidates.")));
     if (!candidates.empty() && one.object <= candidates.back().object) {
-      return fields.Fail("candidates do not ascend", "candidates").With("value", one.object);
+      return fields.Fail("candidates are not in ascending order", "candidates").With("value", one.object);
     }
     candidates.push_back(std::move(one));
   }

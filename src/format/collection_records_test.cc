@@ -123,10 +123,10 @@ TEST(CollectionRecords, RefusesOtherValues) {
       {R"({"pass":0,"candidates":0,"bytes":0,"records":0})", "field=pass"},
       {R"({"pass":1,"candidates":0,"bytes":-1,"records":0})", "field=bytes"},
       {R"({"pass":1,"candidates":0,"bytes":0,"records":2147483648})", "field=records"},
-      {R"({"pass":1,"candidates":0,"bytes":0,"records":1})", "candidates do not fit their records"},
-      {R"({"pass":1,"candidates":501,"bytes":0,"records":1})", "candidates do not fit their records"},
+      {R"({"pass":1,"candidates":0,"bytes":0,"records":1})", "candidate count does not match the record count"},
+      {R"({"pass":1,"candidates":501,"bytes":0,"records":1})", "candidate count does not match the record count"},
       {R"({"pass":1,"candidates":0,"bytes":0,"records":0,"boot":7})", "field=boot"},
-      {R"({"pass":1,"candidates":0,"bytes":0,"records":0,"boot":{"id":"","ms":1}})", "a boot has no name"},
+      {R"({"pass":1,"candidates":0,"bytes":0,"records":0,"boot":{"id":"","ms":1}})", "boot ID is empty"},
       {R"({"pass":1,"candidates":0,"bytes":0,"records":0,"boot":{"id":"b","ms":-1}})", "field=boot.ms"},
   };
   for (const auto& c : results) {
@@ -138,16 +138,16 @@ TEST(CollectionRecords, RefusesOtherValues) {
     std::string_view value;
     std::string_view says;
   } candidates[] = {
-      {"{}", "a record holds no candidates"},
-      {R"({"candidates":[]})", "a record holds no candidates"},
+      {"{}", "record has no candidates"},
+      {R"({"candidates":[]})", "record has no candidates"},
       {R"({"candidates":[7]})", "field=candidates"},
-      {R"({"candidates":[{"object":"wal","bytes":1}]})", "an object is below no root"},
-      {R"({"candidates":[{"object":"wal/","bytes":1}]})", "an object is below no root"},
-      {R"({"candidates":[{"object":"other/a","bytes":1}]})", "an object is below no root"},
+      {R"({"candidates":[{"object":"wal","bytes":1}]})", "object is not under a known root"},
+      {R"({"candidates":[{"object":"wal/","bytes":1}]})", "object is not under a known root"},
+      {R"({"candidates":[{"object":"other/a","bytes":1}]})", "object is not under a known root"},
       {R"({"candidates":[{"object":"wal/a"}]})", "field=candidates.bytes"},
       {R"({"candidates":[{"object":"wal/a","bytes":1,"since_ms":-1}]})", "field=candidates.since_ms"},
-      {R"({"candidates":[{"object":"wal/b","bytes":1},{"object":"wal/a","bytes":1}]})", "candidates do not ascend"},
-      {R"({"candidates":[{"object":"wal/a","bytes":1},{"object":"wal/a","bytes":1}]})", "candidates do not ascend"},
+      {R"({"candidates":[{"object":"wal/b","bytes":1},{"object":"wal/a","bytes":1}]})", "candidates are not in ascending order"},
+      {R"({"candidates":[{"object":"wal/a","bytes":1},{"object":"wal/a","bytes":1}]})", "candidates are not in ascending order"},
   };
   for (const auto& c : candidates) {
     const Status status = DecodeCandidates(c.value, "k").status();

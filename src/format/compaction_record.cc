@@ -53,7 +53,7 @@ Result<CompactionRange> TakeStateRange(JsonFields& fields) {
 
 Result<std::string> TakeOwner(JsonFields& fields) {
   LS_ASSIGN(std::string owner, fields.TakeString("owner"));
-  if (owner.empty()) return fields.Fail("an owner has no name", "owner");
+  if (owner.empty()) return fields.Fail("owner name is empty", "owner");
   return owner;
 }
 
@@ -62,13 +62,13 @@ Result<CompactionWorking> TakeWorking(JsonFields& fields) {
   LS_ASSIGN(working.owner, TakeOwner(fields));
   LS_ASSIGN(working.range, TakeStateRange(fields));
   LS_ASSIGN(const std::vector<JsonValue> files, fields.TakeArray("files"));
-  if (files.empty()) return fields.Fail("work has no files", "files");
+  if (files.empty()) return fields.Fail("compaction in progress lists no files", "files");
   std::set<std::string_view> names;
   for (const JsonValue& file : files) {
     if (file.kind != JsonValue::Kind::kString) return fields.Fail("json field is not a string", "files");
     const Status plain = CheckCompactedFileName(file.text);
     if (!plain.ok()) return plain.As(StatusCode::kCorrupt).With("object", fields.object()).With("field", "files");
-    if (!names.insert(file.text).second) return fields.Fail("a file is named twice", "files").With("name", file.text);
+    if (!names.insert(file.text).second) return fields.Fail("a file is listed twice", "files").With("name", file.text);
     working.files.push_back(file.text);
   }
   return working;
@@ -79,14 +79,14 @@ Status CheckValue(const JsonFields& fields, const CompactionInstalling& installi
   const auto named = [](const Status& status) { return status.With("in", "value"); };
   const Result<EntryIndexValue> index = DecodeEntryIndex(AsBytes(installing.value), fields.object());
   if (!index.ok()) return named(index.status());
-  if (index->file_type != FileType::kParquet) return fields.Fail("what is installed is no parquet record", "value");
+  if (index->file_type != FileType::kParquet) return fields.Fail("record to install is not a PARQUET record", "value");
   if (index->message_count != installing.range.end - installing.range.start) {
-    return fields.Fail("what is installed does not fill its range", "value")
+    return fields.Fail("record to install does not cover its range", "value")
         .With("message_count", index->message_count)
         .With("records", installing.range.end - installing.range.start);
   }
   if (installing.key.cumulative_size < index->entry_size_bytes) {
-    return fields.Fail("a range is larger than its log up to it", "key")
+    return fields.Fail("range size exceeds the log's cumulative size", "key")
         .With("cumulative_size", installing.key.cumulative_size)
         .With("entry_size_bytes", index->entry_size_bytes);
   }
@@ -101,10 +101,10 @@ Result<CompactionInstalling> TakeInstalling(JsonFields& fields, LogId log) {
   LS_ASSIGN(installing.range, TakeStateRange(fields));
   LS_ASSIGN(const std::string key, fields.TakeString("key"));
   const Result<IndexKey> parsed = IndexKey::Decode(key);
-  if (!parsed.ok()) return fields.Fail("what is installed has no index key", "key").With("value", key);
+  if (!parsed.ok()) return fields.Fail("record to install has an invalid index key", "key").With("value", key);
   installing.key = *parsed;
   if (installing.key.log != log || installing.key.end != installing.range.end) {
-    return fields.Fail("key of what is installed is not that of its range", "key").With("value", key);
+    return fields.Fail("key of the record to install does not match its range", "key").With("value", key);
   }
   LS_ASSIGN(const std::string packed, fields.TakeString("value"));
   Result<std::string> value = Base64Decode(packed);
@@ -125,7 +125,7 @@ Result<std::vector<QuarantinedRange>> TakeQuarantined(JsonFields& fields) {
     LS_ASSIGN(one.reason, inner.TakeString("reason"));
     if (one.reason.empty()) return inner.Fail("a quarantined range has no reason", "reason");
     if (!quarantined.empty() && one.range.start < quarantined.back().range.end) {
-      return inner.Fail("quarantined ranges do not ascend", "start").With("value", one.range.start.value());
+      return inner.Fail("quarantined ranges are not in ascending order", "start").With("value", one.range.start.value());
     }
     quarantined.push_back(std::move(one));
   }
@@ -140,7 +140,7 @@ Status CheckWhole(const JsonFields& fields, const CompactionRecord& record) {
   const auto* idle = std::get_if<CompactionIdle>(&record.state);
   for (const QuarantinedRange& one : record.quarantined) {
     if (taken.start < one.range.end && one.range.start < taken.end) {
-      return fields.Fail("a quarantined range overlaps the one at work", "quarantined")
+      return fields.Fail("a quarantined range overlaps the range being compacted", "quarantined")
           .With("start", one.range.start.value())
           .With("end", one.range.end.value());
     }
@@ -163,7 +163,7 @@ Status TakeState(JsonFields& fields, LogId log, CompactionRecord& record) {
   } else if (state == kStateNames[3]) {
     record.state = CompactionDropped{};
   } else {
-    return fields.Fail("state of a compaction is unknown", "state").With("value", state);
+    return fields.Fail("unknown compaction state", "state").With("value", state);
   }
   return OkStatus();
 }
@@ -221,7 +221,7 @@ Result<std::string> EncodeCompactionRecord(const CompactionRecord& record, LogId
   if (const auto* installing = std::get_if<CompactionInstalling>(&record.state)) {
     const IndexKey& key = installing->key;
     if (key.log != log || key.end.value() < 0 || key.cumulative_size < 0) {
-      return InvalidArgument("key of what is installed is not one of its log").With("field", "key");
+      return InvalidArgument("key of the record to install belongs to another log").With("field", "key");
     }
   }
   JsonValue json = JsonValue::Object();

@@ -140,15 +140,15 @@ TEST(CompactionRecord, RefusesBadStates) {
 
 TEST(CompactionRecord, RefusesBadWork) {
   ExpectCorrupt(Replaced(kWorking, R"("owner":"s-1",)", ""), {"missing", "field=owner"});
-  ExpectCorrupt(Replaced(kWorking, "s-1", ""), {"no name", "field=owner"});
+  ExpectCorrupt(Replaced(kWorking, "s-1", ""), {"name is empty", "field=owner"});
   ExpectCorrupt(Replaced(kWorking, R"("range":{"start":0,"end":7},)", ""), {"missing", "field=range.start"});
   ExpectCorrupt(Replaced(kWorking, R"("end":7)", R"("end":0)"), {"a range is empty", "field=range.end"});
   ExpectCorrupt(Replaced(kWorking, R"("start":0)", R"("start":-1)"), {"out of range", "field=range.start"});
   ExpectCorrupt(Replaced(kWorking, R"("7-0.parquet","7-3.parquet")", ""), {"no files", "field=files"});
   ExpectCorrupt(Replaced(kWorking, R"("7-0.parquet")", "1"), {"not a string", "field=files"});
   ExpectCorrupt(Replaced(kWorking, "7-0.parquet", "a/b.parquet"), {"plain file name", "field=files"});
-  ExpectCorrupt(Replaced(kWorking, "7-0.parquet", "7-0.index"), {".parquet at its end", "field=files"});
-  ExpectCorrupt(Replaced(kWorking, "7-0.parquet", "7-3.parquet"), {"named twice", "field=files", "name=7-3.parquet"});
+  ExpectCorrupt(Replaced(kWorking, "7-0.parquet", "7-0.index"), {"exactly once, at its end", "field=files"});
+  ExpectCorrupt(Replaced(kWorking, "7-0.parquet", "7-3.parquet"), {"listed twice", "field=files", "name=7-3.parquet"});
 }
 
 TEST(CompactionRecord, RefusesWhatMustNotBeInstalled) {
@@ -157,18 +157,18 @@ TEST(CompactionRecord, RefusesWhatMustNotBeInstalled) {
     const std::size_t at = text.find(R"("value":")") + 9;
     return text.substr(0, at) + Base64Encode(AsBytes(value)) + "\"}";
   };
-  ExpectCorrupt(Replaced(kInstalling, "007-000", "006-000"), {"not that of its range", "field=key"});
+  ExpectCorrupt(Replaced(kInstalling, "007-000", "006-000"), {"does not match its range", "field=key"});
   ExpectCorrupt(Replaced(kInstalling, "0007-00000000000000000028", "0008-00000000000000000028"),
-                {"not that of its range", "field=key"});
-  ExpectCorrupt(Replaced(kInstalling, "028\"", "027\""), {"larger than its log", "field=key", "cumulative_size=27"});
-  ExpectCorrupt(Replaced(kInstalling, "028\"", "28\""), {"no index key", "field=key"});
+                {"does not match its range", "field=key"});
+  ExpectCorrupt(Replaced(kInstalling, "028\"", "027\""), {"exceeds the log's cumulative size", "field=key", "cumulative_size=27"});
+  ExpectCorrupt(Replaced(kInstalling, "028\"", "28\""), {"invalid index key", "field=key"});
   ExpectCorrupt(Replaced(kInstalling, "CAMS", "CAM*"), {"another character", "field=value"});
   ExpectCorrupt(with_value(""), {"field is missing", "field=version", "in=value"});
   const WalSection section{kLog, {{0, 28, 7}}};
-  ExpectCorrupt(with_value(EncodeEntryIndex(*MakeRawEntryIndex(section, "w", 28, true))), {"no parquet record", "field=value"});
+  ExpectCorrupt(with_value(EncodeEntryIndex(*MakeRawEntryIndex(section, "w", 28, true))), {"not a PARQUET record", "field=value"});
   const FileIndex files{{{Offset(2), "7-0.parquet"}, {Offset(6), "7-3.parquet"}}};
   ExpectCorrupt(with_value(EncodeEntryIndex(*MakeParquetEntryIndex(files, 6, 28))),
-                {"does not fill its range", "field=value", "message_count=6", "records=7"});
+                {"does not cover its range", "field=value", "message_count=6", "records=7"});
   const FileIndex shorter{{{Offset(2), "7-0.parquet"}, {Offset(5), "7-3.parquet"}}};
   ExpectCorrupt(with_value(EncodeEntryIndex(*MakeParquetEntryIndex(shorter, 7, 28))),
                 {"does not fit its record's range", "in=value"});
@@ -188,7 +188,7 @@ TEST(CompactionRecord, RefusesBadQuarantine) {
   ExpectCorrupt(with(idle, R"([{"start":1,"end":2,"reason":""}])"), {"no reason", "field=quarantined.reason"});
   ExpectCorrupt(with(idle, R"([{"start":2,"end":2,"reason":"r"}])"), {"a range is empty", "field=quarantined.end"});
   ExpectCorrupt(with(idle, R"([{"start":1,"end":3,"reason":"r"},{"start":2,"end":4,"reason":"r"}])"),
-                {"do not ascend", "field=quarantined.start", "value=2"});
+                {"not in ascending order", "field=quarantined.start", "value=2"});
   ExpectCorrupt(with(idle, R"([{"start":19,"end":21,"reason":"r"}])"), {"within a quarantined one", "field=next"});
   ExpectCorrupt(with(kWorking, R"([{"start":6,"end":8,"reason":"r"}])"), {"overlaps", "field=quarantined", "start=6"});
   ExpectCorrupt(with(kInstalling, R"([{"start":2,"end":3,"reason":"r"}])"), {"overlaps", "field=quarantined"});

@@ -30,7 +30,7 @@ Status Companion::Add(const LogEntryHeader& header) {
   LS_TRY(CheckEntryHeader(header));
   const std::size_t row = rows();
   if (row > 0 && header.offset != end()) {
-    return InvalidArgument("a row does not begin where the one before it ends")
+    return InvalidArgument("row offsets are not contiguous")
         .With("field", "offset")
         .With("value", header.offset.value())
         .With("end_before", end_);

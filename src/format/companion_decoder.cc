@@ -203,7 +203,7 @@ Result<bool> CompanionDecoder::Step() {
       state_ = State::kAfter;
       break;
     case State::kNext:
-      if (token != ',' && !closes) return Fail("json has neither a comma nor its end here");
+      if (token != ',' && !closes) return Fail("expected a comma or a closing bracket in json");
       state_ = closes ? State::kAfter : State::kElement;
       break;
     default: return TakeElement();
@@ -237,7 +237,7 @@ Status CompanionDecoder::EndText() {
     return OkStatus();
   }
   if (elements_ < companion_.rows()) {
-    return Fail("offset map lacks rows").With("members", elements_).With("rows", companion_.rows());
+    return Fail("offset map is missing rows").With("members", elements_).With("rows", companion_.rows());
   }
   state_ = State::kEnd;
   return OkStatus();
@@ -282,7 +282,7 @@ Result<LogEntryHeader> CompanionDecoder::ReadRow(std::string_view row) const {
   if (!bytes.ok()) return bytes.status().With("object", object_).With("field", "metadata");
   LS_ASSIGN(const RowMetadata metadata, DecodeRowMetadata(AsBytes(*bytes), object_));
   if (ParseDecimal(offset) != metadata.header.offset.value()) {
-    return fields.Fail("offset of a row is not that of its metadata", "offset")
+    return fields.Fail("row offset does not match its metadata", "offset")
         .With("value", offset)
         .With("metadata_offset", metadata.header.offset.value());
   }
@@ -317,13 +317,13 @@ Result<std::size_t> CompanionDecoder::TakeMember(std::string_view rest) {
 
 Status CompanionDecoder::AddMember(std::optional<std::int64_t> offset, std::int64_t row) {
   if (!std::in_range<std::size_t>(row) || static_cast<std::size_t>(row) >= companion_.rows()) {
-    return Fail("offset map names a row that is not there").With("row", row).With("rows", companion_.rows());
+    return Fail("offset map references a missing row").With("row", row).With("rows", companion_.rows());
   }
   const auto at = static_cast<std::size_t>(row);
   if (offset != companion_.OffsetOf(at).value()) {
     return Fail("offset map disagrees with its row").With("row", row).With("row_offset", companion_.OffsetOf(at).value());
   }
-  if (named_[at]) return Fail("offset map names a row twice").With("row", row);
+  if (named_[at]) return Fail("offset map references a row twice").With("row", row);
   named_[at] = true;
   return OkStatus();
 }
@@ -332,7 +332,7 @@ Result<Companion> CompanionDecoder::Finish() {
   LS_TRY(status_);
   const Status whole = gzip_.CheckEnd();
   if (!whole.ok()) return whole.With("object", object_).With("field", "gzip").With("offset", base_ + end_);
-  if (state_ != State::kEnd) return CorruptAt("companion ends too early", object_, field(), base_ + end_);
+  if (state_ != State::kEnd) return CorruptAt("companion is truncated", object_, field(), base_ + end_);
   companion_.ShrinkToFit();
   return std::move(companion_);
 }

@@ -334,11 +334,11 @@ std::string RowOf(const LogEntryHeader& header) {
 
 TEST(CompanionDecoder, RefusesBadLayouts) {
   const std::string rows(kRowsJson);
-  ExpectCorrupt("", {"ends too early", "field=block.length", "offset=0"});
-  ExpectCorrupt(Hex("0000006b"), {"ends too early", "field=block.rows", "offset=4"});
-  ExpectCorrupt(Text(rows), {"ends too early", "field=block.length", "offset=111"});
-  ExpectCorrupt(Text(rows) + Hex("7fffffff"), {"ends too early", "field=map.length", "offset=115"});
-  ExpectCorrupt(Plain({rows}, kMapJson).substr(0, 131), {"ends too early", "field=map"});
+  ExpectCorrupt("", {"is truncated", "field=block.length", "offset=0"});
+  ExpectCorrupt(Hex("0000006b"), {"is truncated", "field=block.rows", "offset=4"});
+  ExpectCorrupt(Text(rows), {"is truncated", "field=block.length", "offset=111"});
+  ExpectCorrupt(Text(rows) + Hex("7fffffff"), {"is truncated", "field=map.length", "offset=115"});
+  ExpectCorrupt(Plain({rows}, kMapJson).substr(0, 131), {"is truncated", "field=map"});
   ExpectCorrupt(Plain({rows}, kMapJson) + "x", {"follow the offset map", "field=map", "offset=132"});
   ExpectCorrupt(Plain({rows}, kMapJson) + Text("[]"), {"follow the offset map"});
   ExpectCorrupt(Plain({rows, "[]", "[]"}, kMapJson), {"not the last one", "field=block.length", "offset=117"});
@@ -357,9 +357,9 @@ TEST(CompanionDecoder, RefusesLengthsThatLie) {
   ExpectCorrupt(Hex("00000040") + rows + tail, {"does not end within its length", "offset=58"});
   ExpectCorrupt(Hex("0000006c") + rows + tail, {"follow the json within its length", "offset=111"});
   ExpectCorrupt(Hex("7ffffffe") + rows + tail, {"follow the json within its length", "offset=111"});
-  ExpectCorrupt(Hex("7ffffffe") + rows, {"ends too early", "field=block.rows", "offset=111"});
+  ExpectCorrupt(Hex("7ffffffe") + rows, {"is truncated", "field=block.rows", "offset=111"});
   ExpectCorrupt(Text(rows) + Hex("7fffffff 0000000c") + std::string(kMapJson), {"does not end within its length"});
-  ExpectCorrupt(Text(rows) + Hex("7fffffff 7fffffff") + std::string(kMapJson), {"ends too early", "field=map"});
+  ExpectCorrupt(Text(rows) + Hex("7fffffff 7fffffff") + std::string(kMapJson), {"is truncated", "field=map"});
 }
 
 TEST(CompanionDecoder, RefusesWhatIsNoJson) {
@@ -368,8 +368,8 @@ TEST(CompanionDecoder, RefusesWhatIsNoJson) {
   ExpectCorrupt(Plain({"null"}, "{}"), {"rows are not an array"});
   ExpectCorrupt(Plain({"[]"}, "[]"), {"offset map is not an object", "field=map"});
   ExpectCorrupt(Plain({"\xef\xbb\xbf[]"}, "{}"), {"rows are not an array"});
-  ExpectCorrupt(Plain({"[" + first + second + "]"}, kMapJson), {"neither a comma", "offset=57"});
-  ExpectCorrupt(Plain({"[" + first + "," + second + "}"}, kMapJson), {"neither a comma", "offset=110"});
+  ExpectCorrupt(Plain({"[" + first + second + "]"}, kMapJson), {"expected a comma", "offset=57"});
+  ExpectCorrupt(Plain({"[" + first + "," + second + "}"}, kMapJson), {"expected a comma", "offset=110"});
   ExpectCorrupt(Plain({"[" + first + "," + second + ",]"}, kMapJson), {"row is not an object", "offset=111"});
   ExpectCorrupt(Plain({"[," + first + "," + second + "]"}, kMapJson), {"row is not an object", "offset=5"});
   ExpectRowCorrupt("[]", {"row is not an object"});
@@ -378,7 +378,7 @@ TEST(CompanionDecoder, RefusesWhatIsNoJson) {
   ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg="})", {"missing", "field=offset"});
   ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":2})", {"not a string", "field=offset"});
   ExpectRowCorrupt(R"({"metadata":null,"offset":"2"})", {"missing", "field=metadata"});
-  ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":"2","offset":"2"})", {"named twice", "field=offset"});
+  ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":"2","offset":"2"})", {"duplicate json member", "field=offset"});
   ExpectRowCorrupt("{\"metadata\":\"Eg8IAhABGIDQlf+8MSADKAg=\",\"offset\":\"2\",\"a\":\"\xff\"}", {"not valid json"});
   ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":"2",})", {"not valid json"});
   ExpectRowCorrupt("{\"a\":\"" + std::string(5000, 'a') + "\"}", {"row is too long", "limit=4096", "offset=58"});
@@ -391,39 +391,39 @@ TEST(CompanionDecoder, RefusesDamagedMetadata) {
   ExpectRowCorrupt(R"({"metadata":"","offset":"2"})", {"no entry header", "field=entryHeader", "row=1"});
   ExpectRowCorrupt(R"({"metadata":"EgA=","offset":"0"})", {"no records", "field=numberOfMessages", "element_at=58"});
   ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":"3"})",
-                   {"not that of its metadata", "field=offset", "value=3", "metadata_offset=2"});
-  ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":"02"})", {"not that of its metadata"});
-  ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":""})", {"not that of its metadata"});
+                   {"does not match its metadata", "field=offset", "value=3", "metadata_offset=2"});
+  ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":"02"})", {"does not match its metadata"});
+  ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":""})", {"does not match its metadata"});
 }
 
 TEST(CompanionDecoder, RefusesRowsThatDoNotFollowEachOther) {
-  ExpectRowCorrupt(kFirst, {"does not begin where", "field=offset", "value=0", "end_before=2", "row=1", "element_at=58"});
-  ExpectRowCorrupt(RowOf(LogEntryHeader{Offset(3), 1, 1, 3, 8}), {"does not begin where", "value=3"});
+  ExpectRowCorrupt(kFirst, {"not contiguous", "field=offset", "value=0", "end_before=2", "row=1", "element_at=58"});
+  ExpectRowCorrupt(RowOf(LogEntryHeader{Offset(3), 1, 1, 3, 8}), {"not contiguous", "value=3"});
   ExpectRowCorrupt(RowOf(LogEntryHeader{Offset(2), 1, 1, 3, 9}), {"do not add up", "field=cumulativeSize", "row=1"});
   ExpectRowCorrupt(RowOf(LogEntryHeader{Offset(2), 1, 1, 8, 8}), {"do not add up", "size_before=5"});
   // Also over the border of two blocks.
   ExpectCorrupt(Plain({"[" + std::string(kFirst) + "]", "[" + RowOf(LogEntryHeader{Offset(5), 1, 1, 3, 8}) + "]"}, kMapJson),
-                {"does not begin where", "row=1", "element_at=63"});
+                {"not contiguous", "row=1", "element_at=63"});
 }
 
 TEST(CompanionDecoder, RefusesAMapThatDisagrees) {
-  ExpectMapCorrupt("{}", {"lacks rows", "field=map", "members=0", "rows=2", "offset=121"});
-  ExpectMapCorrupt(R"({"0":0})", {"lacks rows", "members=1"});
-  ExpectMapCorrupt(R"({"0":0,"2":2})", {"not there", "row=2", "rows=2", "offset=126"});
-  ExpectMapCorrupt(R"({"0":0,"2":-1})", {"not there", "row=-1"});
-  ExpectMapCorrupt(R"({"0":0,"2":9223372036854775807})", {"not there"});
+  ExpectMapCorrupt("{}", {"is missing rows", "field=map", "members=0", "rows=2", "offset=121"});
+  ExpectMapCorrupt(R"({"0":0})", {"is missing rows", "members=1"});
+  ExpectMapCorrupt(R"({"0":0,"2":2})", {"references a missing row", "row=2", "rows=2", "offset=126"});
+  ExpectMapCorrupt(R"({"0":0,"2":-1})", {"references a missing row", "row=-1"});
+  ExpectMapCorrupt(R"({"0":0,"2":9223372036854775807})", {"references a missing row"});
   ExpectMapCorrupt(R"({"0":0,"2":9223372036854775808})", {"not an integer"});
   ExpectMapCorrupt(R"({"0":0,"3":1})", {"disagrees with its row", "row=1", "row_offset=2"});
   ExpectMapCorrupt(R"({"0":1,"2":0})", {"disagrees with its row", "row=1"});
   ExpectMapCorrupt(R"({"0":0,"02":1})", {"disagrees with its row"});
   ExpectMapCorrupt(R"({"0":0,"":1})", {"disagrees with its row"});
-  ExpectMapCorrupt(R"({"0":0,"0":0})", {"names a row twice", "row=0"});
-  ExpectMapCorrupt(R"({"0":0,"2":1,"0":0})", {"names a row twice"});
+  ExpectMapCorrupt(R"({"0":0,"0":0})", {"references a row twice", "row=0"});
+  ExpectMapCorrupt(R"({"0":0,"2":1,"0":0})", {"references a row twice"});
   ExpectMapCorrupt(R"({"0":0,"2":"1"})", {"not an integer"});
   ExpectMapCorrupt(R"({"0":0,"2":1.0})", {"not an integer"});
   ExpectMapCorrupt(R"({"0":0,"2":01})", {"not valid json", "in=map", "element_at=126"});
   ExpectMapCorrupt(R"({"0":0,"2"})", {"not valid json"});
-  ExpectMapCorrupt(R"({"0":0,"2":1]})", {"neither a comma"});
+  ExpectMapCorrupt(R"({"0":0,"2":1]})", {"expected a comma"});
   ExpectMapCorrupt(R"({"0":0,"2":[1}})", {"not valid json"});
   ExpectMapCorrupt(R"({"0":0,2:1})", {"has no name", "offset=126"});
   ExpectMapCorrupt(R"({"0":0,,"2":1})", {"has no name"});

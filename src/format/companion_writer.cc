@@ -34,7 +34,7 @@ std::uint64_t MapBytes(const Companion& rows) {
 }  // namespace
 
 CompanionWriter::CompanionWriter(std::size_t rows_per_block) : rows_per_block_(rows_per_block) {
-  LS_INVARIANT(rows_per_block >= 1 && rows_per_block <= kCompanionBlockRows, "a block has 1 to 10 000 rows");
+  LS_INVARIANT(rows_per_block >= 1 && rows_per_block <= kCompanionBlockRows, "a block must have 1 to 10,000 rows");
 }
 
 Status CompanionWriter::Add(const LogEntryHeader& header) {

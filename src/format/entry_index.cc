@@ -81,7 +81,7 @@ bool OccursAgain(ByteReader rest, std::uint32_t number) {
 
 Status TakeNumber(const ByteReader& reader, const WireField& field, std::string_view name, std::int64_t min,
                   std::int64_t max, std::int64_t* value) {
-  if (field.type != WireType::kVarint) return reader.Fail("field has another wire type", name, field.offset);
+  if (field.type != WireType::kVarint) return reader.Fail("field has the wrong wire type", name, field.offset);
   *value = static_cast<std::int64_t>(field.varint);
   if (*value < min || *value > max) {
     return reader.Fail("field is out of range", name, field.offset).With("value", *value);
@@ -90,14 +90,14 @@ Status TakeNumber(const ByteReader& reader, const WireField& field, std::string_
 }
 
 Status TakeText(const ByteReader& reader, const WireField& field, std::string_view name, std::string* value) {
-  if (field.type != WireType::kBytes) return reader.Fail("field has another wire type", name, field.offset);
+  if (field.type != WireType::kBytes) return reader.Fail("field has the wrong wire type", name, field.offset);
   *value = AsText(field.bytes);
   return OkStatus();
 }
 
 // The message in a field, as a reader of its own.
 Result<ByteReader> Enter(const ByteReader& reader, const WireField& field, std::string_view name) {
-  if (field.type != WireType::kBytes) return reader.Fail("field has another wire type", name, field.offset);
+  if (field.type != WireType::kBytes) return reader.Fail("field has the wrong wire type", name, field.offset);
   return ByteReader(field.bytes, reader.object(), field.bytes_at);
 }
 
@@ -129,10 +129,10 @@ Result<EntryOffsets> ReadEntryOffsets(ByteReader reader) {
     if (!seen.set[i]) return reader.Fail("field is missing", kParts[i], begin);
   }
   if (offsets.compression_type != CompressionType::kFastPfor) {
-    return reader.Fail("entry offsets have another compression than FastPFOR", kParts[1], seen.at[1]);
+    return reader.Fail("entry offsets are not compressed with FastPFOR", kParts[1], seen.at[1]);
   }
   if (offsets.compressed_payload.size() % 4 != 0) {
-    return reader.Fail("entry offsets are not whole words", kParts[3], seen.at[3]);
+    return reader.Fail("entry offsets are not a multiple of 4 bytes long", kParts[3], seen.at[3]);
   }
   return offsets;
 }
@@ -166,7 +166,7 @@ Status ReadField(ByteReader& reader, const WireField& field, EntryIndexValue& in
       std::int64_t version = 0;
       LS_TRY(TakeNumber(reader, field, name, std::numeric_limits<std::int64_t>::min(), kMaxInt64, &version));
       if (version != kEntryIndexVersion) {
-        return reader.Fail("index record has another version", name, field.offset)
+        return reader.Fail("unsupported index record version", name, field.offset)
             .With("version", version)
             .With("supported", kEntryIndexVersion);
       }
@@ -193,7 +193,7 @@ Status ReadField(ByteReader& reader, const WireField& field, EntryIndexValue& in
       LS_ASSIGN(const ByteReader inner, Enter(reader, field, name));
       LS_ASSIGN(ExtraData extra, ReadExtraData(inner));
       if (index.FindExtraData(extra.key) != nullptr) {
-        return reader.Fail("extra data has a key twice", "extraData.key", field.offset).With("key", extra.key);
+        return reader.Fail("extra data has a duplicate key", "extraData.key", field.offset).With("key", extra.key);
       }
       index.extra_data.push_back(std::move(extra));
       return OkStatus();
@@ -218,12 +218,12 @@ Status CheckWhole(const ByteReader& reader, const EntryIndexValue& index, const 
     return reader.Fail("field is missing", "entry_offsets").With("entry_count", index.entry_count);
   }
   if (!wants_offsets && index.entry_offsets) {
-    return reader.Fail("record may not have this field", "entry_offsets", seen.at[kEntryOffsets])
+    return reader.Fail("field is not allowed in this record", "entry_offsets", seen.at[kEntryOffsets])
         .With("entry_count", index.entry_count);
   }
   if (wants_offsets && index.entry_offsets->uncompressed_size != std::int64_t{4} * index.entry_count) {
     return reader
-        .Fail("field is not 4 bytes an entry", "entry_offsets.uncompressed_size", seen.at[kEntryOffsets])
+        .Fail("field must have 4 bytes per entry", "entry_offsets.uncompressed_size", seen.at[kEntryOffsets])
         .With("value", index.entry_offsets->uncompressed_size)
         .With("entry_count", index.entry_count);
   }
@@ -390,7 +390,7 @@ Result<std::vector<std::int32_t>> DecodeEntryOffsets(const EntryIndexValue& inde
     return CorruptAt(sentence, object, "entry_offsets.compressed_payload", 0);
   };
   const ByteSpan payload = AsBytes(index.entry_offsets->compressed_payload);
-  if (payload.size() % 4 != 0) return fail("entry offsets are not whole words");
+  if (payload.size() % 4 != 0) return fail("entry offsets are not a multiple of 4 bytes long");
   std::vector<std::uint32_t> words;
   words.reserve(payload.size() / 4);
   for (std::size_t i = 0; i < payload.size(); i += 4) {

@@ -145,19 +145,19 @@ TEST(EntryIndex, RefusesBadFields) {
     std::string_view hex;
     std::initializer_list<std::string_view> parts;
   } cases[] = {
-      {0, "0802", {"another version", "field=version", "offset=0", "version=2", "supported=3"}},
+      {0, "0802", {"unsupported index record version", "field=version", "offset=0", "version=2", "supported=3"}},
       {0, "0804", {"field=version"}},
       {0, "08ffffffffffffffffff01", {"field=version", "version=-1"}},
-      {0, "0a0103", {"another wire type", "field=version"}},
+      {0, "0a0103", {"wrong wire type", "field=version"}},
       {1, "1200", {"empty", "field=location", "offset=2"}},
-      {1, "1002", {"another wire type", "field=location"}},
+      {1, "1002", {"wrong wire type", "field=location"}},
       {1, "127f7732", {"does not end", "field=bytes", "offset=4"}},
       {2, "1802", {"out of range", "field=file_type", "offset=6", "value=2"}},
       {3, "2002", {"out of range", "field=index_type", "offset=8"}},
       {4, "2800", {"out of range", "field=message_count", "offset=10"}},
       {4, "288080808008", {"field=message_count", "value=2147483648"}},
       {4, "28ffffffffffffffffff01", {"field=message_count", "value=-1"}},
-      {4, "2d01000000", {"another wire type", "field=message_count"}},
+      {4, "2d01000000", {"wrong wire type", "field=message_count"}},
       {5, "30ffffffffffffffffff01", {"field=entry_size_bytes", "value=-1"}},
       {6, "38ffffffffffffffffff01", {"field=file_size", "value=-1"}},
       {7, "40feffffffffffffffff01", {"field=offset_in_file", "value=-2"}},
@@ -185,7 +185,7 @@ TEST(EntryIndex, EntryOffsetsStandExactlyWhereNeeded) {
                {"missing", "field=entry_offsets", "entry_count=2"});
   EXPECT_TRUE(Decode(Joined(fields) + offsets).ok());
   ExpectStatus(Decode(Joined(Fields()) + offsets).status(), StatusCode::kCorrupt,
-               {"may not have", "field=entry_offsets", "offset=29"});
+               {"not allowed", "field=entry_offsets", "offset=29"});
   const struct {
     std::string_view hex;
     std::initializer_list<std::string_view> parts;
@@ -193,14 +193,14 @@ TEST(EntryIndex, EntryOffsetsStandExactlyWhereNeeded) {
       {"5204080110 08", {"missing", "field=entry_offsets.compressed_payload", "offset=31"}},
       {"521010081a0c000000020000000000008182", {"missing", "field=entry_offsets.compression_type"}},
       {"521008011a0c000000020000000000008182", {"missing", "field=entry_offsets.uncompressed_size"}},
-      {"5212080010081a0c000000020000000000008182", {"another compression", "offset=31"}},
+      {"5212080010081a0c000000020000000000008182", {"not compressed with FastPFOR", "offset=31"}},
       {"5212080310081a0c000000020000000000008182", {"out of range", "field=entry_offsets.compression_type"}},
       {"5212080110091a0c000000020000000000008182",
-       {"4 bytes an entry", "field=entry_offsets.uncompressed_size"}},
-      {"5211080110081a0b0000000200000000000081", {"whole words", "offset=35"}},
+       {"4 bytes per entry", "field=entry_offsets.uncompressed_size"}},
+      {"5211080110081a0b0000000200000000000081", {"multiple of 4 bytes", "offset=35"}},
       {"521208011008180c000000020000000000008182",
-       {"another wire type", "field=entry_offsets.compressed_payload"}},
-      {"5001", {"another wire type", "field=entry_offsets", "offset=29"}},
+       {"wrong wire type", "field=entry_offsets.compressed_payload"}},
+      {"5001", {"wrong wire type", "field=entry_offsets", "offset=29"}},
   };
   for (const auto& c : cases) {
     SCOPED_TRACE(c.hex);
@@ -221,7 +221,7 @@ TEST(EntryIndex, ExtraDataIsCompleteAndDistinct) {
   EXPECT_EQ(decoded->FindExtraData("m"), nullptr);
   EXPECT_EQ(EncodeEntryIndex(*decoded), base + pair + Hex("5a060a016c120176"));
   ExpectStatus(Decode(base + pair + pair).status(), StatusCode::kCorrupt,
-               {"key twice", "field=extraData.key", "key=k"});
+               {"duplicate key", "field=extraData.key", "key=k"});
   ExpectStatus(Decode(base + Hex("5a030a016b")).status(), StatusCode::kCorrupt,
                {"missing", "field=extraData.value"});
   ExpectStatus(Decode(base + Hex("5a03120176")).status(), StatusCode::kCorrupt,

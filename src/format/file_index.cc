@@ -25,7 +25,7 @@ Status CheckFile(const FileIndex& index, std::size_t i, std::set<std::string>& n
   const CompactedFile& file = index.files[i];
   const std::int64_t previous = i == 0 ? -1 : index.files[i - 1].last_offset.value();
   if (file.last_offset.value() <= previous) {
-    return InvalidArgument("last offsets of a file index do not ascend")
+    return InvalidArgument("last offsets of a file index are not in ascending order")
         .With("field", "last_offset")
         .With("last_offset", file.last_offset.value())
         .With("previous", previous);
@@ -33,7 +33,7 @@ Status CheckFile(const FileIndex& index, std::size_t i, std::set<std::string>& n
   const Status named = CheckCompactedFileName(file.name);
   if (!named.ok()) return named.With("field", "name");
   if (!names.insert(file.name).second) {
-    return InvalidArgument("file index names a file twice").With("name", file.name).With("field", "name");
+    return InvalidArgument("file index lists a file twice").With("name", file.name).With("field", "name");
   }
   return OkStatus();
 }
@@ -53,7 +53,7 @@ Offset FileIndex::BaseOffset(std::size_t i, Offset start) const {
 
 Status CheckCompactedFileName(std::string_view name) {
   if (name.size() <= kSuffix.size() || name.find(kSuffix) != name.size() - kSuffix.size()) {
-    return InvalidArgument("compacted file name does not have .parquet at its end and there alone")
+    return InvalidArgument("compacted file name must contain .parquet exactly once, at its end")
         .With("name", name);
   }
   const bool plain = std::none_of(name.begin(), name.end(), [](char c) {
@@ -70,7 +70,7 @@ std::string CompanionNameOf(std::string_view parquet_name) {
 }
 
 Result<std::string> EncodeFileIndex(const FileIndex& index) {
-  if (index.files.empty()) return InvalidArgument("file index names no files");
+  if (index.files.empty()) return InvalidArgument("file index lists no files");
   std::string bytes;
   std::set<std::string> names;
   for (std::size_t i = 0; i < index.files.size(); ++i) {
@@ -87,7 +87,7 @@ Result<FileIndex> DecodeFileIndex(std::string_view base64, std::string_view obje
   Result<std::string> bytes = Base64Decode(base64);
   if (!bytes.ok()) return bytes.status().With("object", object).With("field", "file_index");
   ByteReader reader(AsBytes(*bytes), object);
-  if (reader.done()) return reader.Fail("file index names no files", "last_offset");
+  if (reader.done()) return reader.Fail("file index lists no files", "last_offset");
   FileIndex index;
   std::set<std::string> names;
   while (!reader.done()) {

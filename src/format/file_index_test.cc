@@ -92,14 +92,14 @@ void ExpectCorrupt(std::string_view hex, std::initializer_list<std::string_view>
 
 TEST(FileIndex, DecoderRefuses) {
   const std::string file = "0000000000000002 00000009 612e70617271756574";  // 2, a.parquet
-  ExpectCorrupt("", {"names no files", "object=key-7", "field=last_offset", "offset=0"});
+  ExpectCorrupt("", {"lists no files", "object=key-7", "field=last_offset", "offset=0"});
   ExpectCorrupt(file + "00", {"field=last_offset", "offset=21"});
   ExpectCorrupt(file + "0000000000000003 0000000a 612e70617271756574",
                 {"field=name", "offset=33", "length=10"});
   ExpectCorrupt("0000000000000002 ffffffff 612e70617271756574", {"field=name_length", "offset=8"});
   ExpectCorrupt("0000000000000002 7fffffff 612e70617271756574", {"field=name", "length=2147483647"});
-  ExpectCorrupt("ffffffffffffffff 00000009 612e70617271756574", {"do not ascend", "field=last_offset"});
-  ExpectCorrupt(file + "0000000000000002 00000009 622e70617271756574", {"do not ascend", "offset=21"});
+  ExpectCorrupt("ffffffffffffffff 00000009 612e70617271756574", {"not in ascending order", "field=last_offset"});
+  ExpectCorrupt(file + "0000000000000002 00000009 622e70617271756574", {"not in ascending order", "offset=21"});
   ExpectCorrupt(file + "0000000000000003 00000009 612e70617271756574", {"file twice", "offset=21"});
   ExpectCorrupt("0000000000000002 00000009 2f2e70617271756574", {"plain file name", "field=name"});
   ExpectCorrupt("0000000000000002 00000009 f32e70617271756574", {"plain file name", "field=name"});

@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t kDigits = 20;
 
 void AppendNumber(std::string& out, std::int64_t value) {
-  LS_INVARIANT(value >= 0, "the numbers of an index key are not negative");
+  LS_INVARIANT(value >= 0, "the numbers in an index key must be non-negative");
   const std::size_t end = out.size() + kDigits;
   out.resize(end, '0');
   for (std::size_t at = end; value > 0; value /= 10) out[--at] = static_cast<char>('0' + value % 10);
@@ -23,11 +23,11 @@ Result<std::int64_t> ReadNumber(std::string_view key, std::size_t at, std::strin
   std::uint64_t value = 0;
   for (std::size_t i = at; i < at + kDigits; ++i) {
     if (key[i] < '0' || key[i] > '9')
-      return CorruptAt("index key holds another character than a digit", key, field, i);
+      return CorruptAt("index key contains a non-digit character", key, field, i);
     const auto digit = static_cast<std::uint64_t>(key[i] - '0');
     constexpr auto kMax = static_cast<std::uint64_t>(kMaxIndexKeyNumber);
     if (value > kMax / 10 || value * 10 + digit > kMax) {
-      return CorruptAt("index key holds a number above 2^63-1", key, field, at);
+      return CorruptAt("index key contains a number above 2^63-1", key, field, at);
     }
     value = value * 10 + digit;
   }
@@ -60,7 +60,7 @@ Result<IndexKey> IndexKey::Decode(std::string_view key) {
     const std::size_t at = i * (kDigits + 1);
     LS_ASSIGN(numbers[i], ReadNumber(key, at, kFields[i]));
     if (i < 2 && key[at + kDigits] != '-') {
-      return CorruptAt("index key holds another separator than -", key, kFields[i], at + kDigits);
+      return CorruptAt("index key has a separator other than -", key, kFields[i], at + kDigits);
     }
   }
   return IndexKey{LogId(numbers[0]), Offset(numbers[1]), numbers[2]};

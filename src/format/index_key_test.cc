@@ -78,8 +78,8 @@ TEST(IndexKey, BoundsSortAsTheSpecificationSays) {
 }
 
 TEST(IndexKeyDeathTest, NegativeNumbers) {
-  EXPECT_DEATH((void)IndexKeyPrefix(LogId(-1)), "not negative");
-  EXPECT_DEATH((void)IndexKeyFloorOf(LogId(1), Offset(-1)), "not negative");
+  EXPECT_DEATH((void)IndexKeyPrefix(LogId(-1)), "non-negative");
+  EXPECT_DEATH((void)IndexKeyFloorOf(LogId(1), Offset(-1)), "non-negative");
 }
 
 }  // namespace

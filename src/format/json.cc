@@ -42,7 +42,7 @@ class TreeBuilder : public nlohmann::json_sax<nlohmann::json> {
   bool key(string_t& name) override {
     JsonValue& parent = *open_.back();
     if (!names_.back().insert(name).second) {
-      status_ = Corrupt("json member is named twice").With("object", object_).With("field", name);
+      status_ = Corrupt("duplicate json member").With("object", object_).With("field", name);
       return false;
     }
     parent.members.push_back(JsonMember{name, JsonValue()});

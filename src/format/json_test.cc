@@ -28,7 +28,7 @@ TEST(Json, RefusesWhatIsNotStrict) {
     ExpectStatus(ParseJson(text, "o").status(), StatusCode::kCorrupt, {"object=o", "offset="});
   }
   ExpectStatus(ParseJson(R"({"a":1,"b":{"a":2,"a":3}})", "o").status(), StatusCode::kCorrupt,
-               {"twice", "field=a"});
+               {"duplicate", "field=a"});
 }
 
 TEST(Json, DepthIsBounded) {

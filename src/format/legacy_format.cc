@@ -123,7 +123,7 @@ Result<std::uint64_t> LegacyWalHeaderSize(ByteSpan first_bytes, std::uint64_t ob
   ByteReader reader(first_bytes, object);
   LS_ASSIGN(const std::int64_t length, reader.ReadInt64("index_length"));
   if (length <= 0 || length > kLegacyMax || length % kLegacyTupleBytes != 0) {
-    return reader.Fail("index length is not that of a legacy wal object", "index_length", 0)
+    return reader.Fail("index length is invalid for a legacy wal object", "index_length", 0)
         .With("index_length", length);
   }
   const std::uint64_t header_size = kLegacyLengthBytes + static_cast<std::uint64_t>(length);

@@ -18,7 +18,7 @@ std::string KeyOf(std::string_view family, LogId log) {
 }
 
 std::string EncodeOffset(Offset offset) {
-  LS_INVARIANT(offset.value() >= 0, "an offset is not negative");
+  LS_INVARIANT(offset.value() >= 0, "offset must be non-negative");
   return std::to_string(offset.value());
 }
 

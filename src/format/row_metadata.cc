@@ -22,7 +22,7 @@ constexpr std::array<std::string_view, 6> kParts = {"entryHeader",      "offset"
 using HeaderNumbers = std::array<std::int64_t, kParts.size()>;
 
 Status OtherType(const ByteReader& reader, const WireField& field, std::string_view name) {
-  return reader.Fail("field has another wire type", name, field.offset);
+  return reader.Fail("field has the wrong wire type", name, field.offset);
 }
 
 Result<LogEntryHeader> MakeHeader(const HeaderNumbers& numbers, const ByteReader& reader, std::uint64_t begin) {
@@ -79,7 +79,7 @@ Status CheckEntryHeader(const LogEntryHeader& header) {
                                  header.cumulative_size};
   for (std::size_t i = 1; i < numbers.size(); ++i) {
     if (numbers[i] < 0) {
-      return InvalidArgument("a number of an entry is negative").With("field", kParts[i]).With("value", numbers[i]);
+      return InvalidArgument("entry header has a negative field").With("field", kParts[i]).With("value", numbers[i]);
     }
   }
   if (header.number_of_records == 0) return InvalidArgument("an entry has no records").With("field", kParts[2]);
@@ -90,7 +90,7 @@ Status CheckEntryHeader(const LogEntryHeader& header) {
         .With("records", header.number_of_records);
   }
   if (header.cumulative_size < header.entry_size) {
-    return InvalidArgument("an entry is larger than its log up to it")
+    return InvalidArgument("entry size exceeds the log's cumulative size")
         .With("field", kParts[5])
         .With("value", header.cumulative_size)
         .With("entry_size", header.entry_size);
@@ -100,7 +100,7 @@ Status CheckEntryHeader(const LogEntryHeader& header) {
 
 std::string EncodeRowMetadata(const RowMetadata& metadata) {
   const LogEntryHeader& h = metadata.header;
-  LS_INVARIANT(CheckEntryHeader(h).ok(), "only what can be read is written");
+  LS_INVARIANT(CheckEntryHeader(h).ok(), "refusing to write row metadata that cannot be decoded");
   std::string header;
   AppendVarintField(header, 1, h.offset.value());
   AppendVarintField(header, 2, h.number_of_records);

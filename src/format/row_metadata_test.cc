@@ -92,9 +92,9 @@ TEST(RowMetadata, Refuses) {
   ExpectRefused("", {"no entry header", "field=entryHeader"});
   ExpectRefused("20 05", {"no entry header", "offset=2"});
   ExpectRefused("12 00", {"an entry has no records", "field=numberOfMessages", "offset=2"});
-  ExpectRefused("10 02", {"another wire type", "field=entryHeader"});
-  ExpectRefused("12 02 1002 22 00", {"another wire type", "field=schemaVersion"});
-  ExpectRefused("12 03 0a 01 00", {"another wire type", "field=offset"});
+  ExpectRefused("10 02", {"wrong wire type", "field=entryHeader"});
+  ExpectRefused("12 02 1002 22 00", {"wrong wire type", "field=schemaVersion"});
+  ExpectRefused("12 03 0a 01 00", {"wrong wire type", "field=offset"});
   ExpectRefused("12 05 1002 18", {"does not end within its bytes"});
   ExpectRefused("12 03 1002 18", {"varint is truncated", "offset=5"});
   ExpectRefused("12 0d 1002 08 ffffffffffffffffff01", {"negative", "field=offset", "value=-1"});
@@ -105,7 +105,7 @@ TEST(RowMetadata, Refuses) {
   // -2^32 + 1 and 2^31: what 32 bits would make of them is not taken.
   ExpectRefused("12 0b 10 81808080f0ffffffff01", {"out of range", "field=numberOfMessages", "value=-4294967295"});
   ExpectRefused("12 06 10 8080808008", {"out of range", "field=numberOfMessages", "value=2147483648"});
-  ExpectRefused("12 04 1002 2001", {"larger than its log", "field=cumulativeSize", "value=0", "entry_size=1"});
+  ExpectRefused("12 04 1002 2001", {"exceeds the log's cumulative size", "field=cumulativeSize", "value=0", "entry_size=1"});
   ExpectRefused("12 0c 1001 08 ffffffffffffffff7f", {"beyond the last offset", "field=numberOfMessages"});
 }
 

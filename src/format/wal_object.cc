@@ -81,7 +81,7 @@ Status ReadWalHeader(ByteSpan prefix, std::uint64_t object_size, std::string_vie
   ByteReader reader(prefix.subspan(kPrefixBytes, header->header_size - kPrefixBytes), object_name, kPrefixBytes);
   LS_ASSIGN(const std::int32_t version, reader.ReadInt32("index_version"));
   if (version != kWalIndexVersion) {
-    return reader.Fail("wal object has another index version", "index_version", kPrefixBytes)
+    return reader.Fail("unsupported wal object index version", "index_version", kPrefixBytes)
         .With("version", version)
         .With("supported", kWalIndexVersion);
   }
@@ -170,7 +170,7 @@ Status CheckWalSection(const WalSection& section) {
 }
 
 Result<Buffer> EncodeWalHeader(const std::vector<WalSection>& sections) {
-  if (sections.empty()) return InvalidArgument("wal object would hold no log section");
+  if (sections.empty()) return InvalidArgument("wal object must have at least one log section");
   std::size_t entries = 0;
   for (const WalSection& section : sections) {
     LS_TRY(CheckWalSection(section));

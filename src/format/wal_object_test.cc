@@ -87,7 +87,7 @@ TEST(WalObject, EncoderRefuses) {
     std::vector<WalSection> sections;
     std::string_view says;
   } cases[] = {
-      {{}, "no log section"},
+      {{}, "at least one log section"},
       {{Section(-1, {{0, 1, 1}})}, "log id is negative"},
       {{Section(7, {})}, "lists no entries"},
       {{Section(7, {{0, 1, 0}})}, "holds no records"},

@@ -237,7 +237,7 @@ class CompactedDamage(TestCase):
             shown = self.damage("different row counts", f"object={self.companion}", "rows=12 num_rows=13")
             self.assertEqual((shown["rows_checked"], shown["companion"]["rows"]), (13, 12))
         self.put(None, companion(rows[:5] + rows[6:]))
-        self.damage("does not begin where the one before it ends", f"object={self.companion}", "row=5")
+        self.damage("row offsets are not contiguous", f"object={self.companion}", "row=5")
 
     def test_the_companion_has_rows_too_many(self):
         self.put_fixture("kafka-batches")

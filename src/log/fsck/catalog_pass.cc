@@ -43,9 +43,9 @@ Status CheckBinding(LogId log, const std::string& mapping_name, const ReadAnswer
   if (registered.key && *registered.key != mapping_name) {
     return Corrupt("the log is registered under another name").With("name", *registered.key);
   }
-  if (!mapping) return Corrupt("the name is bound to no log id");
+  if (!mapping) return Corrupt("the name is not mapped to a log id");
   LS_ASSIGN(const LogMappingRecord bound, DecodeLogMapping(mapping->value.text(), mapping->key));
-  if (bound.log != log) return Corrupt("the name is bound to another log id").With("bound_to", bound.log.value());
+  if (bound.log != log) return Corrupt("the name is mapped to a different log id").With("bound_to", bound.log.value());
   if (bound.tombstone) return Corrupt("the name's log id is retired");
   return OkStatus();
 }
@@ -232,7 +232,7 @@ class CatalogPass {
     Task<Result<bool>> look = job_.StillStands(Partition::OfLog(log), record.key, record.version);
     LS_CO_ASSIGN(const bool stands, co_await look);
     if (!stands) co_return OkStatus();
-    if (!token) ReportUnreadable(record, Corrupt("a lease's value is not its token"));
+    if (!token) ReportUnreadable(record, Corrupt("lease value does not match its token"));
     if (!record.ephemeral) {
       job_.Report(Finding(FindingKind::kLeaseWithoutSession).With("record", record.key).With("log", log.value()));
     }
@@ -401,7 +401,7 @@ class CatalogPass {
     Task<Result<ReadAnswer>> get = job_.Get(Partition::Named(kLogIdGeneratorKey), mapping_key);
     LS_CO_ASSIGN(const ReadAnswer mapping, co_await get);
     const Result<LogMappingRecord> bound =
-        mapping ? DecodeLogMapping(mapping->value.text(), mapping_key) : NotFound("the name is bound to no log id");
+        mapping ? DecodeLogMapping(mapping->value.text(), mapping_key) : NotFound("the name is not mapped to a log id");
     // One that cannot be read is told by itself.
     if (bound.status().code() == StatusCode::kCorrupt) co_return OkStatus();
     if (bound.ok() && bound->log == log) co_return OkStatus();
@@ -410,7 +410,7 @@ class CatalogPass {
     if (!stands) co_return OkStatus();
     Finding finding(FindingKind::kLogIdsDisagree);
     finding.With("log", log.value()).With("record", record.key);
-    job_.Report(bound.ok() ? finding.With("why", "the name is bound to another log id").With("bound_to", bound->log.value())
+    job_.Report(bound.ok() ? finding.With("why", "the name is mapped to a different log id").With("bound_to", bound->log.value())
                            : finding.With("why", bound.status().message()));
     co_return OkStatus();
   }

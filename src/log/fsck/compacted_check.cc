@@ -56,7 +56,7 @@ Status CheckSizesGoOn(const Companion& before, const Companion& rows) {
   const std::int64_t expected = before.HeaderOf(before.rows() - 1).cumulative_size;
   const LogEntryHeader first = rows.HeaderOf(0);
   if (first.cumulative_size - first.entry_size == expected) return OkStatus();
-  return Corrupt("the sizes of a companion do not go on where those of the one before end").With("expected", expected);
+  return Corrupt("a companion's cumulative sizes do not continue from the previous companion").With("expected", expected);
 }
 
 /// `before`: the rows of the record's file before, or null.
@@ -78,7 +78,7 @@ Task<FileLook> LookAtFile(FsckJob& job, LogId log, IndexRecordPtr record, std::s
   }
   if (!looked.mismatch.ok()) co_return looked;
   if (!std::cmp_equal((*tail)->file.rows(), (*rows)->rows())) {
-    looked.mismatch = Corrupt("a compacted file and its companion have not as many rows")
+    looked.mismatch = Corrupt("a compacted file and its companion have different row counts")
                           .With("object", place->path)
                           .With("rows", (*tail)->file.rows())
                           .With("companion_rows", (*rows)->rows());
@@ -127,7 +127,7 @@ Task<Status> CheckLeftOut(FsckJob& job, LogId log, IndexRecordPtr record, std::i
   LS_CO_ASSIGN(const std::optional<Offset> marker, co_await look);
   if (!marker || first_row <= *marker) co_return OkStatus();
   job.Report(OfFile(FindingKind::kSectionMismatch, log, *record, 0, first_row,
-                    "a compacted file begins behind an entry that is not trimmed"));
+                    "a compacted file omits an entry that is not trimmed"));
   co_return OkStatus();
 }
 

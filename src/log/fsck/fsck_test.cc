@@ -260,7 +260,7 @@ std::vector<Case> ObjectCases() {
        index.location = W::Name(4);
        w.PutIndex(w.keys[2], index);
      },
-     "the object holds no entries of the log"},
+     "the object has no entries for the log"},
     {FindingKind::kSectionNamedTwice, "ByTwoRecords", [](W& w) { w.Publish(w.a, w.IndexAt(w.keys[2])); },
      "log=A"},
     {FindingKind::kUnreadableObject, "Cut", [](W& w) { w.PutText(W::Name(3), std::string("\0\0\0", 3)); },
@@ -301,7 +301,7 @@ std::vector<Case> CompactedCases() {
        draft.files[0].payloads.pop_back();
        w.Install(draft);
      },
-     "a compacted file and its companion have not as many rows"},
+     "a compacted file and its companion have different row counts"},
     {FindingKind::kSectionMismatch, "AFooterThatIsCut",
      [](W& w) {
        const CompactedDraft draft = w.CompactA();
@@ -355,7 +355,7 @@ std::vector<Case> UpkeepCases() {
        --draft.files[1].rows[0].entry_size;
        w.Install(draft);
      },
-     "do not go on where those of the one before end"},
+     "do not continue from the previous companion"},
     {FindingKind::kIndexOverlap, "ThatNoInstallationWillEnd",
      [](W& w) {
        w.PutParquet(6, 7);
@@ -449,7 +449,7 @@ std::vector<Case> CatalogCases() {
      [](W& w) {
        w.DeleteKey(std::string(kLogIdGeneratorKey), LogMappingKey(LogMappingNameOf("default", "s", 0)));
      },
-     "the name is bound to no log id"},
+     "the name is not mapped to a log id"},
     {FindingKind::kLogIdNotGivenOut, "OfAnIndexRecord",
      [](W& w) {
        const LogId unknown(1'000'000);

@@ -120,7 +120,7 @@ Task<Status> LookAtAll(FsckJob& job, std::vector<ObjectInfo> objects) {
 /// ok, or what is wrong between the record and the object.
 Task<Status> CompareWithObject(FsckJob& job, const NamedSection& named) {
   const std::string& location = named.index.location;
-  if (!CheckObjectKey(location).ok()) co_return NotFound("no object can have this name");
+  if (!CheckObjectKey(location).ok()) co_return NotFound("invalid object key");
   const Result<ObjectInfo> head = co_await job.wal.Head(job.context, location);
   LS_CO_TRY(head.status());
   Task<Result<WalHeader>> fetch = FetchWalHeader(job.wal, job.context, location, head->size, job.options.format_version);
@@ -130,7 +130,7 @@ Task<Status> CompareWithObject(FsckJob& job, const NamedSection& named) {
     co_return model::SectionOfRecord(named.index, header, named.key.log, &entry).status();
   }
   const WalSection* const section = header.index.Find(named.key.log);
-  if (section == nullptr) co_return Corrupt("the object holds no entries of the log");
+  if (section == nullptr) co_return Corrupt("the object has no entries for the log");
   co_return model::CheckSection(named.index, *section, header.payload_size);
 }
 
