@@ -26,6 +26,11 @@ def check(root, compiler, jobs):
     command = [compiler, '-std=c++20', '-Wall', '-Wextra', *(f'-I{os.path.join(root, name)}' for name in INCLUDE_FOLDERS)]
 
     with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        generator = os.path.join(root, 'src/kafka/protocol/generate.py')
+        if os.path.exists(generator):
+            subprocess.run([sys.executable, '-B', generator, folder], check=True)
+            command.append(f'-I{folder}')
+
         def includer_of(path):
             name = os.path.join(folder, path.replace('/', '-'))
             with open(name, 'w', encoding='utf-8') as file:
