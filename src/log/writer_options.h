@@ -22,14 +22,14 @@ struct WriterOptions {
   int max_puts_in_flight = 8;                                   ///< slots
   double put_budget_per_second = 200;                           ///< tokens for objects under the target size
   double put_budget_burst_seconds = 1;                          ///< tokens saved up at most
-  double index_put_budget_per_second = 20'000;                  ///< a flush of n logs takes n
+  double index_put_budget_per_second = 20'000;                  ///< per shard; a flush of n logs takes n
   Duration linger_max = std::chrono::milliseconds(250);         ///< at least 1 / put_budget_per_second
   Duration linger_max_busy = std::chrono::seconds(2);           ///< where the index budget is short
   Duration linger_behind_put = std::chrono::microseconds(500);  ///< micro-linger while a PUT is in flight
   Duration put_deadline = std::chrono::seconds(30);             ///< all tries of one object together
   Duration settle_time = std::chrono::seconds(60);              ///< a log is parked at most so long for an unknown put
   Duration lease_idle = std::chrono::seconds(60);               ///< an unused lease is given up after this
-  Duration fence_poll = std::chrono::milliseconds(500);         ///< how often held leases look for a fence
+  Duration fence_poll = std::chrono::milliseconds(500);         ///< how often change hints are checked for fences
   Duration session_timeout = std::chrono::seconds(15);
   /// Names of WAL objects: yyyy/MM/dd/HH/{mmss}-{uuid} instead of yyyy/MM/dd/HH/mm/ss/{uuid}. For stores
   /// where a new directory costs an fsync: 24 a day instead of one a second.
@@ -39,6 +39,11 @@ struct WriterOptions {
   /// Timeout of an object's first PUT; it doubles after each timeout, and grows if the store is always slow.
   /// 0 gives every attempt a third of put_deadline.
   Duration put_attempt_timeout = Duration::zero();
+  /// For the index puts of owned lanes, replaces index_deadline and settle_time where it is shorter. See
+  /// LogWriter::takeover_delay; every process that takes over logs must use the same value.
+  Duration owned_put_deadline = std::chrono::seconds(5);
+  /// How long a flush waits for a new lease before it goes on without that log.
+  Duration lease_wait = std::chrono::milliseconds(250);
 };
 
 /// The defaults for a store such as S3, where a PUT is billed and takes about 100 ms.

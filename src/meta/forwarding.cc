@@ -93,6 +93,13 @@ Task<Status> ForwardingMetadataStore::AwaitChange(OpContext context, Partition p
   return inner_.AwaitChange(std::move(context), std::move(partition), seen);
 }
 std::vector<Partition> ForwardingMetadataStore::ShardPartitions() const { return inner_.ShardPartitions(); }
+std::uint64_t ForwardingMetadataStore::PrefixHint(std::string_view prefix) { return inner_.PrefixHint(prefix); }
+Task<Status> ForwardingMetadataStore::Barrier(OpContext context, Partition partition) {
+  return inner_.Barrier(std::move(context), std::move(partition));
+}
+ShardId ForwardingMetadataStore::ShardIdOf(const Partition& partition) const { return inner_.ShardIdOf(partition); }
+std::uint64_t ForwardingMetadataStore::ShardMapEpoch() const { return inner_.ShardMapEpoch(); }
+Task<Status> ForwardingMetadataStore::Stop(OpContext context) { return inner_.Stop(std::move(context)); }
 MetadataCapabilities ForwardingMetadataStore::capabilities() const { return inner_.capabilities(); }
 
 }  // namespace lakestream

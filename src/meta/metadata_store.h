@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -34,6 +35,9 @@ class Partition {
   explicit Partition(std::string name) : name_(std::move(name)) {}
   std::string name_;
 };
+
+/// Identifies a shard, the store's unit of failure. IDs need not be consecutive, and a split creates new ones.
+using ShardId = std::int64_t;
 
 /// Compares keys as the memory and LMDB stores order them: every key without "/" before every key that has one;
 /// otherwise bytewise. True when a sorts before b. Callers may rely only on what every store holds: keys without
@@ -77,6 +81,9 @@ struct WriteAnswer {
 
 /// A session with the store. Its ephemeral records exist until it ends (specification, "Sessions"). Letting the
 /// object go without Close leaves the session to be lost in the store's own time. Thread safety: any thread.
+///
+/// A session covers the shards on which it has created records. It is alive only while it is alive on all of them, and
+/// Close ends it on all of them. To confine a shard's failure, use one session per shard (meta/shard_sessions.h).
 class MetadataSession {
  public:
   virtual ~MetadataSession() = default;
@@ -102,6 +109,9 @@ struct WriteGuard {
   /// The write fails with fenced, inside its own atomic step, where this session has ended. Only a store
   /// with the capability `guarded_writes` holds it; others ignore it.
   std::shared_ptr<MetadataSession> session;
+  /// Like SequencedPutRequest::admit, for every other write. Every store honors it, and every retry calls it again.
+  /// It is not called after the write has returned.
+  std::function<Status()> admit;
 };
 
 struct SequencedPutRequest {
@@ -115,6 +125,8 @@ struct SequencedPutRequest {
   /// once for a request that is done, at most once for one that fails. Any status but ok drops this request,
   /// which then fails with that status. Must not block or call the store. None: always admitted.
   std::function<Status()> admit;
+  /// A second session that is treated like `guard.session`. `admit` must check it too.
+  std::shared_ptr<MetadataSession> owner = nullptr;
 };
 
 struct SequencedPutAnswer {
@@ -147,6 +159,8 @@ struct KeyRange {
 struct MetadataCapabilities {
   bool guarded_writes = false;    ///< WriteGuard is held
   bool definite_answers = false;  ///< no answer is ever indeterminate
+  /// How far a record's creation time may be behind that of an earlier record, as after a leader change.
+  Duration max_clock_skew = Duration::zero();
 };
 
 /// The linearizable key-value store of the specification, "Metadata store model", with its primitives by
@@ -164,8 +178,8 @@ class MetadataStore {
  public:
   virtual ~MetadataStore() = default;
 
-  /// Answers each request. Those of one partition are answered in order and from one snapshot; those of
-  /// different partitions are independent. The whole call fails, or none of it.
+  /// Answers each request. Those of one partition are evaluated in order, not from one snapshot; those of
+  /// different partitions are independent. The whole call fails, or none of it, so one slow shard delays all of it.
   virtual Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) = 0;
 
   Task<Result<ReadAnswer>> Get(OpContext context, Partition partition, std::string key);
@@ -174,7 +188,7 @@ class MetadataStore {
   Task<Result<ReadAnswer>> Higher(OpContext context, Partition partition, std::string key);
 
   /// Writes without a condition; a record that exists keeps its creation time. Put and CompareAndSet make an
-  /// ephemeral record a lasting one. Creation times never go back, whatever the clock does.
+  /// ephemeral record a lasting one. Creation times go back by at most max_clock_skew.
   virtual Task<Result<WriteAnswer>> Put(OpContext context, Partition partition, std::string key, Buffer value,
                                         WriteGuard guard = WriteGuard()) = 0;
   /// Errors: already_exists.
@@ -199,7 +213,8 @@ class MetadataStore {
   /// Keys of a range, at most `limit` (1 to 10000) a page; start with an empty cursor. A cursor of another range
   /// is invalid_argument. A range with from >= to has no keys.
   virtual Task<Result<KeyPage>> List(OpContext context, KeyRange range, std::string cursor, int limit) = 0;
-  /// Records of a range. A page is a snapshot of its partition, the whole scan is none.
+  /// Records of a range. A page is a snapshot of its partition, the whole scan is none. `limit` bounds the page, not
+  /// the work: a remote store may transfer far more of the range, so bound the range by key.
   virtual Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) = 0;
 
   /// Creates an index record per request under the key that follows from the partition's greatest key with
@@ -211,13 +226,22 @@ class MetadataStore {
   virtual Task<std::vector<Result<SequencedPutAnswer>>> SequencedPut(OpContext context,
                                                                      std::vector<SequencedPutRequest> requests) = 0;
 
+  /// Settles this client's in-doubt writes to the shard of `partition`. ok proves that each one that returned
+  /// indeterminate before this call is either visible to every later read or will never be applied. It proves nothing
+  /// about other clients. Errors: unavailable (no proof at present; a later call may succeed).
+  virtual Task<Status> Barrier(OpContext context, Partition partition) = 0;
+
   /// Begins a session that is lost when this process dies or, on a remote store, stays silent for `timeout`
   /// (2 s to 300 s; others are invalid_argument).
   virtual Task<Result<std::shared_ptr<MetadataSession>>> OpenSession(OpContext context, Duration timeout) = 0;
 
   /// A number that changes when a record of the partition may have changed: a hint, which may be late,
-  /// change without cause, or miss a change.
+  /// change without cause, or miss a change. Cheap enough to call for every log. A store that knows it may have missed
+  /// changes, as after a reconnect, changes every hint, so a slow poll suffices as a backstop.
   virtual std::uint64_t ChangeHint(const Partition& partition) = 0;
+  /// Like ChangeHint, for the keys that start with `prefix` in any partition. A store may keep a counter for each prefix
+  /// that it was asked for, so use only a few constant ones. An embedded store changes it with every write.
+  virtual std::uint64_t PrefixHint(std::string_view prefix) = 0;
   /// Waits until ChangeHint(partition) differs from `seen`, at most until the context's deadline. ok in
   /// either case: the caller looks again. cancelled when the context was cancelled.
   virtual Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) = 0;
@@ -225,6 +249,14 @@ class MetadataStore {
   /// A partition of each shard, each shard once, in the order in which a range call without a partition takes them: what
   /// is written in all of them is in every shard. Never blocks.
   virtual std::vector<Partition> ShardPartitions() const = 0;
+  /// The shard that holds `partition` now. Never blocks.
+  virtual ShardId ShardIdOf(const Partition& partition) const = 0;
+  /// Changes when the set of shards changes, but not when a leader does. Work that must cover every shard is complete
+  /// only if this is the same before and after. Never blocks.
+  virtual std::uint64_t ShardMapEpoch() const = 0;
+
+  /// Ends background work and abandons open sessions; later calls may fail with unavailable. Repeating it is harmless.
+  virtual Task<Status> Stop(OpContext context) = 0;
 
   virtual MetadataCapabilities capabilities() const = 0;
 };
@@ -252,7 +284,12 @@ class ForwardingMetadataStore : public MetadataStore {
   Task<Result<std::shared_ptr<MetadataSession>>> OpenSession(OpContext context, Duration timeout) override;
   std::uint64_t ChangeHint(const Partition& partition) override;
   Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) override;
+  std::uint64_t PrefixHint(std::string_view prefix) override;
+  Task<Status> Barrier(OpContext context, Partition partition) override;
   std::vector<Partition> ShardPartitions() const override;
+  ShardId ShardIdOf(const Partition& partition) const override;
+  std::uint64_t ShardMapEpoch() const override;
+  Task<Status> Stop(OpContext context) override;
   MetadataCapabilities capabilities() const override;
 
  protected:

@@ -360,6 +360,8 @@ Task<Result<LeaseUse>> LeaseKeeper::Acquire(OpContext context, LogId log) {
   co_return taken;
 }
 
+LeaseUse LeaseKeeper::TryAcquire(LogId log) { return parts_->FindUsable(log); }
+
 Task<Status> LeaseKeeper::Release(OpContext context, LogId log) {
   const std::shared_ptr<Parts> parts = parts_;
   std::shared_ptr<HeldLease> lease;

@@ -48,8 +48,9 @@ class LeaseUse {
   void AdvanceKnownEnd(Offset end) const;
   /// Every later Acquire gets a new lease.
   void Invalidate() const;
-  /// This change may still happen, now or later: the lease record stays until the session ends. Where the log is
-  /// fenced, its keeper ends the session after DeploymentTimes::index_deadline.
+  /// This change may still happen, now or later: the lease record stays until a barrier settles it or the session
+  /// ends. Call it after the write has returned. Where the log is fenced,
+  /// its keeper ends the session after DeploymentTimes::index_deadline.
   void KeepForUnknownChange() const;
 
  private:
@@ -59,11 +60,12 @@ class LeaseUse {
 struct LeaseStats {
   std::int64_t held = 0;      ///< right now
   std::int64_t taken = 0;
+  std::int64_t fence_reads = 0;  ///< for leases that were already held
 };
 
 /// Takes write leases on first use, keeps them, and gives them up when idle: lease record first, then the
-/// fence read (specification, A1). Knows which logs are isolated. One session for all leases; a lost one is replaced, and every log then
-/// needs a new lease. Thread safety: any thread.
+/// fence read (specification, A1). Knows which logs are isolated. One session per shard; a lost one is replaced, and
+/// that shard's logs then need new leases. Thread safety: any thread.
 class LeaseKeeper {
  public:
   LeaseKeeper(Runtime& runtime, MetadataStore& meta, const WriterOptions& options);
@@ -78,6 +80,9 @@ class LeaseKeeper {
 
   /// Errors: fenced (the log is being deleted), unavailable.
   Task<Result<LeaseUse>> Acquire(OpContext context, LogId log);
+
+  /// The lease on `log` if a usable one is held, otherwise an empty one. Never blocks.
+  LeaseUse TryAcquire(LogId log);
 
   /// Gives up the lease on `log` now instead of when it is idle, and waits until its record is deleted. A lease that
   /// other work in this process still uses, or that covers a change of unknown outcome, is retained; that is not an

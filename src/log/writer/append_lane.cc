@@ -1,5 +1,9 @@
 #include "log/writer/append_lane.h"
 
+#include <utility>
+
+#include "meta/metadata_store.h"
+
 namespace lakestream {
 namespace {
 
@@ -10,7 +14,15 @@ CallerId NextLaneId() {
 
 }  // namespace
 
-AppendLane::AppendLane() : id_(NextLaneId()) {}
+AppendLane::AppendLane() : AppendLane(nullptr) {}
+AppendLane::AppendLane(std::shared_ptr<MetadataSession> owner, std::function<Status()> check)
+    : owner_(std::move(owner)), check_(std::move(check)), id_(NextLaneId()) {}
+
+Status AppendLane::CheckOwner() const {
+  if (owner_ && !owner_->ProvablyAlive()) return Unavailable("not appended because the owner's session may have ended");
+  const Status checked = check_ ? check_() : OkStatus();
+  return checked.ok() ? checked : checked.As(StatusCode::kUnavailable);
+}
 
 Status AppendLane::failure() const {
   if (!failed_.load(std::memory_order_acquire)) return OkStatus();

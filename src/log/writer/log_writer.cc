@@ -360,6 +360,19 @@ Task<Status> LogWriter::Drain(OpContext context, LogId log) {
   co_return co_await parts->callbacks.Flush(std::move(context));
 }
 
+Task<Status> LogWriter::Settle(OpContext context, LogId log) {
+  const std::shared_ptr<Parts> parts = parts_;
+  LS_CO_TRY(co_await Drain(context, log));
+  const Status proved = co_await parts->meta.Barrier(context, Partition::OfLog(log));
+  if (proved.ok()) co_return proved;
+  LS_CO_TRY(context.Check(parts->runtime.Now()));
+  co_return Indeterminate("an index put may still be applied").With("log", log.value());
+}
+
+Duration LogWriter::takeover_delay() const {
+  return parts_->meta.capabilities().guarded_writes ? Duration::zero() : parts_->options.owned_put_deadline;
+}
+
 Task<Status> LogWriter::CloseLog(OpContext context, LogId log) {
   const std::shared_ptr<Parts> parts = parts_;
   LS_CO_TRY(co_await Drain(context, log));

@@ -76,6 +76,7 @@ struct WriterStats {
   std::int64_t index_puts = 0;     ///< index records committed
   std::int64_t rewritten_sections = 0;  ///< moved to a new object because the old one grew too old
   std::int64_t unknown_sections = 0;
+  std::int64_t reissued_sections = 0;  ///< of those: proved absent after a barrier, and sent again
   std::int64_t damaged_sections = 0;  ///< answered later than grace/2: never acknowledged
   std::int64_t parked_logs = 0;       ///< right now
   std::int64_t queued_bytes = 0;      ///< right now; in flight, too
@@ -138,6 +139,14 @@ class LogWriter {
   /// Waits until every append to `log` submitted before the task starts has an outcome and its callback has returned.
   /// Errors: cancelled, deadline_exceeded.
   Task<Status> Drain(OpContext context, LogId log);
+  /// Drain, then proves that no index put that this writer has sent for `log` can still be applied. After ok, reading
+  /// the log resolves every earlier indeterminate append: an entry that is absent will never appear.
+  /// Errors: indeterminate (a put outlasted settle_time without proof; a later call may succeed), cancelled,
+  /// deadline_exceeded.
+  Task<Status> Settle(OpContext context, LogId log);
+  /// How long a log's new owner waits, from taking over until it reads the log's tail, unless the previous owner handed
+  /// over after Settle returned ok. Zero on a store with guarded writes.
+  Duration takeover_delay() const;
   /// Drain, then LeaseKeeper::Release. A later append takes a new lease.
   Task<Status> CloseLog(OpContext context, LogId log);
 

@@ -11,6 +11,11 @@ std::uint64_t ChangeHub::Hint(int slot) const {
   return slots_[static_cast<std::size_t>(slot)].changes;
 }
 
+std::uint64_t ChangeHub::Total() const {
+  const std::lock_guard lock(mutex_);
+  return total_;
+}
+
 std::shared_ptr<Event> ChangeHub::Watch(int slot, std::uint64_t seen) {
   const std::lock_guard lock(mutex_);
   Slot& here = slots_[static_cast<std::size_t>(slot)];
@@ -26,6 +31,7 @@ void ChangeHub::Touch(const std::vector<int>& slots) {
     for (const int slot : slots) {
       Slot& here = slots_[static_cast<std::size_t>(slot)];
       ++here.changes;
+      ++total_;
       if (here.next) wake.push_back(std::move(here.next));
       here.next = nullptr;
     }

@@ -22,6 +22,8 @@ class ChangeHub {
   static int SlotOf(const Partition& partition);
 
   std::uint64_t Hint(int slot) const;
+  /// Changes whenever any slot does.
+  std::uint64_t Total() const;
   /// An event that is set at the slot's next change; none where the hint differs from `seen`.
   std::shared_ptr<Event> Watch(int slot, std::uint64_t seen);
 
@@ -37,6 +39,7 @@ class ChangeHub {
   Executor& executor_;
   mutable std::mutex mutex_;
   std::array<Slot, kSlots> slots_;
+  std::uint64_t total_ = 0;
 };
 
 }  // namespace lakestream

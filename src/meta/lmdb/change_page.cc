@@ -101,6 +101,11 @@ ChangePage::Others ChangePage::AwaitOthers(Duration limit) {
   return Collect();
 }
 
+ChangePage::Others ChangePage::PollOthers() {
+  const std::uint32_t touches = shared_->touches.load();
+  return polled_.exchange(touches) == touches ? Others() : Collect();
+}
+
 void ChangePage::Close() {
   closed_ = true;
   Wake();

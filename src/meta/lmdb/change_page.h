@@ -36,6 +36,8 @@ class ChangePage {
   /// Blocks until another process has touched something since the last call (since Open at first), until Close, or
   /// for so long at most, and gives what it was.
   Others AwaitOthers(Duration limit);
+  /// Like AwaitOthers, but never blocks.
+  Others PollOthers();
   /// AwaitOthers returns at once, now and from now on.
   void Close();
   bool closed() const { return closed_.load(); }
@@ -56,6 +58,7 @@ class ChangePage {
 
   Shared* const shared_;
   std::atomic<bool> closed_{false};
+  std::atomic<std::uint32_t> polled_{0};  ///< `touches` at the last PollOthers
   std::mutex mutex_;
   // What was seen of each counter, or done to it here.
   std::uint32_t all_ = 0;

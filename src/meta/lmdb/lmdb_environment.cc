@@ -419,6 +419,18 @@ Task<Status> LmdbEnvironment::FollowMap(OpContext context) {
   co_return co_await writer_->Execute(std::move(context), request);
 }
 
+static void TouchHub(ChangeHub& hub, const ChangePage::Others& others) {
+  if (others.all) {
+    hub.TouchAll();
+  } else if (!others.slots.empty()) {
+    hub.Touch(others.slots);
+  }
+}
+
+void LmdbEnvironment::PollOthers() {
+  if (!following_) TouchHub(hub_, page_->PollOthers());
+}
+
 void LmdbEnvironment::FollowOthers() {
   if (following_.exchange(true)) return;
   const std::weak_ptr<LmdbEnvironment> weak = weak_from_this();
@@ -427,11 +439,7 @@ void LmdbEnvironment::FollowOthers() {
       const ChangePage::Others others = page->AwaitOthers(kLongestWait);
       const std::shared_ptr<LmdbEnvironment> self = weak.lock();
       if (!self) return;
-      if (others.all) {
-        self->hub_.TouchAll();
-      } else if (!others.slots.empty()) {
-        self->hub_.Touch(others.slots);
-      }
+      TouchHub(self->hub_, others);
     }
   });
 }

@@ -58,6 +58,8 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
 
   /// From now on the hub is told of other processes' changes. A thread of the blocking pool waits for them.
   void FollowOthers();
+  /// Brings the hub up to date with other processes' changes, without a thread.
+  void PollOthers();
 
  private:
   struct Registry;

@@ -186,6 +186,7 @@ Task<Result<WriteAnswer>> LmdbMetadataStore::Put(OpContext context, Partition pa
   WriteOp op = MakeOp(*environment_, WriteOp::Kind::kPut, partition, std::move(key));
   op.value = std::move(value);
   op.guard = GuardOf(guard);
+  op.admit = std::move(guard.admit);
   co_return co_await ExecuteWrite(*environment_, std::move(context), std::move(op));
 }
 
@@ -196,6 +197,7 @@ Task<Result<WriteAnswer>> LmdbMetadataStore::CreateIfAbsent(OpContext context, P
   WriteOp op = MakeOp(*environment_, WriteOp::Kind::kCreate, partition, std::move(key));
   op.value = std::move(value);
   op.guard = GuardOf(guard);
+  op.admit = std::move(guard.admit);
   co_return co_await ExecuteWrite(*environment_, std::move(context), std::move(op));
 }
 
@@ -220,6 +222,7 @@ Task<Result<WriteAnswer>> LmdbMetadataStore::CompareAndSet(OpContext context, Pa
   op.value = std::move(value);
   op.version = version;
   op.guard = GuardOf(guard);
+  op.admit = std::move(guard.admit);
   co_return co_await ExecuteWrite(*environment_, std::move(context), std::move(op));
 }
 
@@ -228,6 +231,7 @@ Task<Status> LmdbMetadataStore::Delete(OpContext context, Partition partition, s
   LS_CO_TRY(Enter(context));
   WriteOp op = MakeOp(*environment_, WriteOp::Kind::kDelete, partition, std::move(key));
   op.guard = GuardOf(guard);
+  op.admit = std::move(guard.admit);
   const Result<WriteAnswer> done = co_await ExecuteWrite(*environment_, std::move(context), std::move(op));
   co_return done.status();
 }
@@ -240,6 +244,7 @@ Task<Status> LmdbMetadataStore::DeleteRange(OpContext context, Partition partiti
   WriteOp op = MakeOp(*environment_, WriteOp::Kind::kDeleteRange, partition, std::move(from));
   op.to = std::move(to);
   op.guard = GuardOf(guard);
+  op.admit = std::move(guard.admit);
   const Result<WriteAnswer> done = co_await ExecuteWrite(*environment_, std::move(context), std::move(op));
   co_return done.status();
 }
@@ -305,8 +310,24 @@ Task<Result<std::shared_ptr<MetadataSession>>> LmdbMetadataStore::OpenSession(Op
 }
 
 std::uint64_t LmdbMetadataStore::ChangeHint(const Partition& partition) {
+  environment_->PollOthers();
   return environment_->hub().Hint(ChangeHub::SlotOf(partition));
 }
+
+std::uint64_t LmdbMetadataStore::PrefixHint(std::string_view /*prefix*/) {
+  environment_->PollOthers();
+  return environment_->hub().Total();
+}
+
+// A write is in doubt only after a failed commit, and then the writer refuses this empty request.
+Task<Status> LmdbMetadataStore::Barrier(OpContext context, Partition /*partition*/) {
+  LS_CO_TRY(Enter(context));
+  auto request = std::make_shared<WriteRequest>(runtime_.executor, context);
+  request->ops.emplace_back();
+  co_return co_await environment_->writer().Execute(std::move(context), request);
+}
+
+ShardId LmdbMetadataStore::ShardIdOf(const Partition& partition) const { return ShardOf(partition, shards()); }
 
 Task<Status> LmdbMetadataStore::AwaitChange(OpContext context, Partition partition, std::uint64_t seen) {
   if (context.cancel.stop_requested()) co_return Cancelled("the operation was cancelled");

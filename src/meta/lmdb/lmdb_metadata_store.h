@@ -46,7 +46,7 @@ class LmdbMetadataStore final : public MetadataStore {
   /// Refuses calls from now on and lets the store's open sessions be lost. The last store of a directory waits for
   /// the writing thread. unavailable where that one is stuck behind another process's write lock when the
   /// context ends: it is left behind, and since it never returns by itself, the process has to end by _exit.
-  Task<Status> Stop(OpContext context);
+  Task<Status> Stop(OpContext context) override;
 
   /// Checks every record of one snapshot, however many there are, on the blocking pool, and gives their number.
   /// Writes of all processes go on meanwhile, but free no space. Errors: corrupt, with what differs; see CheckStore.
@@ -87,6 +87,10 @@ class LmdbMetadataStore final : public MetadataStore {
   std::uint64_t ChangeHint(const Partition& partition) override;
   Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) override;
   std::vector<Partition> ShardPartitions() const override;
+  std::uint64_t PrefixHint(std::string_view prefix) override;
+  Task<Status> Barrier(OpContext context, Partition partition) override;
+  ShardId ShardIdOf(const Partition& partition) const override;
+  std::uint64_t ShardMapEpoch() const override { return 0; }
   MetadataCapabilities capabilities() const override;
 
  private:

@@ -42,6 +42,12 @@ void WriteTxn::Committed() {
   }
 }
 
+bool WriteTxn::Admit(WriteOp& op) {
+  if (op.admit && !op.admitted) op.admitted = op.admit();
+  if (op.admitted) op.status = *op.admitted;
+  return op.status.ok();
+}
+
 int WriteTxn::Apply(WriteOp& op) {
   op.status = OkStatus();
   if (op.kind == WriteOp::Kind::kCreateStore) return CreateStore(op);
@@ -58,6 +64,7 @@ int WriteTxn::Apply(WriteOp& op) {
       return 0;
     }
   }
+  if (op.kind != WriteOp::Kind::kSequencedPut && !Admit(op)) return 0;
   switch (op.kind) {
     case WriteOp::Kind::kPut:
     case WriteOp::Kind::kCreate:
@@ -192,11 +199,7 @@ int WriteTxn::SequencedPut(WriteOp& op) {
     op.status = key.status();
     return 0;
   }
-  if (op.admit && !op.admitted) op.admitted = op.admit();
-  if (op.admitted && !op.admitted->ok()) {
-    op.status = *op.admitted;
-    return 0;
-  }
+  if (!Admit(op)) return 0;
   op.made_key = *std::move(key);
   return Store(op, StoredKey(op.shard, op.made_key), std::nullopt);
 }

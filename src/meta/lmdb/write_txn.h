@@ -76,6 +76,7 @@ class WriteTxn {
   std::int64_t clock_behind_ms() const { return counters_.last_created_ms - wall_ms_; }
 
  private:
+  static bool Admit(WriteOp& op);
   int CreateStore(WriteOp& op);
   int Write(WriteOp& op);
   int Store(WriteOp& op, std::string_view stored_key, const std::optional<StoredRecord>& before);

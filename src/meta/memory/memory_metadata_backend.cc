@@ -47,7 +47,8 @@ void MemoryMetadataBackend::Observe(std::function<void(const MetadataChange&)> o
   observer_ = std::move(observer);
 }
 
-void MemoryMetadataBackend::Tell(const Shard::value_type& entry, bool removed) const {
+void MemoryMetadataBackend::Tell(const Shard::value_type& entry, bool removed) {
+  for (auto& [prefix, hint] : prefix_hints_) hint += entry.first.starts_with(prefix) ? 1 : 0;
   if (observer_) observer_(MetadataChange{entry.second.partition, ToRecord(entry), removed});
 }
 
@@ -58,6 +59,11 @@ const MemoryMetadataBackend::Shard& MemoryMetadataBackend::ShardFor(const Partit
 Status MemoryMetadataBackend::CheckGuard(const std::string& session) const {
   if (session.empty() || sessions_.contains(session)) return OkStatus();
   return Fenced("the session of a write has ended").With("session", session);
+}
+
+Status MemoryMetadataBackend::Admit(const WriteGuard& guard) const {
+  if (guard.session) LS_TRY(CheckGuard(guard.session->id()));
+  return guard.admit ? guard.admit() : OkStatus();
 }
 
 std::vector<ReadAnswer> MemoryMetadataBackend::Read(const std::vector<ReadRequest>& requests) const {
@@ -111,7 +117,7 @@ WriteAnswer MemoryMetadataBackend::Store(Step& step, std::int64_t now_ms, const 
 
 Result<WriteAnswer> MemoryMetadataBackend::Apply(std::int64_t now_ms, const Write& write) {
   Step step(*this);
-  LS_TRY(CheckGuard(write.guard_session));
+  LS_TRY(Admit(write.guard));
   LS_TRY(CheckGuard(write.owner_session));
   const Shard& shard = ShardFor(write.partition);
   const auto found = shard.find(write.key);
@@ -138,9 +144,9 @@ MemoryMetadataBackend::Shard::iterator MemoryMetadataBackend::Erase(Step& step, 
 }
 
 Status MemoryMetadataBackend::Delete(const Partition& partition, const std::string& key,
-                                     const std::string& guard_session) {
+                                     const WriteGuard& guard) {
   Step step(*this);
-  LS_TRY(CheckGuard(guard_session));
+  LS_TRY(Admit(guard));
   const int number = ShardOf(partition, shards());
   Shard& shard = shards_[static_cast<std::size_t>(number)];
   const auto found = shard.find(key);
@@ -149,9 +155,9 @@ Status MemoryMetadataBackend::Delete(const Partition& partition, const std::stri
 }
 
 Status MemoryMetadataBackend::DeleteRange(const Partition& partition, const std::string& from, const std::string& to,
-                                          const std::string& guard_session) {
+                                          const WriteGuard& guard) {
   Step step(*this);
-  LS_TRY(CheckGuard(guard_session));
+  LS_TRY(Admit(guard));
   const int number = ShardOf(partition, shards());
   Shard& shard = shards_[static_cast<std::size_t>(number)];
   auto at = shard.lower_bound(from);
@@ -185,6 +191,7 @@ Result<SequencedPutAnswer> MemoryMetadataBackend::SequencedPut(std::int64_t now_
                                                                const SequencedPutRequest& request) {
   Step step(*this);
   if (request.guard.session) LS_TRY(CheckGuard(request.guard.session->id()));
+  if (request.owner) LS_TRY(CheckGuard(request.owner->id()));
   const Shard& shard = ShardFor(request.partition);
   const auto bound = shard.lower_bound(SequenceUpperBound(request.prefix));
   std::optional<std::string_view> greatest;
@@ -270,6 +277,11 @@ std::uint64_t MemoryMetadataBackend::ChangeHint(const Partition& partition) cons
   const std::lock_guard lock(mutex_);
   const auto found = watched_.find(partition.name());
   return found == watched_.end() ? 0 : found->second.hint;
+}
+
+std::uint64_t MemoryMetadataBackend::PrefixHint(std::string_view prefix) {
+  const std::lock_guard lock(mutex_);
+  return prefix_hints_.try_emplace(std::string(prefix), 0).first->second;
 }
 
 void MemoryMetadataBackend::Watch(const Partition& partition, std::uint64_t seen, std::shared_ptr<Event> event) {

@@ -41,7 +41,7 @@ class MemoryMetadataBackend {
     Buffer value;
     Condition condition = Condition::kNone;
     std::int64_t version = 0;   ///< for kVersion
-    std::string guard_session = {};  ///< the write fails where it has ended; empty: no guard
+    WriteGuard guard = WriteGuard();
     std::string owner_session = {};  ///< the record goes with it; empty: a lasting record
   };
 
@@ -67,9 +67,9 @@ class MemoryMetadataBackend {
   std::int64_t NowMs(const Clock& client) const { return ToMillis((clock_ != nullptr ? *clock_ : client).Wall()); }
   std::vector<ReadAnswer> Read(const std::vector<ReadRequest>& requests) const;
   Result<WriteAnswer> Apply(std::int64_t now_ms, const Write& write);
-  Status Delete(const Partition& partition, const std::string& key, const std::string& guard_session);
+  Status Delete(const Partition& partition, const std::string& key, const WriteGuard& guard);
   Status DeleteRange(const Partition& partition, const std::string& from, const std::string& to,
-                     const std::string& guard_session);
+                     const WriteGuard& guard);
   Result<ScanPage> Scan(const KeyRange& range, const std::string& cursor, int limit) const;
   Result<SequencedPutAnswer> SequencedPut(std::int64_t now_ms, const SequencedPutRequest& request);
 
@@ -78,6 +78,7 @@ class MemoryMetadataBackend {
   bool SessionAlive(const std::string& id) const;
 
   std::uint64_t ChangeHint(const Partition& partition) const;
+  std::uint64_t PrefixHint(std::string_view prefix);
   /// Sets the event at the next change of the partition, or at once where the hint differs from `seen`.
   void Watch(const Partition& partition, std::uint64_t seen, std::shared_ptr<Event> event);
   void Unwatch(const Partition& partition, const std::shared_ptr<Event>& event);
@@ -107,9 +108,10 @@ class MemoryMetadataBackend {
   class Step;
 
   static MetadataRecord ToRecord(const Shard::value_type& entry);
-  void Tell(const Shard::value_type& entry, bool removed) const;
+  void Tell(const Shard::value_type& entry, bool removed);
   const Shard& ShardFor(const Partition& partition) const;
   Status CheckGuard(const std::string& session) const;
+  Status Admit(const WriteGuard& guard) const;
   Shard::iterator Erase(Step& step, int shard, Shard::iterator at);
   WriteAnswer Store(Step& step, std::int64_t now_ms, const Write& write);
   void EndSession(Step& step, const std::string& id);
@@ -122,6 +124,7 @@ class MemoryMetadataBackend {
   std::vector<Shard> shards_;
   std::map<std::string, Session> sessions_;
   std::map<std::string, Watched> watched_;
+  std::map<std::string, std::uint64_t, std::less<>> prefix_hints_;
   std::int64_t next_version_ = 0;
   std::int64_t last_created_ms_ = 0;
   std::uint64_t next_client_ = 1;

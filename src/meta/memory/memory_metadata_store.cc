@@ -9,8 +9,6 @@
 namespace lakestream {
 namespace {
 
-std::string GuardId(const WriteGuard& guard) { return guard.session ? guard.session->id() : std::string(); }
-
 class MemorySession final : public MetadataSession {
  public:
   MemorySession(Runtime& runtime, std::shared_ptr<MemoryMetadataBackend> backend, std::string id)
@@ -79,7 +77,7 @@ Task<Result<WriteAnswer>> MemoryMetadataStore::Apply(OpContext context, MemoryMe
 Task<Result<WriteAnswer>> MemoryMetadataStore::Put(OpContext context, Partition partition, std::string key,
                                                    Buffer value, WriteGuard guard) {
   MemoryMetadataBackend::Write write{std::move(partition), std::move(key), std::move(value)};
-  write.guard_session = GuardId(guard);
+  write.guard = std::move(guard);
   co_return co_await Apply(std::move(context), std::move(write));
 }
 
@@ -87,7 +85,7 @@ Task<Result<WriteAnswer>> MemoryMetadataStore::CreateIfAbsent(OpContext context,
                                                               Buffer value, WriteGuard guard) {
   MemoryMetadataBackend::Write write{std::move(partition), std::move(key), std::move(value)};
   write.condition = MemoryMetadataBackend::Condition::kAbsent;
-  write.guard_session = GuardId(guard);
+  write.guard = std::move(guard);
   co_return co_await Apply(std::move(context), std::move(write));
 }
 
@@ -107,14 +105,14 @@ Task<Result<WriteAnswer>> MemoryMetadataStore::CompareAndSet(OpContext context, 
   MemoryMetadataBackend::Write write{std::move(partition), std::move(key), std::move(value)};
   write.condition = MemoryMetadataBackend::Condition::kVersion;
   write.version = version;
-  write.guard_session = GuardId(guard);
+  write.guard = std::move(guard);
   co_return co_await Apply(std::move(context), std::move(write));
 }
 
 Task<Status> MemoryMetadataStore::Delete(OpContext context, Partition partition, std::string key, WriteGuard guard) {
   LS_CO_TRY(CheckMetadataKey(key));
   LS_CO_TRY(co_await Enter(std::move(context)));
-  const Status done = backend_->Delete(partition, key, GuardId(guard));
+  const Status done = backend_->Delete(partition, key, guard);
   co_await Yield(runtime_);
   co_return done;
 }
@@ -124,7 +122,7 @@ Task<Status> MemoryMetadataStore::DeleteRange(OpContext context, Partition parti
   LS_CO_TRY(CheckMetadataRange(from, to));
   LS_CO_TRY(co_await Enter(std::move(context)));
   if (!MetadataKeyLess(from, to)) co_return OkStatus();
-  const Status done = backend_->DeleteRange(partition, from, to, GuardId(guard));
+  const Status done = backend_->DeleteRange(partition, from, to, guard);
   co_await Yield(runtime_);
   co_return done;
 }
@@ -183,6 +181,18 @@ Task<Status> MemoryMetadataStore::AwaitChange(OpContext context, Partition parti
 std::vector<Partition> MemoryMetadataStore::ShardPartitions() const {
   return PartitionOfEachShard(backend_->shards());
 }
+
+std::uint64_t MemoryMetadataStore::PrefixHint(std::string_view prefix) { return backend_->PrefixHint(prefix); }
+
+Task<Status> MemoryMetadataStore::Barrier(OpContext context, Partition /*partition*/) {
+  return Enter(std::move(context));
+}
+
+ShardId MemoryMetadataStore::ShardIdOf(const Partition& partition) const {
+  return ShardOf(partition, backend_->shards());
+}
+
+Task<Status> MemoryMetadataStore::Stop(OpContext /*context*/) { co_return OkStatus(); }
 
 MetadataCapabilities MemoryMetadataStore::capabilities() const {
   MetadataCapabilities capabilities;

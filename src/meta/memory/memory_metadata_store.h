@@ -45,6 +45,11 @@ class MemoryMetadataStore final : public MetadataStore {
   std::uint64_t ChangeHint(const Partition& partition) override;
   Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) override;
   std::vector<Partition> ShardPartitions() const override;
+  std::uint64_t PrefixHint(std::string_view prefix) override;
+  Task<Status> Barrier(OpContext context, Partition partition) override;
+  ShardId ShardIdOf(const Partition& partition) const override;
+  std::uint64_t ShardMapEpoch() const override { return 0; }
+  Task<Status> Stop(OpContext context) override;
   MetadataCapabilities capabilities() const override;
 
  private:

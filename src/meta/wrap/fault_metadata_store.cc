@@ -396,6 +396,10 @@ Task<Status> FaultMetadataStore::AwaitChange(OpContext context, Partition partit
   co_return ended.code() == StatusCode::kDeadlineExceeded ? OkStatus() : ended;
 }
 
+Task<Status> FaultMetadataStore::Barrier(OpContext /*context*/, Partition /*partition*/) {
+  co_return Unavailable("a write may still be in flight");
+}
+
 MetadataCapabilities FaultMetadataStore::capabilities() const {
   MetadataCapabilities capabilities = ForwardingMetadataStore::capabilities();
   capabilities.definite_answers = false;

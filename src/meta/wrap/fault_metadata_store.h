@@ -29,6 +29,7 @@ class FaultMetadataStore final : public ForwardingMetadataStore {
   /// Lets go every call that is held and waits for all that goes on without its caller. No fault that needs that
   /// (holds, late calls) is possible afterwards. Outside the simulator, call it before destroying this.
   Task<void> Stop();
+  using ForwardingMetadataStore::Stop;
 
   /// Loses every session opened so far: none is provably alive any more, and the ephemeral records are gone when
   /// this returns.
@@ -54,6 +55,8 @@ class FaultMetadataStore final : public ForwardingMetadataStore {
                                                              std::vector<SequencedPutRequest> requests) override;
   Task<Result<std::shared_ptr<MetadataSession>>> OpenSession(OpContext context, Duration timeout) override;
   Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) override;
+  /// Never proves anything.
+  Task<Status> Barrier(OpContext context, Partition partition) override;
   /// As the inner store's, but no answer is definite.
   MetadataCapabilities capabilities() const override;
 

@@ -4,7 +4,7 @@
 
 namespace lakestream {
 
-/// A store without the capability `guarded_writes`: it ignores every WriteGuard, as Oxia does. Lets what has to
+/// A store without the capability `guarded_writes`: it ignores WriteGuard::session, as Oxia does. Lets what has to
 /// be right without guards be tested on a store that has them. Thread safety: any thread.
 class UnguardedMetadataStore final : public ForwardingMetadataStore {
  public:
