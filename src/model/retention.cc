@@ -60,7 +60,9 @@ Result<RetentionRules> ParseRetentionRules(const std::map<std::string, std::stri
   LS_ASSIGN(rules.records, Limit(properties, kRetentionRecordsProperty,
                                  "lakestream.retention.records must be a number of records or -1 for unlimited"));
   LS_ASSIGN(const bool deletes, Deletes(properties));
-  return deletes ? rules : RetentionRules();
+  if (!deletes) rules = RetentionRules();
+  rules.kafka_topic = properties.contains("lakestream.kafka.topic.name");
+  return rules;
 }
 
 std::string_view RetentionReasonName(RetentionReason reason) {

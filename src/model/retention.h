@@ -26,6 +26,7 @@ struct RetentionRules {
   std::optional<std::int64_t> ms;       ///< entries of this age, 0 or more
   std::optional<std::int64_t> bytes;    ///< so many payload bytes, 0 or more
   std::optional<std::int64_t> records;  ///< so many records, 0 or more
+  bool kafka_topic = false;  ///< retention also moves Kafka's log start offset into and past the last index record
   bool any() const { return ms || bytes || records; }
   friend bool operator==(const RetentionRules&, const RetentionRules&) = default;
 };
