@@ -112,6 +112,8 @@ struct WriteGuard {
   /// Like SequencedPutRequest::admit, for every other write. Every store honors it, and every retry calls it again.
   /// It is not called after the write has returned.
   std::function<Status()> admit;
+  /// Only for Delete, on every store: fails with precondition_failed if the record is absent or has another version.
+  std::optional<std::int64_t> delete_version;
 };
 
 struct SequencedPutRequest {

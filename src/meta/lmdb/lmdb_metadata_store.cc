@@ -230,6 +230,7 @@ Task<Status> LmdbMetadataStore::Delete(OpContext context, Partition partition, s
   LS_CO_TRY(CheckMetadataKey(key));
   LS_CO_TRY(Enter(context));
   WriteOp op = MakeOp(*environment_, WriteOp::Kind::kDelete, partition, std::move(key));
+  op.delete_version = guard.delete_version;
   op.guard = GuardOf(guard);
   op.admit = std::move(guard.admit);
   const Result<WriteAnswer> done = co_await ExecuteWrite(*environment_, std::move(context), std::move(op));

@@ -150,6 +150,10 @@ int WriteTxn::Delete(WriteOp& op) {
   const std::string stored_key = StoredKey(op.shard, op.key);
   std::optional<StoredRecord> before;
   if (const int rc = LoadLive(stored_key, &before, &op.status); rc != 0 || !op.status.ok()) return rc;
+  if (op.delete_version && (!before || before->version != *op.delete_version)) {
+    op.status = PreconditionFailed("the record is absent or has another version").With("key", op.key);
+    return 0;
+  }
   if (!before) return 0;
   if (before->session != 0) {
     if (const int rc = DropEphemeral(*before); rc != 0) return rc;

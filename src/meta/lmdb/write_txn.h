@@ -33,6 +33,7 @@ struct WriteOp {
   std::string to;  ///< kDeleteRange: exclusive
   Buffer value;
   std::int64_t version = 0;            ///< kCompareAndSet: expected; kRaiseVersions: the least that was used
+  std::optional<std::int64_t> delete_version;
   std::optional<SessionNumber> guard;  ///< fenced where it has ended
   SessionNumber session = 0;           ///< kCreate: the owner, 0 for none; kEndSession: the one
   bool only_if_dead = false;           ///< kEndSession

@@ -150,6 +150,9 @@ Status MemoryMetadataBackend::Delete(const Partition& partition, const std::stri
   const int number = ShardOf(partition, shards());
   Shard& shard = shards_[static_cast<std::size_t>(number)];
   const auto found = shard.find(key);
+  if (guard.delete_version && (found == shard.end() || found->second.version != *guard.delete_version)) {
+    return PreconditionFailed("the record is absent or has another version").With("key", key);
+  }
   if (found != shard.end()) Erase(step, number, found);
   return OkStatus();
 }
