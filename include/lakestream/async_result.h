@@ -35,6 +35,7 @@ class AsyncState {
 ///
 /// Callbacks and awaiting coroutines run on the catalog's callback thread, one at a time, in the order their
 /// operations completed. They may block and may call the library: that delays other callbacks, never the engine.
+/// With OpenOptions::callback_executor they run where, and in the order that, the executor runs them.
 ///
 /// Destroying an AsyncResult neither waits for the operation nor cancels it. It may outlive its catalog. It is
 /// move-only; the const methods are thread-safe, and the rvalue overloads avoid copying the value.

@@ -51,6 +51,10 @@ class Log {
   /// Completes when all earlier appends through this handle have. Fails with the error of the earliest one that failed
   /// since the previous Flush (with WriteOptions::stop_on_failure: since the handle was opened).
   AsyncResult<void> Flush() const;
+  /// Waits for this catalog's earlier appends to the log, and proves that none of them can still take effect. After
+  /// that, reading the log resolves every indeterminate one: an entry that is absent will never appear. Errors:
+  /// indeterminate (there is no proof yet; a later call may succeed).
+  AsyncResult<void> Settle() const;
 
   /// Reads entries from `start`, up to `max_records` records and `max_bytes` payload bytes. `include_trimmed` also
   /// returns soft-trimmed entries that still exist; it is meant for inspection, as they can disappear at any time.

@@ -30,6 +30,7 @@ struct LogRange {
   Offset first;                      ///< The first offset that is not trimmed.
   Offset end;                        ///< The offset that the next append gets.
   std::int64_t cumulative_size = 0;  ///< Payload bytes ever appended.
+  std::int64_t stored_size = 0;      ///< Payload bytes from the index record that holds `first` to the end.
 };
 
 /// An offset in one log.
@@ -71,6 +72,31 @@ struct TrimResult {
   Offset first_offset;           ///< The trim marker after the call: the log's first offset.
   Offset previous_first_offset;  ///< The trim marker before the call.
   bool capped = false;           ///< Less was trimmed than requested, because the last index record is always retained.
+};
+
+/// A writer's lease on a log.
+struct LeaseInfo {
+  std::string token;            ///< Identifies the lease.
+  std::string session;          ///< The holder's session with the metadata store.
+  std::int64_t process = 0;     ///< The holder's process ID, or 0 if the store does not know it.
+  std::int64_t created_ms = 0;  ///< When it was taken, since the Unix epoch.
+};
+
+/// What the metadata store holds about a log. The counts include soft-trimmed index records.
+struct LogDescription {
+  Offset first_offset;                  ///< As LogRange::first.
+  Offset end_offset;                    ///< As LogRange::end.
+  std::int64_t cumulative_size = 0;     ///< Payload bytes ever appended.
+  Offset trim_marker;                   ///< Offset(0) if the log was never trimmed.
+  std::int64_t index_records = 0;       ///< All index records.
+  std::int64_t compacted_records = 0;   ///< Those that refer to compacted ranges.
+  std::optional<std::int64_t> entries;  ///< Unknown once any range is compacted.
+  std::int64_t payload_bytes = 0;       ///< Payload bytes that the index records cover.
+  std::int64_t last_append_ms = 0;      ///< Time of the last index record since the Unix epoch, or 0 if there is none.
+  bool fenced = false;                  ///< The log is deleted or being deleted.
+  std::vector<LeaseInfo> leases;        ///< The writers that hold the log open.
+  std::int64_t damaged_records = 0;     ///< Index records that are unreadable or do not follow the previous one.
+  Status damage;                        ///< Describes the first damage found; ok if there is none.
 };
 
 /// Selects offsets. Predicates run on a worker thread, not on the engine's.
@@ -157,6 +183,16 @@ class LogStorage {
   /// already absent. The stream keeps the partition; StreamCatalog::DropStream is the usual way to delete logs.
   /// Errors: indeterminate, if it stopped partway; call it again.
   AsyncResult<void> DeleteLog(LogId log) const;
+
+  /// Describes a log for an operator. Reads its whole index, and is not a snapshot. Damage is reported in the result,
+  /// and a deleted log is described as fenced.
+  AsyncResult<LogDescription> DescribeLog(LogId log) const;
+  /// Makes all writers put the log's new entries into WAL objects of their own, or share objects again. Isolate a log
+  /// that cannot be compacted, so that it does not keep other logs' data from being deleted. Returns false if the log
+  /// was in that state already. Errors: indeterminate.
+  AsyncResult<bool> SetIsolated(LogId log, bool isolated) const;
+  /// The isolated logs, in ID order.
+  AsyncResult<std::vector<LogId>> ListIsolatedLogs() const;
 
   /// The catalog's in-memory fences.
   LogStateManager state_manager() const;

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 namespace lakestream {
@@ -37,6 +38,10 @@ struct OpenOptions {
   bool block_when_full = true;
   /// Background maintenance.
   MaintenanceOptions maintenance = MaintenanceOptions();
+  /// If set, callbacks and awaiting coroutines are handed to this function, and there is no callback thread. It is
+  /// called from any thread and must only queue its argument, for example by posting it to an event loop: it must not
+  /// run it, block or call the library. It is not called after StreamCatalog::Close, which does not wait for the work.
+  std::function<void(std::function<void()>)> callback_executor = nullptr;
 };
 
 /// Options for a Log or StreamWriter handle.

@@ -15,6 +15,10 @@
 #include "lakestream/status.h"
 #include "lakestream/types.h"
 
+namespace lakestream::api {
+struct Access;
+}  // namespace lakestream::api
+
 namespace lakestream::kafka {
 
 /// A valid entry payload for Binding::kKafka: one or more record batches. Immutable and cheap to copy.
@@ -31,6 +35,7 @@ class RecordBatch {
 
  private:
   friend class RecordBatchBuilder;
+  friend struct api::Access;
   RecordBatch(Buffer payload, std::int32_t records) : payload_(std::move(payload)), records_(records) {}
   Buffer payload_;
   std::int32_t records_;

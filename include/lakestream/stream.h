@@ -84,4 +84,13 @@ struct StreamDropped {
   int partitions = 0;  ///< The number of logs deleted.
 };
 
+/// The result of purging dropped streams.
+struct PurgeResult {
+  std::int64_t dropped_streams = 0;  ///< Dropped streams that were examined.
+  std::int64_t finished_drops = 0;   ///< Interrupted drops that were completed.
+  std::int64_t partitions = 0;       ///< Partitions whose remains were removed.
+  std::int64_t late_logs = 0;        ///< Logs that had been appended to after their deletion.
+  std::int64_t held = 0;             ///< Partitions and streams that were skipped because a writer holds a lease.
+};
+
 }  // namespace lakestream

@@ -4,11 +4,11 @@ lakestream_library(api
     shared_runtime.cc core.cc handle.cc appender.cc
     record_batch.cc stream_layout.cc log_reads.cc log_lookups.cc log_removal.cc cursor_handle.cc catalog.cc
     cursor.cc log.cc log_storage.cc stream_io.cc
-  DEPS base bindings kafka_records log_catalog log_cursor log_deployment log_reader log_trim log_upkeep log_writer
-    runtime)
+  DEPS base bindings kafka_records log_catalog log_cursor log_deployment log_inspect log_isolation log_reader log_trim
+    log_upkeep log_writer runtime)
 
 lakestream_test(api
-  SOURCES async_test.cc cursor_test.cc log_test.cc stream_test.cc
+  SOURCES async_test.cc cursor_test.cc embedding_test.cc log_test.cc stream_test.cc
   DEPS api
   LABELS tsan)
 

@@ -53,8 +53,14 @@ class Appender::Pending final : public ResultState<T>, public AppendCallback {
   AppendTicket ticket_;
 };
 
-Appender::Appender(Handle handle, WriteOptions options, int partitions)
+Appender::Appender(Handle handle, WriteOptions options, int partitions, std::function<bool()> is_owner)
     : handle_(std::move(handle)), stop_on_failure_(options.stop_on_failure), epochs_(1) {
+  if (is_owner) {
+    lanes_.push_back(std::make_shared<AppendLane>(nullptr, [is_owner = std::move(is_owner)] {
+      return is_owner() ? OkStatus() : Unavailable("the writer no longer owns the log");
+    }));
+    return;
+  }
   for (int i = 0; stop_on_failure_ && i < partitions; ++i) lanes_.push_back(std::make_shared<AppendLane>());
 }
 

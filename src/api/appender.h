@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -32,7 +33,8 @@ struct AppendCall {
 /// The appends of one handle: validates and submits them, and implements Flush. Thread safety: any thread.
 class Appender : public std::enable_shared_from_this<Appender> {
  public:
-  Appender(Handle handle, WriteOptions options, int partitions);
+  /// `is_owner` requires stop_on_failure and one partition; see StreamCatalog::OpenOwnedLog.
+  Appender(Handle handle, WriteOptions options, int partitions, std::function<bool()> is_owner = nullptr);
 
   /// T is LogEntryHeader or WriteResult.
   template <class T>

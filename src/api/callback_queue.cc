@@ -12,6 +12,11 @@ thread_local const CallbackQueue* running_queue = nullptr;
 bool CallbackQueue::Post(std::function<void()>& callback) {
   const std::lock_guard lock(mutex_);
   if (finished_) return false;
+  if (executor_) {
+    // Under the lock, so that no call is in progress once Shutdown has returned.
+    executor_(std::move(callback));
+    return true;
+  }
   queue_.push_back(std::move(callback));
   if (!std::exchange(started_, true)) thread_ = std::thread([self = shared_from_this()] { self->Run(); });
   if (queue_.size() == 1) wake_.notify_all();

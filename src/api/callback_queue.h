@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace lakestream::api {
@@ -14,6 +15,11 @@ namespace lakestream::api {
 /// Thread safety: any thread.
 class CallbackQueue : public std::enable_shared_from_this<CallbackQueue> {
  public:
+  using Executor = std::function<void(std::function<void()>)>;
+
+  /// With an executor, callbacks are handed to it and no thread is started.
+  explicit CallbackQueue(Executor executor = nullptr) : executor_(std::move(executor)) {}
+
   /// Takes `callback` and returns true, unless the queue has finished shutting down.
   bool Post(std::function<void()>& callback);
   /// Runs what is queued, and what that queues, then ends the thread. Waits for that unless called from a callback.
@@ -23,7 +29,8 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue> {
  private:
   void Run();
 
-  std::mutex mutex_;  ///< guards all members
+  const Executor executor_;
+  std::mutex mutex_;  ///< guards the members below
   std::condition_variable wake_;
   std::vector<std::function<void()>> queue_;
   std::thread thread_;

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <mutex>
 #include <utility>
 
 #include "api/engine_access.h"
 #include "api/handles.h"
 #include "base/logging.h"
 #include "base/try.h"
+#include "format/gateway_keys.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_lister.h"
 #include "log/deployment/deployment.h"
@@ -27,6 +29,17 @@ class CatalogHandle : public Handle {
   }
 };
 
+struct PagerHandle {
+  PagerHandle(Handle catalog, std::optional<std::string> name) : handle(std::move(catalog)), ns(std::move(name)) {}
+
+  const Handle handle;
+  const std::optional<std::string> ns;
+  std::optional<StreamLister> lister;  ///< used only by the call that set `busy`
+  std::mutex mutex;                    ///< guards the members below
+  bool busy = false;
+  Status failure;
+};
+
 namespace {
 
 using Properties = StreamCatalog::Properties;
@@ -40,11 +53,24 @@ void RememberBinding(Core& core, const StreamMetadata& stream) {
   for (const LogId log : stream.logs) core.logs().SetBinding(log, *binding);
 }
 
+/// Runs a change to a stream, then wakes the Kafka gateways. They also poll, so a failure to wake them is ignored.
+template <class T>
+Task<Result<T>> Announced(Core& core, Task<Result<T>> change) {
+  constexpr Duration kAnnounceTimeout = std::chrono::seconds(5);
+  Result<T> result = co_await change;
+  if (!result.ok() && result.status().code() != StatusCode::kIndeterminate) co_return result;
+  const OpContext context = OpContext().WithDeadline(core.runtime().Now() + kAnnounceTimeout);
+  Task<Result<WriteAnswer>> put = core.deployment().metadata().Put(context, Partition::OfKey(kCatalogChangeKey),
+                                                                   std::string(kCatalogChangeKey), Buffer::CopyOf("1"));
+  (void)co_await put;
+  co_return result;
+}
+
 Task<Result<StreamMetadata>> CreateByName(Core& core, OpContext context, std::string name, int partitions,
                                           Properties properties) {
   LS_CO_ASSIGN(StreamIdentifier id, StreamIdentifier::Parse(name));
   Task<Result<StreamMetadata>> create =
-      Streams(core).CreateStream(std::move(context), std::move(id), partitions, std::move(properties));
+      Announced(core, Streams(core).CreateStream(std::move(context), std::move(id), partitions, std::move(properties)));
   LS_CO_ASSIGN(StreamMetadata stream, co_await create);
   RememberBinding(core, stream);
   co_return stream;
@@ -58,9 +84,14 @@ Task<Result<StreamMetadata>> LoadByName(Core& core, OpContext context, std::stri
   co_return stream;
 }
 
-Task<Result<bool>> ExistsByName(Core& core, OpContext context, std::string name) {
+Task<Result<std::optional<StreamListing>>> FindByName(Core& core, OpContext context, std::string name) {
   LS_CO_ASSIGN(StreamIdentifier id, StreamIdentifier::Parse(name));
   Task<Result<std::optional<StreamListing>>> find = Streams(core).FindStream(std::move(context), std::move(id));
+  co_return co_await find;
+}
+
+Task<Result<bool>> ExistsByName(Core& core, OpContext context, std::string name) {
+  Task<Result<std::optional<StreamListing>>> find = FindByName(core, std::move(context), std::move(name));
   LS_CO_ASSIGN(const std::optional<StreamListing> found, co_await find);
   co_return found && found->state == LifecycleState::kActive;
 }
@@ -78,7 +109,35 @@ Task<Result<std::vector<StreamListing>>> ListAllStreams(Core& core, OpContext co
   co_return streams;
 }
 
-Result<Log> OpenPartition(const Handle& catalog, const StreamMetadata& stream, int partition, WriteOptions options) {
+Task<Result<std::vector<StreamListing>>> NextPage(Core& core, OpContext context, std::shared_ptr<PagerHandle> pager) {
+  if (pager->ns) LS_CO_TRY(StreamIdentifier::Parse(*pager->ns + "/stream").status());
+  {
+    const std::lock_guard lock(pager->mutex);
+    LS_CO_TRY(pager->failure);
+    if (std::exchange(pager->busy, true)) co_return PreconditionFailed("the previous page is still being read");
+  }
+  if (!pager->lister) pager->lister.emplace(Streams(core).ListStreams(pager->ns));
+  Result<std::vector<StreamListing>> page = co_await pager->lister->Next(context);
+  const std::lock_guard lock(pager->mutex);
+  pager->busy = false;
+  // The lister may have advanced, so continuing could skip streams.
+  pager->failure = page.status();
+  co_return page;
+}
+
+Task<Result<PurgeResult>> PurgeByName(Core& core, OpContext context, std::optional<std::string> name) {
+  std::optional<StreamIdentifier> id;
+  if (name) {
+    LS_CO_ASSIGN(id, StreamIdentifier::Parse(*name));
+  }
+  Task<Result<SweepReport>> sweep = Streams(core).Sweep(std::move(context), std::move(id));
+  LS_CO_ASSIGN(const SweepReport report, co_await sweep);
+  co_return PurgeResult{report.dropped_streams, report.finished_drops, report.partitions, report.late_logs,
+                        report.held};
+}
+
+Result<Log> OpenPartition(const Handle& catalog, const StreamMetadata& stream, int partition, WriteOptions options,
+                          std::function<bool()> is_owner = nullptr) {
   if (partition < 0 || static_cast<std::size_t>(partition) >= stream.logs.size()) {
     return NotFound("stream has no such partition")
         .With("stream", stream.logical_id().ToString())
@@ -86,7 +145,7 @@ Result<Log> OpenPartition(const Handle& catalog, const StreamMetadata& stream, i
         .With("partitions", stream.logs.size());
   }
   LS_ASSIGN(const Binding binding, stream.binding());
-  return MakeLog(catalog, stream.logs[static_cast<std::size_t>(partition)], binding, options);
+  return MakeLog(catalog, stream.logs[static_cast<std::size_t>(partition)], binding, options, std::move(is_owner));
 }
 
 /// Makes a handle from the catalog's handle and the loaded stream.
@@ -110,7 +169,7 @@ AsyncResult<T> ChangeByName(const Handle& catalog, std::string_view name, Method
   Result<StreamIdentifier> id = StreamIdentifier::Parse(name);
   if (!id.ok()) return catalog.Fail<T>(id.status());
   return catalog.Start<T>(Effect::kWrite, [=, id = *std::move(id)](Core& core, OpContext context) {
-    return (Streams(core).*method)(std::move(context), id, arguments...);
+    return Announced(core, (Streams(core).*method)(std::move(context), id, arguments...));
   });
 }
 
@@ -131,6 +190,14 @@ Result<StreamCatalog> AttachCatalog(Runtime& runtime, Deployment& deployment, co
 Deployment& DeploymentOf(const StreamCatalog& catalog) { return api::Access::HandleOf(catalog)->core().deployment(); }
 
 Runtime& RuntimeOf(const StreamCatalog& catalog) { return api::Access::HandleOf(catalog)->core().runtime(); }
+
+Upkeep* MaintenanceOf(const StreamCatalog& catalog) { return api::Access::HandleOf(catalog)->core().maintenance(); }
+
+StreamPager::StreamPager(std::shared_ptr<api::PagerHandle> handle) : handle_(std::move(handle)) {}
+
+AsyncResult<std::vector<StreamListing>> StreamPager::Next() const {
+  return handle_->handle.Call<std::vector<StreamListing>>(Effect::kRead, api::NextPage, handle_);
+}
 
 StreamCatalog::StreamCatalog(std::shared_ptr<api::CatalogHandle> handle) : handle_(std::move(handle)) {}
 
@@ -164,6 +231,18 @@ AsyncResult<bool> StreamCatalog::StreamExists(std::string_view name) const {
 
 AsyncResult<std::vector<StreamListing>> StreamCatalog::ListStreams(std::optional<std::string> ns) const {
   return handle_->Call<std::vector<StreamListing>>(Effect::kRead, api::ListAllStreams, std::move(ns));
+}
+
+AsyncResult<std::optional<StreamListing>> StreamCatalog::FindStream(std::string_view name) const {
+  return handle_->Call<std::optional<StreamListing>>(Effect::kRead, api::FindByName, std::string(name));
+}
+
+StreamPager StreamCatalog::ListStreamPages(std::optional<std::string> ns) const {
+  return api::Access::Make<StreamPager>(std::make_shared<api::PagerHandle>(*handle_, std::move(ns)));
+}
+
+AsyncResult<PurgeResult> StreamCatalog::PurgeDroppedStreams(std::optional<std::string> name) const {
+  return handle_->Call<PurgeResult>(Effect::kWrite, api::PurgeByName, std::move(name));
 }
 
 AsyncResult<int> StreamCatalog::IncreasePartitions(std::string_view name, int partitions) const {
@@ -229,6 +308,16 @@ Result<Log> StreamCatalog::OpenLog(const StreamMetadata& stream, int partition, 
   return api::OpenPartition(*handle_, stream, partition, options);
 }
 
+Result<Log> StreamCatalog::OpenOwnedLog(const StreamMetadata& stream, int partition,
+                                        std::function<bool()> is_owner) const {
+  if (!is_owner) return InvalidArgument("is_owner must not be empty");
+  const api::ScopeGuard guard(handle_->scope());
+  LS_TRY(guard.status());
+  WriteOptions options;
+  options.stop_on_failure = true;
+  return api::OpenPartition(*handle_, stream, partition, options, std::move(is_owner));
+}
+
 AsyncResult<StreamWriter> StreamCatalog::OpenWriter(std::string_view name, WriteOptions options) const {
   if (const Status writable = handle_->core().CheckWritable(); !writable.ok()) {
     return handle_->Fail<StreamWriter>(writable);
@@ -249,6 +338,8 @@ AsyncResult<StreamReader> StreamCatalog::OpenReader(std::string_view name) const
 LogStorage StreamCatalog::log_storage() const { return api::MakeLogStorage(*handle_); }
 
 std::int64_t StreamCatalog::max_entry_bytes() const { return handle_->core().max_entry_bytes(); }
+
+std::chrono::milliseconds StreamCatalog::takeover_delay() const { return handle_->core().takeover_delay(); }
 
 Status StreamCatalog::Close() const { return handle_->core().Close(); }
 

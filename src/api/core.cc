@@ -90,8 +90,11 @@ Core::Core(std::unique_ptr<Engine> engine, const OpenOptions& options)
       read_only_(options.read_only || deployment().options().read_only),
       block_when_full_(options.block_when_full),
       max_entry_bytes_(deployment().options().writer.max_entry_bytes),
+      takeover_delay_(read_only_
+                          ? std::chrono::milliseconds(0)
+                          : std::chrono::ceil<std::chrono::milliseconds>(deployment().writer().takeover_delay())),
       scope_(std::make_shared<Scope>(nullptr, "catalog")),
-      callbacks_(std::make_shared<CallbackQueue>()) {
+      callbacks_(std::make_shared<CallbackQueue>(options.callback_executor)) {
   const MaintenanceOptions& maintenance = options.maintenance;
   if (!maintenance.enabled || read_only_) return;
   UpkeepOptions intervals;
@@ -106,6 +109,7 @@ Core::~Core() { LS_INVARIANT(!engine_, "a catalog is closed before its core is d
 
 Runtime& Core::runtime() const { return engine_->runtime; }
 Deployment& Core::deployment() const { return engine_->deployment; }
+Upkeep* Core::maintenance() const { return engine_->upkeep ? &*engine_->upkeep : nullptr; }
 
 Status Core::CheckWritable() const { return read_only_ ? PermissionDenied("catalog is read-only") : OkStatus(); }
 

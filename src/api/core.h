@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -17,6 +18,7 @@
 
 namespace lakestream {
 class Deployment;
+class Upkeep;
 }  // namespace lakestream
 
 namespace lakestream::api {
@@ -43,11 +45,14 @@ class Core {
   Status CheckWritable() const;
   bool block_when_full() const { return block_when_full_; }
   std::int64_t max_entry_bytes() const { return max_entry_bytes_; }
+  std::chrono::milliseconds takeover_delay() const { return takeover_delay_; }
   /// Stops when Close has run out of patience with changes in flight.
   std::stop_token aborting() const { return abort_.get_token(); }
 
   Runtime& runtime() const;
   Deployment& deployment() const;
+  /// Null unless maintenance is enabled.
+  Upkeep* maintenance() const;
   /// Starts the task on an engine thread.
   void Spawn(Task<void> task);
   /// Runs application code, such as a predicate, where it cannot hold up the engine.
@@ -60,6 +65,7 @@ class Core {
   const bool read_only_;
   const bool block_when_full_;
   const std::int64_t max_entry_bytes_;
+  const std::chrono::milliseconds takeover_delay_;
   const std::shared_ptr<Scope> scope_;
   const std::shared_ptr<CallbackQueue> callbacks_;
   LogTable logs_;

@@ -2,6 +2,7 @@
 
 #include "lakestream/catalog.h"
 #include "lakestream/options.h"
+#include "lakestream/record_batch.h"
 #include "lakestream/status.h"
 
 // For this project's own programs, which also need parts of the engine that are not public: metrics, inspect, fsck.
@@ -10,6 +11,7 @@ namespace lakestream {
 
 class Deployment;
 struct Runtime;
+class Upkeep;
 
 /// The public API on a deployment that the caller has opened, and will stop after closing the catalog. Ignores
 /// `create_if_missing` and `threads`. Errors: invalid_argument.
@@ -19,5 +21,10 @@ Result<StreamCatalog> AttachCatalog(Runtime& runtime, Deployment& deployment,
 /// The engine under a catalog, valid until the catalog is closed.
 Deployment& DeploymentOf(const StreamCatalog& catalog);
 Runtime& RuntimeOf(const StreamCatalog& catalog);
+/// Null unless maintenance is enabled.
+Upkeep* MaintenanceOf(const StreamCatalog& catalog);
+
+/// Wraps a payload that the caller has checked at least as strictly as RecordBatch::Parse does.
+kafka::RecordBatch AssumeValidBatch(Buffer payload, std::int32_t number_of_records);
 
 }  // namespace lakestream

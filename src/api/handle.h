@@ -114,6 +114,10 @@ struct Access {
   static Public Make(std::shared_ptr<Impl> impl) {
     return Public(std::move(impl));
   }
+  template <class Public, class... Arguments>
+  static Public Construct(Arguments... arguments) {
+    return Public(std::move(arguments)...);
+  }
   template <class Public>
   static const auto& HandleOf(const Public& object) {
     return object.handle_;

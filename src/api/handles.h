@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -39,7 +40,7 @@ struct ReaderHandle {
 };
 
 LogStorage MakeLogStorage(const Handle& parent);
-Log MakeLog(const Handle& catalog, LogId id, Binding binding, WriteOptions options);
+Log MakeLog(const Handle& catalog, LogId id, Binding binding, WriteOptions options, std::function<bool()> is_owner);
 StreamWriter MakeStreamWriter(const Handle& catalog, const StreamLayout& layout, Binding binding, WriteOptions options);
 StreamReader MakeStreamReader(const Handle& catalog, const StreamLayout& layout);
 

@@ -8,14 +8,22 @@
 #include "api/log_reads.h"
 #include "api/log_removal.h"
 #include "log/deployment/deployment.h"
+#include "log/writer/log_writer.h"
 
 namespace lakestream {
 
 using api::Effect;
 
-Log api::MakeLog(const Handle& catalog, LogId id, Binding binding, WriteOptions options) {
+namespace {
+
+Task<Status> NothingToSettle() { co_return OkStatus(); }
+
+}  // namespace
+
+Log api::MakeLog(const Handle& catalog, LogId id, Binding binding, WriteOptions options,
+                 std::function<bool()> is_owner) {
   const Handle handle = catalog.Child("log");
-  auto appender = std::make_shared<Appender>(handle, options, 1);
+  auto appender = std::make_shared<Appender>(handle, options, 1, std::move(is_owner));
   return Access::Make<Log>(std::make_shared<LogHandle>(LogHandle{handle, id, binding, std::move(appender)}));
 }
 
@@ -35,6 +43,13 @@ AsyncResult<LogEntryHeader> Log::Append(const kafka::RecordBatch& batch) const {
 }
 
 AsyncResult<void> Log::Flush() const { return handle_->appender->Flush(); }
+
+AsyncResult<void> Log::Settle() const {
+  return handle_->handle.Start<void>(Effect::kRead, [log = id()](api::Core& core, OpContext context) {
+    if (!core.CheckWritable().ok()) return NothingToSettle();
+    return core.deployment().writer().Settle(std::move(context), log);
+  });
+}
 
 AsyncResult<std::vector<LogEntry>> Log::ReadEntries(Offset start, std::int64_t max_records, std::int64_t max_bytes,
                                                     bool include_trimmed) const {

@@ -11,6 +11,8 @@
 #include "base/try.h"
 #include "log/catalog/binding.h"
 #include "log/deployment/deployment.h"
+#include "log/inspect/log_summary.h"
+#include "log/isolation/isolation.h"
 
 namespace lakestream {
 namespace api {
@@ -56,6 +58,35 @@ Task<Result<std::vector<LogEntry>>> ReadOffsetRanges(Core& core, OpContext conte
     LS_CO_TRY((co_await read.Scan(core, context, ranges[i].first, ranges[i].second)).status());
   }
   co_return std::move(read.entries);
+}
+
+Task<Result<LogDescription>> DescribeOneLog(Core& core, OpContext context, LogId log) {
+  LS_CO_TRY(CheckLog(log));
+  LS_CO_ASSIGN(const LogSummary summary, co_await SummarizeLog(core.deployment().metadata(), context, log));
+  LogDescription description;
+  description.first_offset = summary.first;
+  description.end_offset = summary.end;
+  description.cumulative_size = summary.cumulative_size;
+  description.trim_marker = summary.trim_marker;
+  description.index_records = summary.index_records;
+  description.compacted_records = summary.parquet_records;
+  description.entries = summary.entries;
+  description.payload_bytes = summary.payload_bytes;
+  description.last_append_ms = summary.last_append_ms;
+  description.fenced = summary.fenced;
+  for (const LeaseSummary& lease : summary.leases) {
+    description.leases.push_back(LeaseInfo{lease.token, lease.session, lease.process, lease.created_ms});
+  }
+  description.damaged_records = summary.damaged;
+  description.damage = summary.damage;
+  co_return description;
+}
+
+Task<Result<bool>> ChangeIsolation(Core& core, OpContext context, LogId log, bool isolated) {
+  LS_CO_TRY(CheckLog(log));
+  MetadataStore& meta = core.deployment().metadata();
+  Task<Result<bool>> change = isolated ? Isolate(meta, context, log) : EndIsolation(meta, context, log);
+  co_return co_await change;
 }
 
 }  // namespace
@@ -178,6 +209,20 @@ AsyncResult<void> LogStorage::HardTrim(LogId log, Offset offset_excluded) const 
 
 AsyncResult<void> LogStorage::DeleteLog(LogId log) const {
   return handle_->handle.Call<void>(Effect::kWrite, api::DeleteWholeLog, log);
+}
+
+AsyncResult<LogDescription> LogStorage::DescribeLog(LogId log) const {
+  return handle_->handle.Call<LogDescription>(Effect::kRead, api::DescribeOneLog, log);
+}
+
+AsyncResult<bool> LogStorage::SetIsolated(LogId log, bool isolated) const {
+  return handle_->handle.Call<bool>(Effect::kWrite, api::ChangeIsolation, log, isolated);
+}
+
+AsyncResult<std::vector<LogId>> LogStorage::ListIsolatedLogs() const {
+  return handle_->handle.Start<std::vector<LogId>>(Effect::kRead, [](api::Core& core, OpContext context) {
+    return ListIsolated(core.deployment().metadata(), std::move(context));
+  });
 }
 
 LogStateManager LogStorage::state_manager() const {

@@ -2,10 +2,20 @@
 
 #include <utility>
 
+#include "api/engine_access.h"
+#include "api/handle.h"
 #include "base/try.h"
 #include "bindings/entry_binding.h"
 #include "kafka/records/batch_builder.h"
 #include "kafka/records/entry_payload.h"
+
+namespace lakestream {
+
+kafka::RecordBatch AssumeValidBatch(Buffer payload, std::int32_t number_of_records) {
+  return api::Access::Construct<kafka::RecordBatch>(std::move(payload), number_of_records);
+}
+
+}  // namespace lakestream
 
 namespace lakestream::kafka {
 

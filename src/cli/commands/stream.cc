@@ -19,9 +19,6 @@
 #include "format/topic_record.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_lister.h"
-#include "log/inspect/log_summary.h"
-#include "log/isolation/isolation.h"
-#include "runtime/wait.h"
 
 namespace lakestream {
 namespace {
@@ -129,19 +126,19 @@ Status List(Environment& environment, const StreamListOptions& options) {
   return OkStatus();
 }
 
-JsonValue PartitionJson(std::size_t partition, LogId log, const LogSummary& summary, bool isolated) {
+JsonValue PartitionJson(std::size_t partition, LogId log, const LogDescription& summary, bool isolated) {
   JsonValue json = JsonValue::Object();
   json.Add("partition", JsonValue::Int(static_cast<std::int64_t>(partition)))
       .Add("log_id", JsonValue::Int(log.value()))
-      .Add("first_offset", JsonValue::Int(summary.first.value()))
-      .Add("end_offset", JsonValue::Int(summary.end.value()))
+      .Add("first_offset", JsonValue::Int(summary.first_offset.value()))
+      .Add("end_offset", JsonValue::Int(summary.end_offset.value()))
       .Add("trim_marker", JsonValue::Int(summary.trim_marker.value()))
       .Add("entries", summary.entries ? JsonValue::Int(*summary.entries) : JsonValue::Null())
       .Add("payload_bytes", JsonValue::Int(summary.payload_bytes))
       .Add("cumulative_size", JsonValue::Int(summary.cumulative_size))
       .Add("index_records", JsonValue::Int(summary.index_records))
-      .Add("parquet_records", JsonValue::Int(summary.parquet_records))
-      .Add("damaged_records", JsonValue::Int(summary.damaged))
+      .Add("parquet_records", JsonValue::Int(summary.compacted_records))
+      .Add("damaged_records", JsonValue::Int(summary.damaged_records))
       .Add("last_append_ms",
            summary.last_append_ms == 0 ? JsonValue::Null() : JsonValue::Int(summary.last_append_ms))
       .Add("fenced", JsonValue::Bool(summary.fenced))
@@ -150,8 +147,8 @@ JsonValue PartitionJson(std::size_t partition, LogId log, const LogSummary& summ
   return json;
 }
 
-void AddLeases(std::size_t partition, const LogSummary& summary, JsonValue& leases) {
-  for (const LeaseSummary& lease : summary.leases) {
+void AddLeases(std::size_t partition, const LogDescription& summary, JsonValue& leases) {
+  for (const LeaseInfo& lease : summary.leases) {
     JsonValue json = JsonValue::Object();
     json.Add("partition", JsonValue::Int(static_cast<std::int64_t>(partition)))
         .Add("token", JsonValue::String(Printable(lease.token)))
@@ -165,12 +162,13 @@ void AddLeases(std::size_t partition, const LogSummary& summary, JsonValue& leas
 Status DescribeStream(Environment& environment, const StreamDescribeOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.OpenToRead());
   LS_ASSIGN(const StreamMetadata stream, environment.LoadStream(*deployment, options.name));
-  LS_ASSIGN(const std::vector<LogId> isolated, Wait(ListIsolated(deployment->metadata(), OpContext())));
+  const LogStorage storage = environment.catalog().log_storage();
+  LS_ASSIGN(const std::vector<LogId> isolated, storage.ListIsolatedLogs().Get());
   JsonValue partitions = JsonValue::Array();
   JsonValue leases = JsonValue::Array();
   Status damage;
   for (std::size_t i = 0; i < stream.logs.size(); ++i) {
-    LS_ASSIGN(const LogSummary summary, Wait(SummarizeLog(deployment->metadata(), OpContext(), stream.logs[i])));
+    LS_ASSIGN(const LogDescription summary, storage.DescribeLog(stream.logs[i]).Get());
     const bool alone = std::binary_search(isolated.begin(), isolated.end(), stream.logs[i]);
     partitions.Append(PartitionJson(i, stream.logs[i], summary, alone));
     AddLeases(i, summary, leases);

@@ -13,8 +13,6 @@
 #include "format/json.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_lister.h"
-#include "log/isolation/isolation.h"
-#include "runtime/wait.h"
 
 namespace lakestream {
 namespace {
@@ -87,11 +85,10 @@ Status SetIsolation(Environment& environment, const StreamIsolateOptions& option
     LS_ASSIGN(const int partition, ChoosePartition(stream, options.partition));
     first = last = static_cast<std::size_t>(partition);
   }
-  MetadataStore& meta = deployment->metadata();
+  const LogStorage storage = environment.catalog().log_storage();
   std::int64_t changed = 0;
   for (std::size_t i = first; i <= last; ++i) {
-    const LogId log = stream.logs[i];
-    const Result<bool> change = Wait(options.end ? EndIsolation(meta, OpContext(), log) : Isolate(meta, OpContext(), log));
+    const Result<bool> change = storage.SetIsolated(stream.logs[i], !options.end).Get();
     if (!change.ok()) return changed > 0 ? HalfDone(change.status()) : change.status();
     changed += *change ? 1 : 0;
   }
@@ -114,8 +111,8 @@ Status SetIsolation(Environment& environment, const StreamIsolateOptions& option
 
 Status Drop(Environment& environment, const StreamDropOptions& options) {
   LS_ASSIGN(const StreamIdentifier id, StreamIdentifier::Parse(options.name));
-  LS_ASSIGN(Deployment * deployment, environment.Open(false));
-  LS_ASSIGN(const std::optional<StreamListing> found, Wait(deployment->catalog().FindStream(OpContext(), id)));
+  LS_TRY(environment.Open(false).status());
+  LS_ASSIGN(const std::optional<StreamListing> found, environment.catalog().FindStream(options.name).Get());
   if (!found) return NoSuchStream(options.name);
   LS_ASSIGN(const StreamDropped dropped, environment.catalog().DropStream(found->id.ToString()).Get());
   environment.NoteChanged("the stream was dropped");
@@ -132,12 +129,13 @@ Status Drop(Environment& environment, const StreamDropOptions& options) {
 }
 
 Status Purge(Environment& environment, const StreamPurgeOptions& options) {
-  std::optional<StreamIdentifier> only;
+  std::optional<std::string> only;
   if (!options.name.empty()) {
-    LS_ASSIGN(only, StreamIdentifier::Parse(options.name));
+    LS_TRY(StreamIdentifier::Parse(options.name).status());
+    only = options.name;
   }
-  LS_ASSIGN(Deployment * deployment, environment.Open(false));
-  LS_ASSIGN(const SweepReport report, Wait(deployment->catalog().Sweep(OpContext(), std::move(only))));
+  LS_TRY(environment.Open(false).status());
+  LS_ASSIGN(const PurgeResult report, environment.catalog().PurgeDroppedStreams(std::move(only)).Get());
   if (report.finished_drops + report.partitions + report.late_logs > 0) environment.NoteChanged("data was purged");
   if (report.dropped_streams == 0 && !options.name.empty()) {
     return NotFound("no dropped stream has this name").With("stream", options.name);
