@@ -56,12 +56,19 @@ wheels='
 run    pyarrow==26.0.1      headers and libraries of Arrow and Parquet, of which Debian has no package
 test   duckdb==2.0.1        reads the Parquet files of the tests
 test   polars==2.2.0        reads exported tables
+test   kafka-python==3.0.12 Kafka client, and the independent codec of the gateway tests
+test   confluent-kafka==2.16.1  Kafka client on a current librdkafka
+test   crc32c==2.9.post0    fast checksums for kafka-python
+test   lz4==4.4.5           compression for kafka-python
+test   python-snappy==0.7.3 likewise
+test   zstandard==0.26.0    likewise
 test   ruff==0.17.8         lint
 '
 
 # set  jars                     with what they depend on, by this file
 jars='
 test   parquet-avro==1.16.0  tests/parquet/java/pom.xml
+test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
 '
 
 # set  program    installer   package; the program becomes ~/.cache/lakestream/PROGRAM/bin/PROGRAM
