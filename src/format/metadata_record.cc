@@ -131,6 +131,8 @@ std::string_view RecordKindName(RecordKind kind) {
     case RecordKind::kCollectionResult: return "collection_result";
     case RecordKind::kCollectionCandidates: return "collection_candidates";
     case RecordKind::kTopic: return "topic";
+    case RecordKind::kGateway: return "gateway";
+    case RecordKind::kCatalogOwner: return "catalog_owner";
     case RecordKind::kUnknown: return "unknown";
   }
   return "unknown";
@@ -173,6 +175,10 @@ KnownKey ClassifyKey(std::string_view key) {
     known.partition = kLogIsolationPartition;
   } else if (IsTopicKey(key)) {
     known.kind = RecordKind::kTopic;
+  } else if (key.starts_with("/lakestream/gateway/")) {
+    known.kind = RecordKind::kGateway;
+  } else if (key == kCatalogOwnerKey) {
+    known.kind = RecordKind::kCatalogOwner;
   } else {
     known.kind = ClassifyCollection(key);
     const bool placed = known.kind != RecordKind::kUnknown && known.kind != RecordKind::kCollectionMark;
@@ -205,6 +211,8 @@ Description DescribeRecord(std::string_view key, ByteSpan bytes) {
     case RecordKind::kCollectionResult: return DescribeJson(key, value, &DecodeCollectionResult);
     case RecordKind::kCollectionCandidates: return DescribeJson(key, value, &DecodeCandidates);
     case RecordKind::kTopic: return DescribeJson(key, value, &DecodeTopic);
+    case RecordKind::kGateway: return Description();
+    case RecordKind::kCatalogOwner: return DescribeBytes("deployment_id", value);
     case RecordKind::kWriteFence:
     case RecordKind::kLogIsolation:
     case RecordKind::kLogIdGenerator:

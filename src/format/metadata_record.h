@@ -11,6 +11,9 @@ namespace lakestream {
 
 // Any record of the metadata store by its key alone (specification, "Metadata store model" and Appendix B).
 
+/// In a catalog that is kept apart from the index: the ID of the deployment that it belongs to.
+inline constexpr std::string_view kCatalogOwnerKey = "/lakestream/catalog-owner";
+
 enum class RecordKind : std::uint8_t {
   kIndexRecord,
   kTrimMarker,
@@ -34,6 +37,8 @@ enum class RecordKind : std::uint8_t {
   kCollectionResult,
   kCollectionCandidates,
   kTopic,
+  kGateway,  ///< private to the Kafka gateway, which also chooses the partition
+  kCatalogOwner,
   kUnknown,
 };
 
@@ -50,7 +55,8 @@ struct KnownKey {
 /// What a key names, from its form.
 KnownKey ClassifyKey(std::string_view key);
 
-/// What the value under a key holds. The value of an unknown key is told as bytes.
+/// What the value under a key holds. The value of an unknown key is told as bytes. Gateway values are left out,
+/// because they include credentials.
 Description DescribeRecord(std::string_view key, ByteSpan value);
 
 }  // namespace lakestream

@@ -15,6 +15,8 @@ struct LogHome {
   std::string directory;         ///< below the compacted root: {namespace}/{stream name}
   std::string entry_serde_type;  ///< the binding's identifier, in the footer of each file
   std::string record_name;       ///< of the Avro record: the binding's
+  /// Also accepted when reading, if not empty. Set for a stream that another program created without a binding.
+  std::string other_serde_type = {};
 };
 
 /// Says where a log's compacted objects are. The engine's seam to the catalog, which knows which stream a log belongs

@@ -46,8 +46,8 @@ std::string Overview(const Command& root) {
   // Commands that are in no group are listed in the last one.
   const std::vector<std::pair<std::string, std::vector<std::string>>> groups = {
       {"Streams and records", {"stream", "append", "read", "export", "trim"}},
-      {"Maintenance", {"run", "compact", "retain", "gc", "backup", "restore", "move", "hold"}},
-      {"Diagnostics", {"fsck", "inspect", "cost", "bench"}},
+      {"Maintenance", {"run", "compact", "retain", "gc", "backup", "restore", "move", "hold", "adopt"}},
+      {"Diagnostics", {"doctor", "fsck", "inspect", "cost", "bench"}},
       {"Other", {"completion", "version", "help"}}};
   std::vector<const Command*> left;
   for (const Command& command : root.subcommands()) left.push_back(&command);

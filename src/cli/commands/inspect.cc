@@ -111,7 +111,8 @@ JsonValue RecordHead(const MetadataRecord& record) {
   const KnownKey known = ClassifyKey(record.key);
   JsonValue head = JsonValue::Object();
   head.AddBytes("key", record.key).Add("kind", JsonValue::String(RecordKindName(known.kind)));
-  if (known.kind != RecordKind::kUnknown) head.AddBytes("partition", known.partition);
+  const bool placed = known.kind != RecordKind::kUnknown && known.kind != RecordKind::kGateway;
+  if (placed) head.AddBytes("partition", known.partition);
   head.Add("version", JsonValue::Int(record.version)).Add("created_ms", JsonValue::Int(record.created_ms));
   if (record.ephemeral) {
     head.Add("session", JsonValue::String(record.session));
@@ -133,7 +134,8 @@ Description DescribeWhole(const MetadataRecord& record) {
     whole.fields.Add("end_offset", JsonValue::Int(key->end.value()))
         .Add("cumulative_size", JsonValue::Int(key->cumulative_size));
   }
-  whole.fields.Add("value", std::move(value.fields));
+  const bool withheld = ClassifyKey(record.key).kind == RecordKind::kGateway;
+  whole.fields.Add("value", withheld ? JsonValue::String("(withheld)") : std::move(value.fields));
   return whole;
 }
 
@@ -206,10 +208,15 @@ Status ListRecords(Environment& environment, MetadataStore& meta, const InspectM
     ++count;
   };
   if (options.key.empty()) {
-    LS_TRY(ScanRange(meta, std::string(1, '\0'), std::string(kAfterAll), print));
-    LS_TRY(ScanRange(meta, "/", "/" + std::string(kAfterAll), print));
+    // Depending on the store's key order, each range may hold keys of the other.
+    for (const bool rooted : {false, true}) {
+      const auto print_once = [&](const MetadataRecord& record) {
+        if (record.key.starts_with('/') == rooted) print(record);
+      };
+      LS_TRY(ScanRange(meta, std::string(1, rooted ? '/' : '\0'), EndOfSubtree(rooted ? "/" : ""), print_once));
+    }
   } else {
-    LS_TRY(ScanRange(meta, options.key, options.key + std::string(kAfterAll), print));
+    LS_TRY(ScanRange(meta, options.key, EndOfSubtree(options.key), print));
   }
   if (count == 0 && !environment.quiet()) PrintNote("no key has this prefix");
   return OkStatus();

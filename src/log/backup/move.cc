@@ -180,6 +180,9 @@ Task<Result<MoveReport>> MoveDeployment(Runtime& runtime, OpContext context, Dep
   LS_CO_ASSIGN(const DeploymentUrls urls,
                DeploymentUrls::Parse(target.metadata_url, target.wal_url, target.compacted_url));
   LS_CO_ASSIGN(const StoreUrl metadata, StoreUrl::Parse(source.metadata_url));
+  // The switch must prove that no process has a session, and Oxia cannot list them.
+  if (metadata.kind == StoreUrl::Kind::kOxia)
+    co_return Unimplemented("the objects of a deployment on Oxia cannot be moved");
   if (metadata.kind != StoreUrl::Kind::kLmdb || metadata.Location() != urls.metadata.Location()) {
     co_return InvalidArgument("a move leaves the metadata in place, so the target must have the same metadata URL")
         .With("expected", metadata.Location());

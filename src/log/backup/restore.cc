@@ -114,6 +114,9 @@ class Restore {
     for (const StoreUrl* url : {&urls_.metadata, &urls_.wal, &urls_.compacted}) {
       if (url->kind == StoreUrl::Kind::kMemory) return InvalidArgument("a deployment in memory cannot be restored");
     }
+    if (urls_.metadata.kind == StoreUrl::Kind::kOxia) {
+      return Unimplemented("a backup cannot be restored to Oxia; see docs/operations.md");
+    }
     if (target_.read_only) return InvalidArgument("cannot restore to a read-only configuration");
     const std::string copy = backup_ + "/" + std::string(kBackupMetadataFile);
     LS_ASSIGN(report_.records, VerifyLmdbCopy(copy));

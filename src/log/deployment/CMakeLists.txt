@@ -1,11 +1,12 @@
 find_package(tomlplusplus 3 REQUIRED)
 
 lakestream_library(log_deployment
-  SOURCES deployment.cc deployment_config.cc deployment_stores.cc epoch_guard.cc inherited_objects.cc
-    owned_object_store.cc owner_marker.cc record_store.cc root.cc root_claim.cc store_url.cc
+  SOURCES adoption.cc deployment.cc deployment_config.cc deployment_stores.cc epoch_guard.cc inherited_objects.cc
+    owned_object_store.cc owner_marker.cc oxia_connection.cc record_store.cc root.cc root_claim.cc
+    split_metadata_store.cc store_url.cc
   DEPS base format log_catalog log_compactor log_gc log_lease log_reader log_retention log_trim log_writer meta meta_wrap objstore
     objstore_wrap runtime
-  PRIVATE_DEPS log_fsck log_holds meta_lmdb meta_memory objstore_local objstore_memory objstore_s3 runtime_posix
+  PRIVATE_DEPS log_fsck log_holds meta_lmdb meta_memory meta_oxia objstore_local objstore_memory objstore_s3 runtime_posix
     tomlplusplus::tomlplusplus)
 
 lakestream_test(log_deployment
@@ -19,4 +20,4 @@ lakestream_test(log_hammer
 
 lakestream_fuzz(deployment_config DEPS log_deployment
   ALONE deployment_config.cc ALONE_DEPS base tomlplusplus::tomlplusplus)
-lakestream_fuzz(store_url DEPS log_deployment ALONE store_url.cc ALONE_DEPS base objstore_s3)
+lakestream_fuzz(store_url DEPS log_deployment ALONE store_url.cc ALONE_DEPS base meta_oxia objstore_s3)

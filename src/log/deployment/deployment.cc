@@ -1,6 +1,7 @@
 #include "log/deployment/deployment.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <optional>
 #include <utility>
@@ -49,6 +50,10 @@ bool IsRemote(const DeploymentUrls& urls) {
 std::unique_ptr<ScratchSpace> MakeScratch(Runtime& runtime, const std::string& directory, const DeploymentUrls& urls) {
   if (!directory.empty()) return std::make_unique<FileScratchSpace>(runtime, directory);
   const StoreUrl& place = urls.compacted.kind == StoreUrl::Kind::kS3 ? urls.metadata : urls.compacted;
+  if (place.kind == StoreUrl::Kind::kOxia) {
+    const char* const temporary = std::getenv("TMPDIR");
+    return std::make_unique<FileScratchSpace>(runtime, temporary != nullptr && *temporary != 0 ? temporary : "/var/tmp");
+  }
   if (place.kind == StoreUrl::Kind::kMemory) return std::make_unique<MemoryScratchSpace>();
   return std::make_unique<FileScratchSpace>(runtime, place.path);
 }
@@ -158,6 +163,7 @@ Result<std::unique_ptr<Compactor>> Deployment::MakeCompactor(CompactorOptions op
   if (record().format_version != kFormatVersion) {
     return PermissionDenied("a deployment of format version 1 or 2 is read-only and cannot be compacted");
   }
+  LS_TRY(CheckMaintenanceAllowed());
   if (record().compactor_family != kCompactorFamily) {
     return PreconditionFailed("compaction is left to another program; see compactor_family")
         .With("family", record().compactor_family);
@@ -212,6 +218,11 @@ DeploymentStats Deployment::stats() const {
 }
 
 Task<Status> Deployment::CopyMetadata(OpContext context, std::string file) {
+  if (distributed()) {
+    co_return Unimplemented(
+        "metadata in Oxia cannot be copied through its API, which would lose record timestamps and log IDs; add a "
+        "hold and snapshot the Oxia servers' data instead, as docs/operations.md describes");
+  }
   if (parts_->stores->lmdb() == nullptr) co_return Unimplemented("this metadata store cannot be copied");
   co_return co_await parts_->stores->lmdb()->CopyTo(std::move(context), std::move(file));
 }

@@ -5,8 +5,13 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "format/catalog_records.h"
+#include "format/metadata_record.h"
+#include "log/deployment/append_only_metadata_store.h"
+#include "log/deployment/oxia_connection.h"
 #include "log/deployment/read_only_metadata_store.h"
 #include "log/deployment/root_claim.h"
+#include "log/deployment/split_metadata_store.h"
 #include "meta/lmdb/lmdb_metadata_store.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "meta/wrap/retry_metadata_store.h"
@@ -19,17 +24,15 @@ constexpr Duration kAbandonTimeout = std::chrono::seconds(5);
 /// Short, because a suspended process may hold LMDB's write lock and must not keep readers from opening.
 constexpr Duration kAdoptionTimeout = std::chrono::seconds(5);
 
-Result<DeploymentRecord> NewRecord(Runtime& runtime, const DeploymentOptions& options, const DeploymentUrls& urls) {
-  DeploymentRecord record;
-  record.deployment_id = runtime.random.Uuid();
-  record.wal_root = RecordedRoot(urls.metadata, urls.wal);
-  record.compacted_root = RecordedRoot(urls.metadata, urls.compacted);
-  record.grace_ms = ToMillis(options.times.grace);
-  record.publish_deadline_ms = ToMillis(options.times.publish_deadline);
-  record.index_deadline_ms = ToMillis(options.times.index_deadline);
-  record.compactor_family = options.compactor_family;
-  LS_TRY(EncodeDeploymentRecord(record).status());
-  return record;
+constexpr std::string_view kNilUuid = "00000000-0000-0000-0000-000000000000";
+
+Status CheckForeignOptions(const DeploymentOptions& options, const DeploymentUrls& urls) {
+  if (options.format_version < 1 || options.format_version > kFormatVersion) {
+    return InvalidArgument("format_version must be 1, 2 or 3");
+  }
+  if (urls.metadata.kind == StoreUrl::Kind::kOxia) return OkStatus();
+  if (options.catalog_url.empty() && options.format_version == kFormatVersion) return OkStatus();
+  return InvalidArgument("catalog and format_version apply only if the metadata is in Oxia");
 }
 
 Status CheckRemoteOptions(const RemoteOptions& options) {
@@ -66,6 +69,21 @@ RootStack::RootStack(Runtime& runtime, Root& root, OwnedObjectStore::MarkerSourc
       access(runtime, guard, root.url(), options),
       collected(runtime, access.retrying(), guard, meta, roots) {}
 
+Result<DeploymentRecord> NewDeploymentRecord(Runtime& runtime, const DeploymentOptions& options,
+                                             const DeploymentUrls& urls) {
+  DeploymentRecord record;
+  record.deployment_id = runtime.random.Uuid();
+  record.wal_root = RecordedRoot(urls.metadata, urls.wal);
+  record.compacted_root = RecordedRoot(urls.metadata, urls.compacted);
+  record.grace_ms = ToMillis(options.times.grace);
+  record.publish_deadline_ms = ToMillis(options.times.publish_deadline);
+  record.index_deadline_ms = ToMillis(options.times.index_deadline);
+  record.compactor_family = options.compactor_family;
+  if (urls.metadata.kind == StoreUrl::Kind::kOxia) record.settle_time_ms = ToMillis(options.writer.settle_time);
+  LS_TRY(EncodeDeploymentRecord(record).status());
+  return record;
+}
+
 Status CheckRecordedRoots(const DeploymentRecord& record, const DeploymentUrls& urls) {
   LS_TRY(CheckRecordedRoot("wal_root", record.wal_root, RecordedRoot(urls.metadata, urls.wal)));
   return CheckRecordedRoot("compacted_root", record.compacted_root, RecordedRoot(urls.metadata, urls.compacted));
@@ -80,6 +98,7 @@ Task<Result<std::unique_ptr<DeploymentStores>>> DeploymentStores::Open(Runtime& 
   LS_CO_ASSIGN(DeploymentUrls urls,
                DeploymentUrls::Parse(options.metadata_url, options.wal_url, options.compacted_url));
   LS_CO_TRY(CheckRemoteOptions(options.s3));
+  LS_CO_TRY(CheckForeignOptions(options, urls));
   if (options.read_only) options.create = false;
   auto stores = std::make_unique<DeploymentStores>(runtime, std::move(options), std::move(urls));
   const Status loaded = co_await stores->Load();
@@ -88,8 +107,10 @@ Task<Result<std::unique_ptr<DeploymentStores>>> DeploymentStores::Open(Runtime& 
 }
 
 Task<Status> DeploymentStores::Stop(OpContext context) {
-  if (lmdb_ == nullptr) co_return OkStatus();
-  co_return co_await lmdb_->Stop(std::move(context));
+  Status stopped;
+  if (meta_backend_) stopped = co_await meta_backend_->Stop(context);
+  if (catalog_backend_) LS_CO_TRY(co_await catalog_backend_->Stop(context));
+  co_return stopped;
 }
 
 Task<Status> DeploymentStores::Abandon(Status failure) {
@@ -101,6 +122,10 @@ Task<Status> DeploymentStores::Abandon(Status failure) {
 
 Task<Status> DeploymentStores::Load() {
   LS_CO_TRY(co_await FindRecord());
+  if (urls_.metadata.kind == StoreUrl::Kind::kOxia) {
+    if (record_.deployment_id.empty()) LS_CO_TRY(co_await DetectForeign());
+    if (!foreign_) LS_CO_TRY(CheckApart(urls_.metadata, urls_.wal, urls_.compacted));
+  }
   if (record_.deployment_id.empty()) {
     // Checked before anything is created. Objects without a record are what remains when the metadata is lost, and a
     // new deployment would hide that.
@@ -116,25 +141,22 @@ Task<Status> DeploymentStores::Load() {
   }
   if (record_.deployment_id.empty() || record_.root_state == RootState::kClaiming) LS_CO_TRY(co_await Create());
   LS_CO_TRY(CheckRecordedRoots(record_, urls_));
+  if (!foreign_) LS_CO_TRY(co_await CheckCatalogOwner());
   // A missing root is not created again: an empty one in its place would turn a mounting mistake into data loss.
   if (!roots_[0]) {
     LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, urls_, options_.s3, false));
   }
 
-  if (record_.moving) {
-    write_refusal_ = PreconditionFailed("the deployment is being moved; wait for \"lakestream move\", or run it again");
+  write_refusal_ = WriteRefusal();
+  if (!write_refusal_.ok()) {
+    restricted_meta_ = std::make_unique<ReadOnlyMetadataStore>(*meta_, write_refusal_);
+  } else if (!record_.maintenance) {
+    restricted_meta_ = std::make_unique<AppendOnlyMetadataStore>(*meta_, CheckMaintenance(record_));
   }
-  if (record_.format_version != kFormatVersion) {
-    write_refusal_ =
-        PermissionDenied("a deployment of format version 1 or 2 is read-only; copy its records to a new one")
-            .With("format_version", record_.format_version);
-  }
-  if (options_.read_only && write_refusal_.ok())
-    write_refusal_ = PermissionDenied("the deployment was opened read-only");
-  if (!write_refusal_.ok()) read_only_meta_ = std::make_unique<ReadOnlyMetadataStore>(*meta_, write_refusal_);
   const OwnedObjectStore::MarkerSource own_marker = [this](OpContext context) { return OwnMarker(std::move(context)); };
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     stacks_[i].emplace(runtime_, *roots_[i], own_marker, metadata(), roots_, options_.s3);
+    stacks_[i]->guard.RefuseDeletions(CheckMaintenance(record_));
   }
 
   if (record_.root_state == RootState::kUnmarked && write_refusal_.ok() && options_.check_metadata) {
@@ -146,12 +168,85 @@ Task<Status> DeploymentStores::Load() {
   co_return OkStatus();
 }
 
+Status DeploymentStores::WriteRefusal() const {
+  if (record_.format_version != kFormatVersion) {
+    return PermissionDenied("a deployment of format version 1 or 2 is read-only; copy its records to a new one")
+        .With("format_version", record_.format_version);
+  }
+  if (record_.moving) {
+    return PreconditionFailed("the deployment is being moved; wait for \"lakestream move\", or run it again");
+  }
+  if (foreign_) {
+    return PermissionDenied("a deployment created by Ursa is read-only until you run \"lakestream adopt\"");
+  }
+  return options_.read_only ? PermissionDenied("the deployment was opened read-only") : OkStatus();
+}
+
+Task<Status> DeploymentStores::DetectForeign() {
+  const OpContext context = OpContext().WithDeadline(runtime_.Now() + options_.oxia.connect_timeout);
+  const std::string generator(kLogIdGeneratorKey);
+  LS_CO_ASSIGN(const ReadAnswer log_ids, co_await meta_->Get(context, Partition::OfKey(generator), generator));
+  if (!log_ids) {
+    KeyRange namespaces;
+    namespaces.from = NamespaceKeys().first;
+    namespaces.to = NamespaceKeys().end;
+    LS_CO_ASSIGN(const std::vector<std::string> found, co_await FirstKeys(*meta_, context, namespaces, 1));
+    if (found.empty()) co_return OkStatus();
+  }
+  // A deployment of ours gets its record before any other key, and may have been created since the first lookup.
+  LS_CO_TRY(co_await FindRecord());
+  if (!record_.deployment_id.empty()) co_return OkStatus();
+  if (!log_ids) {
+    co_return PreconditionFailed(
+        "found a stream catalog but no logs; set metadata to Ursa's oxiaStorageUrl and catalog to its "
+        "metadataStoreUrl")
+        .With("metadata", options_.metadata_url);
+  }
+  LS_CO_ASSIGN(record_, NewDeploymentRecord(runtime_, options_, urls_));
+  record_.deployment_id = kNilUuid;
+  record_.format_version = options_.format_version;
+  record_.compactor_family = kUrsaFamily;
+  record_.adopted = true;
+  record_.maintenance = false;
+  record_.separate_catalog = separate_catalog();
+  foreign_ = true;
+  co_return OkStatus();
+}
+
+/// The tombstones of the wrong catalog would make maintenance delete this deployment's logs.
+Task<Status> DeploymentStores::CheckCatalogOwner() {
+  if (!record_.separate_catalog) {
+    if (!separate_catalog()) co_return OkStatus();
+    co_return PreconditionFailed("the deployment has no separate catalog; remove catalog from the configuration");
+  }
+  const OpContext context = OpContext().WithDeadline(runtime_.Now() + options_.oxia.connect_timeout);
+  const std::string key(kCatalogOwnerKey);
+  LS_CO_ASSIGN(const ReadAnswer owner, co_await meta_->Get(context, Partition::OfKey(key), key));
+  if (owner && owner->value.text() == record_.deployment_id) co_return OkStatus();
+  co_return PreconditionFailed(
+      "the deployment's stream catalog is elsewhere; set catalog to the URL that it was adopted with")
+      .With("catalog", separate_catalog() ? options_.catalog_url : options_.metadata_url);
+}
+
+Task<Status> DeploymentStores::ConnectToOxia() {
+  const MonotonicTime deadline = runtime_.Now() + options_.oxia.connect_timeout;
+  LS_CO_ASSIGN(meta_backend_, co_await OpenOxia(runtime_, options_.metadata_url, options_.oxia, deadline));
+  if (options_.catalog_url.empty()) co_return OkStatus();
+  LS_CO_ASSIGN(const StoreUrl catalog, StoreUrl::Parse(options_.catalog_url));
+  if (catalog.Location() == urls_.metadata.Location()) co_return OkStatus();
+  LS_CO_ASSIGN(catalog_backend_, co_await OpenOxia(runtime_, options_.catalog_url, options_.oxia, deadline));
+  split_meta_ = std::make_unique<SplitMetadataStore>(*meta_backend_, *catalog_backend_);
+  co_return OkStatus();
+}
+
 Task<Status> DeploymentStores::OpenMetadata(bool create) {
   if (meta_) co_return OkStatus();
   if (urls_.metadata.kind == StoreUrl::Kind::kMemory) {
     MemoryMetadataOptions memory;
     memory.shards = 1;
     meta_backend_ = std::make_unique<MemoryMetadataStore>(runtime_, memory);
+  } else if (urls_.metadata.kind == StoreUrl::Kind::kOxia) {
+    LS_CO_TRY(co_await ConnectToOxia());
   } else {
     LmdbOptions lmdb_options;
     lmdb_options.directory = urls_.metadata.path;
@@ -162,7 +257,7 @@ Task<Status> DeploymentStores::OpenMetadata(bool create) {
     lmdb_ = opened.get();
     meta_backend_ = std::move(opened);
   }
-  meta_metrics_ = std::make_unique<MetricsMetadataStore>(runtime_, *meta_backend_);
+  meta_metrics_ = std::make_unique<MetricsMetadataStore>(runtime_, split_meta_ ? *split_meta_ : *meta_backend_);
   meta_ = std::make_unique<RetryMetadataStore>(runtime_, *meta_metrics_, MetadataRetryOptions());
   co_return OkStatus();
 }
@@ -180,7 +275,11 @@ Task<Status> DeploymentStores::FindRecord() {
 
 Task<Status> DeploymentStores::Create() {
   if (!options_.create) co_return NotFound("there is no deployment here").With("deployment", options_.metadata_url);
-  LS_CO_ASSIGN(const DeploymentRecord wanted, NewRecord(runtime_, options_, urls_));
+  if (separate_catalog() || options_.format_version != kFormatVersion) {
+    co_return InvalidArgument("catalog and format_version are for deployments created by Ursa, and none was found")
+        .With("metadata", options_.metadata_url);
+  }
+  LS_CO_ASSIGN(const DeploymentRecord wanted, NewDeploymentRecord(runtime_, options_, urls_));
   LS_CO_TRY(co_await OpenMetadata(true));
   LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, urls_, options_.s3, true));
   LS_CO_ASSIGN(record_,

@@ -31,6 +31,10 @@ struct RootStack {
 /// Fails with precondition_failed if the record names other roots than `urls`.
 Status CheckRecordedRoots(const DeploymentRecord& record, const DeploymentUrls& urls);
 
+/// The record of a new deployment with these options. Errors: invalid_argument.
+Result<DeploymentRecord> NewDeploymentRecord(Runtime& runtime, const DeploymentOptions& options,
+                                             const DeploymentUrls& urls);
+
 /// The three stores of a deployment, checked against its record and wrapped for the engine.
 /// Thread safety: any thread between Open and Stop.
 class DeploymentStores {
@@ -47,9 +51,13 @@ class DeploymentStores {
 
   const DeploymentUrls& urls() const { return urls_; }
   const DeploymentRecord& record() const { return record_; }  ///< as of Open
+  /// True if another implementation created the deployment and it has not been adopted. record() is then made up.
+  bool foreign() const { return foreign_; }
+  bool separate_catalog() const { return split_meta_ != nullptr; }
 
-  /// Refuses writes if the deployment is read-only or being moved.
-  MetadataStore& metadata() { return read_only_meta_ ? *read_only_meta_ : *meta_; }
+  /// Refuses writes if the deployment is read-only or being moved, and deletions while maintenance is off.
+  MetadataStore& metadata() { return restricted_meta_ ? *restricted_meta_ : *meta_; }
+  MetadataStore& unrestricted_metadata() { return *meta_; }
   MetadataStoreMetrics metadata_metrics() const { return meta_metrics_->Snapshot(); }
   /// The back end, or null if it is not LMDB.
   LmdbMetadataStore* lmdb() { return lmdb_; }
@@ -61,6 +69,11 @@ class DeploymentStores {
  private:
   Task<Status> Load();
   Task<Status> OpenMetadata(bool create);
+  Task<Status> ConnectToOxia();
+  /// Sets foreign_ and record_ if the store holds logs but no deployment record.
+  Task<Status> DetectForeign();
+  Task<Status> CheckCatalogOwner();
+  Status WriteRefusal() const;
   /// Leaves record_ empty if there is no record.
   Task<Status> FindRecord();
   Task<Status> Create();
@@ -70,14 +83,17 @@ class DeploymentStores {
   const DeploymentOptions options_;
   const DeploymentUrls urls_;
   DeploymentRecord record_;
+  bool foreign_ = false;
   Status write_refusal_;
   std::atomic<bool> adopted_{false};
 
   std::unique_ptr<MetadataStore> meta_backend_;
+  std::unique_ptr<MetadataStore> catalog_backend_;
+  std::unique_ptr<MetadataStore> split_meta_;
   LmdbMetadataStore* lmdb_ = nullptr;
   std::unique_ptr<MetricsMetadataStore> meta_metrics_;
   std::unique_ptr<MetadataStore> meta_;
-  std::unique_ptr<MetadataStore> read_only_meta_;
+  std::unique_ptr<MetadataStore> restricted_meta_;
   Roots roots_;
   std::array<std::optional<RootStack>, 2> stacks_;
 };

@@ -164,6 +164,9 @@ Task<Status> CollectedObjectStore::Put(OpContext context, std::string key, Buffe
 Task<Status> CollectedObjectStore::Delete(OpContext context, std::vector<std::string> keys) {
   // Auditing at the first real deletion, a grace period after the objects were written, leaves none of them in doubt.
   if (!std::all_of(keys.begin(), keys.end(), IsCollectionProbeName)) {
+    // Maintenance may have been turned off since this process started.
+    LS_CO_ASSIGN(const VersionedRecord current, co_await RereadDeploymentRecord(meta_, context));
+    LS_CO_TRY(CheckMaintenance(current.record));
     LS_CO_ASSIGN(const std::string suspect, co_await AuditInheritedObjects(runtime_, meta_, roots_, context));
     if (!suspect.empty()) {
       co_return PreconditionFailed(

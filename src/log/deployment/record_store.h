@@ -2,6 +2,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "format/deployment_record.h"
 #include "meta/metadata_store.h"
@@ -23,5 +26,11 @@ Task<Result<VersionedRecord>> RereadDeploymentRecord(MetadataStore& meta, OpCont
 /// first or the outcome is unknown; read the record again in that case.
 Task<Result<bool>> SwapDeploymentRecord(MetadataStore& meta, OpContext context, DeploymentRecord record,
                                         std::optional<std::int64_t> version);
+
+/// The compactor family of a deployment that Ursa created, until maintenance is turned on.
+inline constexpr std::string_view kUrsaFamily = "ursa";
+
+/// Up to `limit` keys of a range; fewer only if it has no more.
+Task<Result<std::vector<std::string>>> FirstKeys(MetadataStore& meta, OpContext context, KeyRange range, int limit);
 
 }  // namespace lakestream

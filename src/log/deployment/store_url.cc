@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "base/try.h"
+#include "meta/oxia/oxia_metadata_store.h"
 #include "objstore/s3/s3_url.h"
 
 namespace lakestream {
@@ -35,6 +36,7 @@ std::string WayDown(const std::string& from, const std::string& to) {
 
 bool Overlap(const StoreUrl& a, const StoreUrl& b) {
   if (a.kind == StoreUrl::Kind::kMemory || b.kind == StoreUrl::Kind::kMemory) return false;
+  if (a.kind == StoreUrl::Kind::kOxia || b.kind == StoreUrl::Kind::kOxia) return false;
   if ((a.kind == StoreUrl::Kind::kS3) != (b.kind == StoreUrl::Kind::kS3)) return false;
   return !WayDown(a.path, b.path).empty() || !WayDown(b.path, a.path).empty();
 }
@@ -67,12 +69,20 @@ Result<StoreUrl> StoreUrl::Parse(std::string_view url) {
     parsed.s3_url = url;
     return parsed;
   }
-  return InvalidArgument("a store URL must start with lmdb:///, file:///, s3:// or memory:").With("url", url);
+  if (url.starts_with("oxia:")) {
+    LS_ASSIGN(const OxiaOptions oxia, ParseOxiaUrl(url));
+    parsed.kind = Kind::kOxia;
+    for (const std::string& server : oxia.servers) parsed.path += (parsed.path.empty() ? "/" : ",") + server;
+    parsed.path += "/" + oxia.name_space;
+    return parsed;
+  }
+  return InvalidArgument("a store URL must start with lmdb:///, oxia://, file:///, s3:// or memory:").With("url", url);
 }
 
 std::string StoreUrl::Location() const {
   if (kind == Kind::kMemory) return std::string(kMemoryUrl);
   if (kind == Kind::kS3) return "s3:/" + path;
+  if (kind == Kind::kOxia) return "oxia:/" + path;
   return std::string(kind == Kind::kLmdb ? kLmdbScheme : kFileScheme) + path;
 }
 
@@ -82,14 +92,14 @@ Result<DeploymentUrls> DeploymentUrls::Parse(std::string_view metadata, std::str
   LS_ASSIGN(urls.metadata, StoreUrl::Parse(metadata));
   LS_ASSIGN(urls.wal, StoreUrl::Parse(wal));
   LS_ASSIGN(urls.compacted, StoreUrl::Parse(compacted));
-  if (urls.metadata.kind != StoreUrl::Kind::kLmdb && urls.metadata.kind != StoreUrl::Kind::kMemory) {
-    return InvalidArgument("the metadata URL must start with lmdb:///").With("url", urls.metadata.Location());
+  if (urls.metadata.kind == StoreUrl::Kind::kFile || urls.metadata.kind == StoreUrl::Kind::kS3) {
+    return InvalidArgument("the metadata URL must start with lmdb:/// or oxia://").With("url", urls.metadata.Location());
   }
   for (const StoreUrl* root : {&urls.wal, &urls.compacted}) {
-    if (root->kind != StoreUrl::Kind::kLmdb) continue;
+    if (root->kind != StoreUrl::Kind::kLmdb && root->kind != StoreUrl::Kind::kOxia) continue;
     return InvalidArgument("the wal and compacted URLs must start with file:/// or s3://").With("url", root->Location());
   }
-  LS_TRY(CheckApart(urls.metadata, urls.wal, urls.compacted));
+  if (urls.metadata.kind != StoreUrl::Kind::kOxia) LS_TRY(CheckApart(urls.metadata, urls.wal, urls.compacted));
   return urls;
 }
 

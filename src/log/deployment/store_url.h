@@ -11,10 +11,12 @@ namespace lakestream {
 struct StoreUrl {
   enum class Kind { kMemory, kLmdb, kFile, kS3, kOxia };
   Kind kind = Kind::kMemory;
-  std::string path;  ///< absolute and without "." and ".."; empty for kMemory; "/bucket/prefix" for kS3
+  std::string path;  ///< absolute and without "." and ".."; empty for kMemory; "/bucket/prefix" for kS3;
+                     ///< "/servers/namespace" for kOxia
   std::string s3_url = {};  ///< for kS3: the whole URL, with its options
 
-  /// "memory:", "lmdb:///dir", "file:///dir" or "s3://bucket/prefix?options". Errors: invalid_argument.
+  /// "memory:", "lmdb:///dir", "file:///dir", "s3://bucket/prefix?options" or "oxia://host:port/namespace".
+  /// Errors: invalid_argument.
   static Result<StoreUrl> Parse(std::string_view url);
 
   /// The URL reduced to what identifies the place. The endpoint of a bucket is not part of that: it may
@@ -27,7 +29,8 @@ struct DeploymentUrls {
   StoreUrl wal;
   StoreUrl compacted;
 
-  /// Errors: invalid_argument for a bad URL, the wrong kind of store, or stores that overlap.
+  /// Errors: invalid_argument for a bad URL, the wrong kind of store, or stores that overlap. On Oxia the
+  /// caller checks for overlap, because Ursa allows it.
   static Result<DeploymentUrls> Parse(std::string_view metadata, std::string_view wal, std::string_view compacted);
 };
 

@@ -65,11 +65,14 @@ class CatalogPass {
   Task<Status> Run() {
     KeyRange range;
     range.from = "/";
-    range.to = "/" + std::string(kAfterAll);
+    range.to = EndOfSubtree("/");
     std::optional<std::string> cursor = "";
     while (cursor) {
       Task<Result<std::vector<MetadataRecord>>> next = job_.NextPage(range, &cursor);
-      LS_CO_ASSIGN(const std::vector<MetadataRecord> records, co_await next);
+      LS_CO_ASSIGN(std::vector<MetadataRecord> records, co_await next);
+      // The gateway decides where its records are and whether they are ephemeral.
+      job_.totals.records += std::erase_if(
+          records, [](const MetadataRecord& record) { return ClassifyKey(record.key).kind == RecordKind::kGateway; });
       Task<Status> places = CheckPlaces(records);
       LS_CO_TRY(co_await places);
       for (const MetadataRecord& record : records) {
@@ -140,6 +143,7 @@ class CatalogPass {
   /// A record that needs no other one.
   Task<Status> CheckAlone(const MetadataRecord& record, RecordKind kind) {
     if (record.key.starts_with("/lakestream/cursors/")) co_return OkStatus();
+    if (record.key.starts_with("/lakestream/maintenance/")) co_return OkStatus();
     if (kind == RecordKind::kUnknown) {
       const bool ours = std::any_of(kFamilies.begin(), kFamilies.end(),
                                     [&](std::string_view family) { return record.key.starts_with(family); });
@@ -160,20 +164,21 @@ class CatalogPass {
     const Partition partition = Partition::OfLog(log);
     std::vector<ReadRequest> requests;
     requests.push_back(ReadRequest{partition, record.key, KeyComparison::kEqual});
-    requests.push_back(ReadRequest{partition, WriteFenceKey(log), KeyComparison::kEqual});
+    // The fence last: a log only grows until it has one.
     requests.push_back(ReadRequest{partition, LastIndexKey(log), KeyComparison::kFloor});
+    requests.push_back(ReadRequest{partition, WriteFenceKey(log), KeyComparison::kEqual});
     LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job_.meta.Read(job_.context, std::move(requests)));
     if (!answers[0]) co_return OkStatus();
     const Result<Offset> marker = DecodeTrimMarker(answers[0]->value.text(), record.key);
     ReportUnreadable(record, marker.status());
     // Of a deleted log the marker stays.
-    if (!marker.ok() || answers[1]) co_return OkStatus();
+    if (!marker.ok() || answers[2]) co_return OkStatus();
     std::optional<model::IndexSpan> last;
     bool parquet = false;
-    if (answers[2] && IsIndexKeyOf(answers[2]->key, log)) {
-      const Result<IndexKey> key = IndexKey::Decode(answers[2]->key);
+    if (answers[1] && IsIndexKeyOf(answers[1]->key, log)) {
+      const Result<IndexKey> key = IndexKey::Decode(answers[1]->key);
       const Result<EntryIndexValue> index =
-          DecodeEntryIndex(answers[2]->value.span(), answers[2]->key, job_.options.format_version);
+          DecodeEntryIndex(answers[1]->value.span(), answers[1]->key, job_.options.format_version);
       // What cannot be read is told with the index.
       if (!key.ok() || !index.ok()) co_return OkStatus();
       const Result<model::IndexSpan> span = model::SpanOf(*key, *index);

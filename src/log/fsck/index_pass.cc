@@ -89,6 +89,8 @@ class IndexPass {
 
   Task<Status> TakePage(const std::vector<MetadataRecord>& records) {
     for (const MetadataRecord& record : records) {
+      // A store that sorts keys bytewise returns the catalog's too.
+      if (record.key.starts_with('/')) continue;
       ++job_.totals.records;
       if (record.key == kIndexMarkKey) continue;
       const Result<IndexKey> key = IndexKey::Decode(record.key);
@@ -268,7 +270,7 @@ class IndexPass {
     co_return OkStatus();
   }
 
-  /// Judges the record again, with the one before it and the marker out of one snapshot.
+  /// Judges the record again. The reads are no snapshot, so whatever could explain a missing neighbor is read after it.
   Task<Status> ConfirmNeighbours(const MetadataRecord& record, IndexKey key) {
     const Partition partition = Partition::OfLog(key.log);
     const Result<EntryIndexValue> index = Decode(record);
@@ -277,15 +279,15 @@ class IndexPass {
     Task<Result<ReadAnswer>> get = job_.Get(partition, CompactionRecordKey(key.log));
     LS_CO_ASSIGN(const ReadAnswer compaction, co_await get);
     std::vector<ReadRequest> requests;
-    requests.push_back(ReadRequest{partition, TrimMarkerKey(key.log), KeyComparison::kEqual});
-    requests.push_back(ReadRequest{partition, record.key, KeyComparison::kEqual});
     requests.push_back(ReadRequest{partition, KeyBelow(key), KeyComparison::kFloor});
     requests.push_back(ReadRequest{partition, IndexKeyCeilingOf(key.log, span.start), KeyComparison::kFloor});
+    requests.push_back(ReadRequest{partition, TrimMarkerKey(key.log), KeyComparison::kEqual});
+    requests.push_back(ReadRequest{partition, record.key, KeyComparison::kEqual});
     LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job_.meta.Read(job_.context, std::move(requests)));
-    if (!answers[1] || answers[1]->version != record.version) co_return OkStatus();
-    log_->marker = MarkerOf(answers[0]);
-    const std::optional<model::IndexSpan> before = SpanBefore(answers[2], key.log);
-    const std::optional<model::IndexSpan> boundary = SpanBefore(answers[3], key.log);
+    if (!answers[3] || answers[3]->version != record.version) co_return OkStatus();
+    log_->marker = MarkerOf(answers[2]);
+    const std::optional<model::IndexSpan> before = SpanBefore(answers[0], key.log);
+    const std::optional<model::IndexSpan> boundary = SpanBefore(answers[1], key.log);
     const bool at_boundary = span.start <= log_->marker || (boundary && boundary->end == span.start);
     model::IndexFlaw flaw = Judge(before, span, index->file_type == FileType::kParquet, at_boundary);
     const bool stays = span.end > log_->marker && !MayBeInstalling(compaction, key);
