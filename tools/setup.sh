@@ -26,6 +26,7 @@ run    libzstd-dev          zstd in record batches
 run    libcurl4-openssl-dev HTTP transport of the S3 client
 run    libssl-dev           request signing
 run    libpugixml-dev       XML in S3 requests and responses
+run    libgrpc-dev          transport of the Oxia client
 run    libroaring-dev       individual acknowledgements of cursors
 run    prometheus-cpp-dev   metrics over HTTP
 run    python3-venv         virtual environments for the wheels below
@@ -74,6 +75,7 @@ test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
 # set  program    installer   package; the program becomes ~/.cache/lakestream/PROGRAM/bin/PROGRAM
 servers='
 test   minio      micromamba  minio-server=2025.01.20.14.49.07
+test   oxia       go-build    tests/servers/oxia
 long   versitygw  go          github.com/versity/versitygw/cmd/versitygw@v1.8.0
 '
 
@@ -120,9 +122,17 @@ while read -r set name _; do
   if [[ -n $set && $sets == *" $set "* && ! -d $cache/${name/==/-} ]]; then missing_jars+=("$name"); fi
 done <<<"$jars"
 
+source_digest() { cat "$root/$1"/* | sha256sum; }
+
 missing_servers=()
-while read -r set name installer _; do
-  if [[ -n $set && $sets == *" $set "* && ! -x $cache/$name/bin/$name ]] && command -v "$installer" >/dev/null; then
+while read -r set name installer package; do
+  [[ -n $set && $sets == *" $set "* ]] || continue
+  if [ "$installer" = go-build ]; then
+    if [ "$(cat "$cache/$name/digest" 2>/dev/null)" != "$(source_digest "$package")" ] &&
+        { command -v go || command -v micromamba; } >/dev/null; then
+      missing_servers+=("$name")
+    fi
+  elif [ ! -x "$cache/$name/bin/$name" ] && command -v "$installer" >/dev/null; then
     missing_servers+=("$name")
   fi
 done <<<"$servers"
@@ -164,6 +174,18 @@ install_jars() {
   done
 }
 
+# build_with_go NAME DESTINATION FOLDER: builds a Go module of this project, with conda-forge's Go if the machine's is too old.
+build_with_go() {
+  local go=go wanted
+  wanted=$(awk '$1 == "go" { print $2 }' "$root/$3/go.mod")
+  if ! printf 'go%s\n%s\n' "$wanted" "$(go env GOVERSION 2>/dev/null)" | sort --version-sort --check=quiet; then
+    micromamba create --yes --quiet --prefix "$work/go" --override-channels --channel conda-forge "go-nocgo>=$wanted" || return
+    go=$work/go/bin/go
+  fi
+  "$go" -C "$root/$3" build -trimpath -buildvcs=false -ldflags='-s -w' -o "$2/bin/$1" . &&
+    source_digest "$3" >"$2/digest" && rm -rf "${cache:?}/$1"
+}
+
 # The servers are single executables, so their environments can be renamed.
 install_servers() {
   local name made installer package install
@@ -174,6 +196,7 @@ install_servers() {
     case $installer in
       micromamba) install=(micromamba create --yes --quiet --prefix "$made" --override-channels --channel conda-forge) ;;
       go) install=(env "GOBIN=$made/bin" go install) ;;
+      go-build) install=(build_with_go "$name" "$made") ;;
     esac
     if "${install[@]}" "$package" >"$work/log" 2>&1 </dev/null; then
       keep "$made"
