@@ -193,6 +193,10 @@ Runtime& RuntimeOf(const StreamCatalog& catalog) { return api::Access::HandleOf(
 
 Upkeep* MaintenanceOf(const StreamCatalog& catalog) { return api::Access::HandleOf(catalog)->core().maintenance(); }
 
+std::int64_t WriteBufferBytesOf(const StreamCatalog& catalog) {
+  return DeploymentOf(catalog).options().writer.max_queued_bytes;
+}
+
 StreamPager::StreamPager(std::shared_ptr<api::PagerHandle> handle) : handle_(std::move(handle)) {}
 
 AsyncResult<std::vector<StreamListing>> StreamPager::Next() const {

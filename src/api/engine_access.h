@@ -24,6 +24,9 @@ Runtime& RuntimeOf(const StreamCatalog& catalog);
 /// Null unless maintenance is enabled.
 Upkeep* MaintenanceOf(const StreamCatalog& catalog);
 
+/// The writer's `max_queued_bytes`.
+std::int64_t WriteBufferBytesOf(const StreamCatalog& catalog);
+
 /// Wraps a payload that the caller has checked at least as strictly as RecordBatch::Parse does.
 kafka::RecordBatch AssumeValidBatch(Buffer payload, std::int32_t number_of_records);
 

@@ -51,6 +51,7 @@ struct BatchSource {
   std::uint64_t max_uncompressed_bytes = std::uint64_t{256} << 20;
   /// Also reject compression that Kafka consumers cannot decode. Set for appends; stored batches stay readable.
   bool portable = false;
+  std::int32_t max_record_headers = INT32_MAX;
 };
 
 /// The header of the batch that begins `bytes` (more batches may follow it). Checks that the batch is whole and that its

@@ -79,10 +79,11 @@ class FieldReader {
   std::string_view sentence_;
 };
 
-void ReadHeaders(FieldReader& fields, std::vector<RecordHeader>* headers) {
+void ReadHeaders(FieldReader& fields, std::int32_t limit, std::vector<RecordHeader>* headers) {
   headers->clear();
   const std::int32_t count = fields.Varint("header_count");
   if (count < 0) return fields.Fail("a count is below 0", "header_count");
+  if (count > limit) return fields.Fail("a record has too many headers", "header_count");
   for (std::int32_t i = 0; i < count && !fields.failed(); ++i) {
     const std::optional<std::string_view> key = fields.Bytes("header_key");
     if (!key) return fields.Fail("the key of a header is null", "header_key");
@@ -151,7 +152,7 @@ Status RecordCursor::Next(Record* record) {
   const std::int32_t offset_delta = fields.Varint("offset_delta");
   record->key = fields.Bytes("key");
   record->value = fields.Bytes("value");
-  ReadHeaders(fields, &record->headers);
+  ReadHeaders(fields, source_.max_record_headers, &record->headers);
   if (fields.failed()) return Corrupted(fields.sentence(), fields.failed_field(), fields.at());
   if (fields.at() != end) return Corrupted("bytes follow the last field of a record", "length", fields.at());
   if (offset_delta != next_) {

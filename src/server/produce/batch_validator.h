@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "kafka/protocol/error_code.h"
+#include "lakestream/buffer.h"
+#include "server/produce/producer_table.h"
+#include "server/topics/topic.h"
+
+namespace lakestream::server {
+
+struct BatchRules {
+  TopicConfig topic;
+  bool zstd_allowed = true;  ///< from Produce v7
+  std::int64_t now_ms = 0;
+  std::uint64_t max_uncompressed_bytes = 0;
+};
+
+/// A batch that is ready to be stored.
+struct ValidBatch {
+  Buffer bytes;
+  ProducerBatch info;
+};
+
+struct RecordError {
+  std::int32_t index = 0;
+  std::string message;
+};
+
+struct BatchVerdict {
+  kafka::protocol::ErrorCode error = kafka::protocol::ErrorCode::kNone;
+  std::string message;
+  std::vector<RecordError> record_errors;  ///< the first 1,000
+  bool over_limit = false;                 ///< the error is that of max_uncompressed_bytes
+  ValidBatch batch;                        ///< if there is no error
+};
+
+/// Whether the first batch of `records` claims to be compressed.
+bool LooksCompressed(ByteSpan records);
+
+/// Checks one partition's records of a Produce request by Apache Kafka's rules, with its error codes. The result shares
+/// the bytes of `records`, unless a timestamp in the header has to be set.
+BatchVerdict ValidateBatch(const Buffer& records, const BatchRules& rules);
+
+}  // namespace lakestream::server

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <unordered_map>
+
+#include "server/produce/partition_writer.h"
+
+namespace lakestream::server {
+
+/// One writer for each partition that this gateway has produced to. A writer is kept until its topic is deleted,
+/// because two sequencers under one owner token would not exclude each other. Thread safety: any thread.
+class PartitionWriters {
+ public:
+  explicit PartitionWriters(ProduceContext& context) : context_(context) {}
+
+  /// Errors: not_found (no such partition).
+  Result<std::shared_ptr<PartitionWriter>> For(const TopicPtr& topic, std::int32_t index);
+  void OnViewChanged();
+  void OnTopicDeleted(const Topic& topic);
+
+ private:
+  ProduceContext& context_;
+  std::mutex mutex_;
+  std::unordered_map<LogId, std::shared_ptr<PartitionWriter>> writers_;  ///< guarded by mutex_
+};
+
+}  // namespace lakestream::server

@@ -1,0 +1,33 @@
+#include "server/produce/produce_context.h"
+
+#include "base/logging.h"
+#include "server/core/settings.h"
+
+namespace lakestream::server {
+namespace {
+
+constexpr std::int64_t kConcurrentReplayReads = 16;
+// A snapshot of this many fits into one metadata record.
+constexpr std::int64_t kMaxProducersLimit = 20'000;
+
+}  // namespace
+
+ProduceContext::ProduceContext(GatewayContext& gateway_context, TopicsService& topics_service)
+    : gateway(gateway_context),
+      runtime(gateway.runtime),
+      topics(topics_service),
+      producer_expiration(gateway.settings.Millis("producer.id.expiration.ms", 86'400'000, 1)),
+      sequencer_idle(gateway.settings.Millis("sequencer.idle.ms", 300'000, 100)),
+      max_producers(
+          static_cast<std::size_t>(gateway.settings.Int("max.producers.per.partition", 10'000, 1, kMaxProducersLimit))),
+      owners(gateway),
+      replay_reads(runtime, kConcurrentReplayReads),
+      gate(runtime) {}
+
+void ProduceContext::ReportFailure(const Status& failure) {
+  if (failure.code() == StatusCode::kFenced || failure.code() == StatusCode::kCancelled) return;
+  const std::int64_t second = ToMillis(runtime.Now().time_since_epoch()) / 1000;
+  if (last_report_second.exchange(second) != second) LogMessage(LogLevel::kWarning, "produce failed", failure);
+}
+
+}  // namespace lakestream::server

@@ -1,0 +1,275 @@
+#include "server/produce/produce_handler.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "api/engine_access.h"
+#include "base/try.h"
+#include "server/core/settings.h"
+#include "server/topics/topics_service.h"
+
+namespace lakestream::server {
+namespace {
+
+using kafka::protocol::ErrorCode;
+using kafka::protocol::ProduceRequest;
+using kafka::protocol::ProduceResponse;
+using PartitionResponse = ProduceResponse::PartitionProduceResponse;
+
+constexpr std::int16_t kFirstProduceWithStorageError = 4;
+constexpr std::int16_t kFirstProduceWithZstd = 7;
+constexpr std::int16_t kFirstProduceWithTopicId = 13;
+
+// Kafka applies the client's timeout only to replication, so clients may send one that is shorter than a flush.
+constexpr Duration kMinProduceTimeout = std::chrono::seconds(5);
+constexpr Duration kMaxProduceTimeout = std::chrono::minutes(5);
+
+// Work below these sizes is cheaper than a hop to another thread, and holds up the executor for about a millisecond.
+constexpr std::size_t kInlinePlainBytes = std::size_t{2} << 20;
+constexpr std::size_t kInlineCompressedBytes = std::size_t{32} << 10;
+constexpr std::uint64_t kInlineUncompressedBytes = std::uint64_t{256} << 10;
+constexpr std::size_t kBytesBetweenYields = std::size_t{2} << 20;
+
+// More than the writer charges for an append, so that its queue never refuses what the buffer has admitted.
+constexpr std::int64_t kBatchOverheadBytes = 1024;
+
+constexpr AppendOutcome kProduceTimedOut{ErrorCode::kRequestTimedOut,
+                                         "the batch was not stored in time, but may yet be"};
+
+/// The outcomes of a request's batches. Appends can outlive the handler.
+class BatchOutcomes {
+ public:
+  explicit BatchOutcomes(Executor& executor) : complete_(executor) {}
+
+  std::size_t Add() {
+    const std::lock_guard lock(mutex_);
+    outcomes_.push_back(kProduceTimedOut);
+    ++pending_;
+    return outcomes_.size() - 1;
+  }
+  void Set(std::size_t slot, const AppendOutcome& outcome) {
+    const std::lock_guard lock(mutex_);
+    outcomes_[slot] = outcome;
+    if (--pending_ == 0) complete_.Set();
+  }
+  /// No more are added.
+  void Seal() {
+    const std::lock_guard lock(mutex_);
+    if (--pending_ == 0) complete_.Set();
+  }
+  Event& complete() { return complete_; }
+  std::vector<AppendOutcome> Get() {
+    const std::lock_guard lock(mutex_);
+    return outcomes_;
+  }
+
+ private:
+  Event complete_;
+  std::mutex mutex_;  ///< guards the members below
+  std::vector<AppendOutcome> outcomes_;
+  std::size_t pending_ = 1;
+};
+
+void SetOutcome(const AppendOutcome& outcome, bool log_append_time, std::int16_t version, PartitionResponse& response) {
+  const bool too_new = outcome.error == ErrorCode::kKafkaStorageError && version < kFirstProduceWithStorageError;
+  response.error_code = too_new ? ErrorCode::kNotLeaderOrFollower : outcome.error;
+  if (outcome.message != nullptr) response.error_message = outcome.message;
+  response.base_offset = outcome.base_offset;
+  response.log_append_time_ms = log_append_time ? outcome.max_timestamp : -1;
+  response.log_start_offset = outcome.log_start_offset;
+}
+
+bool HasPartitions(const TopicPtr& topic, const ProduceRequest::TopicProduceData& data) {
+  return topic != nullptr && std::ranges::all_of(data.partition_data, [&topic](const auto& partition) {
+           return partition.index < topic->partitions();
+         });
+}
+
+}  // namespace
+
+struct ProduceHandler::Call {
+  struct Submitted {
+    PartitionResponse* response;
+    bool log_append_time;
+  };
+
+  RequestContext& request;
+  OpContext op;
+  std::shared_ptr<BatchOutcomes> outcomes;
+  std::vector<Submitted> submitted = {};  ///< by slot of `outcomes`
+  std::vector<AsyncResult<LogEntryHeader>> plain_appends = {};
+  std::optional<Status> refreshed = std::nullopt;
+  std::size_t work = 0;  ///< bytes processed since the last yield
+
+  bool by_id() const { return request.version() >= kFirstProduceWithTopicId; }
+  bool MayWrite(std::string_view topic) const {
+    return request.Allowed(AclOperation::kWrite, ResourceType::kTopic, topic);
+  }
+};
+
+ProduceHandler::ProduceHandler(ProduceContext& context, PartitionWriters& writers)
+    : context_(context),
+      writers_(writers),
+      max_uncompressed_bytes_(static_cast<std::uint64_t>(
+          context.gateway.settings.Int("max.uncompressed.batch.bytes", 64 << 20, 1 << 20, 256 << 20))),
+      buffer_bytes_(std::max<std::int64_t>(1, WriteBufferBytesOf(context.gateway.catalog) / 2)),
+      buffer_(context.runtime, buffer_bytes_),
+      validators_(context.runtime, context.gateway.settings.Int("num.validation.threads", 2, 1, 16)) {}
+
+Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, ProduceRequest request) {
+  const Duration timeout =
+      std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), kMinProduceTimeout, kMaxProduceTimeout);
+  // With acks=0, a client may disconnect right after its last request.
+  const OpContext op = request.acks == 0 ? OpContext() : request_context.op();
+  Call call{request_context, op.WithDeadline(context_.runtime.Now() + timeout),
+            std::make_shared<BatchOutcomes>(context_.runtime.executor)};
+  const std::int16_t version = request_context.version();
+
+  ProduceResponse response;
+  response.responses.reserve(request.topic_data.size());
+  bool failed = false;
+  for (ProduceRequest::TopicProduceData& data : request.topic_data) {
+    ProduceResponse::TopicProduceResponse& out = response.responses.emplace_back();
+    out.name = data.name;
+    out.topic_id = data.topic_id;
+    out.partition_responses.reserve(data.partition_data.size());
+    co_await YieldIfDue(call);
+    const Result<TopicPtr> topic = co_await FindTopic(call, data);
+    AppendOutcome refusal;
+    if (topic.status().code() == StatusCode::kPermissionDenied) {
+      refusal.error = ErrorCode::kTopicAuthorizationFailed;
+    } else if (!topic.ok()) {
+      refusal = OutcomeOfFailure(topic.status());
+    } else if (*topic == nullptr) {
+      refusal.error = call.by_id() ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+    } else if (request.acks < -1 || request.acks > 1) {
+      refusal.error = ErrorCode::kInvalidRequiredAcks;
+    }
+    for (ProduceRequest::PartitionProduceData& partition : data.partition_data) {
+      PartitionResponse& result = out.partition_responses.emplace_back();
+      result.index = partition.index;
+      SetOutcome(refusal, false, version, result);
+      if (refusal.error == ErrorCode::kNone) co_await Submit(call, *topic, std::move(partition), result);
+      failed = failed || result.error_code != ErrorCode::kNone;
+      co_await YieldIfDue(call);
+    }
+  }
+  request.topic_data.clear();
+  call.outcomes->Seal();
+
+  if (request.acks == 0) {
+    request_context.SuppressResponse();
+    // The only way to tell such a client that its metadata is out of date.
+    if (failed) request_context.CloseConnection();
+    co_return response;
+  }
+  request_context.Proceed();
+  const Status waited = co_await call.outcomes->complete().WaitFor(call.op);
+  if (waited.code() == StatusCode::kDeadlineExceeded) {
+    // The client will retry, and nothing detects duplicates of these.
+    for (const AsyncResult<LogEntryHeader>& append : call.plain_appends) append.Cancel();
+  }
+  const std::vector<AppendOutcome> outcomes = call.outcomes->Get();
+  for (std::size_t slot = 0; slot < outcomes.size(); ++slot) {
+    if (outcomes[slot].error != ErrorCode::kNone) ++context_.stats.failed;
+    SetOutcome(outcomes[slot], call.submitted[slot].log_append_time, version, *call.submitted[slot].response);
+  }
+  co_return response;
+}
+
+Task<void> ProduceHandler::YieldIfDue(Call& call) {
+  call.work += kBatchOverheadBytes;
+  if (call.work < kBytesBetweenYields) co_return;
+  call.work = 0;
+  co_await Yield(context_.runtime);
+}
+
+// permission_denied is the ACL's verdict; null means that there is no such topic.
+Task<Result<TopicPtr>> ProduceHandler::FindTopic(Call& call, const ProduceRequest::TopicProduceData& data) {
+  TopicCache& cache = context_.topics.cache();
+  const auto find = [&] { return call.by_id() ? cache.Find(data.topic_id) : cache.Find(data.name); };
+  if (!call.by_id() && !call.MayWrite(data.name)) co_return PermissionDenied("not authorized");
+  TopicPtr topic = find();
+  if (!HasPartitions(topic, data)) {
+    if (!call.refreshed) call.refreshed = co_await cache.Refresh(call.op);
+    if (!call.refreshed->ok()) co_return call.refreshed->As(StatusCode::kUnavailable);
+    topic = find();
+  }
+  if (call.by_id() && topic != nullptr && !call.MayWrite(topic->name)) co_return PermissionDenied("not authorized");
+  co_return topic;
+}
+
+Task<BatchVerdict> ProduceHandler::Validate(Call& call, Buffer records, TopicConfig config) {
+  config.max_message_bytes = static_cast<std::int32_t>(
+      std::min<std::int64_t>(config.max_message_bytes, context_.gateway.catalog.max_entry_bytes()));
+  BatchRules rules{config, call.request.version() >= kFirstProduceWithZstd, context_.NowMs(), kInlineUncompressedBytes};
+  const bool compressed = LooksCompressed(records.span());
+  if (records.size() <= (compressed ? kInlineCompressedBytes : kInlinePlainBytes)) {
+    call.work += compressed ? kInlineUncompressedBytes : records.size();
+    BatchVerdict verdict = ValidateBatch(records, rules);
+    if (!verdict.over_limit) co_return verdict;
+  }
+  const Status turn = co_await validators_.Acquire(call.op, 1);
+  if (!turn.ok()) {
+    BatchVerdict verdict;
+    verdict.error = ErrorCode::kRequestTimedOut;
+    verdict.message = "the batch was not validated in time";
+    co_return verdict;
+  }
+  rules.max_uncompressed_bytes = max_uncompressed_bytes_;
+  Task<BatchVerdict> validation =
+      RunBlocking(context_.runtime, [records, rules] { return ValidateBatch(records, rules); });
+  BatchVerdict verdict = co_await validation;
+  validators_.Release(1);
+  co_return verdict;
+}
+
+Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::PartitionProduceData data,
+                                  PartitionResponse& response) {
+  const Result<std::shared_ptr<PartitionWriter>> writer = writers_.For(topic, data.index);
+  if (!writer.ok()) {
+    response.error_code = ErrorCode::kUnknownTopicOrPartition;
+    co_return;
+  }
+  // Past the deadline, the rest of a request must not cost any more work.
+  if (context_.runtime.Now() >= call.op.deadline) {
+    response.error_code = ErrorCode::kRequestTimedOut;
+    co_return;
+  }
+  BatchVerdict verdict = co_await Validate(call, std::move(data.records), topic->config);
+  if (verdict.error != ErrorCode::kNone) {
+    ++context_.stats.invalid;
+    response.error_code = verdict.error;
+    response.error_message = std::move(verdict.message);
+    for (RecordError& error : verdict.record_errors)
+      response.record_errors.push_back({error.index, std::move(error.message)});
+    co_return;
+  }
+
+  const std::int64_t cost = std::min(std::ssize(verdict.batch.bytes) + kBatchOverheadBytes, buffer_bytes_);
+  if (!buffer_.TryAcquire(cost)) {
+    const Status admitted = co_await buffer_.Acquire(call.op, cost);
+    if (!admitted.ok()) {
+      ++context_.stats.failed;
+      response.error_code = ErrorCode::kRequestTimedOut;
+      response.error_message = "the gateway's write buffer is full";
+      co_return;
+    }
+  }
+  context_.stats.buffered_bytes += cost;
+  call.submitted.push_back(Call::Submitted{&response, topic->config.log_append_time});
+  PartitionWriter::Done done = [this, cost, outcomes = call.outcomes,
+                                slot = call.outcomes->Add()](const AppendOutcome& outcome) {
+    context_.stats.buffered_bytes -= cost;
+    buffer_.Release(cost);
+    outcomes->Set(slot, outcome);
+  };
+  if (verdict.batch.info.idempotent()) {
+    (*writer)->AppendIdempotent(std::move(verdict.batch), std::move(done));
+  } else {
+    call.plain_appends.push_back((*writer)->AppendPlain(std::move(verdict.batch), std::move(done)));
+  }
+}
+
+}  // namespace lakestream::server

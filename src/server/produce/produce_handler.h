@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+
+#include "kafka/protocol/messages/produce.h"
+#include "server/core/request_context.h"
+#include "server/produce/partition_writers.h"
+
+namespace lakestream::server {
+
+/// Serves Produce. Thread safety: any thread.
+class ProduceHandler {
+ public:
+  ProduceHandler(ProduceContext& context, PartitionWriters& writers);
+
+  Task<kafka::protocol::ProduceResponse> Handle(RequestContext& request_context,
+                                                kafka::protocol::ProduceRequest request);
+
+ private:
+  struct Call;
+
+  Task<void> YieldIfDue(Call& call);
+  Task<Result<TopicPtr>> FindTopic(Call& call, const kafka::protocol::ProduceRequest::TopicProduceData& data);
+  Task<BatchVerdict> Validate(Call& call, Buffer records, TopicConfig config);
+  Task<void> Submit(Call& call, TopicPtr topic, kafka::protocol::ProduceRequest::PartitionProduceData data,
+                    kafka::protocol::ProduceResponse::PartitionProduceResponse& response);
+
+  ProduceContext& context_;
+  PartitionWriters& writers_;
+  const std::uint64_t max_uncompressed_bytes_;
+  const std::int64_t buffer_bytes_;
+  AsyncSemaphore buffer_;      ///< bytes of batches that are not yet acknowledged
+  AsyncSemaphore validators_;  ///< batches being validated on the blocking pool
+};
+
+}  // namespace lakestream::server

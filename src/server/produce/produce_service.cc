@@ -1,0 +1,196 @@
+#include "server/produce/produce_service.h"
+
+#include <utility>
+
+#include "kafka/protocol/messages/describe_producers.h"
+#include "kafka/protocol/messages/init_producer_id.h"
+#include "server/cluster/membership.h"
+#include "server/core/metric_sink.h"
+#include "server/core/router.h"
+#include "server/produce/produce_handler.h"
+#include "server/produce/producer_ids.h"
+#include "server/topics/topics_service.h"
+
+namespace lakestream::server {
+namespace {
+
+using kafka::protocol::DescribeProducersRequest;
+using kafka::protocol::DescribeProducersResponse;
+using kafka::protocol::ErrorCode;
+using kafka::protocol::InitProducerIdRequest;
+using kafka::protocol::InitProducerIdResponse;
+
+constexpr Duration kProducerIdTimeout = std::chrono::seconds(5);
+constexpr Duration kDrainPoll = std::chrono::milliseconds(5);
+// Bounds a DescribeProducers response, which can name a partition many times.
+constexpr std::size_t kMaxDescribedProducers = 1'000'000;
+
+Task<void> AwaitZero(Runtime& runtime, OpContext context, const std::atomic<std::int64_t>& count) {
+  Status slept;
+  while (count > 0 && slept.ok()) slept = co_await SleepFor(runtime, context, kDrainPoll);
+}
+
+ErrorCode CheckInitProducerId(const RequestContext& context, const InitProducerIdRequest& request) {
+  if (request.transactional_id) {
+    // The response has no message, and every client treats this code as fatal.
+    return request.transactional_id->empty() ? ErrorCode::kInvalidRequest
+                                             : ErrorCode::kTransactionalIdAuthorizationFailed;
+  }
+  if (!context.AllowedOnCluster(AclOperation::kIdempotentWrite) &&
+      !context.AllowedOnAny(AclOperation::kWrite, ResourceType::kTopic)) {
+    return ErrorCode::kClusterAuthorizationFailed;
+  }
+  return (request.producer_id == -1) == (request.producer_epoch == -1) ? ErrorCode::kNone : ErrorCode::kInvalidRequest;
+}
+
+}  // namespace
+
+struct ProduceService::Impl {
+  Impl(GatewayContext& gateway, TopicsService& topics)
+      : context(gateway, topics), writers(context), handler(context, writers), ids(gateway.runtime, gateway.metadata) {}
+
+  Task<InitProducerIdResponse> InitProducerId(RequestContext& request_context, InitProducerIdRequest request);
+  Task<DescribeProducersResponse> DescribeProducers(RequestContext& request_context, DescribeProducersRequest request);
+  Task<ErrorCode> DescribePartition(TopicPtr topic, DescribeProducersResponse::PartitionResponse& response);
+
+  ProduceContext context;
+  PartitionWriters writers;
+  ProduceHandler handler;
+  ProducerIds ids;
+};
+
+// As in Kafka, a producer without a transactional ID gets a new ID even if it names its current one.
+Task<InitProducerIdResponse> ProduceService::Impl::InitProducerId(RequestContext& request_context,
+                                                                  InitProducerIdRequest request) {
+  InitProducerIdResponse response;
+  response.producer_epoch = -1;
+  response.error_code = CheckInitProducerId(request_context, request);
+  if (response.error_code != ErrorCode::kNone) co_return response;
+  const Result<std::int64_t> id =
+      co_await ids.Next(request_context.op().WithDeadline(context.runtime.Now() + kProducerIdTimeout));
+  if (id.ok()) {
+    response.producer_id = *id;
+    response.producer_epoch = 0;
+  } else {
+    context.ReportFailure(id.status());
+    response.error_code = ErrorCode::kCoordinatorLoadInProgress;
+  }
+  co_return response;
+}
+
+Task<DescribeProducersResponse> ProduceService::Impl::DescribeProducers(RequestContext& request_context,
+                                                                        DescribeProducersRequest request) {
+  DescribeProducersResponse response;
+  const Status refreshed = co_await context.topics.cache().Refresh(request_context.op());
+  std::size_t described = 0;
+  for (const DescribeProducersRequest::TopicRequest& wanted : request.topics) {
+    DescribeProducersResponse::TopicResponse& out = response.topics.emplace_back();
+    out.name = wanted.name;
+    const bool allowed = request_context.Allowed(AclOperation::kRead, ResourceType::kTopic, wanted.name);
+    const TopicPtr topic = context.topics.cache().Find(wanted.name);
+    for (const std::int32_t index : wanted.partition_indexes) {
+      DescribeProducersResponse::PartitionResponse& partition = out.partitions.emplace_back();
+      partition.partition_index = index;
+      if (!allowed) {
+        partition.error_code = ErrorCode::kTopicAuthorizationFailed;
+      } else if (!refreshed.ok() || request_context.op().cancel.stop_requested()) {
+        partition.error_code = ErrorCode::kNotLeaderOrFollower;
+      } else if (described > kMaxDescribedProducers) {
+        partition.error_code = ErrorCode::kInvalidRequest;
+        partition.error_message = "too many producers for one response; describe fewer partitions";
+      } else {
+        partition.error_code = co_await DescribePartition(topic, partition);
+        described += partition.active_producers.size();
+        co_await Yield(context.runtime);
+      }
+    }
+  }
+  co_return response;
+}
+
+Task<ErrorCode> ProduceService::Impl::DescribePartition(TopicPtr topic,
+                                                        DescribeProducersResponse::PartitionResponse& response) {
+  if (topic == nullptr) co_return ErrorCode::kUnknownTopicOrPartition;
+  const Result<std::shared_ptr<PartitionWriter>> writer = writers.For(topic, response.partition_index);
+  if (!writer.ok()) co_return ErrorCode::kUnknownTopicOrPartition;
+  if (!(*writer)->Leads()) co_return ErrorCode::kNotLeaderOrFollower;
+  const Result<ProducerTable> table = co_await (*writer)->DescribeProducers();
+  if (!table.ok()) co_return ErrorCode::kNotLeaderOrFollower;
+  for (const auto& [id, producer] : table->producers()) {
+    const ProducerBatch& last = producer.batches.back();
+    response.active_producers.push_back({.producer_id = id,
+                                         .producer_epoch = last.epoch,
+                                         .last_sequence = last.last_sequence(),
+                                         .last_timestamp = last.max_timestamp,
+                                         .coordinator_epoch = -1});
+  }
+  co_return ErrorCode::kNone;
+}
+
+ProduceService::ProduceService(GatewayContext& gateway, TopicsService& topics)
+    : impl_(std::make_unique<Impl>(gateway, topics)) {
+  PartitionWriters* const writers = &impl_->writers;
+  gateway.membership.OnChange([writers] { writers->OnViewChanged(); });
+  topics.cache().OnChange([writers](const TopicPtr& before, const TopicPtr& after) {
+    if (after == nullptr) writers->OnTopicDeleted(*before);
+  });
+}
+
+ProduceService::~ProduceService() = default;
+
+void ProduceService::Register(Router& router) {
+  Impl* const impl = impl_.get();
+  router.Add<kafka::protocol::ProduceRequest>([impl](RequestContext& context, kafka::protocol::ProduceRequest request) {
+    return impl->handler.Handle(context, std::move(request));
+  });
+  router.Add<InitProducerIdRequest>([impl](RequestContext& context, InitProducerIdRequest request) {
+    return impl->InitProducerId(context, std::move(request));
+  });
+  router.Add<DescribeProducersRequest>([impl](RequestContext& context, DescribeProducersRequest request) {
+    return impl->DescribeProducers(context, std::move(request));
+  });
+}
+
+Task<void> ProduceService::Drain(OpContext context) {
+  impl_->context.draining = true;
+  impl_->writers.OnViewChanged();
+  co_await AwaitZero(impl_->context.runtime, std::move(context), impl_->context.stats.sequencers);
+}
+
+Task<void> ProduceService::Stop(OpContext context) {
+  ProduceContext& shared = impl_->context;
+  co_await AwaitZero(shared.runtime, std::move(context), shared.stats.buffered_bytes);
+  {
+    const std::lock_guard lock(shared.fence->mutex);
+    shared.fence->closed = true;
+  }
+  shared.stop.request_stop();
+  co_await shared.gate.Close();
+}
+
+void ProduceService::Collect(MetricSink& sink) const {
+  const ProduceStats& stats = impl_->context.stats;
+  const auto value = [](const std::atomic<std::int64_t>& count) { return static_cast<double>(count.load()); };
+  const auto batches = [&](const char* outcome, const std::atomic<std::int64_t>& count) {
+    sink.Counter("lakestream_gateway_produce_batches_total", "Record batches by outcome", value(count),
+                 {{"outcome", outcome}});
+  };
+  batches("stored", stats.batches);
+  batches("duplicate", stats.duplicates);
+  batches("invalid", stats.invalid);
+  batches("failed", stats.failed);
+  sink.Counter("lakestream_gateway_produce_records_total", "Records stored", value(stats.records));
+  sink.Counter("lakestream_gateway_produce_bytes_total", "Bytes of record batches stored", value(stats.bytes));
+  sink.Gauge("lakestream_gateway_produce_buffered_bytes", "Bytes of batches that are not yet stored",
+             value(stats.buffered_bytes));
+  sink.Gauge("lakestream_gateway_sequencers", "Partitions that this gateway sequences or is claiming",
+             value(stats.sequencers));
+  sink.Counter("lakestream_gateway_sequencer_writes_total", "Claims, snapshots and releases written",
+               value(stats.record_writes));
+  sink.Counter("lakestream_gateway_sequencer_replays_total", "Recoveries of producer state from the log",
+               value(stats.replays));
+  sink.Counter("lakestream_gateway_sequencer_replayed_bytes_total", "Bytes read to recover producer state",
+               value(stats.replayed_bytes));
+}
+
+}  // namespace lakestream::server

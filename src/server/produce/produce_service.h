@@ -1,0 +1,27 @@
+#pragma once
+
+#include <memory>
+
+#include "server/core/service.h"
+
+namespace lakestream::server {
+
+class TopicsService;
+
+/// Produce, InitProducerId and DescribeProducers.
+class ProduceService final : public Service {
+ public:
+  ProduceService(GatewayContext& gateway, TopicsService& topics);
+  ~ProduceService() override;
+
+  void Register(Router& router) override;
+  Task<void> Drain(OpContext context) override;
+  Task<void> Stop(OpContext context) override;
+  void Collect(MetricSink& sink) const override;
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lakestream::server

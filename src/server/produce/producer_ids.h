@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstdint>
+
+#include "meta/metadata_store.h"
+#include "runtime/semaphore.h"
+
+namespace lakestream::server {
+
+/// Hands out producer IDs that are unique in the deployment, from blocks reserved in the metadata store.
+/// Thread safety: any thread.
+class ProducerIds {
+ public:
+  ProducerIds(Runtime& runtime, MetadataStore& metadata) : metadata_(metadata), mutex_(runtime) {}
+
+  /// Errors: the store's.
+  Task<Result<std::int64_t>> Next(OpContext context);
+
+ private:
+  Task<Status> ReserveBlock(OpContext context);
+
+  MetadataStore& metadata_;
+  AsyncMutex mutex_;  ///< guards the members below
+  std::int64_t next_ = 0;
+  std::int64_t end_ = 0;
+};
+
+}  // namespace lakestream::server
