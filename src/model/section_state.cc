@@ -65,7 +65,7 @@ constexpr std::array<std::array<SectionCell, kSectionEvents>, kSectionStates> kT
         {S::kCommitted, A::kAcknowledge},  // kAnswer: its record was found
         {S::kUnknown, A::kReportDamage},   // kLateAnswer
         {S::kFailed, A::kAnswerDeleted},   // kLogDeleted: its record was found, and so was a fence
-        kNever(S::kUnknown),               // kRefused: absence proves nothing
+        {S::kWaiting, A::kRetrySoon},      // kRefused: absent behind a barrier, so definitely not done
         kNever(S::kUnknown),               // kRejected
         kNever(S::kUnknown),               // kLostAnswer
         {S::kUnknown, A::kGiveUp},         // kDeadline: settle_time

@@ -37,7 +37,7 @@ TEST(SectionState, OnlyWhatIsDefinitelyNotDoneMovesRetriesOrFails) {
   ForEachCell([](S state, E event, SectionCell cell) {
     const bool starts_over = cell.action == A::kMoveObject || cell.action == A::kRetrySoon || cell.action == A::kFail;
     if (!starts_over) return;
-    EXPECT_NE(state, S::kUnknown);
+    EXPECT_TRUE(state != S::kUnknown || event == E::kRefused) << "only a barrier proves absence";
     EXPECT_NE(state, S::kCommitted);
     if (state == S::kIssued) {
       // An issued put is given up only on the store's, or the last check's, word that it was not done.
@@ -55,11 +55,12 @@ TEST(SectionState, APutIsSentOnceOnly) {
   });
 }
 
-TEST(SectionState, UnknownEndsOnlyByItsRecordOrAsIndeterminate) {
+TEST(SectionState, UnknownEndsOnlyByItsRecordByProofOfAbsenceOrAsIndeterminate) {
   for (int event = 0; event < kSectionEvents; ++event) {
     const SectionCell cell = NextSection(S::kUnknown, static_cast<E>(event));
     if (cell.next == S::kUnknown) continue;
-    EXPECT_TRUE(static_cast<E>(event) == E::kAnswer || static_cast<E>(event) == E::kLogDeleted);
+    const auto e = static_cast<E>(event);
+    EXPECT_TRUE(e == E::kAnswer || e == E::kLogDeleted || e == E::kRefused);
   }
 }
 

@@ -12,35 +12,18 @@
 #include "base/invariant.h"
 #include "base/logging.h"
 #include "base/try.h"
+#include "format/log_isolation.h"
 #include "format/log_records.h"
 #include "log/isolation/isolation.h"
+#include "log/lease/fence_watcher.h"
 #include "log/lease/until_closed.h"
+#include "meta/shard_sessions.h"
 #include "runtime/backoff.h"
 #include "runtime/gate.h"
 #include "runtime/semaphore.h"
+#include "runtime/when_all.h"
 
 namespace lakestream {
-
-struct HeldLease {
-  HeldLease(std::uint64_t n, LogId l, std::string t, std::shared_ptr<MetadataSession> s)
-      : serial(n), log(l), token(std::move(t)), session(std::move(s)) {}
-
-  const std::uint64_t serial;
-  const LogId log;
-  const std::string token;
-  const std::shared_ptr<MetadataSession> session;
-  std::atomic<int> changes{0};  ///< under way
-  std::atomic<bool> invalid{false};
-  std::atomic<bool> fenced{false};
-  std::atomic<bool> isolated{false};
-  std::atomic<bool> kept{false};
-  std::atomic<std::int64_t> last_used_ns{0};
-  std::atomic<bool> unwanted{false};  ///< released, and not acquired since: it does not wait for lease_idle
-  std::atomic<std::int64_t> known_end{-1};
-  std::shared_ptr<Event> gone;  ///< set when a retired lease leaves the keeper; made under its mutex by whoever waits
-  std::int64_t created_ms = 0;  ///< of its record; not changed once others see the lease
-  MonotonicTime answered_at{};  ///< when the store told it
-};
 
 LeaseUse::LeaseUse(std::shared_ptr<HeldLease> lease) : lease_(std::move(lease)) {
   if (lease_) ++lease_->changes;
@@ -82,7 +65,11 @@ struct BySerial {
   }
 };
 
-constexpr int kFenceReadsPerPoll = 2000;
+/// Bounds the memory and the load on the store when very many leases become idle together.
+constexpr std::size_t kMaxIdleReleasesPerPoll = 5000;
+/// The isolation records may be on a failed shard, which must not delay leases on other shards for long.
+constexpr Duration kFirstIsolationWait = std::chrono::seconds(1);
+constexpr Duration kIsolationBackstop = std::chrono::seconds(60);
 constexpr Duration kStoreCallTime = std::chrono::seconds(10);
 constexpr Backoff kReleaseBackoff{std::chrono::milliseconds(10), std::chrono::seconds(1)};
 /// A store may hold a finished request, and the use of the lease in it, a moment longer than its caller waits.
@@ -95,24 +82,40 @@ constexpr Duration kSlowFencePoll = std::chrono::seconds(10);
 
 struct LeaseKeeper::Parts {
   Parts(Runtime& r, MetadataStore& m, const WriterOptions& o)
-      : runtime(r), meta(m), options(o), acquiring(r), gate(r) {}
+      : runtime(r),
+        meta(m),
+        options(o),
+        sessions(r, m, o.session_timeout),
+        fences(r, m, gate,
+               [this](const HeldLeasePtr& lease) {
+                 lease->fenced = true;
+                 Retire(lease);
+               }),
+        first_isolation_look(r),
+        gate(r) {}
 
   Runtime& runtime;
   MetadataStore& meta;
   const WriterOptions options;
 
   std::atomic<std::uint64_t> last_serial{0};
+  ShardSessions sessions;
+  FenceWatcher fences;
   std::mutex mutex;
-  std::shared_ptr<MetadataSession> session;
+  /// Sessions that give way to a fence: they get no new leases, and are closed once their changes have ended.
+  std::vector<std::shared_ptr<MetadataSession>> draining;
   std::int64_t taken = 0;
   std::map<LogId, std::shared_ptr<HeldLease>> leases;
   /// Out of use, but their records may still stand.
   std::set<std::shared_ptr<HeldLease>, BySerial> leaving;
-  LogId fence_cursor;
   std::vector<LogId> isolated;  ///< as last seen, in order
+  std::optional<std::uint64_t> isolation_hint;  ///< from before `isolated` was listed
+  MonotonicTime isolation_listed_at{};
+  std::atomic<bool> isolation_tried{false};
+  std::atomic<bool> listing_isolation{false};
   std::map<LogId, std::shared_ptr<AsyncMutex>> taking;
 
-  AsyncMutex acquiring;  ///< of the session
+  AsyncMutex first_isolation_look;
   std::stop_source stop;
   Gate gate;  ///< last, so that it goes first: its tasks use everything above
 
@@ -139,39 +142,29 @@ struct LeaseKeeper::Parts {
     return LeaseUse();
   }
 
-  Task<Result<std::shared_ptr<MetadataSession>>> LiveSession(OpContext context) {
-    LS_CO_ASSIGN(const AsyncMutex::Lock one_at_a_time, co_await acquiring.Acquire(context));
-    {
-      const std::lock_guard lock(mutex);
-      if (session && session->ProvablyAlive()) co_return session;
-    }
-    LS_CO_ASSIGN(std::shared_ptr<MetadataSession> opened,
-                 co_await meta.OpenSession(context, options.session_timeout));
-    // Not only from the next poll on: a process may append once, and end. To share an object is no error, so one that
-    // cannot look goes on.
-    co_await LookForIsolation(context);
-    const std::lock_guard lock(mutex);
-    session = opened;
-    co_return opened;
-  }
-
-  /// The store says that the session has ended, whatever own arithmetic says.
-  void Forget(const std::shared_ptr<MetadataSession>& ended) {
-    const std::lock_guard lock(mutex);
-    if (session == ended) session = nullptr;
+  /// Not only from the next poll on: a process may append once, and end. To share an object is no error, so one that
+  /// cannot look goes on.
+  Task<Status> LookForIsolationOnce(OpContext context) {
+    LS_CO_ASSIGN(const AsyncMutex::Lock one_at_a_time, co_await first_isolation_look.Acquire(context));
+    if (isolation_tried) co_return OkStatus();
+    context.deadline = std::min(context.deadline, runtime.Now() + kFirstIsolationWait);
+    if (!listing_isolation.exchange(true)) co_await LookForIsolation(std::move(context));
+    isolation_tried = true;
+    co_return OkStatus();
   }
 
   Task<Result<LeaseUse>> Take(OpContext context, LogId log) {
-    LS_CO_ASSIGN(std::shared_ptr<MetadataSession> live, co_await LiveSession(context));
+    const Partition partition = Partition::OfLog(log);
+    if (!isolation_tried) LS_CO_TRY(co_await LookForIsolationOnce(context));
+    LS_CO_ASSIGN(std::shared_ptr<MetadataSession> live, co_await sessions.For(context, partition));
     std::string token = runtime.random.Uuid();
     const auto lease = std::make_shared<HeldLease>(++last_serial, log, token, live);
-    const Partition partition = Partition::OfLog(log);
     const Result<WriteAnswer> created = co_await meta.CreateEphemeral(
         context, partition, WriteLeaseKey(log, token), Buffer::CopyOf(token), live);
     if (!created.ok()) {
       if (created.status().code() == StatusCode::kIndeterminate) Retire(lease);
       // Fenced here speaks of the session, not of the log: a retry gets a new session.
-      if (created.status().code() == StatusCode::kFenced) Forget(live);
+      if (created.status().code() == StatusCode::kFenced) sessions.Forget(live);
       if (created.status().code() == StatusCode::kFenced || created.status().code() == StatusCode::kIndeterminate) {
         co_return created.status().As(StatusCode::kUnavailable).With("log", log.value());
       }
@@ -179,6 +172,7 @@ struct LeaseKeeper::Parts {
     }
     lease->created_ms = created->created_ms;
     lease->answered_at = runtime.Now();
+    lease->checked = fences.Sample(log);
     // The lease record stands before the fence is read: whoever fences the log sees the one or we see the other.
     const Result<ReadAnswer> fence = co_await meta.Get(context, partition, WriteFenceKey(log));
     if (!fence.ok() || fence->has_value()) {
@@ -192,11 +186,12 @@ struct LeaseKeeper::Parts {
     std::shared_ptr<HeldLease> former;
     {
       const std::lock_guard lock(mutex);
-      former = std::exchange(leases[log], lease);
+      former = std::ranges::count(draining, live) > 0 ? lease : std::exchange(leases[log], lease);
       lease->isolated = std::binary_search(isolated.begin(), isolated.end(), log);
       ++taken;
     }
     if (former) Retire(former);
+    if (former == lease) co_return Unavailable("the session of a new lease is being closed").With("log", log.value());
     co_return use;
   }
 
@@ -221,22 +216,64 @@ struct LeaseKeeper::Parts {
   struct FenceWatch {
     MonotonicTime looked;
     std::optional<MonotonicTime> seen;
+    std::optional<MonotonicTime> quiet_since;  ///< only an unknown change has been left since then
   };
 
   /// A change that never ends would keep its log from being deleted for as long as this process lives. Its lease must
   /// not be given back, so the session ends instead, `index_deadline` after a fence was seen.
-  Task<void> GiveWayToFence(OpContext context, std::shared_ptr<HeldLease> lease, FenceWatch* watch) {
+  Task<void> GiveWayToFence(std::shared_ptr<HeldLease> lease, FenceWatch* watch) {
     if (!lease->fenced && runtime.Now() - watch->looked >= kSlowFencePoll) {
       const Result<ReadAnswer> fence =
           co_await meta.Get(CallContext(), Partition::OfLog(lease->log), WriteFenceKey(lease->log));
       watch->looked = runtime.Now();
       if (fence.ok() && fence->has_value()) lease->fenced = true;
     }
+    const MonotonicTime now = runtime.Now();
+    if (lease->changes == 0 && !watch->quiet_since) watch->quiet_since = now;
+    if (watch->quiet_since && now - *watch->quiet_since >= options.times.index_deadline) lease->overdue = true;
     if (!lease->fenced) co_return;
-    if (!watch->seen) watch->seen = runtime.Now();
-    if (runtime.Now() - *watch->seen < options.times.index_deadline) co_return;
-    Task<Status> close = Close(std::move(context), lease->session);
-    (void)co_await close;
+    if (!watch->seen) watch->seen = now;
+    if (now - *watch->seen < options.times.index_deadline) co_return;
+    lease->overdue = true;
+    StartDraining(lease->session);
+  }
+
+  void StartDraining(const std::shared_ptr<MetadataSession>& ending) {
+    sessions.Forget(ending);
+    std::vector<HeldLeasePtr> held;
+    {
+      const std::lock_guard lock(mutex);
+      if (std::ranges::count(draining, ending) > 0) return;
+      std::erase_if(draining, [](const auto& session) { return !session->ProvablyAlive(); });
+      draining.push_back(ending);
+      for (const auto& [log, lease] : leases) {
+        if (lease->session == ending) held.push_back(lease);
+      }
+    }
+    for (const HeldLeasePtr& lease : held) Retire(lease);
+    gate.Spawn(CloseWhenDrained(ending));
+  }
+
+  bool Drained(const std::shared_ptr<MetadataSession>& ending) {
+    const std::lock_guard lock(mutex);
+    return std::ranges::none_of(leaving, [&ending](const HeldLeasePtr& lease) {
+      return lease->session == ending && (lease->changes > 0 || lease->kept) && !lease->overdue;
+    });
+  }
+
+  /// Ending a session removes the leases of its other logs too, so their changes end first.
+  Task<void> CloseWhenDrained(std::shared_ptr<MetadataSession> ending) {
+    const OpContext until_stopped = OpContext().WithCancel(stop.get_token());
+    for (int retry = 0; !Drained(ending); ++retry) {
+      const Status slept = co_await kReleaseBackoff.Sleep(runtime, until_stopped, retry);
+      if (!slept.ok()) co_return;
+    }
+    for (int retry = 0;; ++retry) {
+      const Status closed = co_await Close(until_stopped, ending);
+      if (closed.ok() || !ending->ProvablyAlive()) co_return;
+      const Status slept = co_await kReleaseBackoff.Sleep(runtime, until_stopped, retry);
+      if (!slept.ok()) co_return;
+    }
   }
 
   Task<Status> Close(OpContext context, std::shared_ptr<MetadataSession> ending) {
@@ -250,12 +287,16 @@ struct LeaseKeeper::Parts {
     // Once the session has ended the store removes the record by itself.
     for (int retry = 0; lease->session->ProvablyAlive(); ++retry) {
       const bool changing = lease->changes > 0;
+      if (!changing && lease->kept) {
+        const Status settled = co_await meta.Barrier(CallContext(), Partition::OfLog(lease->log));
+        if (settled.ok()) lease->kept = false;
+      }
       if (!changing && !lease->kept) {
         const Status deleted = co_await meta.Delete(CallContext(), Partition::OfLog(lease->log),
                                                           WriteLeaseKey(lease->log, lease->token));
         if (deleted.ok()) break;
       } else {
-        co_await GiveWayToFence(until_stopped, lease, &watch);
+        co_await GiveWayToFence(lease, &watch);
       }
       const Status slept = co_await kReleaseBackoff.Sleep(runtime, until_stopped, retry);
       if (!slept.ok()) co_return;
@@ -270,45 +311,39 @@ struct LeaseKeeper::Parts {
       const OpContext until_stopped = OpContext().WithCancel(stop.get_token());
       const Status slept = co_await SleepFor(runtime, until_stopped, options.fence_poll);
       if (!slept.ok()) co_return;
-      co_await LookForFences();
-      if (HoldsAny()) co_await LookForIsolation(CallContext());
+      const std::vector<HeldLeasePtr> held = Held();
+      fences.Poll(CallContext(), held);
+      if (!held.empty() && IsolationMayHaveChanged() && !listing_isolation.exchange(true)) {
+        gate.Spawn(LookForIsolation(CallContext()));
+      }
       RetireIdle();
     }
   }
 
-  Task<void> LookForFences() {
-    std::vector<std::shared_ptr<HeldLease>> held;
-    std::vector<ReadRequest> requests;
-    {
-      const std::lock_guard lock(mutex);
-      auto next = leases.upper_bound(fence_cursor);
-      if (next == leases.end()) next = leases.begin();
-      for (; next != leases.end() && held.size() < kFenceReadsPerPoll; ++next) held.push_back(next->second);
-      fence_cursor = next == leases.end() || held.empty() ? LogId(-1) : held.back()->log;
-    }
-    if (held.empty()) co_return;
-    for (const std::shared_ptr<HeldLease>& lease : held) {
-      requests.push_back(ReadRequest{Partition::OfLog(lease->log), WriteFenceKey(lease->log), KeyComparison::kEqual});
-    }
-    const Result<std::vector<ReadAnswer>> answers = co_await meta.Read(CallContext(), std::move(requests));
-    if (!answers.ok()) co_return;
-    for (std::size_t i = 0; i < held.size(); ++i) {
-      if (!(*answers)[i].has_value()) continue;
-      held[i]->fenced = true;
-      Retire(held[i]);
-    }
-  }
-
-  bool HoldsAny() {
+  std::vector<HeldLeasePtr> Held() {
     const std::lock_guard lock(mutex);
-    return !leases.empty();
+    std::vector<HeldLeasePtr> held;
+    held.reserve(leases.size());
+    for (const auto& [log, lease] : leases) held.push_back(lease);
+    return held;
   }
 
+  bool IsolationMayHaveChanged() {
+    const std::uint64_t hint = meta.PrefixHint(LogIsolationKeys().first);
+    const std::lock_guard lock(mutex);
+    return hint != isolation_hint || runtime.Now() - isolation_listed_at >= kIsolationBackstop;
+  }
+
+  /// Requires: the caller has set `listing_isolation`.
   Task<void> LookForIsolation(OpContext context) {
+    const std::uint64_t hint = meta.PrefixHint(LogIsolationKeys().first);
     Task<Result<std::vector<LogId>>> list = ListIsolated(meta, std::move(context));
     Result<std::vector<LogId>> found = co_await list;
-    if (!found.ok()) co_return;
     const std::lock_guard lock(mutex);
+    listing_isolation = false;
+    if (!found.ok()) co_return;
+    isolation_hint = hint;
+    isolation_listed_at = runtime.Now();
     const auto tell = [this](const std::vector<LogId>& logs, bool alone) {
       for (const LogId log : logs) {
         const auto lease = leases.find(log);
@@ -326,8 +361,9 @@ struct LeaseKeeper::Parts {
       const std::lock_guard lock(mutex);
       const MonotonicTime before = runtime.Now() - options.lease_idle;
       for (const auto& [log, lease] : leases) {
-        const bool expired = lease->unwanted || MonotonicTime(Duration(lease->last_used_ns)) < before;
+        const bool expired = lease->unwanted || lease->last_used() < before;
         if (lease->changes == 0 && expired) idle.push_back(lease);
+        if (idle.size() == kMaxIdleReleasesPerPoll) break;
       }
       for (const std::shared_ptr<HeldLease>& lease : idle) lease->invalid = true;
     }
@@ -392,8 +428,9 @@ Task<Status> LeaseKeeper::Release(OpContext context, LogId log) {
 }
 
 LeaseStats LeaseKeeper::stats() const {
-  const std::lock_guard lock(parts_->mutex);
   LeaseStats stats;
+  stats.fence_reads = parts_->fences.reads();
+  const std::lock_guard lock(parts_->mutex);
   stats.held = static_cast<std::int64_t>(parts_->leases.size());
   stats.taken = parts_->taken;
   return stats;
@@ -401,27 +438,31 @@ LeaseStats LeaseKeeper::stats() const {
 
 Task<Status> LeaseKeeper::Stop(OpContext context) {
   const std::shared_ptr<Parts> parts = parts_;
-  std::shared_ptr<MetadataSession> session;
-  bool under_way = false;
-  {
-    const std::lock_guard lock(parts->mutex);
-    session = parts->session;
-    for (const auto& [log, lease] : parts->leases) under_way |= lease->changes > 0 || lease->kept;
-    for (const std::shared_ptr<HeldLease>& lease : parts->leaving) under_way |= lease->changes > 0 || lease->kept;
-  }
   parts->stop.request_stop();
   co_await parts->gate.Close();
+  std::vector<std::shared_ptr<MetadataSession>> sessions = parts->sessions.TakeAll();
   {
     const std::lock_guard lock(parts->mutex);
-    for (const std::shared_ptr<HeldLease>& lease : parts->leaving) {
+    for (const std::shared_ptr<MetadataSession>& session : parts->draining) {
+      if (session->ProvablyAlive()) sessions.push_back(session);
+    }
+    // The end of a session removes its lease records. Where a change may still happen, the records stay until the
+    // process has ended and cannot make it any more.
+    const auto spare_if_in_use = [&sessions](const HeldLeasePtr& lease) {
+      if (lease->changes > 0 || lease->kept) std::erase(sessions, lease->session);
+    };
+    for (const auto& [log, lease] : parts->leases) spare_if_in_use(lease);
+    for (const HeldLeasePtr& lease : parts->leaving) {
+      spare_if_in_use(lease);
       if (lease->gone != nullptr) lease->gone->Set();
     }
   }
-  // The end of the session removes every lease record. Where a change may still happen, the records stay
-  // until the process has ended and cannot make it any more.
-  if (!session || under_way) co_return OkStatus();
-  Task<Status> closing = parts->Close(std::move(context), std::move(session));
-  co_return co_await closing;
+  std::vector<Task<Status>> closing;
+  closing.reserve(sessions.size());
+  for (const std::shared_ptr<MetadataSession>& session : sessions) closing.push_back(parts->Close(context, session));
+  const std::vector<Status> closed = co_await WhenAll(parts->runtime, std::move(closing));
+  for (const Status& status : closed) LS_CO_TRY(status);
+  co_return OkStatus();
 }
 
 }  // namespace lakestream

@@ -82,6 +82,66 @@ TEST_F(LeaseKeeperTest, AnUnknownChangeGivesWayToAFenceByTheEndOfItsSession) {
   EXPECT_TRUE(other.ok() && other->Usable());
 }
 
+TEST_F(LeaseKeeperTest, GivingWayToAFenceWaitsForOtherLogsAndSparesOtherShards) {
+  const auto log_on = [this](bool same_shard) {
+    const ShardId shard = store_.ShardIdOf(Partition::OfLog(kLog));
+    std::int64_t id = kLog.value() + 1;
+    while ((store_.ShardIdOf(Partition::OfLog(LogId(id))) == shard) != same_shard) ++id;
+    return LogId(id);
+  };
+  scheduler_.Run(leases_.Acquire(OpContext(), kLog))->KeepForUnknownChange();
+  LeaseUse in_flight = *scheduler_.Run(leases_.Acquire(OpContext(), log_on(true)));
+  const LeaseUse elsewhere = *scheduler_.Run(leases_.Acquire(OpContext(), log_on(false)));
+  const Buffer fence = Buffer::CopyOf(kWriteFenceValue);
+  ASSERT_TRUE(scheduler_.Run(store_.Put(OpContext(), Partition::OfLog(kLog), WriteFenceKey(kLog), fence, {})).ok());
+  ASSERT_TRUE(scheduler_.RunFor(10min).ok());
+  EXPECT_TRUE(in_flight.session()->ProvablyAlive());
+  EXPECT_FALSE(in_flight.Usable()) << "nothing new starts under the session";
+  EXPECT_TRUE(scheduler_.Run(leases_.Acquire(OpContext(), log_on(true)))->Usable());
+  in_flight = LeaseUse();
+  ASSERT_TRUE(scheduler_.RunFor(2s).ok());
+  EXPECT_EQ(Records(), 0u);
+  EXPECT_TRUE(elsewhere.Usable());
+}
+
+TEST_F(LeaseKeeperTest, ABarrierReleasesALeaseKeptForAnUnknownChange) {
+  scheduler_.Run(leases_.Acquire(OpContext(), kLog))->KeepForUnknownChange();
+  ASSERT_TRUE(scheduler_.RunFor(10min).ok());
+  EXPECT_EQ(Records(), 1u);
+  meta_.AllowBarriers([] { return true; });
+  ASSERT_TRUE(scheduler_.RunFor(2s).ok());
+  EXPECT_EQ(Records(), 0u);
+}
+
+TEST_F(LeaseKeeperTest, IdleLeasesAreNotPolledAndStillNoticeAFence) {
+  for (int log = 100; log < 1100; ++log) ASSERT_TRUE(scheduler_.Run(leases_.Acquire(OpContext(), LogId(log))).ok());
+  const LeaseUse use = *scheduler_.Run(leases_.Acquire(OpContext(), kLog));
+  ASSERT_TRUE(scheduler_.RunFor(30s).ok());
+  EXPECT_EQ(leases_.stats().fence_reads, 0);
+  const Buffer fence = Buffer::CopyOf(kWriteFenceValue);
+  ASSERT_TRUE(scheduler_.Run(store_.Put(OpContext(), Partition::OfLog(kLog), WriteFenceKey(kLog), fence, {})).ok());
+  ASSERT_TRUE(scheduler_.RunFor(1s).ok());
+  EXPECT_TRUE(use.Fenced());
+  EXPECT_EQ(leases_.stats().fence_reads, 1);
+}
+
+TEST_F(LeaseKeeperTest, ALeaseInUseNoticesAFenceWhoseHintWasLost) {
+  struct NoFenceHints final : ForwardingMetadataStore {
+    using ForwardingMetadataStore::ForwardingMetadataStore;
+    std::uint64_t PrefixHint(std::string_view) override { return 0; }
+  } deaf(store_);
+  LeaseKeeper leases(rt(), deaf, WriterOptions());
+  leases.Start();
+  ASSERT_TRUE(scheduler_.Run(leases.Acquire(OpContext(), kLog)).ok());
+  const Buffer fence = Buffer::CopyOf(kWriteFenceValue);
+  ASSERT_TRUE(scheduler_.Run(store_.Put(OpContext(), Partition::OfLog(kLog), WriteFenceKey(kLog), fence, {})).ok());
+  ASSERT_TRUE(scheduler_.RunFor(1s).ok());
+  EXPECT_TRUE(leases.TryAcquire(kLog));
+  ASSERT_TRUE(scheduler_.RunFor(10s).ok());
+  EXPECT_FALSE(leases.TryAcquire(kLog));
+  EXPECT_TRUE(scheduler_.Run(leases.Stop(OpContext())).ok());
+}
+
 TEST_F(LeaseKeeperTest, OneWhoComesWhileOthersTryAgainWaitsForThem) {
   faults_.OnNext(MetadataOp::kCreateEphemeral, "", MetadataFault::FailUnavailable());
   const Hold second = faults_.HoldNext(MetadataOp::kCreateEphemeral, "", HoldPoint::kBeforeApply);

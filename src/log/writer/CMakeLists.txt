@@ -1,10 +1,10 @@
 lakestream_library(log_writer
-  SOURCES admission_queue.cc append_lane.cc append_queue.cc index_publisher.cc log_writer.cc object_writer.cc
-    pending_append.cc wal_name.cc wal_uploader.cc
+  SOURCES admission_queue.cc append_lane.cc append_queue.cc in_doubt_put.cc index_publisher.cc log_writer.cc
+    object_writer.cc pending_append.cc section_leases.cc wal_name.cc wal_uploader.cc
   DEPS base format model log_lease meta objstore runtime
   PRIVATE_DEPS fmt::fmt)
 
 lakestream_test(log_writer
   SOURCES append_queue_test.cc log_writer_test.cc pending_append_test.cc section_cells_test.cc wal_name_test.cc
-    remote_writer_test.cc submit_test.cc writer_latency_test.cc
+    remote_writer_test.cc shard_failure_test.cc submit_test.cc writer_latency_test.cc
   DEPS log_writer meta_lmdb meta_memory meta_wrap objstore_memory objstore_wrap runtime_sim)

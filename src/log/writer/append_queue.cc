@@ -104,6 +104,10 @@ SectionPtr AppendQueue::TakeSection(OfLog& of_log, LogId log, std::int64_t enoug
     if (!section->entries.empty() && !fits) break;
     section->records += next->request.records;
     section->bytes += bytes;
+    const std::shared_ptr<AppendLane>& lane = next->request.lane;
+    if (lane != nullptr && lane->owned() && std::ranges::count(section->owned_lanes, lane) == 0) {
+      section->owned_lanes.push_back(lane);
+    }
     section->entries.push_back(std::move(of_log.appends.front()));
     of_log.appends.pop_front();
     Count(of_log, -1, -bytes);

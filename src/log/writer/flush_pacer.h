@@ -32,15 +32,18 @@ class FlushPacer {
     // One object takes only its share of the queued logs.
     const auto target = static_cast<double>(rules_.target_object_bytes);
     const double share = target / std::max(target, static_cast<double>(queue.ready_bytes()));
-    situation.index_ready = index_tokens_.ReadyAt(share * static_cast<double>(queue.ready_logs()), situation.now);
+    const double puts = share * busiest_share_ * static_cast<double>(queue.ready_logs());
+    situation.index_ready = index_tokens_.ReadyAt(puts, situation.now);
     return model::DecideFlush(rules_, situation);
   }
 
-  void StartFlush(const model::FlushDecision& decision, std::size_t sections, MonotonicTime now) {
+  /// The index budget is per shard. Charging each flush for its `busiest` shard's puts keeps every shard within it.
+  void StartFlush(const model::FlushDecision& decision, std::size_t sections, std::size_t busiest, MonotonicTime now) {
     last_start_ = now;
     ++puts_in_flight_;
     if (decision.costs_token) put_tokens_.Take(1, now);
-    index_tokens_.Take(static_cast<double>(sections), now);
+    index_tokens_.Take(static_cast<double>(busiest), now);
+    if (sections > 0) busiest_share_ = static_cast<double>(busiest) / static_cast<double>(sections);
   }
   /// The flush needs this many more objects, each with its own EndPut.
   void SplitFlush(int more, MonotonicTime now) {
@@ -55,6 +58,7 @@ class FlushPacer {
  private:
   const model::FlushRules rules_;
   int puts_in_flight_ = 0;
+  double busiest_share_ = 1;  ///< of the latest flush; the estimate for the next one
   MonotonicTime last_start_;
   model::TokenBucket put_tokens_;
   model::TokenBucket index_tokens_;

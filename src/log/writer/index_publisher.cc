@@ -3,7 +3,6 @@
 
 #include "base/invariant.h"
 #include "base/logging.h"
-#include "base/try.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
@@ -21,7 +20,7 @@ constexpr int kMostIndexTries = 10;
 constexpr int kMostObjects = 8;  ///< of one section, before it fails
 constexpr Backoff kIndexBackoff{std::chrono::milliseconds(10), std::chrono::seconds(2)};
 constexpr Duration kFenceReadTime = std::chrono::seconds(5);
-constexpr int kSettlePage = 256;
+constexpr Backoff kSettleBackoff{std::chrono::milliseconds(10), std::chrono::seconds(1)};
 
 SectionEvent EventOf(const Status& refused, bool unanswered) {
   switch (refused.code()) {
@@ -34,6 +33,13 @@ SectionEvent EventOf(const Status& refused, bool unanswered) {
     case StatusCode::kCancelled: return SectionEvent::kRefused;
     default: return SectionEvent::kRejected;
   }
+}
+
+Status CheckOwners(const std::vector<std::shared_ptr<AppendLane>>& lanes) {
+  for (const std::shared_ptr<AppendLane>& lane : lanes) {
+    if (Status owned = lane->CheckOwner(); !owned.ok()) return owned;
+  }
+  return OkStatus();
 }
 
 std::set<CallerId> CallersOf(const Section& section) {
@@ -62,6 +68,9 @@ void LogWriter::Parts::ApplyLocked(const SectionPtr& section, SectionEvent event
       // The caller holds what these need, and does them.
       return;
     case SectionAction::kMoveObject: {
+      if (const Status owned = CheckOwners(section->owned_lanes); !owned.ok()) {
+        return ApplyLocked(section, SectionEvent::kObjectFailed, owned);
+      }
       if (section->objects >= kMostObjects) {
         return ApplyLocked(section, SectionEvent::kObjectFailed,
                            Unavailable("every upload took longer than publish_deadline; check the stores' latency"));
@@ -71,13 +80,18 @@ void LogWriter::Parts::ApplyLocked(const SectionPtr& section, SectionEvent event
       section->object = nullptr;
       ++stats.rewritten_sections;
       queue.AddSection(section, runtime.Now());
+      section->first_issued_at.reset();
+      section->stalled = false;
+      UpdateBlockedLocked(section->log);
+      AdmitLocked();
       return KickFlusherLocked();
     }
     case SectionAction::kRetrySoon:
       if (++section->index_tries >= kMostIndexTries) return ApplyLocked(section, SectionEvent::kObjectFailed, why);
       section->retry_pending = true;
       gate.Spawn(RetryLater(section));
-      return;
+      UnparkLocked(section->log);
+      return AdmitLocked();
     case SectionAction::kFail: return FailLocked(section, why);
     case SectionAction::kAnswerDeleted:
       section->lease.Invalidate();
@@ -88,12 +102,13 @@ void LogWriter::Parts::ApplyLocked(const SectionPtr& section, SectionEvent event
       ++stats.unknown_sections;
       gate.Spawn(SettleUnknown(section));
       if (!std::exchange(logs[section->log].parked, true)) ++stats.parked_logs;
-      queue.Block(section->log);
+      UpdateBlockedLocked(section->log);
       AdmitLocked();
       return;
     case SectionAction::kGiveUp:
       // The change may still happen, so the lease that covers it is not given back.
       section->lease.KeepForUnknownChange();
+      in_doubt_logs[section->log] = section->entries.front()->turn;
       return FailLocked(section, Indeterminate("the outcome of the append is unknown; read the log before retrying")
                                      .With("log", section->log.value())
                                      .With("object", section->object->name));
@@ -148,6 +163,7 @@ void LogWriter::Parts::EndSectionLocked(const SectionPtr& section, const Status&
 
 void LogWriter::Parts::ContinueLocked(LogId log) {
   UnparkLocked(log);
+  if (queue.IsBlocked(log)) UpdateBlockedLocked(log);
   IssueReadyLocked(log);
   const auto state = logs.find(log);
   if (state != logs.end() && state->second.order.empty()) logs.erase(state);
@@ -162,9 +178,7 @@ void LogWriter::Parts::UnparkLocked(LogId log) {
   if (!state.parked || unknown_left) return;
   state.parked = false;
   --stats.parked_logs;
-  queue.Unblock(log);
-  admission.Resume(log);
-  KickFlusherLocked();
+  UpdateBlockedLocked(log);
 }
 
 void LogWriter::Parts::FailLocked(const SectionPtr& section, const Status& why) {
@@ -191,7 +205,9 @@ void LogWriter::Parts::FailLocked(const SectionPtr& section, const Status& why) 
 // A3: the index puts
 
 SectionPtr LogWriter::Parts::NextToIssueLocked(LogId log) {
-  const LogState& state = logs[log];
+  const auto found = logs.find(log);
+  if (found == logs.end()) return nullptr;
+  const LogState& state = found->second;
   if (stopped || state.parked || state.order.empty()) return nullptr;
   // Only the first of a log's sections may be issued.
   const SectionPtr& section = state.order.front();
@@ -200,23 +216,35 @@ SectionPtr LogWriter::Parts::NextToIssueLocked(LogId log) {
 }
 
 void LogWriter::Parts::IssueReadyLocked(const std::vector<LogId>& candidates) {
-  std::vector<SectionPtr> batch;
-  std::vector<SequencedPutRequest> requests;
+  struct Batch {
+    std::vector<SectionPtr> sections;
+    std::vector<SequencedPutRequest> requests;
+  };
+  // One call per shard: a call returns only when all of its puts have.
+  std::map<ShardId, Batch> batches;
   for (const LogId log : candidates) {
     const SectionPtr section = NextToIssueLocked(log);
     if (!section) continue;
-    if (!MayPublish(*section->object)) {
+    if (const Status owned = CheckOwners(section->owned_lanes); !owned.ok()) {
+      ApplyLocked(section, SectionEvent::kObjectFailed, owned);
+    } else if (!MayPublish(*section->object)) {
       ApplyLocked(section, SectionEvent::kObjectTooOld, OkStatus());
     } else if (!section->lease.Usable()) {
       ApplyLocked(section, SectionEvent::kSessionLost, OkStatus());
     } else {
       ApplyLocked(section, SectionEvent::kIssue, OkStatus());
       section->end_before = std::max(logs[log].known_end, section->lease.known_end().value_or(Offset()));
-      requests.push_back(IndexPutLocked(section));
-      batch.push_back(section);
+      if (!section->first_issued_at) section->first_issued_at = runtime.Now();
+      Batch& batch = batches[section->shard];
+      batch.requests.push_back(IndexPutLocked(section));
+      batch.sections.push_back(section);
     }
   }
-  if (!batch.empty()) gate.Spawn(Publish(std::move(batch), std::move(requests)));
+  for (auto& [shard, batch] : batches) gate.Spawn(Publish(std::move(batch.sections), std::move(batch.requests)));
+}
+
+Duration LogWriter::Parts::TimeFor(const Section& section, Duration usual) const {
+  return section.owned_lanes.empty() ? usual : std::min(usual, options.owned_put_deadline);
 }
 
 bool LogWriter::Parts::MayPublish(const WalObject& object) const {
@@ -231,9 +259,14 @@ SequencedPutRequest LogWriter::Parts::IndexPutLocked(const SectionPtr& section) 
   SequencedPutRequest request{Partition::OfLog(section->log), IndexKeyPrefix(section->log), section->records,
                               section->bytes, Buffer(EncodeEntryIndex(*index)), {}, {}};
   request.guard.session = section->lease.session();
+  for (const std::shared_ptr<AppendLane>& lane : section->owned_lanes) {
+    if (request.owner == nullptr) request.owner = lane->owner();
+  }
   // Runs where the put can last be dropped; EventOf reads its codes back. The copy of the lease counts as a
   // change under way for as long as the store holds the request.
-  request.admit = [this, object, lease = section->lease] {
+  request.admit = [this, object, lease = section->lease, lanes = section->owned_lanes] {
+    // Not unavailable, which a retrying store would send again.
+    if (const Status owned = CheckOwners(lanes); !owned.ok()) return owned.As(StatusCode::kCancelled);
     if (!MayPublish(*object)) {
       return PreconditionFailed("the object is too old to be published");
     }
@@ -244,14 +277,17 @@ SequencedPutRequest LogWriter::Parts::IndexPutLocked(const SectionPtr& section) 
 }
 
 Task<void> LogWriter::Parts::Publish(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests) {
-  const OpContext context = CallContext(options.times.index_deadline);
+  Duration deadline = options.times.index_deadline;
+  for (const SectionPtr& section : sections) deadline = TimeFor(*section, deadline);
+  const OpContext context = CallContext(deadline);
   std::vector<Result<SequencedPutAnswer>> answers = co_await meta.SequencedPut(context, std::move(requests));
   LS_INVARIANT(answers.size() == sections.size(), "each sequenced put has its answer");
   const bool unanswered = runtime.Now() >= context.deadline;
-  for (std::size_t i = 0; i < sections.size(); ++i) {
-    // One log's wait for its fence holds up no other log.
+  // One log's wait for its fence holds up no other log. The last response saves the trip through the executor.
+  for (std::size_t i = 0; i + 1 < sections.size(); ++i) {
     gate.Spawn(TakeAnswer(sections[i], std::move(answers[i]), unanswered));
   }
+  co_await TakeAnswer(sections.back(), std::move(answers.back()), unanswered);
 }
 
 Task<void> LogWriter::Parts::TakeAnswer(SectionPtr section, Result<SequencedPutAnswer> answer, bool unanswered) {
@@ -268,6 +304,7 @@ Task<void> LogWriter::Parts::TakeAnswer(SectionPtr section, Result<SequencedPutA
     // The store did something that it should not have: nothing can be said about the entries.
     LogMessage(LogLevel::kError, "a sequenced put returned a key of another log", key.status());
     answer = Indeterminate("a sequenced put returned an unexpected key").With("key", answer->key);
+    section->may_reissue = false;
   }
   const std::lock_guard lock(mutex);
   if (!section->ended) ApplyLocked(section, EventOf(answer.status(), unanswered), answer.status());
@@ -316,45 +353,38 @@ Task<void> LogWriter::Parts::RetryLater(SectionPtr section) {
 // ---------------------------------------------------------------------------------------------------------
 // Settling
 
-Task<Result<std::optional<CommittedRecord>>> LogWriter::Parts::FindRecord(SectionPtr section) {
-  const Partition partition = Partition::OfLog(section->log);
-  // From the end known before, past the trim marker: a trim does not undo an append.
-  KeyRange range{partition, IndexKeyFloorOf(section->log, section->end_before + 1), LastIndexKey(section->log)};
-  std::string cursor;
-  while (true) {
-    LS_CO_ASSIGN(const ScanPage page, co_await meta.Scan(CallContext(kFenceReadTime), range, cursor, kSettlePage));
-    for (const MetadataRecord& record : page.records) {
-      if (!IsIndexKeyOf(record.key, section->log)) continue;
-      LS_CO_ASSIGN(const EntryIndexValue index, DecodeEntryIndex(record.value.span(), record.key));
-      const bool own = index.file_type == FileType::kRaw && index.location == section->object->name;
-      if (!own) continue;
-      LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(record.key));
-      CommittedRecord found;
-      found.end = key.end;
-      found.cumulative_size = key.cumulative_size;
-      found.created_ms = record.created_ms;
-      co_return std::optional<CommittedRecord>(found);
-    }
-    if (!page.next) co_return std::optional<CommittedRecord>();
-    cursor = *page.next;
-  }
-}
-
 Task<void> LogWriter::Parts::SettleUnknown(SectionPtr section) {
-  const MonotonicTime give_up = runtime.Now() + options.settle_time;
+  using Outcome = PutLookup::Outcome;
+  const MonotonicTime give_up = runtime.Now() + TimeFor(*section, options.settle_time);
+  const InDoubtPut put{section->log, section->object->name, section->end_before};
+  const auto attempt = [&] {
+    const Duration left = give_up - runtime.Now();
+    return CallContext(section->owned_lanes.empty() ? kFenceReadTime : std::min(kFenceReadTime, left));
+  };
+  bool settled = false;
   for (int retry = 0;; ++retry) {
-    const Result<std::optional<CommittedRecord>> found = co_await FindRecord(section);
-    if (found.ok() && found->has_value()) {
-      co_await TakeCommitted(section, **found);
-      co_return;
+    if (!settled && section->may_reissue) {
+      const Status barrier = co_await meta.Barrier(attempt(), Partition::OfLog(put.log));
+      settled = barrier.ok();
     }
-    if (!found.ok()) LogMessage(LogLevel::kWarning, "lookup of an in-doubt index put failed", found.status());
-    const MonotonicTime next = std::min(runtime.Now() + kIndexBackoff.Delay(runtime.random, retry), give_up);
-    const Status slept = co_await SleepUntil(runtime, UntilStopped(), next);
-    if (!slept.ok()) co_return;
-    if (runtime.Now() < give_up) continue;
+    const Result<PutLookup> lookup = co_await LookUpPut(meta, attempt(), put, settled);
+    if (!lookup.ok()) LogMessage(LogLevel::kWarning, "lookup of an in-doubt index put failed", lookup.status());
+    const Outcome outcome = lookup.ok() ? lookup->outcome : Outcome::kOpen;
+    if (outcome == Outcome::kCommitted) co_return co_await TakeCommitted(section, lookup->record);
+    if (outcome == Outcome::kOpen) {
+      const MonotonicTime next = std::min(runtime.Now() + kSettleBackoff.Delay(runtime.random, retry), give_up);
+      const Status slept = co_await SleepUntil(runtime, UntilStopped(), next);
+      if (!slept.ok()) co_return;
+      if (runtime.Now() < give_up) continue;
+    }
     const std::lock_guard lock(mutex);
-    if (!section->ended) ApplyLocked(section, SectionEvent::kDeadline, OkStatus());
+    if (section->ended) co_return;
+    if (outcome == Outcome::kAbsent) {
+      ++stats.reissued_sections;
+      ApplyLocked(section, SectionEvent::kRefused, Unavailable("the metadata store keeps losing the index put"));
+    } else {
+      ApplyLocked(section, SectionEvent::kDeadline, OkStatus());
+    }
     co_return;
   }
 }

@@ -12,6 +12,11 @@
 namespace lakestream {
 namespace {
 
+/// A log whose index put has taken this long is kept out of further flushes.
+constexpr Duration kStallTime = std::chrono::milliseconds(500);
+/// How long after its deadline a put that the server has received may still be applied (docs/adr/0014).
+constexpr Duration kLatePutMargin = std::chrono::seconds(1);
+
 Status CheckOptions(const WriterOptions& o) {
   const auto refuse = [](std::string_view why) { return InvalidArgument(why); };
   if (o.max_entry_bytes < 1 || o.max_entry_bytes > std::int64_t{1} << 30) {
@@ -36,6 +41,7 @@ Status CheckOptions(const WriterOptions& o) {
     return refuse("put_hedge_fraction must be between 0 and 1");
   }
   if (o.put_attempt_timeout < Duration::zero()) return refuse("put_attempt_timeout must be non-negative");
+  if (o.owned_put_deadline <= Duration::zero()) return refuse("owned_put_deadline must be positive");
   return OkStatus();
 }
 
@@ -70,6 +76,16 @@ LogWriter::Parts::Parts(Runtime& r, MetadataStore& m, ObjectStore& w, LeaseKeepe
 
 void LogWriter::Parts::KickFlusherLocked() { flusher_kick->Set(); }
 
+void LogWriter::Parts::UpdateBlockedLocked(LogId log) {
+  const LogState& state = logs[log];
+  const bool blocked = state.parked || std::ranges::any_of(state.order, [](const SectionPtr& s) { return s->stalled; });
+  if (blocked == queue.IsBlocked(log)) return;
+  if (blocked) return queue.Block(log);
+  queue.Unblock(log);
+  admission.Resume(log);
+  KickFlusherLocked();
+}
+
 void LogWriter::Parts::AdmitLocked() {
   while (PendingAppendPtr append = admission.AdmitNext()) EnqueueLocked(std::move(append));
   if (progress != nullptr) std::exchange(progress, nullptr)->Set();
@@ -101,7 +117,9 @@ void LogWriter::Parts::EnqueueLocked(PendingAppendPtr append) {
 }
 
 void LogWriter::Parts::EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer) {
-  admission.Release(admission.CostOf(*append));
+  // The payload lives until its callback runs, so lagging callbacks must slow the callers down.
+  if (!append->abandoned && append->callback != nullptr) append->unreleased = admission.CostOf(*append);
+  if (append->abandoned || append->callback == nullptr) admission.Release(admission.CostOf(*append));
   if (!append->abandoned) AnswerLocked(append, std::move(answer));
 }
 
@@ -130,11 +148,22 @@ void LogWriter::Parts::StartFlushLocked(const model::FlushDecision& decision) {
   times.queued = queue.oldest_ready();
   times.started = runtime.Now();
   std::vector<SectionPtr> sections = queue.TakeObject(options.target_object_bytes);
-  pacer.StartFlush(decision, sections.size(), times.started);
+  std::map<ShardId, std::size_t> puts;
+  std::size_t busiest = 0;
   for (const SectionPtr& section : sections) {
+    section->shard = meta.ShardIdOf(Partition::OfLog(section->log));
+    busiest = std::max(busiest, ++puts[section->shard]);
+    std::vector<SectionPtr>& order = logs[section->log].order;
     // A section that moves to a new object keeps its place in the order.
-    if (section->objects++ == 0) logs[section->log].order.push_back(section);
+    if (section->objects++ == 0) order.push_back(section);
+    Section& head = *order.front();
+    if (head.first_issued_at && times.started - *head.first_issued_at >= kStallTime) {
+      head.stalled = true;
+      UpdateBlockedLocked(section->log);
+    }
   }
+  pacer.StartFlush(decision, sections.size(), busiest, times.started);
+  if (admission.backlog() > 0) AdmitLocked();
   gate.Spawn(WriteFlush(std::move(sections), times));
 }
 
@@ -182,8 +211,15 @@ LogWriter::~LogWriter() = default;
 Result<std::unique_ptr<LogWriter>> LogWriter::Open(Runtime& runtime, MetadataStore& meta, ObjectStore& wal,
                                                    LeaseKeeper& leases, WriterOptions options, WriterHooks hooks) {
   LS_TRY(CheckOptions(options));
-  return std::unique_ptr<LogWriter>(
-      new LogWriter(std::make_shared<Parts>(runtime, meta, wal, leases, std::move(options), std::move(hooks))));
+  auto parts = std::make_shared<Parts>(runtime, meta, wal, leases, options, std::move(hooks));
+  parts->callbacks.OnRelease([weak = std::weak_ptr<Parts>(parts)](std::int64_t cost) {
+    const std::shared_ptr<Parts> held = weak.lock();
+    if (held == nullptr) return;
+    const std::lock_guard lock(held->mutex);
+    held->admission.Release(cost);
+    held->AdmitLocked();
+  });
+  return std::unique_ptr<LogWriter>(new LogWriter(std::move(parts)));
 }
 
 void LogWriter::Start() {
@@ -363,14 +399,27 @@ Task<Status> LogWriter::Drain(OpContext context, LogId log) {
 Task<Status> LogWriter::Settle(OpContext context, LogId log) {
   const std::shared_ptr<Parts> parts = parts_;
   LS_CO_TRY(co_await Drain(context, log));
+  std::uint64_t given_up = 0;
+  {
+    const std::lock_guard lock(parts->mutex);
+    const auto in_doubt = parts->in_doubt_logs.find(log);
+    if (in_doubt == parts->in_doubt_logs.end()) co_return OkStatus();
+    given_up = in_doubt->second;
+  }
   const Status proved = co_await parts->meta.Barrier(context, Partition::OfLog(log));
-  if (proved.ok()) co_return proved;
+  if (proved.ok()) {
+    const std::lock_guard lock(parts->mutex);
+    const auto in_doubt = parts->in_doubt_logs.find(log);
+    if (in_doubt != parts->in_doubt_logs.end() && in_doubt->second == given_up) parts->in_doubt_logs.erase(in_doubt);
+    co_return proved;
+  }
   LS_CO_TRY(context.Check(parts->runtime.Now()));
   co_return Indeterminate("an index put may still be applied").With("log", log.value());
 }
 
 Duration LogWriter::takeover_delay() const {
-  return parts_->meta.capabilities().guarded_writes ? Duration::zero() : parts_->options.owned_put_deadline;
+  if (parts_->meta.capabilities().guarded_writes) return Duration::zero();
+  return parts_->options.owned_put_deadline + kLatePutMargin;
 }
 
 Task<Status> LogWriter::CloseLog(OpContext context, LogId log) {

@@ -2,15 +2,10 @@
 #include <utility>
 
 #include "base/invariant.h"
-#include "base/try.h"
-#include "format/index_key.h"
 #include "log/writer/writer_parts.h"
-#include "runtime/when_all.h"
 
 namespace lakestream {
 namespace {
-
-constexpr Duration kLeaseTime = std::chrono::seconds(10);
 
 /// Places the payloads of a section one after the other from `at`.
 void LayOut(const SectionPtr& section, std::int64_t& at) {
@@ -40,80 +35,15 @@ std::vector<std::vector<SectionPtr>> ByObject(std::vector<SectionPtr> sections) 
 
 }  // namespace
 
-Task<Status> LogWriter::Parts::LeaseSection(SectionPtr section) {
-  Result<LeaseUse> lease = co_await leases.Acquire(CallContext(kLeaseTime), section->log);
-  if (!lease.ok()) co_return lease.status();
-  // The end is learned after this check, so a lease that has one has passed it.
-  if (hooks.check_log && !lease->known_end()) {
-    LS_CO_TRY(co_await hooks.check_log(CallContext(kLeaseTime), section->log));
-  }
-  const std::lock_guard lock(mutex);
-  if (!section->ended) section->lease = *std::move(lease);
-  co_return OkStatus();
-}
-
-Task<Status> LogWriter::Parts::LearnLogEnds(std::vector<SectionPtr> sections) {
-  std::vector<ReadRequest> requests;
-  std::vector<SectionPtr> unknown;
-  {
-    const std::lock_guard lock(mutex);
-    for (const SectionPtr& section : sections) {
-      if (section->ended || section->lease.known_end()) continue;
-      unknown.push_back(section);
-      requests.push_back(
-          ReadRequest{Partition::OfLog(section->log), LastIndexKey(section->log), KeyComparison::kFloor});
-    }
-  }
-  if (unknown.empty()) co_return OkStatus();
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(CallContext(kLeaseTime), std::move(requests)));
-  const std::lock_guard lock(mutex);
-  for (std::size_t i = 0; i < unknown.size(); ++i) {
-    if (unknown[i]->ended) continue;
-    const LogId log = unknown[i]->log;
-    Offset end;
-    if (answers[i].has_value() && IsIndexKeyOf(answers[i]->key, log)) {
-      const Result<IndexKey> key = IndexKey::Decode(answers[i]->key);
-      if (!key.ok()) {
-        ApplyLocked(unknown[i], model::SectionEvent::kObjectFailed, key.status());
-        continue;
-      }
-      end = key->end;
-    }
-    unknown[i]->lease.AdvanceKnownEnd(end);
-  }
-  co_return OkStatus();
-}
-
-Task<void> LogWriter::Parts::WriteFlush(std::vector<SectionPtr> sections, FlushTimes times) {
-  // A1: the leases come before the object.
-  std::vector<Task<Status>> taking;
-  for (const SectionPtr& section : sections) taking.push_back(LeaseSection(section));
-  const std::vector<Status> taken = co_await WhenAll(runtime, std::move(taking));
-  std::vector<SectionPtr> leased;
-  {
-    const std::lock_guard lock(mutex);
-    for (std::size_t i = 0; i < sections.size(); ++i) {
-      if (sections[i]->ended) continue;
-      if (taken[i].ok()) {
-        leased.push_back(sections[i]);
-      } else {
-        ApplyLocked(sections[i], model::SectionEvent::kObjectFailed, taken[i]);
-      }
-    }
-  }
-  const Status learned = co_await LearnLogEnds(leased);
+Task<void> LogWriter::Parts::WriteObjects(std::vector<SectionPtr> sections, FlushTimes times) {
   std::vector<std::vector<SectionPtr>> objects;
   {
     const std::lock_guard lock(mutex);
-    std::erase_if(leased, [](const SectionPtr& section) { return section->ended; });
-    for (const SectionPtr& section : leased) section->in_put = true;
-    objects = ByObject(std::move(leased));
+    std::erase_if(sections, [](const SectionPtr& section) { return section->ended; });
+    for (const SectionPtr& section : sections) section->in_put = true;
+    objects = ByObject(std::move(sections));
     pacer.SplitFlush(static_cast<int>(objects.size()) - 1, runtime.Now());
-    if (!learned.ok()) {
-      for (const std::vector<SectionPtr>& of_object : objects) EndPutLocked(nullptr, of_object, learned);
-    }
   }
-  if (!learned.ok()) co_return;
   // Refused only when the writer has stopped, and given every section up.
   for (std::size_t i = 1; i < objects.size(); ++i) gate.Spawn(WriteObject(std::move(objects[i]), times));
   Task<void> first = WriteObject(std::move(objects.front()), times);

@@ -44,16 +44,19 @@ void AnswerQueue::Run(const std::shared_ptr<State>& state) {
   std::vector<PendingAppendPtr> batch;
   batch.reserve(kAtOnce);
   bool more = false;
+  std::int64_t cost = 0;
   {
     const std::lock_guard lock(state->mutex);
     while (!state->answered.empty() && batch.size() < kAtOnce) {
       batch.push_back(std::move(state->answered.front()));
       state->answered.pop_front();
+      cost += batch.back()->unreleased;
     }
     more = !state->serial && !state->answered.empty();
     state->posted = more || state->serial;
   }
   if (more) state->executor.Post([state] { Run(state); });
+  if (cost > 0) state->release(cost);
   for (PendingAppendPtr& append : batch) std::exchange(append, nullptr)->Wake();
   if (!state->serial) return;
   {

@@ -4,6 +4,7 @@
 #include <coroutine>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -36,6 +37,7 @@ class PendingAppend {
   MonotonicTime queued_at{};
   /// Only for Submit: called by Wake instead of resuming a coroutine.
   std::shared_ptr<AppendCallback> callback;
+  std::int64_t unreleased = 0;  ///< only for Submit: its charge against the memory budget, once it has an outcome
   std::shared_ptr<void> limit;  ///< only for Submit: the timer and stop callback of its context
 
   class Awaiter {
@@ -88,6 +90,8 @@ class AnswerQueue {
  public:
   /// A serial queue wakes one append at a time; otherwise batches may run on several threads at once.
   explicit AnswerQueue(Executor& executor, bool serial = false) : state_(std::make_shared<State>(executor, serial)) {}
+  /// `release` gets the sum of `unreleased` of each batch just before the batch is woken. Call it before any Push.
+  void OnRelease(std::function<void(std::int64_t)> release) { state_->release = std::move(release); }
   void Push(PendingAppendPtr append);
   /// Waits until everything pushed before has been woken. Requires: a serial queue.
   Task<Status> Flush(OpContext context);
@@ -97,6 +101,7 @@ class AnswerQueue {
     State(Executor& e, bool s) : executor(e), serial(s) {}
     Executor& executor;
     const bool serial;
+    std::function<void(std::int64_t)> release;
     std::mutex mutex;
     std::deque<PendingAppendPtr> answered;
     bool posted = false;

@@ -134,7 +134,7 @@ TEST_F(RemoteWriterTest, ABacklogIsCutAtTheTargetSizeAndWrittenAtTheRawRate) {
 
 TEST_F(RemoteWriterTest, FullObjectsKeepToTheIndexBudget) {
   WriterOptions options = RemoteWriterOptions();
-  options.index_put_budget_per_second = 200;
+  options.index_put_budget_per_second = 200.0 / meta_store_.backend()->shards();
   options.target_object_bytes = 8 * kMiB / 25;
   options.max_queued_bytes = 256 * kMiB / 25;
   Open(options);

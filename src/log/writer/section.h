@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,7 @@ struct WalObject {
 /// One log's part of a flush. Changed under the writer's mutex; the lease only while nothing is issued.
 struct Section {
   LogId log;
+  ShardId shard = 0;  ///< at its latest flush
   std::vector<PendingAppendPtr> entries;  ///< not empty; in the order of their offsets
   std::int64_t records = 0;
   std::int64_t bytes = 0;
@@ -44,6 +46,11 @@ struct Section {
   LeaseUse lease;
   Offset end_before;        ///< the log end known before the put was issued
   bool in_put = false;      ///< a PUT holds its payloads, so they count as memory even where it has ended
+  /// Its lease or its index put is slow. Its log is kept out of flushes, so that it does not use up the memory budget.
+  bool stalled = false;
+  std::optional<MonotonicTime> first_issued_at;          ///< since its latest object
+  std::vector<std::shared_ptr<AppendLane>> owned_lanes;  ///< of its entries, each once
+  bool may_reissue = true;                               ///< false once the store has given a nonsensical response
   bool retry_pending = false;
   int index_tries = 0;
   int objects = 0;  ///< how often it was put into an object

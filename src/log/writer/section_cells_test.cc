@@ -497,6 +497,15 @@ void UnknownUntilSettleTimeGivesUp(World& w) {
   EXPECT_EQ(w.Leases(), 1u) << "settle_time does not end the change";
 }
 
+void UnknownAbsentBehindABarrierIsSentAgain(World& w) {
+  w.meta.AllowBarriers([] { return true; });
+  w.meta_faults.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::Fail(Indeterminate("the leader changed")));
+  EXPECT_TRUE(w.Append("a").ok());
+  EXPECT_EQ(w.Records(), "1:1");
+  EXPECT_EQ(w.stats().reissued_sections, 1);
+  EXPECT_EQ(w.stats().objects, 1);
+}
+
 void UnknownSessionLostChecksTheFence(World& w) {
   w.meta_faults.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::LoseAnswer());
   const Hold scan = w.meta_faults.HoldNext(MetadataOp::kScan, "", HoldPoint::kAfterApply);
@@ -556,6 +565,7 @@ constexpr Scenario kScenarios[] = {
     {"IssuedProcessStoppedIsIndeterminate", IssuedProcessStoppedIsIndeterminate},
     {"UnknownLateAnswerIsDamage", UnknownLateAnswerIsDamage},
     {"UnknownUntilSettleTimeGivesUp", UnknownUntilSettleTimeGivesUp},
+    {"UnknownAbsentBehindABarrierIsSentAgain", UnknownAbsentBehindABarrierIsSentAgain},
     {"UnknownSessionLostChecksTheFence", UnknownSessionLostChecksTheFence},
     {"UnknownLogDeleted", UnknownLogDeleted},
     {"UnknownProcessStopped", UnknownProcessStopped},

@@ -62,6 +62,24 @@ TEST_F(SubmitTest, AFullQueueBacklogsOrRefuses) {
   EXPECT_EQ((*second->result)->offset, Offset(1));
 }
 
+TEST_F(SubmitTest, AppendsThatWaitForTheirCallbacksCountAgainstTheBudget) {
+  struct Observer final : AppendCallback {
+    void OnAppendDone(Result<LogEntryHeader>) override { queued.push_back(writer->stats().queued_bytes); }
+    LogWriter* writer = nullptr;
+    std::vector<std::int64_t> queued;
+  };
+  Open(WriterOptions());
+  const auto observer = std::make_shared<Observer>();
+  observer->writer = writer_.get();
+  for (int i = 0; i < 1000; ++i) {
+    ASSERT_TRUE(writer_->Submit(OpContext(), AppendRequest{LogId(1), 1, Bytes(1000)}, observer).ok());
+  }
+  Drain(1);
+  ASSERT_EQ(writer_->stats().index_puts, 1);
+  EXPECT_GE(observer->queued.front(), 900 * 1000);
+  EXPECT_EQ(observer->queued.back(), 0);
+}
+
 TEST_F(SubmitTest, CancelWithdrawsOnlyWhatIsQueued) {
   Open(OneSlot());
   const SubmittedPtr in_flight = Submit(1, Bytes(1));

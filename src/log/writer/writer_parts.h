@@ -12,6 +12,7 @@
 #include "log/writer/admission_queue.h"
 #include "log/writer/append_queue.h"
 #include "log/writer/flush_pacer.h"
+#include "log/writer/in_doubt_put.h"
 #include "log/writer/log_writer.h"
 #include "log/writer/section.h"
 #include "log/writer/wal_uploader.h"
@@ -19,20 +20,13 @@
 
 namespace lakestream {
 
-/// An index record of a section, as the store answered it or as the settle scan found it.
-struct CommittedRecord {
-  Offset end;
-  std::int64_t cumulative_size = 0;
-  std::int64_t created_ms = 0;
-};
-
 inline Status NotDoneBehind(LogId log) {
   return Unavailable("an earlier append of the same caller to this log failed").With("log", log.value());
 }
 
 /// The writer's state and the coroutines that move it. An append goes through: admission -> queue (log_writer.cc) ->
-/// section in an object (object_writer.cc) -> index put, answer, settling (index_publisher.cc). What happens to a
-/// section is decided by model::NextSection alone.
+/// lease (section_leases.cc) -> section in an object (object_writer.cc) -> index put, answer, settling
+/// (index_publisher.cc). What happens to a section is decided by model::NextSection alone.
 struct LogWriter::Parts {
   /// One log's sections between their flush and their end, in the order of the appends. Erased with the last one;
   /// the known end lives on in the lease.
@@ -64,6 +58,9 @@ struct LogWriter::Parts {
   AdmissionQueue admission;
   FlushPacer pacer;
   std::map<LogId, LogState> logs;
+  std::multiset<ShardId> slow_shards;  ///< once for each late LeaseGroup
+  /// Logs with an index put that was given up and that Settle has not proved since, with the turn of the latest one.
+  std::map<LogId, std::uint64_t> in_doubt_logs;
   std::shared_ptr<Event> flusher_kick;
   std::shared_ptr<Event> progress;  ///< made by whoever waits; set and dropped whenever something ends
   bool started = false;
@@ -82,6 +79,7 @@ struct LogWriter::Parts {
   OpContext UntilStopped() const { return OpContext().WithCancel(stop.get_token()); }
 
   class Limit;
+  struct LeaseGroup;
 
   // log_writer.cc
   Result<PendingAppendPtr> Prepare(const OpContext& context, AppendRequest request) const;
@@ -98,7 +96,9 @@ struct LogWriter::Parts {
   bool GiveUp(const PendingAppendPtr& append, const Status& why);
   void EnqueueLocked(PendingAppendPtr append);
   void KickFlusherLocked();
-  /// Gives its memory back; AdmitLocked must follow.
+  /// Keeps the log out of flushes while it is parked or has a stalled section. AdmitLocked must follow.
+  void UpdateBlockedLocked(LogId log);
+  /// Gives its memory back, unless it waits for a callback; AdmitLocked must follow.
   void EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer);
   void AnswerLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer);
   /// Waits until `done`, which is called under the mutex, returns true.
@@ -107,14 +107,21 @@ struct LogWriter::Parts {
   void StartFlushLocked(const model::FlushDecision& decision);
   void AbandonAllLocked();
 
-  // object_writer.cc
-  /// Leases, and then the object, or several where logs are isolated.
+  // section_leases.cc
+  /// Leases, and then WriteObjects.
   Task<void> WriteFlush(std::vector<SectionPtr> sections, FlushTimes times);
+  Task<void> LeaseShard(std::shared_ptr<LeaseGroup> group, FlushTimes times);
+  /// Each section gets a lease with a known end, or fails. Returns an error if the shard served none of them.
+  Task<Status> LeaseSections(std::vector<SectionPtr> sections);
+  Task<Status> LeaseSection(SectionPtr section);
+  Task<void> LearnLogEnds(std::vector<SectionPtr> sections);
+
+  // object_writer.cc
+  /// One object, or several where logs are isolated. Requires: one PUT slot has been taken.
+  Task<void> WriteObjects(std::vector<SectionPtr> sections, FlushTimes times);
   Task<void> WriteObject(std::vector<SectionPtr> sections, FlushTimes times);
   void EndPutLocked(const std::shared_ptr<WalObject>& object, const std::vector<SectionPtr>& sections,
                     const Status& outcome);
-  Task<Status> LeaseSection(SectionPtr section);
-  Task<Status> LearnLogEnds(std::vector<SectionPtr> sections);
 
   // index_publisher.cc
   /// Moves a section by one event and does what the table says. `why` is for those whose append fails.
@@ -137,7 +144,8 @@ struct LogWriter::Parts {
   Task<void> TakeCommitted(SectionPtr section, CommittedRecord record);
   Task<void> RetryLater(SectionPtr section);
   Task<void> SettleUnknown(SectionPtr section);
-  Task<Result<std::optional<CommittedRecord>>> FindRecord(SectionPtr section);
+  /// `usual`, or less for a section with owned appends.
+  Duration TimeFor(const Section& section, Duration usual) const;
 };
 
 }  // namespace lakestream

@@ -83,6 +83,16 @@ void FaultMetadataStore::SuspectSessions(bool suspect) {
   suspect_ = suspect;
 }
 
+void FaultMetadataStore::AllowBarriers(std::function<bool()> succeeds) {
+  const std::lock_guard lock(mutex_);
+  barrier_succeeds_ = std::move(succeeds);
+}
+
+void FaultMetadataStore::CountUnstoppable(int change) {
+  const std::lock_guard lock(mutex_);
+  unstoppable_ += change;
+}
+
 template <class R>
 R FaultMetadataStore::Failure(const Call& call, const Status& status) {
   if constexpr (std::is_same_v<R, Answers>) {
@@ -151,13 +161,19 @@ Task<R> FaultMetadataStore::RunApart(OpContext context, Call call, MetadataFault
   bool started = false;
   if (fault.kind() == MetadataFaultKind::kHold) {
     fault.hold_->key = call.keys.empty() ? std::string() : call.keys.front();
+    CountUnstoppable(1);
     started = gate_.Spawn(Held<R>(fault.hold_, apart, call, std::move(inner), answer));
   } else {
     const bool endless = context.deadline == MonotonicTime::max() && !context.cancel.stop_possible();
     const MonotonicTime now = runtime_.Now();
     if (context.deadline == MonotonicTime::max()) context.deadline = now;
     const Duration wait = std::max(context.deadline - now, Duration::zero()) + fault.after_;
-    started = gate_.Spawn(Late<R>(wait, apart, std::move(inner)));
+    std::uint64_t barriers = 0;
+    {
+      const std::lock_guard lock(mutex_);
+      barriers = barriers_;
+    }
+    started = gate_.Spawn(Late<R>(wait, barriers, apart, std::move(inner)));
     if (started && endless) co_return Failure<R>(call, call.Lost());
   }
   LS_INVARIANT(started, "no call is held or late once the store was stopped");
@@ -173,12 +189,14 @@ Task<void> FaultMetadataStore::Held(std::shared_ptr<Hold::State> hold, OpContext
     hold->reached.Set();
     co_await hold->released.Wait();
     if (hold->answer) {
+      CountUnstoppable(-1);
       answer.Set(Failure<R>(call, *hold->answer));
       hold->done.Set();
       co_return;
     }
   }
   R result = co_await inner(far_, std::move(context));
+  CountUnstoppable(-1);
   if (hold->point == HoldPoint::kAfterApply) {
     hold->reached.Set();
     co_await hold->released.Wait();
@@ -189,10 +207,16 @@ Task<void> FaultMetadataStore::Held(std::shared_ptr<Hold::State> hold, OpContext
 }
 
 template <class R>
-Task<void> FaultMetadataStore::Late(Duration wait, OpContext context, Inner<R> inner) {
+Task<void> FaultMetadataStore::Late(Duration wait, std::uint64_t barriers, OpContext context, Inner<R> inner) {
   const Status slept = co_await SleepFor(far_runtime_, context, wait);
   LS_INVARIANT(slept.ok(), "nothing ends a late call's sleep early");
+  {
+    const std::lock_guard lock(mutex_);
+    if (barriers != barriers_) co_return;
+    ++unstoppable_;
+  }
   [[maybe_unused]] const R answer = co_await inner(far_, std::move(context));
+  CountUnstoppable(-1);
 }
 
 Task<Result<std::vector<ReadAnswer>>> FaultMetadataStore::Read(OpContext context, std::vector<ReadRequest> requests) {
@@ -396,8 +420,15 @@ Task<Status> FaultMetadataStore::AwaitChange(OpContext context, Partition partit
   co_return ended.code() == StatusCode::kDeadlineExceeded ? OkStatus() : ended;
 }
 
-Task<Status> FaultMetadataStore::Barrier(OpContext /*context*/, Partition /*partition*/) {
-  co_return Unavailable("a write may still be in flight");
+Task<Status> FaultMetadataStore::Barrier(OpContext context, Partition partition) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (unstoppable_ > 0 || !barrier_succeeds_ || !barrier_succeeds_()) {
+      co_return Unavailable("a write may still be in flight");
+    }
+    ++barriers_;
+  }
+  co_return co_await inner().Barrier(std::move(context), std::move(partition));
 }
 
 MetadataCapabilities FaultMetadataStore::capabilities() const {

@@ -36,6 +36,9 @@ class FaultMetadataStore final : public ForwardingMetadataStore {
   Task<Status> LoseSessions();
   /// While set, no session opened here is provably alive, though the store keeps it: what a slow heartbeat does.
   void SuspectSessions(bool suspect);
+  /// Barriers fail until this is called. From then on each asks `succeeds`. One that succeeds discards the late calls
+  /// that have not reached the store, as a leader change does. None succeeds while a call is held.
+  void AllowBarriers(std::function<bool()> succeeds);
 
   Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override;
   Task<Result<WriteAnswer>> Put(OpContext context, Partition partition, std::string key, Buffer value,
@@ -55,7 +58,6 @@ class FaultMetadataStore final : public ForwardingMetadataStore {
                                                              std::vector<SequencedPutRequest> requests) override;
   Task<Result<std::shared_ptr<MetadataSession>>> OpenSession(OpContext context, Duration timeout) override;
   Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) override;
-  /// Never proves anything.
   Task<Status> Barrier(OpContext context, Partition partition) override;
   /// As the inner store's, but no answer is definite.
   MetadataCapabilities capabilities() const override;
@@ -72,6 +74,7 @@ class FaultMetadataStore final : public ForwardingMetadataStore {
   template <class R>
   using Inner = std::function<Task<R>(MetadataStore&, OpContext)>;
 
+  void CountUnstoppable(int change);
   /// The answer of a call of which every part ends with this status.
   template <class R>
   static R Failure(const Call& call, const Status& status);
@@ -88,7 +91,7 @@ class FaultMetadataStore final : public ForwardingMetadataStore {
   template <class R>
   Task<void> Held(std::shared_ptr<Hold::State> hold, OpContext context, Call call, Inner<R> inner, Future<R> answer);
   template <class R>
-  Task<void> Late(Duration wait, OpContext context, Inner<R> inner);
+  Task<void> Late(Duration wait, std::uint64_t barriers, OpContext context, Inner<R> inner);
   template <class Page>
   Task<Result<Page>> RunPage(OpContext context, MetadataOp op, KeyRange range, int limit,
                              std::function<Task<Result<Page>>(MetadataStore&, OpContext, int)> inner);
@@ -103,6 +106,9 @@ class FaultMetadataStore final : public ForwardingMetadataStore {
   Gate gate_;
   std::mutex mutex_;
   bool suspect_ = false;
+  std::function<bool()> barrier_succeeds_;
+  std::uint64_t barriers_ = 0;  ///< that succeeded
+  int unstoppable_ = 0;         ///< calls without a caller that a barrier cannot discard
   std::set<std::string> told_twice_;  ///< partitions whose last change is told once more
   std::vector<std::weak_ptr<Session>> sessions_;
 };
