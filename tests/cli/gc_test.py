@@ -66,7 +66,8 @@ class Gc(harness.TestCase):
         self.assertEqual(self.objects("compacted"), [])
         self.assertEqual(self.ok("read", "s"), b"a\n")
         self.assertEqual(json.loads(self.ok("fsck", "--deep", "--json"))["findings"], [])
-        self.assertRegex(self.ok("gc").decode(), r"^1 objects of \d+ B: 1 named, 0 young, 0 \(0 B\) waiting, 0 \(0 B\) deleted")
+        self.assertRegex(self.ok("gc").decode(),
+                         r"^1 object \(\d+ B\): 1 referenced, 0 recent, 0 \(0 B\) awaiting deletion, 0 \(0 B\) deleted")
 
     def test_a_deletion_that_fails_may_have_happened(self):
         orphan = self.orphan()
@@ -104,7 +105,7 @@ class Gc(harness.TestCase):
             file.write("mine")
         told, report = self.gc("--dry-run")
         self.assertEqual((told, report["pass"], report["wal"]["foreign"]), ([], 0, {"objects": 1, "bytes": 4}))
-        self.assertIn(": named, by 0000", self.ok("gc", "--explain", "wal/" + named).decode())
+        self.assertIn(": referenced by 0000", self.ok("gc", "--explain", "wal/" + named).decode())
         young = json.loads(self.ok("gc", "--json", "--explain", "wal/" + orphan))
         self.assertEqual((young["verdict"], young["not_before_ms"] - young["modified_ms"]), ("young", 2000 * GRACE))
         self.assertIn("foreign", self.ok("gc", "--explain", "wal/notes.txt").decode())

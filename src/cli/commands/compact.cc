@@ -253,6 +253,7 @@ class CompactRun {
 
 Result<int> Compact(Environment& environment, const CompactCommandOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  if (!options.dry_run) LS_TRY(deployment->CheckMaintenanceAllowed());
   CompactRun run(environment, *deployment, options);
   return run.Run();
 }

@@ -12,6 +12,7 @@
 #include "cli/append_report.h"
 #include "cli/command.h"
 #include "cli/command_thread.h"
+#include "cli/counted.h"
 #include "cli/exit_code.h"
 #include "cli/tree_text.h"
 #include "format/json.h"
@@ -87,7 +88,8 @@ std::string CountText(const CollectedRoot::Count& count) {
 
 std::string ReportText(const CollectionReport& report, bool dry_run) {
   const CollectedRoot::Count all = Sum(report, &CollectedRoot::all);
-  std::string text = fmt::format("{} objects of {}: {} named, {} young, {} waiting, {} {}, {} foreign\n", all.objects,
+  std::string text = fmt::format("{} ({}): {} referenced, {} recent, {} awaiting deletion, {} {}, {} foreign\n",
+                                 Counted(all.objects, "object"),
                                  ShortBytes(all.bytes), Sum(report, &CollectedRoot::named).objects,
                                  Sum(report, &CollectedRoot::young).objects,
                                  CountText(Sum(report, &CollectedRoot::waiting)),
@@ -95,10 +97,10 @@ std::string ReportText(const CollectionReport& report, bool dry_run) {
                                  dry_run ? "to be deleted" : "deleted", Sum(report, &CollectedRoot::foreign).objects);
   if (!report.holds.empty()) text += "nothing is deleted while there are holds: " + NameList(report.holds) + "\n";
   const CollectedRoot::Count leftovers = Sum(report, &CollectedRoot::leftovers);
-  if (leftovers.objects > 0) text += "removed what unfinished uploads had left: " + CountText(leftovers) + "\n";
-  if (report.overtaken) text += "another collector has ended a pass meanwhile; nothing was deleted by this one\n";
-  if (report.waiting_anew) text += "what earlier passes had found is lost; everything waits anew\n";
-  if (report.next) text += "the next of those that wait can be deleted after " + TimeText(*report.next) + "\n";
+  if (leftovers.objects > 0) text += "removed incomplete uploads: " + CountText(leftovers) + "\n";
+  if (report.overtaken) text += "another collector finished a pass first; this one deleted nothing\n";
+  if (report.waiting_anew) text += "the results of earlier passes are lost; all grace periods start again\n";
+  if (report.next) text += "the next object can be deleted after " + TimeText(*report.next) + "\n";
   return text;
 }
 
@@ -134,12 +136,12 @@ std::string OutlookText(const ObjectOutlook& outlook) {
     case model::ObjectVerdict::kForeign:
       return text + "foreign, its name is not one of Lakestream's; it is never deleted\n";
     case model::ObjectVerdict::kNamed:
-      return text + "named, by " + outlook.named_by + "\n";
+      return text + "referenced by " + outlook.named_by + "\n";
     case model::ObjectVerdict::kYoung:
-      text += "young, and nothing names it; if that stays so it can be deleted after " + not_before + "\n";
+      text += "recent and unreferenced; if it stays unreferenced, it can be deleted after " + not_before + "\n";
       break;
     case model::ObjectVerdict::kCandidate:
-      text += outlook.since ? "nothing has named it since " + TimeText(*outlook.since) : "nothing names it";
+      text += outlook.since ? "unreferenced since " + TimeText(*outlook.since) : "unreferenced";
       text += "; it can be deleted after " + not_before + "\n";
       break;
     case model::ObjectVerdict::kGarbage:
@@ -210,7 +212,7 @@ class GcRun {
     if (options_.json) {
       environment_.out().Write(DumpJson(ObjectJson(object)) + "\n");
     } else if (options_.dry_run) {
-      environment_.out().Write(fmt::format("would delete {}, {}, which nothing has named since {}\n", object.object,
+      environment_.out().Write(fmt::format("would delete {}, {}, unreferenced since {}\n", object.object,
                                            ShortBytes(object.bytes), TimeText(object.since)));
     }
   }
@@ -245,6 +247,7 @@ Result<int> Collect(Environment& environment, const GcCommandOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   const std::unique_ptr<Collector> collector = deployment->MakeCollector(deployment->DefaultCollectorOptions());
   if (!options.explain.empty()) return Explain(environment, *collector, options);
+  if (!options.dry_run) LS_TRY(deployment->CheckMaintenanceAllowed());
   GcRun run(environment, *collector, options, deployment->options().times.grace);
   return run.Run();
 }

@@ -13,6 +13,7 @@ namespace {
 
 Status KeepUp(Environment& environment, const UpkeepOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  LS_TRY(deployment->CheckMaintenanceAllowed());
   Upkeep upkeep(environment.runtime(), *deployment, options);
   CommandThread thread(environment);
   const Duration usual = UsualCollectionPause(deployment->options().times.grace);

@@ -2,6 +2,7 @@
 
 #include <limits>
 #include <utility>
+#include <vector>
 
 #include "base/half_done.h"
 #include "base/try.h"
@@ -9,6 +10,7 @@
 #include "log/catalog/namespaces.h"
 #include "log/catalog/stream_drop.h"
 #include "log/catalog/stream_lister.h"
+#include "runtime/when_all.h"
 
 namespace lakestream {
 
@@ -29,7 +31,19 @@ std::optional<std::int32_t> PartitionOfSuffix(std::string_view digits) {
   return static_cast<std::int32_t>(*number);
 }
 
+std::int64_t RemainsFound(const SweepReport& report) { return report.finished_drops + report.partitions + report.held; }
+
 }  // namespace
+
+bool SweepSchedule::IsDue(const MetadataRecord& tombstone, WallTime now) const {
+  const auto clean = clean_at_.find(tombstone.key);
+  if (clean == clean_at_.end() || now < clean->second) return true;
+  return now - clean->second >= clean->second - WallTimeFromMillis(tombstone.created_ms);
+}
+
+void SweepSchedule::NoteClean(const MetadataRecord& tombstone, WallTime now) {
+  clean_at_.insert_or_assign(tombstone.key, now);
+}
 
 Task<Result<SweepReport>> CatalogSweep::Run(OpContext context, std::optional<StreamIdentifier> only) {
   Task<Status> sweep = only ? SweepNamespace(context, only->ns, only->name) : SweepAll(context);
@@ -66,8 +80,13 @@ Task<Status> CatalogSweep::SweepNamespace(OpContext context, std::string ns, std
       if (!CheckStreamName(id.ns, id.name).ok()) continue;
       const bool topic = only && IsTopicStreamName(id.name) && TopicOfStreamName(id.name) == *only;
       if (only && id.name != *only && !topic) continue;
+      const WallTime now = access_.runtime().clock.Wall();
+      if (schedule_ != nullptr && !schedule_->IsDue(record, now)) continue;
+      const SweepReport before = report_;
       Task<Status> sweep = SweepStream(context, std::move(id), record);
       const Status swept = co_await sweep;
+      const bool checked = swept.ok() && report_.dropped_streams > before.dropped_streams;
+      if (schedule_ != nullptr && checked && RemainsFound(report_) == RemainsFound(before)) schedule_->NoteClean(record, now);
       if (first_failure_.ok()) first_failure_ = swept;
     }
   }
@@ -108,18 +127,22 @@ Task<Status> CatalogSweep::SweepPartitions(OpContext context, StreamIdentifier i
     Task<Result<std::optional<std::vector<MetadataRecord>>>> next = pages.Next(context);
     LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> page, co_await next);
     if (!page) co_return OkStatus();
-    for (const MetadataRecord& record : *page) {
-      const std::optional<std::int32_t> partition = PartitionOfSuffix(std::string_view(record.key).substr(prefix.size()));
-      if (!partition) continue;
-      Task<Result<StreamDrop::Found>> one = drop.DropPartition(context, *partition);
-      const Result<StreamDrop::Found> found = co_await one;
-      if (!found.ok() && IsHeld(found.status())) {
-        ++report_.held;
-        continue;
+    for (std::size_t next = 0; next < page->size();) {
+      std::vector<Task<Result<StreamDrop::Found>>> drops;
+      for (; next < page->size() && std::cmp_less(drops.size(), kPartitionsAtOnce); ++next) {
+        const std::optional<std::int32_t> partition = PartitionOfSuffix(std::string_view((*page)[next].key).substr(prefix.size()));
+        if (partition) drops.push_back(drop.DropPartition(context, *partition));
       }
-      LS_CO_TRY(found.status());
-      if (*found == StreamDrop::Found::kLate) ++report_.late_logs;
-      if (*found != StreamDrop::Found::kNothing) ++report_.partitions;
+      const std::vector<Result<StreamDrop::Found>> results = co_await WhenAll(access_.runtime(), std::move(drops));
+      for (const Result<StreamDrop::Found>& found : results) {
+        if (!found.ok() && IsHeld(found.status())) {
+          ++report_.held;
+          continue;
+        }
+        LS_CO_TRY(found.status());
+        if (*found == StreamDrop::Found::kLate) ++report_.late_logs;
+        if (*found != StreamDrop::Found::kNothing) ++report_.partitions;
+      }
     }
   }
 }

@@ -6,8 +6,14 @@
 #include "base/try.h"
 #include "format/compaction_record.h"
 #include "log/lease/until_closed.h"
+#include "runtime/when_all.h"
 
 namespace lakestream {
+namespace {
+
+constexpr Duration kCloseOldSessionTimeout = std::chrono::seconds(2);
+
+}  // namespace
 
 Task<Result<ClaimKeeper::SessionPtr>> ClaimKeeper::Live(OpContext context) {
   LS_CO_ASSIGN(const AsyncMutex::Lock one_at_a_time, co_await opening_.Acquire(context));
@@ -15,7 +21,8 @@ Task<Result<ClaimKeeper::SessionPtr>> ClaimKeeper::Live(OpContext context) {
     const std::lock_guard lock(mutex_);
     if (session_ != nullptr && !session_->ProvablyAlive()) Leave();
   }
-  Task<Status> close = CloseLeaving(context);
+  // The old session's shard may be down, and must not use up the caller's time.
+  Task<Status> close = CloseLeaving(context.WithDeadline(runtime_.Now() + kCloseOldSessionTimeout));
   // Where it cannot be done now, it is done later.
   (void)co_await close;
   {
@@ -105,6 +112,23 @@ Task<Status> ClaimKeeper::Close(OpContext context) {
   auto close = [this](OpContext c) { return CloseLeaving(std::move(c)); };
   Task<Status> closing = UntilClosed(runtime_, std::move(context), std::move(close));
   co_return co_await closing;
+}
+
+ClaimKeeper& ShardClaims::For(LogId log) {
+  const ShardId shard = meta_.ShardIdOf(Partition::OfLog(log));
+  const std::lock_guard lock(mutex_);
+  return keepers_.try_emplace(shard, runtime_, meta_, sessions_, session_timeout_).first->second;
+}
+
+Task<Status> ShardClaims::Close(OpContext context) {
+  std::vector<Task<Status>> closing;
+  {
+    const std::lock_guard lock(mutex_);
+    for (auto& [shard, keeper] : keepers_) closing.push_back(keeper.Close(context));
+  }
+  const std::vector<Status> closed = co_await WhenAll(runtime_, std::move(closing));
+  for (const Status& status : closed) LS_CO_TRY(status);
+  co_return OkStatus();
 }
 
 }  // namespace lakestream

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -57,6 +58,26 @@ class ClaimKeeper {
   SessionPtr session_;
   std::vector<SessionPtr> leaving_;  ///< out of use; the store has not said yet that it has ended them
   std::set<LogId> claims_;  ///< of session_: those that stand, or may stand
+};
+
+/// One ClaimKeeper per shard, so that a failed shard ends only the claims on its own logs. Thread safety: any thread.
+class ShardClaims {
+ public:
+  ShardClaims(Runtime& runtime, MetadataStore& meta, MetadataStore& sessions, Duration session_timeout)
+      : runtime_(runtime), meta_(meta), sessions_(sessions), session_timeout_(session_timeout) {}
+
+  /// The reference is valid as long as this.
+  ClaimKeeper& For(LogId log);
+  /// Closes all keepers concurrently. Errors: as ClaimKeeper::Close.
+  Task<Status> Close(OpContext context);
+
+ private:
+  Runtime& runtime_;
+  MetadataStore& meta_;
+  MetadataStore& sessions_;
+  const Duration session_timeout_;
+  std::mutex mutex_;
+  std::map<ShardId, ClaimKeeper> keepers_;  ///< guarded by mutex_; never shrinks
 };
 
 }  // namespace lakestream

@@ -11,6 +11,7 @@
 #include "log/compactor/group_work.h"
 #include "log/compactor/log_job.h"
 #include "log/compactor/log_planner.h"
+#include "log/compactor/shard_watch.h"
 #include "runtime/semaphore.h"
 #include "runtime/when_all.h"
 
@@ -28,6 +29,13 @@ using JobPtr = std::unique_ptr<LogJob>;
 Task<Status> AdvanceOne(LogJob* job, OpContext context) {
   Task<void> advance = job->Advance(std::move(context));
   co_await advance;
+  co_return OkStatus();
+}
+
+Task<Status> AdvanceEach(Runtime& runtime, OpContext context, std::vector<LogJob*> jobs) {
+  std::vector<Task<Status>> tasks;
+  for (LogJob* job : jobs) tasks.push_back(AdvanceOne(job, context));
+  (void)co_await WhenAll(runtime, std::move(tasks));
   co_return OkStatus();
 }
 
@@ -74,22 +82,56 @@ struct Compactor::Impl {
     CompactionTotals totals;
     CompactionObserver observer;
     Status interrupted;
+    std::map<ShardId, Status> failed_shards;  ///< skipped for the rest of the pass
   };
 
-  Task<Status> AdvanceAll(OpContext context, std::vector<LogJob*> jobs);
+  ShardId ShardOfLog(LogId log) const { return shared.parts.meta.ShardIdOf(Partition::OfLog(log)); }
+  Task<void> AdvanceStep(OpContext context, std::vector<LogJob*> jobs, Run* run);
+  Task<Status> AdvanceAll(OpContext context, std::vector<LogJob*> jobs, Run* run);
   Task<Status> WorkOn(OpContext context, std::vector<JobPtr> group, Run* run);
   Task<Status> PassOver(OpContext context, std::vector<LogId> logs, Run* run);
   void Tell(const LogJob& job, Run* run);
 };
 
-Task<Status> Compactor::Impl::AdvanceAll(OpContext context, std::vector<LogJob*> jobs) {
+/// Advances the jobs concurrently. One that runs out of time, or whose shard fails, is stuck; the pass continues.
+Task<void> Compactor::Impl::AdvanceStep(OpContext context, std::vector<LogJob*> jobs, Run* run) {
+  std::map<ShardId, std::vector<LogJob*>> by_shard;
+  for (LogJob* job : jobs) {
+    const ShardId shard = ShardOfLog(job->log());
+    const auto failed = run->failed_shards.find(shard);
+    if (failed == run->failed_shards.end()) {
+      by_shard[shard].push_back(job);
+    } else {
+      job->GiveUp(failed->second, /*again_at_once=*/false);
+    }
+  }
+  const OpContext step = context.WithDeadline(runtime.Now() + shared.options.step_deadline);
+  std::vector<Task<Status>> tasks;
+  for (const auto& entry : by_shard) {
+    ShardWork work = [this, &entry](OpContext watched) { return AdvanceEach(runtime, std::move(watched), entry.second); };
+    tasks.push_back(WhileShardResponds(runtime, shared.parts.meta, step, Partition::OfLog(entry.second.front()->log()),
+                                       shared.options.shard_timeout, std::move(work)));
+  }
+  const std::vector<Status> responded = co_await WhenAll(runtime, std::move(tasks));
+  if (!context.Check(runtime.Now()).ok()) co_return;
+  auto status = responded.begin();
+  for (const auto& [shard, its_jobs] : by_shard) {
+    if (!status->ok()) run->failed_shards.emplace(shard, *status);
+    for (LogJob* job : its_jobs) {
+      if (job->over() || job->wants_files()) continue;
+      const Status timeout = DeadlineExceeded("a compaction step timed out").With("cause", job->interrupted().message());
+      // The first timeout has waited longer than any backoff, and the process may only have been paused.
+      job->GiveUp(status->ok() ? timeout : *status, status->ok() && !left_alone.contains(job->log()));
+    }
+    ++status;
+  }
+}
+
+Task<Status> Compactor::Impl::AdvanceAll(OpContext context, std::vector<LogJob*> jobs, Run* run) {
   for (std::size_t from = 0; from < jobs.size(); from += kInstallsAtOnce) {
-    const OpContext step = context.WithDeadline(runtime.Now() + shared.options.step_deadline);
-    std::vector<Task<Status>> tasks;
     const std::size_t to = std::min(jobs.size(), from + kInstallsAtOnce);
-    for (std::size_t i = from; i < to; ++i) tasks.push_back(AdvanceOne(jobs[i], step));
-    const std::vector<Status> done = co_await WhenAll(runtime, std::move(tasks));
-    for (const Status& status : done) LS_CO_TRY(status);
+    std::vector<LogJob*> some(jobs.data() + from, jobs.data() + to);
+    co_await AdvanceStep(context, std::move(some), run);
   }
   co_return OkStatus();
 }
@@ -151,7 +193,7 @@ Task<Status> Compactor::Impl::WorkOn(OpContext context, std::vector<JobPtr> grou
   run->totals.gets += work.cost().gets;
   run->totals.scratch_bytes += work.cost().scratch_bytes;
   run->totals.most_held = std::max(run->totals.most_held, work.cost().most_held);
-  Task<Status> advance = AdvanceAll(std::move(context), jobs);
+  Task<Status> advance = AdvanceAll(std::move(context), jobs, run);
   LS_CO_TRY(co_await advance);
   for (const LogJob* job : jobs) Tell(*job, run);
   co_return OkStatus();
@@ -167,14 +209,15 @@ Task<Status> Compactor::Impl::PassOver(OpContext context, std::vector<LogId> log
     std::vector<LogJob*> pointers;
     for (std::size_t i = from; i < std::min(logs.size(), from + kLogsAtOnce); ++i) {
       const auto alone = left_alone.find(logs[i]);
-      if (alone != left_alone.end() && alone->second.until > runtime.Now()) {
+      const bool backing_off = alone != left_alone.end() && alone->second.until > runtime.Now();
+      if (backing_off || run->failed_shards.contains(ShardOfLog(logs[i]))) {
         ++run->totals.left_alone;
         continue;
       }
       jobs.push_back(std::make_unique<LogJob>(shared, logs[i]));
       pointers.push_back(jobs.back().get());
     }
-    Task<Status> advance = AdvanceAll(context, std::move(pointers));
+    Task<Status> advance = AdvanceAll(context, std::move(pointers), run);
     LS_CO_TRY(co_await advance);
     for (JobPtr& job : jobs) {
       if (!job->wants_files()) {
@@ -226,8 +269,10 @@ Task<Result<CompactionTotals>> Compactor::Pass(OpContext context, std::vector<Lo
   context = context.WithCancel(linked.get_token());
   LS_CO_TRY(context.Check(impl_->runtime.Now()));
   LS_CO_ASSIGN(const AsyncMutex::Lock one_at_a_time, co_await impl_->passing.Acquire(context));
+  // A process that cannot open sessions at all, for example after a restore, fails here and not once per log.
+  ClaimKeeper& claims = impl_->shared.claims.For(logs.empty() ? LogId(0) : logs.front());
   Task<Result<ClaimKeeper::SessionPtr>> live =
-      impl_->shared.claims.Live(context.WithDeadline(impl_->runtime.Now() + impl_->shared.options.step_deadline));
+      claims.Live(context.WithDeadline(impl_->runtime.Now() + impl_->shared.options.step_deadline));
   LS_CO_TRY((co_await live).status());
   Impl::Run run;
   run.observer = std::move(observer);

@@ -278,6 +278,22 @@ TEST(CompactorFaults, APausedInstallerIsWaitedForWhileItsSessionLives) {
   }
 }
 
+TEST(CompactorFaults, AnIndexChangeIsNotSentOnceTheOwnerMayHaveBeenReplaced) {
+  for (const Op op : {Op::kCompareAndSet, Op::kDeleteRange}) {
+    OneLog log(/*guarded=*/false);
+    const Hold change = log.HoldFirst(op, kIndexKeys);
+    const std::string index = log.world.Index(kLog);
+    log.LoseFirst();
+    const Hold next_turn = log.first.meta_faults.HoldNext(Op::kRead, kRecord, HoldPoint::kBeforeApply);
+    change.Release();
+    log.world.Until([&] { return next_turn.reached(); });
+    EXPECT_EQ(log.world.Index(kLog), index);
+    next_turn.Release();
+    log.EndFirst();
+    EXPECT_EQ(log.world.Index(kLog), "P6 R9");
+  }
+}
+
 TEST(CompactorFaults, ALateDeletionHasNothingToDelete) {
   OneLog log(false);
   const Hold deletion = log.HoldFirst(Op::kDeleteRange, kIndexKeys);
@@ -294,7 +310,6 @@ TEST(CompactorFaults, ALateDeletionHasNothingToDelete) {
 TEST(CompactorFaults, WorkIsGivenUpAfterItsDeadlineAndItsOwnerFindsOut) {
   CompactorOptions options = EagerOptions();
   options.work_deadline = 10min;
-  options.step_deadline = 1h;
   OneLog log(true, options);
   // At its swap to `installing`, with its files complete.
   const Hold swap = log.HoldFirst(Op::kCompareAndSet, kRecord);

@@ -42,6 +42,17 @@ bool Installer::SessionsLive() const {
   return session_->ProvablyAlive() && (!lease_ || lease_.session()->ProvablyAlive());
 }
 
+/// Another compactor can take over once the owner's session has ended, so no index change is sent or resent unless both
+/// sessions are provably alive. On a store without guarded writes this is the only check.
+WriteGuard Installer::IndexGuard() const {
+  WriteGuard guard(lease_.session());
+  guard.admit = [owner = session_, lease = lease_.session()] {
+    if (owner->ProvablyAlive() && lease->ProvablyAlive()) return OkStatus();
+    return Unavailable("the compactor's session may have ended");
+  };
+  return guard;
+}
+
 Task<InstallEnd> Installer::Run(OpContext context) {
   Step step = Step::kLease;
   InstallEnd end;
@@ -146,7 +157,7 @@ Task<How> Installer::GetKey(OpContext context) {
 Task<How> Installer::PutRecord(OpContext context) {
   const std::string key = installing_.key.Encode();
   const Buffer value = Buffer::CopyOf(installing_.value);
-  const WriteGuard guard(lease_.session());
+  const WriteGuard guard = IndexGuard();
   const Result<WriteAnswer> set =
       co_await meta_.CompareAndSet(std::move(context), partition_, key, value, key_version_, guard);
   const How event = EventUnderLease(set.status());
@@ -157,7 +168,7 @@ Task<How> Installer::PutRecord(OpContext context) {
 }
 
 Task<How> Installer::DeleteRange(OpContext context) {
-  const WriteGuard guard(lease_.session());
+  const WriteGuard guard = IndexGuard();
   const std::string from = IndexKeyFloorOf(log_, installing_.range.start + 1);
   const std::string to = IndexKeyCeilingOf(log_, installing_.range.end - 1);
   const Status deleted = co_await meta_.DeleteRange(context, partition_, from, to, guard);

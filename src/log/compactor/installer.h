@@ -43,6 +43,7 @@ class Installer {
   model::InstallEvent EventOf(const Status& status);
   model::InstallEvent EventUnderLease(const Status& status);
   bool SessionsLive() const;
+  WriteGuard IndexGuard() const;
 
   Runtime& runtime_;
   MetadataStore& meta_;

@@ -45,7 +45,7 @@ Task<void> LogJob::Advance(OpContext context) {
   if (outcome_.kind == Kind::kStuck) outcome_.pinned_bytes = co_await PinnedBytes(shared_.parts.meta, context, log_);
   if (session_ == nullptr) co_return;
   if (owns_ || unsettled_) co_return;
-  Task<void> release = shared_.claims.Release(context, session_, log_);
+  Task<void> release = claims_.Release(context, session_, log_);
   co_await release;
 }
 
@@ -53,7 +53,7 @@ Task<Status> LogJob::Turn(OpContext context) {
   LS_CO_TRY(context.Check(shared_.parts.runtime.Now()));
   if (session_ == nullptr) {
     claimed_ms_.reset();
-    Task<Result<ClaimKeeper::SessionPtr>> live = shared_.claims.Live(context);
+    Task<Result<ClaimKeeper::SessionPtr>> live = claims_.Live(context);
     LS_CO_ASSIGN(session_, co_await live);
   }
   Task<Result<CompactionLook>> look_at = LookAtCompaction(shared_.parts.meta, context, log_, session_->id());
@@ -178,10 +178,10 @@ Task<Status> LogJob::BeginWork(OpContext context, CompactionLook look) {
 }
 
 Task<Status> LogJob::EnsureClaim(OpContext context) {
-  Task<Result<std::optional<std::int64_t>>> claim = shared_.claims.Claim(context, session_, log_);
+  Task<Result<std::optional<std::int64_t>>> claim = claims_.Claim(context, session_, log_);
   const Result<std::optional<std::int64_t>> claimed = co_await claim;
   if (claimed.status().code() == StatusCode::kFenced) {
-    shared_.claims.Forget(session_);
+    claims_.Forget(session_);
     session_ = nullptr;
     Task<Status> pause = Pause(std::move(context));
     co_return co_await pause;
@@ -273,7 +273,7 @@ Task<Status> LogJob::Install(OpContext context, CompactionLook look) {
       unsettled_ = look.version;
       break;
     case model::InstallAction::kStartAgain:
-      if (end.status.code() == StatusCode::kFenced) shared_.claims.Forget(session_);
+      if (end.status.code() == StatusCode::kFenced) claims_.Forget(session_);
       // Of the two sessions the lease's may be the one that has ended.
       if (end.status.code() == StatusCode::kFenced || !session_->ProvablyAlive()) session_ = nullptr;
       break;
@@ -342,7 +342,7 @@ Task<Status> LogJob::Swap(OpContext context, CompactionLook look, CompactionReco
       pauses_ = 0;
       co_return OkStatus();
     case StatusCode::kFenced:
-      shared_.claims.Forget(session_);
+      claims_.Forget(session_);
       session_ = nullptr;
       break;
     case StatusCode::kIndeterminate:
@@ -376,6 +376,12 @@ void LogJob::End(Kind kind) {
 void LogJob::EndStuck(const Status& why) {
   End(Kind::kStuck);
   outcome_.status = why;
+}
+
+void LogJob::GiveUp(const Status& why, bool again_at_once) {
+  wants_files_ = false;
+  again_at_once_ = again_at_once;
+  EndStuck(why);
 }
 
 void LogJob::EndCompacted(const CompactionRecord& record) {

@@ -71,7 +71,7 @@ struct CompactorShared {
 
   const CompactorParts parts;
   const CompactorOptions options;
-  ClaimKeeper claims;
+  ShardClaims claims;
   CellCounter cells;
   PlanCache plans;
   UnchangedTimes unchanged;
@@ -83,11 +83,17 @@ struct CompactorShared {
 class LogJob {
  public:
   /// `shared` outlives this.
-  LogJob(CompactorShared& shared, LogId log) : shared_(shared), log_(log) { outcome_.log = log; }
+  LogJob(CompactorShared& shared, LogId log) : shared_(shared), claims_(shared.claims.For(log)), log_(log) {
+    outcome_.log = log;
+  }
 
   /// Turns until the job is over or needs files. Call it again once it has them.
   Task<void> Advance(OpContext context);
 
+  /// Ends a job that Advance could not finish in time as kStuck. Its claim is retained for the next pass.
+  void GiveUp(const Status& why, bool again_at_once);
+
+  LogId log() const { return log_; }
   bool wants_files() const { return wants_files_; }
   std::int64_t bytes() const { return decision_.bytes(); }
   std::int64_t index_records() const { return decision_.index_records; }
@@ -127,6 +133,7 @@ class LogJob {
   void EndCompacted(const CompactionRecord& record);
 
   CompactorShared& shared_;
+  ClaimKeeper& claims_;
   const LogId log_;
   std::shared_ptr<MetadataSession> session_;
   std::optional<std::int64_t> claimed_ms_;  ///< the store's time when this job made its claim

@@ -1,5 +1,6 @@
 #include "log/compactor/plan_cache.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -54,6 +55,11 @@ Task<Result<LogPlan>> PlanCache::Plan(MetadataStore& meta, OpContext context, Lo
     if (last && cached->StillHolds(*last, now_ms)) {
       LogPlan plan;
       plan.decision = cached->decision;
+      // The records that were not scanned need a plan even if no more follow.
+      const std::int64_t expires_ms = cached->planned_ms + cached->range_age_ms / kGrowthDivisor;
+      if (last->end != cached->last_key.end) {
+        plan.decision.look_again_ms = std::min(expires_ms, plan.decision.look_again_ms.value_or(expires_ms));
+      }
       Put(log, *std::move(cached));
       co_return plan;
     }

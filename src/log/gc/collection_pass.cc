@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/try.h"
+#include "log/catalog/catalog_sweep.h"
 #include "log/holds/holds.h"
 #include "log/gc/dropped_logs.h"
 #include "log/gc/name_scan.h"
@@ -73,7 +74,8 @@ Task<Status> CollectionPass::ReadHolds() {
 }
 
 Task<Status> CollectionPass::FinishDrops() {
-  Task<Result<SweepReport>> sweep = parts_.catalog.Sweep(context_);
+  CatalogSweep scheduled(CatalogAccess(parts_.runtime, parts_.meta), sweeps_);
+  Task<Result<SweepReport>> sweep = sweeps_ != nullptr ? scheduled.Run(context_, std::nullopt) : parts_.catalog.Sweep(context_);
   const Result<SweepReport> swept = co_await sweep;
   report_.sweep_status = swept.status();
   if (swept.ok()) report_.sweep = *swept;

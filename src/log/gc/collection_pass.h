@@ -28,6 +28,8 @@ class CollectionPass {
 
   /// Makes Run fail, and lost_claim true, if a pass with a number above `last` has been started.
   void OnlyAfter(std::int64_t last) { only_after_ = last; }
+  /// Checks only the dropped streams that `schedule`, which outlives this, finds due.
+  void SweepBy(SweepSchedule* schedule) { sweeps_ = schedule; }
   Task<Result<CollectionReport>> Run();
   bool lost_claim() const { return lost_claim_; }
   /// 0 until the pass has its record.
@@ -92,6 +94,7 @@ class CollectionPass {
   const bool dry_run_;
 
   std::optional<std::int64_t> only_after_;
+  SweepSchedule* sweeps_ = nullptr;
   bool lost_claim_ = false;
   CollectionReport report_;
   model::PassFacts facts_;

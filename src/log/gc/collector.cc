@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "log/catalog/catalog_sweep.h"
 #include "log/gc/collection_pass.h"
 #include "log/gc/explanation.h"
 
@@ -47,7 +48,10 @@ Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext con
   LS_CO_TRY(CheckOptions(options_));
   std::optional<CollectionReport> report;
   CollectionPass pass(parts_, options_, context, std::move(observer), /*dry_run=*/false);
-  if (options_.shared_interval > Duration::zero()) {
+  if (sweeps_ == nullptr) sweeps_ = std::make_shared<SweepSchedule>();
+  pass.SweepBy(sweeps_.get());
+  const Duration interval = std::max(options_.shared_interval, paced_interval_);
+  if (interval > Duration::zero()) {
     const std::string behind_all = CollectionPassKey(std::numeric_limits<std::int64_t>::max());
     // Read first, so that it is no newer than `last`.
     LS_CO_ASSIGN(const CandidateBase base, co_await ReadCandidateBase(parts_.meta, context));
@@ -56,7 +60,7 @@ Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext con
     if (number > 0 && number != failed_pass_) {
       // A start far in the future means a wrong clock, which the pass reports.
       const Duration age = parts_.runtime.clock.Wall() - WallTimeFromMillis(last->created_ms);
-      if (std::chrono::abs(age) < options_.shared_interval) co_return report;
+      if (std::chrono::abs(age) < interval) co_return report;
     }
     // Pass numbers also continue from the last result, whose pass record may have been lost.
     pass.OnlyAfter(std::max(number, base.result ? base.result->pass : 0));
@@ -65,6 +69,11 @@ Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext con
   if (pass.lost_claim()) co_return report;
   if (pass.number() > 0 && (!ran.ok() || !ran->deletion_status.ok())) failed_pass_ = pass.number();
   LS_CO_ASSIGN(report, std::move(ran));
+  if (options_.records_per_second > 0) {
+    // A compaction record is scanned twice, and its log's fence is read.
+    const std::int64_t records = report->index_records + 3 * report->compaction_records;
+    paced_interval_ = std::min<Duration>(std::chrono::seconds(records / options_.records_per_second), options_.grace / 4);
+  }
   co_return report;
 }
 

@@ -15,6 +15,24 @@ constexpr Duration kGrace = GcWorld::kGrace;
 constexpr Duration kTick = GcWorld::kTick;
 constexpr Duration kYear = hours(365 * 24);
 
+TEST(CollectorShards, APassDuringAShardSplitDeletesNothing) {
+  struct SplittingStore final : ForwardingMetadataStore {
+    using ForwardingMetadataStore::ForwardingMetadataStore;
+    std::uint64_t ShardMapEpoch() const override { return epoch++; }
+    mutable std::uint64_t epoch = 0;
+  };
+  GcWorld w;
+  w.Orphan(1);
+  w.Age(kGrace + kTick);
+  w.PassText();
+  w.Age(kGrace + kTick);
+  SplittingStore splitting(w.hooked_meta);
+  Collector collector(CollectorParts{w.sim.runtime(), splitting, w.hooked_wal, w.hooked_compacted, w.catalog}, w.options);
+  EXPECT_EQ(w.sim.Run(collector.Pass(OpContext(), [](const CollectedObject&) {})).status().code(), StatusCode::kUnavailable);
+  EXPECT_TRUE(w.HasWal(1));
+  EXPECT_EQ(w.PassText(), "waiting 0, garbage 1, deleted 1");
+}
+
 /// A pass that dies at its n-th call, whether that reached the store or not, leaves nothing that a later one does not put
 /// right.
 TEST(CollectorCrash, AtEveryCall) {

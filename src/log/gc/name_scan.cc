@@ -61,6 +61,8 @@ Task<Status> NameScan::ScanShards(KeyBounds bounds, std::string mark_key, std::i
     Task<Status> scan = ScanShard(shards_[i], bounds, mark_key, version, take);
     LS_CO_TRY(co_await scan);
   }
+  // After a split, a scan finds its mark in one half of the old shard and misses the records in the other half.
+  if (meta_.ShardMapEpoch() != shard_map_) co_return Unavailable("the metadata shards changed during the scan; try again");
   co_return OkStatus();
 }
 

@@ -22,12 +22,17 @@ class NameScan {
   using Sink = std::function<void(std::uint64_t reference, const std::string& record_key)>;
 
   NameScan(MetadataStore& meta, OpContext context, Sink sink)
-      : meta_(meta), context_(std::move(context)), sink_(std::move(sink)), shards_(meta.ShardPartitions()) {}
+      : meta_(meta),
+        context_(std::move(context)),
+        sink_(std::move(sink)),
+        shard_map_(meta.ShardMapEpoch()),
+        shards_(meta.ShardPartitions()) {}
 
   /// Writes the number of the pass to every shard: what is written there before is seen by the scans, and a scan that does
   /// not come to the mark is an error. Without marks the scans are not checked.
   Task<Status> Mark(std::int64_t pass);
-  /// Errors: corrupt (a record that cannot be read may name anything), unavailable (the scan was cut short).
+  /// Errors: corrupt (a record that cannot be read may name anything), unavailable (the scan was cut short, or
+  /// the set of shards changed).
   Task<Status> ReadWork();
   Task<Status> ScanIndex();
 
@@ -50,6 +55,7 @@ class NameScan {
   MetadataStore& meta_;
   const OpContext context_;
   const Sink sink_;
+  const std::uint64_t shard_map_;  ///< read before shards_
   const std::vector<Partition> shards_;
   std::vector<Marks> marks_;  ///< the version of each shard's marks; none before Mark
   std::int64_t work_records_ = 0;

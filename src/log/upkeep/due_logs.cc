@@ -1,0 +1,84 @@
+#include "log/upkeep/due_logs.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <utility>
+
+#include "base/hash64.h"
+
+namespace lakestream {
+namespace {
+
+/// Releasing a hold or repairing damage moves no hint of the log, so a log that waits for that is polled.
+constexpr int kPassesPerBlockedRetention = 10;
+/// Limits the effect of a wall clock that was wrong when a due time was computed.
+constexpr std::int64_t kMaxDueInMs = std::int64_t{24} * 3600 * 1000;
+
+std::uint64_t DigestOf(std::initializer_list<std::int64_t> values) {
+  Hash64 hash;
+  for (const std::int64_t value : values) hash.Add(static_cast<std::uint64_t>(value));
+  return hash.End();
+}
+
+}  // namespace
+
+DueLogs::Chosen DueLogs::Choose(const std::vector<StreamCache::StreamPtr>& streams, const LogShare& share) {
+  std::vector<model::VisitSchedule::Candidate> candidates;
+  std::vector<std::pair<const StreamCache::StreamPtr*, int>> places;
+  for (const StreamCache::StreamPtr& stream : streams) {
+    for (std::size_t i = 0; i < stream->logs.size(); ++i) {
+      const LogId log = stream->logs[i];
+      if (!share.Contains(log)) continue;
+      candidates.push_back({log, meta_.ChangeHint(Partition::OfLog(log)), stream->revision.value_or(0)});
+      places.emplace_back(&stream, static_cast<int>(i));
+    }
+  }
+  Chosen chosen;
+  chosen.owned = static_cast<std::int64_t>(candidates.size());
+  const std::lock_guard lock(mutex_);
+  for (const std::size_t i : schedule_.Choose(candidates, runtime_.Now())) {
+    chosen.logs.push_back(NamedLog{*places[i].first, places[i].second});
+  }
+  return chosen;
+}
+
+std::optional<MonotonicTime> DueLogs::FromWallClock(std::optional<std::int64_t> ms) const {
+  if (!ms) return std::nullopt;
+  const std::int64_t now_ms = ToMillis(runtime_.clock.Wall());
+  return runtime_.Now() + std::chrono::milliseconds(std::clamp(*ms, now_ms, now_ms + kMaxDueInMs) - now_ms);
+}
+
+bool DueLogs::Note(const CompactionOutcome& outcome) {
+  using Kind = CompactionOutcome::Kind;
+  const model::CompactionDecision& decision = outcome.decision;
+  const MonotonicTime now = runtime_.Now();
+  std::optional<MonotonicTime> due = now;
+  if (outcome.kind == Kind::kNothing) due = FromWallClock(decision.look_again_ms);
+  if (outcome.kind == Kind::kStuck) due = outcome.retry_at;
+  const std::uint64_t digest =
+      DigestOf({static_cast<std::int64_t>(outcome.kind), static_cast<std::int64_t>(decision.reason),
+                decision.range.start.value(), decision.range.end.value()});
+  const std::lock_guard lock(mutex_);
+  return schedule_.Visited(outcome.log, digest, due, now);
+}
+
+void DueLogs::Note(const RetentionOutcome& outcome) {
+  const MonotonicTime now = runtime_.Now();
+  std::optional<MonotonicTime> due = FromWallClock(outcome.expires_ms);
+  if (outcome.held || outcome.obstacle == RetentionObstacle::kDamage) {
+    const Duration interval = std::min<Duration>(every_, std::chrono::hours(1));
+    due = std::min(due.value_or(MonotonicTime::max()), now + interval * kPassesPerBlockedRetention);
+  } else if (outcome.kind == RetentionOutcome::Kind::kFailed || outcome.obstacle == RetentionObstacle::kSettleTime) {
+    due = now;
+  }
+  const std::uint64_t digest = DigestOf({outcome.after.value(), outcome.kept_records});
+  const std::lock_guard lock(mutex_);
+  schedule_.Visited(outcome.log, digest, due, now);
+}
+
+void DueLogs::TrustNextHint(LogId log) {
+  const std::lock_guard lock(mutex_);
+  schedule_.TrustNextHint(log);
+}
+
+}  // namespace lakestream

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <vector>
+
+#include "log/compactor/compactor.h"
+#include "log/retention/retainer.h"
+#include "log/upkeep/log_groups.h"
+#include "log/upkeep/membership.h"
+#include "log/upkeep/stream_cache.h"
+#include "model/visit_schedule.h"
+
+namespace lakestream {
+
+/// The logs that one job of this process must visit, from change hints and from the outcomes of earlier visits.
+/// Thread safety: any thread.
+class DueLogs {
+ public:
+  struct Chosen {
+    std::vector<NamedLog> logs;
+    std::int64_t owned = 0;  ///< logs in the share, due or not
+  };
+
+  /// `runtime` and `meta` outlive this. `every`: the job's interval.
+  DueLogs(Runtime& runtime, MetadataStore& meta, Duration every)
+      : runtime_(runtime), meta_(meta), every_(every), schedule_(every) {}
+
+  /// Makes no store calls. A chosen log stays due until its outcome is noted.
+  Chosen Choose(const std::vector<StreamCache::StreamPtr>& streams, const LogShare& share);
+  /// Returns true if the log has changed since its previous outcome.
+  bool Note(const CompactionOutcome& outcome);
+  void Note(const RetentionOutcome& outcome);
+  void TrustNextHint(LogId log);
+
+  Duration every() const { return every_; }
+
+ private:
+  std::optional<MonotonicTime> FromWallClock(std::optional<std::int64_t> ms) const;
+
+  Runtime& runtime_;
+  MetadataStore& meta_;
+  const Duration every_;
+  std::mutex mutex_;
+  model::VisitSchedule schedule_;  ///< guarded by mutex_
+};
+
+}  // namespace lakestream

@@ -1,0 +1,362 @@
+#include "log/upkeep/maintenance.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <mutex>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "log/compactor/shard_watch.h"
+#include "log/upkeep/due_logs.h"
+#include "log/upkeep/failing_logs.h"
+#include "log/upkeep/membership.h"
+#include "log/upkeep/rounds.h"
+#include "log/upkeep/stream_cache.h"
+#include "runtime/when_all.h"
+
+namespace lakestream {
+namespace {
+
+constexpr Duration kShutdownTimeout = std::chrono::seconds(10);
+/// A pass gets the grace period, after which other collectors consider it abandoned, and at least this.
+constexpr Duration kMinCollectionDeadline = std::chrono::hours(6);
+constexpr Duration kShardTimeout = std::chrono::seconds(5);
+constexpr int kCollectedRecordsPerSecond = 20;
+
+/// The group of logs that starts at index `from`.
+std::vector<NamedLog> GroupAt(const std::vector<NamedLog>& logs, std::size_t from) {
+  return std::vector<NamedLog>(logs.data() + from, logs.data() + std::min(logs.size(), from + LogGroups::kMost));
+}
+
+model::JobPace Every(Duration every) {
+  model::JobPace pace;
+  pace.every = every;
+  return pace;
+}
+
+/// Logs the summary of a pass. `did`: key=value pairs.
+void LogPass(bool did_something, const JobLoop& job, Duration took, const std::string& did) {
+  const double seconds = std::chrono::duration<double>(took).count();
+  LogMessage(did_something ? LogLevel::kInfo : LogLevel::kDebug,
+             fmt::format("a pass ended job={} seconds={:.3f} {}", job.name(), seconds, did));
+}
+
+Status WithLog(const Status& status, const NamedLog& log) {
+  return status.With("stream", log.stream_name()).With("partition", log.partition).With("log", log.log().value());
+}
+
+DamagedStreamSink WarnOfDamage(const JobLoop& job) {
+  return [&job](const Status& why) {
+    LogMessage(LogLevel::kWarning, "skipping a stream that cannot be read", why.With("job", job.name()));
+  };
+}
+
+Task<Status> RunJob(JobLoop* job, OpContext context, std::stop_source* all) {
+  Task<Status> run = job->Run(std::move(context));
+  const Status status = co_await run;
+  if (!status.ok()) all->request_stop();
+  co_return status;
+}
+
+}  // namespace
+
+struct Maintenance::Impl {
+  using PassMember = Task<Result<model::PassEnd>> (Impl::*)(OpContext context, const JobLoop& job);
+
+  Impl(MaintenanceParts parts, const UpkeepOptions& options)
+      : runtime(parts.runtime),
+        meta(parts.meta),
+        grace(parts.grace),
+        compactor(std::move(parts.compactor)),
+        retainer(std::move(parts.retainer)),
+        collector(std::move(parts.collector)),
+        members(runtime, meta, parts.sessions, options.compact_every, options.retain_every),
+        streams(runtime, meta, parts.catalog),
+        to_compact(runtime, meta, options.compact_every),
+        to_retain(runtime, meta, options.retain_every) {
+    if (compactor != nullptr) AddJob("compaction", Every(options.compact_every), &Impl::Compact);
+    AddJob("retention", Every(options.retain_every), &Impl::Retain);
+    AddJob("collection", Every(options.collect_every.value_or(UsualCollectionPause(grace))), &Impl::Collect);
+  }
+
+  void AddJob(const char* name, model::JobPace pace, PassMember pass) {
+    const std::size_t place = jobs.size();
+    const auto make = [this, pass, place](OpContext context) {
+      return (this->*pass)(std::move(context), *jobs[place]);
+    };
+    jobs.push_back(std::make_unique<JobLoop>(runtime, name, pace, make));
+  }
+
+  Task<Result<model::PassEnd>> Compact(OpContext context, const JobLoop& job);
+  void Report(const NamedLog& log, const CompactionOutcome& outcome);
+  void NoteCollected(const CollectionReport& report);
+  Task<Result<model::PassEnd>> Retain(OpContext context, const JobLoop& job);
+  Task<Status> RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round);
+  Task<Status> UseCurrentConfigs(OpContext context, std::vector<NamedLog>* logs);
+  Task<Result<model::PassEnd>> Collect(OpContext context, const JobLoop& job);
+  Task<Status> Run(OpContext context);
+  UpkeepStats Stats() const;
+
+  Runtime& runtime;
+  MetadataStore& meta;
+  const Duration grace;
+  std::unique_ptr<Compactor> compactor;  ///< null if another family of compactors is in charge
+  const std::unique_ptr<Retainer> retainer;
+  const std::unique_ptr<Collector> collector;
+  Membership members;
+  StreamCache streams;
+  DueLogs to_compact;
+  DueLogs to_retain;
+  std::vector<std::unique_ptr<JobLoop>> jobs;
+  std::set<std::pair<LogId, Offset>> quarantines_reported;
+
+  mutable std::mutex mutex;  ///< guards what follows
+  CompactionRound compaction;
+  std::int64_t compacted_logs = 0;
+  RetentionRound retention;
+  UpkeepStats::Collected wal;
+  UpkeepStats::Collected compacted;
+  std::int64_t holds = 0;
+  FailingLogs failing;
+};
+
+UpkeepStats Maintenance::Impl::Stats() const {
+  UpkeepStats stats;
+  for (const auto& job : jobs) stats.jobs.push_back(UpkeepStats::Job{job->name(), job->stats()});
+  const std::lock_guard lock(mutex);
+  stats.compaction = compaction;
+  stats.compacted_logs = compacted_logs;
+  stats.retention = retention;
+  stats.wal = wal;
+  stats.compacted = compacted;
+  stats.holds = holds;
+  stats.failing_logs = failing.count();
+  stats.pinned_bytes = failing.pinned_bytes();
+  return stats;
+}
+
+void Maintenance::Impl::Report(const NamedLog& log, const CompactionOutcome& outcome) {
+  {
+    const std::lock_guard lock(mutex);
+    failing.Note(outcome);
+  }
+  if (to_compact.Note(outcome)) to_retain.TrustNextHint(outcome.log);
+  if (outcome.kind == CompactionOutcome::Kind::kStuck && !outcome.overtaken()) {
+    LogMessage(LogLevel::kWarning, "the compaction of a log failed",
+               WithLog(outcome.status, log).With("pinned_bytes", outcome.pinned_bytes));
+  }
+  for (const QuarantinedRange& one : outcome.quarantined) {
+    if (!quarantines_reported.insert(std::pair(outcome.log, one.range.start)).second) continue;
+    LogMessage(
+        LogLevel::kWarning, "unreadable entries were quarantined and will not be compacted",
+        WithLog(Corrupt(one.reason), log).With("from", one.range.start.value()).With("to", one.range.end.value()));
+  }
+}
+
+Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const JobLoop& job) {
+  const MonotonicTime started = runtime.Now();
+  const CompactionTold told = [this](const NamedLog& log, const CompactionOutcome& outcome) { Report(log, outcome); };
+  Task<Status> refresh = streams.RefreshIfDue(context, to_compact.every(), WarnOfDamage(job));
+  const Status listed = co_await refresh;
+  const DueLogs::Chosen due = to_compact.Choose(streams.streams(), members.CompactionShare());
+  CompactionRound round;
+  Status passed;
+  for (std::size_t from = 0; from < due.logs.size() && passed.ok(); from += LogGroups::kMost) {
+    passed = co_await CompactGroup(*compactor, context, GroupAt(due.logs, from), false, told, round);
+  }
+  {
+    const std::lock_guard lock(mutex);
+    AddTo(&compaction, round);
+    LS_CO_TRY(passed);
+    compacted_logs = due.owned;
+    failing.EndPass(started);
+  }
+  const CompactionTotals& totals = round.totals;
+  LogPass(totals.compacted + totals.trimmed + totals.stuck > 0, job, runtime.Now() - started,
+          fmt::format("logs={} compacted={} trimmed={} waiting={} failed={} left_alone={} payload_bytes={} files={} "
+                      "file_bytes={} objects_read={}",
+                      round.logs, totals.compacted, totals.trimmed, totals.waiting, totals.stuck, totals.left_alone,
+                      totals.payload_bytes, round.files, totals.file_bytes, totals.objects_read));
+  if (round.more) co_return model::PassEnd::kMore;
+  LS_CO_TRY(listed);
+  co_return model::PassEnd::kDone;
+}
+
+/// Cached rules could trim what the stream has since been told to keep. Removes the logs of streams that are gone or
+/// cannot be read; they stay due.
+Task<Status> Maintenance::Impl::UseCurrentConfigs(OpContext context, std::vector<NamedLog>* logs) {
+  std::map<const StreamMetadata*, std::size_t> places;
+  std::vector<Task<Result<StreamCache::StreamPtr>>> reads;
+  for (const NamedLog& log : *logs) {
+    if (places.emplace(log.stream.get(), reads.size()).second) reads.push_back(streams.Current(context, log.stream));
+  }
+  const std::vector<Result<StreamCache::StreamPtr>> current = co_await WhenAll(runtime, std::move(reads));
+  Status failure;
+  std::vector<NamedLog> kept;
+  for (const NamedLog& log : *logs) {
+    const Result<StreamCache::StreamPtr>& stream = current[places.at(log.stream.get())];
+    const StatusCode code = stream.status().code();
+    if (stream.ok() && std::cmp_less(log.partition, (*stream)->logs.size()))
+      kept.push_back(NamedLog{*stream, log.partition});
+    if (failure.ok() && code != StatusCode::kNotFound && code != StatusCode::kCorrupt) failure = stream.status();
+  }
+  *logs = std::move(kept);
+  co_return failure;
+}
+
+Task<Status> Maintenance::Impl::RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round) {
+  RetentionTold told;
+  told.log = [this](const NamedLog& log, const model::RetentionRules&, const RetentionOutcome& outcome) {
+    to_retain.Note(outcome);
+    if (outcome.kind != RetentionOutcome::Kind::kFailed) return;
+    LogMessage(LogLevel::kWarning, "the retention of a log failed", WithLog(outcome.status, log));
+  };
+  told.refused = [](const StreamMetadata& stream, const Status& why) {
+    LogMessage(LogLevel::kWarning, "invalid retention property; nothing of the stream is trimmed",
+               why.With("stream", LogicalIdOf(stream).ToString()));
+  };
+  Status failure;
+  for (std::size_t from = 0; from < logs.size(); from += LogGroups::kMost) {
+    std::vector<NamedLog> group = GroupAt(logs, from);
+    const Status current = co_await UseCurrentConfigs(context, &group);
+    if (failure.ok()) failure = current;
+    LS_CO_TRY(co_await RetainGroup(*retainer, context, std::move(group), told, *round));
+  }
+  co_return failure;
+}
+
+Task<Result<model::PassEnd>> Maintenance::Impl::Retain(OpContext context, const JobLoop& job) {
+  const MonotonicTime started = runtime.Now();
+  Task<Status> refresh = streams.RefreshIfDue(context, to_retain.every(), WarnOfDamage(job));
+  Status passed = co_await refresh;
+  struct Shard {
+    std::vector<NamedLog> logs;
+    RetentionRound round;
+  };
+  std::map<ShardId, Shard> shards;
+  DueLogs::Chosen due = to_retain.Choose(streams.streams(), members.RetentionShare());
+  for (NamedLog& log : due.logs) {
+    Shard& shard = shards[meta.ShardIdOf(Partition::OfLog(log.log()))];
+    shard.logs.push_back(std::move(log));
+  }
+  std::vector<Task<Status>> tasks;
+  for (auto& entry : shards) {
+    Shard* shard = &entry.second;
+    ShardWork work = [this, shard](OpContext watched) {
+      return RetainShard(std::move(watched), shard->logs, &shard->round);
+    };
+    tasks.push_back(WhileShardResponds(runtime, meta, context, Partition::OfLog(shard->logs.front().log()),
+                                       kShardTimeout, std::move(work)));
+  }
+  const std::vector<Status> ended = co_await WhenAll(runtime, std::move(tasks));
+  for (const Status& status : ended) {
+    if (passed.ok()) passed = status;
+  }
+  RetentionRound round;
+  for (const auto& [id, shard] : shards) AddTo(&round, shard.round);
+  {
+    const std::lock_guard lock(mutex);
+    AddTo(&retention, round);
+  }
+  LogPass(round.trimmed_logs + round.failed > 0, job, runtime.Now() - started,
+          fmt::format("logs={} trimmed={} failed={} records={} bytes={} index_records={} files={} reclaimed_bytes={}",
+                      round.logs, round.trimmed_logs, round.failed, round.records, round.bytes, round.index_records,
+                      round.files, round.reclaimed_bytes));
+  LS_CO_TRY(passed);
+  co_return model::PassEnd::kDone;
+}
+
+void Maintenance::Impl::NoteCollected(const CollectionReport& report) {
+  const auto note = [](const CollectedRoot& root, UpkeepStats::Collected* sum) {
+    sum->deleted.objects += root.deleted.objects;
+    sum->deleted.bytes += root.deleted.bytes;
+    sum->last = root;
+  };
+  const std::lock_guard lock(mutex);
+  note(report.wal, &wal);
+  note(report.compacted, &compacted);
+  holds = static_cast<std::int64_t>(report.holds.size());
+}
+
+Task<Result<model::PassEnd>> Maintenance::Impl::Collect(OpContext context, const JobLoop& job) {
+  const MonotonicTime started = runtime.Now();
+  const CollectionObserver observer = [](const CollectedObject& object) {
+    LogMessage(LogLevel::kDebug, fmt::format("an object is garbage object={} bytes={} outcome={}", object.object,
+                                             object.bytes, CollectedOutcomeName(object.outcome)));
+  };
+  const Duration limit = std::max(grace, kMinCollectionDeadline);
+  Task<Result<std::optional<CollectionReport>>> pass =
+      collector->PassIfDue(context.WithDeadline(started + limit), observer);
+  LS_CO_ASSIGN(const std::optional<CollectionReport> made, co_await pass);
+  if (!made) co_return model::PassEnd::kDone;
+  const CollectionReport& report = *made;
+  NoteCollected(report);
+  if (!report.sweep_status.ok()) {
+    LogMessage(LogLevel::kWarning, "cleanup of dropped streams failed", report.sweep_status);
+  }
+  const auto sum = [&report](CollectedRoot::Count CollectedRoot::*count, std::int64_t CollectedRoot::Count::*of) {
+    return (report.wal.*count).*of + (report.compacted.*count).*of;
+  };
+  constexpr auto kObjects = &CollectedRoot::Count::objects;
+  const std::int64_t deleted = sum(&CollectedRoot::deleted, kObjects);
+  LogPass(deleted > 0 || !report.sweep_status.ok(), job, runtime.Now() - started,
+          fmt::format("objects={} deleted={} deleted_bytes={} waiting={} young={} foreign={} holds={} overtaken={}",
+                      sum(&CollectedRoot::all, kObjects), deleted,
+                      sum(&CollectedRoot::deleted, &CollectedRoot::Count::bytes),
+                      sum(&CollectedRoot::waiting, kObjects), sum(&CollectedRoot::young, kObjects),
+                      sum(&CollectedRoot::foreign, kObjects), report.holds.size(), report.overtaken));
+  LS_CO_TRY(report.deletion_status);
+  co_return model::PassEnd::kDone;
+}
+
+Task<Status> Maintenance::Impl::Run(OpContext context) {
+  co_await members.Refresh(context);
+  // Cancellation, or a fatal error in one job, ends all jobs.
+  std::stop_source all;
+  const auto end = [&all] { all.request_stop(); };
+  const std::stop_callback by_caller(context.cancel, end);
+  std::vector<Task<Status>> running;
+  for (const auto& job : jobs) running.push_back(RunJob(job.get(), context.WithCancel(all.get_token()), &all));
+  running.push_back(members.Run(context.WithCancel(all.get_token())));
+  Task<std::vector<Status>> run = WhenAll(runtime, std::move(running));
+  const std::vector<Status> ended = co_await run;
+  const OpContext shutdown = OpContext().WithDeadline(runtime.Now() + kShutdownTimeout);
+  std::vector<Task<Status>> stopping;
+  if (compactor != nullptr) stopping.push_back(compactor->Stop(shutdown));
+  stopping.push_back(members.Leave(shutdown));
+  const std::vector<Status> stopped = co_await WhenAll(runtime, std::move(stopping));
+  for (const Status& status : ended) LS_CO_TRY(status);
+  for (const Status& status : stopped) LS_CO_TRY(status);
+  co_return OkStatus();
+}
+
+CompactorOptions ForMaintenance(CompactorOptions options) {
+  options.shard_timeout = kShardTimeout;
+  return options;
+}
+
+CollectorOptions ForMaintenance(CollectorOptions options, const UpkeepOptions& upkeep) {
+  if (upkeep.collect_every) {
+    // An explicit interval means a pass of this process at that interval.
+    options.shared_interval = Duration::zero();
+  } else {
+    options.records_per_second = kCollectedRecordsPerSecond;
+  }
+  return options;
+}
+
+Maintenance::Maintenance(MaintenanceParts parts, const UpkeepOptions& options)
+    : impl_(std::make_unique<Impl>(std::move(parts), options)) {}
+Maintenance::~Maintenance() = default;
+
+UpkeepStats Maintenance::stats() const { return impl_->Stats(); }
+
+Task<Status> Maintenance::Run(OpContext context) { return impl_->Run(std::move(context)); }
+
+}  // namespace lakestream

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <memory>
+
+#include "log/upkeep/upkeep.h"
+
+namespace lakestream {
+
+/// The references outlive the Maintenance.
+struct MaintenanceParts {
+  Runtime& runtime;
+  MetadataStore& meta;
+  MetadataStore& sessions;  ///< where sessions are opened
+  CatalogStore& catalog;
+  std::unique_ptr<Compactor> compactor;  ///< null: no compaction
+  std::unique_ptr<Retainer> retainer;
+  std::unique_ptr<Collector> collector;
+  Duration grace;
+};
+
+/// Adapt the options of a job to running in the background.
+CompactorOptions ForMaintenance(CompactorOptions options);
+CollectorOptions ForMaintenance(CollectorOptions options, const UpkeepOptions& upkeep);
+
+/// The jobs behind Upkeep, independent of Deployment. Each pass visits only the logs of this process's share that
+/// changed or are due (docs/run.md). Thread safety: any thread; call Run once.
+class Maintenance {
+ public:
+  Maintenance(MaintenanceParts parts, const UpkeepOptions& options);
+  ~Maintenance();
+
+  /// As Upkeep::Run.
+  Task<Status> Run(OpContext context);
+  UpkeepStats stats() const;
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lakestream

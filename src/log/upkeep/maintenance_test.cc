@@ -1,0 +1,291 @@
+// Background maintenance in virtual time, on a metadata store with four shards.
+
+#include "log/upkeep/maintenance.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <deque>
+#include <stop_token>
+
+#include "base/logging.h"
+#include "format/catalog_records.h"
+#include "format/entry_index.h"
+#include "format/index_key.h"
+#include "format/log_records.h"
+#include "log/plain_log_homes.h"
+#include "meta/memory/memory_metadata_store.h"
+#include "objstore/memory/memory_object_store.h"
+#include "runtime/sim/sim_runtime.h"
+#include "runtime/when_all.h"
+
+namespace lakestream::maintenance_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Properties = std::map<std::string, std::string>;
+
+/// Counts the records that are read. Can lose all hints, and make reads of one shard hang.
+class ObservedStore final : public ForwardingMetadataStore {
+ public:
+  ObservedStore(Runtime& runtime, MetadataStore& inner) : ForwardingMetadataStore(inner), runtime_(runtime) {}
+
+  Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
+    for (const ReadRequest& request : requests) {
+      if (failed_shard == ShardIdOf(request.partition)) co_return co_await SleepFor(runtime_, context, 1000h);
+    }
+    records += static_cast<std::int64_t>(requests.size());
+    co_return co_await inner().Read(std::move(context), std::move(requests));
+  }
+  Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) override {
+    if (failed_shard && (!range.partition || failed_shard == ShardIdOf(*range.partition))) {
+      co_return co_await SleepFor(runtime_, context, 1000h);
+    }
+    Result<ScanPage> page = co_await inner().Scan(std::move(context), std::move(range), std::move(cursor), limit);
+    if (page.ok()) records += std::max<std::int64_t>(1, static_cast<std::int64_t>(page->records.size()));
+    co_return page;
+  }
+  std::uint64_t ChangeHint(const Partition& partition) override { return hints ? inner().ChangeHint(partition) : 0; }
+
+  std::int64_t records = 0;
+  std::optional<ShardId> failed_shard;
+  bool hints = true;
+
+ private:
+  Runtime& runtime_;
+};
+
+struct Process {
+  Process(SimNode& n, MemoryMetadataStore& shared, MemoryObjectStore& wal_objects, MemoryObjectStore& compacted_objects,
+          const UpkeepOptions& options)
+      : node(n), client(runtime, shared.backend()), wal(runtime, wal_objects), compacted(runtime, compacted_objects) {
+    leases.Start();
+    CompactorOptions eager;
+    eager.plan.small_range_cost = 0;
+    const CompactorParts compacting{runtime, meta, meta, wal, compacted, leases, homes, scratch};
+    const RetainerParts retaining{runtime, meta, wal, compacted, leases, homes};
+    const CollectorParts collecting{runtime, meta, wal, compacted, catalog};
+    jobs.emplace(
+        MaintenanceParts{runtime, meta, meta, catalog, std::make_unique<Compactor>(compacting, ForMaintenance(eager)),
+                         std::make_unique<Retainer>(retaining, RetainerOptions()),
+                         std::make_unique<Collector>(collecting, ForMaintenance(CollectorOptions(), options)), 24h},
+        options);
+    node.Spawn(Run());
+  }
+  ~Process() { node.Kill(); }
+
+  Task<void> Run() { EXPECT_TRUE((co_await jobs->Run(OpContext().WithCancel(stop.get_token()))).ok()); }
+  std::int64_t owned() const { return jobs->stats().compacted_logs; }
+
+  SimNode& node;
+  Runtime& runtime = node.runtime();
+  MemoryMetadataStore client;
+  ObservedStore meta{runtime, client};
+  MemoryObjectStore wal;
+  MemoryObjectStore compacted;
+  CatalogStore catalog{runtime, meta};
+  LeaseKeeper leases{runtime, meta, WriterOptions()};
+  PlainLogHomes homes;
+  MemoryScratchSpace scratch;
+  std::stop_source stop;
+  std::optional<Maintenance> jobs;
+};
+
+class MaintenanceTest : public testing::Test {
+ protected:
+  MaintenanceTest() {
+    SetLogSink(LogLevel::kError, [](LogLevel, std::string_view) {});
+    leases.Start();
+    writer->Start();
+  }
+  ~MaintenanceTest() override {
+    processes.clear();
+    writer_node.Kill();
+  }
+
+  Process& Start(const UpkeepOptions& options = UpkeepOptions()) {
+    return processes.emplace_back(sim.AddNode("process-" + std::to_string(processes.size())), meta, wal, compacted,
+                                  options);
+  }
+  std::vector<LogId> Create(const std::string& name, int partitions, const Properties& properties = Properties()) {
+    return sim.Run(catalog.CreateStream(OpContext(), *StreamIdentifier::Parse(name), partitions, properties))->logs;
+  }
+  /// One index record in each log.
+  void Append(const std::vector<LogId>& logs) {
+    std::vector<Task<Result<LogEntryHeader>>> appends;
+    appends.reserve(logs.size());
+    for (const LogId log : logs)
+      appends.push_back(writer->Append(OpContext(), AppendRequest{log, 1, Buffer::CopyOf("entry")}));
+    const auto appended = sim.Run(WhenAll(sim.runtime(), std::move(appends)));
+    for (const Result<LogEntryHeader>& one : *appended) ASSERT_TRUE(one.ok()) << one.status().ToString();
+  }
+  void Wait(Duration time) { ASSERT_TRUE(sim.RunFor(time).ok()); }
+
+  bool IsCompacted(LogId log) {
+    const auto last = sim.Run(meta.Floor(OpContext(), Partition::OfLog(log), LastIndexKey(log)));
+    return DecodeEntryIndex((*last)->value.span(), (*last)->key)->file_type == FileType::kParquet;
+  }
+  bool IsTrimmed(LogId log) {
+    return sim.Run(meta.Get(OpContext(), Partition::OfLog(log), TrimMarkerKey(log)))->has_value();
+  }
+  std::size_t CountCompacted(const std::vector<LogId>& logs) {
+    return static_cast<std::size_t>(
+        std::count_if(logs.begin(), logs.end(), [this](LogId log) { return IsCompacted(log); }));
+  }
+  std::size_t CountTrimmed(const std::vector<LogId>& logs) {
+    return static_cast<std::size_t>(
+        std::count_if(logs.begin(), logs.end(), [this](LogId log) { return IsTrimmed(log); }));
+  }
+
+  SimScheduler sim{1, SimLimits{100'000'000, 1000h}};
+  SimNode& writer_node = sim.AddNode("writer");
+  MemoryMetadataStore meta{writer_node.runtime()};
+  MemoryObjectStore wal{writer_node.runtime()};
+  MemoryObjectStore compacted{writer_node.runtime()};
+  CatalogStore catalog{writer_node.runtime(), meta};
+  LeaseKeeper leases{writer_node.runtime(), meta, WriterOptions()};
+  std::unique_ptr<LogWriter> writer =
+      std::move(*LogWriter::Open(writer_node.runtime(), meta, wal, leases, WriterOptions()));
+  std::deque<Process> processes;
+};
+
+TEST_F(MaintenanceTest, TenThousandIdleLogsCostUnder100RecordsPerSecond) {
+  const Properties week = {{"retention.ms", "604800000"}};
+  std::vector<LogId> logs;
+  logs.reserve(10'000);
+  for (int i = 0; i < 10'000; ++i) logs.push_back(Create("s" + std::to_string(i), 1, week).front());
+  Append(logs);
+  Wait(2min);
+  Process& process = Start();
+  Wait(15min);
+  ASSERT_EQ(CountCompacted(logs), logs.size());
+
+  const std::int64_t before = process.meta.records;
+  Wait(70min);
+  const double rate = static_cast<double>(process.meta.records - before) / (70 * 60);
+  std::printf("metadata records read per second: %.1f\n", rate);
+  EXPECT_LT(rate, 100);
+
+  Append({logs[1234]});
+  Wait(90s);
+  EXPECT_TRUE(IsCompacted(logs[1234]));
+}
+
+TEST_F(MaintenanceTest, ProcessesDivideTheLogsAndTakeOver) {
+  const std::vector<LogId> logs = Create("s", 400);
+  Process& survivor = Start();
+  Process& stopped = Start();
+  Process& killed = Start();
+  Process& frozen = Start();
+  Wait(30s);
+  Append(logs);
+  Wait(2min);
+  std::int64_t compactions = 0;
+  for (const Process& process : processes) {
+    EXPECT_GT(process.owned(), 60);
+    EXPECT_EQ(process.jobs->stats().compaction.totals.compacted, process.owned());
+    compactions += process.owned();
+  }
+  EXPECT_EQ(compactions, 400);
+
+  stopped.stop.request_stop();
+  killed.node.Kill();
+  meta.backend()->ExpireClient(killed.client.client_id());
+  Wait(20s);
+  EXPECT_EQ(survivor.owned() + frozen.owned(), 400);
+
+  frozen.node.Freeze();
+  Append(logs);
+  Wait(5min);
+  EXPECT_EQ(CountCompacted(logs), logs.size());
+}
+
+TEST_F(MaintenanceTest, AProcessWithAnotherIntervalTakesNoShare) {
+  Create("s", 100);
+  UpkeepOptions slow;
+  slow.compact_every = 24h;
+  Start(slow);
+  Process& process = Start();
+  Wait(30s);
+  EXPECT_EQ(process.owned(), 100);
+}
+
+TEST_F(MaintenanceTest, AFailedShardStallsOnlyItsOwnLogs) {
+  const std::vector<LogId> logs = Create("s", 400, {{"lakestream.retention.records", "1"}});
+  Process& process = Start();
+  Wait(30s);
+  // Retention also needs the stream's config.
+  const ShardId config_shard = meta.ShardIdOf(Partition::OfKey(StreamConfigKey("default", "s")));
+  process.meta.failed_shard = (config_shard + 1) % 4;
+  std::vector<LogId> healthy;
+  std::copy_if(logs.begin(), logs.end(), std::back_inserter(healthy),
+               [&](LogId log) { return meta.ShardIdOf(Partition::OfLog(log)) != process.meta.failed_shard; });
+  ASSERT_LT(healthy.size(), logs.size());
+  Append(logs);
+  Append(logs);
+  Wait(4min);
+  EXPECT_EQ(CountCompacted(logs), healthy.size());
+  EXPECT_EQ(CountTrimmed(logs), healthy.size());
+
+  process.meta.failed_shard.reset();
+  Wait(5min);
+  EXPECT_EQ(CountCompacted(logs), logs.size());
+  EXPECT_EQ(CountTrimmed(logs), logs.size());
+}
+
+TEST_F(MaintenanceTest, ChangesAreFoundWithoutHints) {
+  const std::vector<LogId> logs = Create("s", 200);
+  Start().meta.hints = false;
+  Wait(30s);
+  Append(logs);
+  Wait(3min);
+  EXPECT_EQ(CountCompacted(logs), logs.size());
+}
+
+TEST_F(MaintenanceTest, IdleLogsAreTrimmedWhenTheyExpire) {
+  const std::vector<LogId> logs = Create("s", 500, {{"retention.ms", "3600000"}});
+  Append(logs);
+  Append(logs);
+  Start();
+  Wait(59min);
+  EXPECT_EQ(CountTrimmed(logs), 0U);
+  Wait(3min);
+  EXPECT_EQ(CountTrimmed(logs), logs.size());
+}
+
+TEST_F(MaintenanceTest, CachedRulesNeverTrim) {
+  // With so many streams, the catalog is not listed again before the entries expire.
+  for (int i = 0; i < 2000; ++i) Create("other" + std::to_string(i), 1);
+  const std::vector<LogId> logs = Create("s", 1, {{"retention.ms", "5000"}});
+  Append(logs);
+  Append(logs);
+  Process& process = Start();
+  Wait(3s);
+  PropertyChange longer;
+  longer.set["retention.ms"] = "-1";
+  ASSERT_TRUE(sim.Run(catalog.SetProperties(OpContext(), *StreamIdentifier::Parse("s"), longer)).ok());
+  Wait(15min);
+  EXPECT_EQ(process.jobs->stats().retention.records, 0);
+}
+
+TEST_F(MaintenanceTest, DroppedStreamsAreNotSweptInEveryPass) {
+  Create("dropped", 500);
+  ASSERT_TRUE(sim.Run(catalog.DropStream(OpContext(), *StreamIdentifier::Parse("dropped"))).ok());
+  Wait(24h);
+  UpkeepOptions options;
+  options.collect_every = 1min;
+  Process& process = Start(options);
+  Wait(30s);
+  const std::int64_t first_pass = process.meta.records;
+  EXPECT_GT(first_pass, 2000);
+  Wait(10min);
+  EXPECT_LT(process.meta.records - first_pass, first_pass / 2);
+  const std::int64_t before_recheck = process.meta.records;
+  process.node.Freeze(sim.Now() + 24h);
+  Wait(24h + 2min);
+  EXPECT_GT(process.meta.records - before_recheck, 2000);
+}
+
+}  // namespace
+}  // namespace lakestream::maintenance_test

@@ -1,0 +1,145 @@
+#include "log/upkeep/membership.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "format/log_records.h"
+
+namespace lakestream {
+namespace {
+
+constexpr std::string_view kMemberPrefix = "/lakestream/maintenance/";
+constexpr Duration kMemberSessionTimeout = std::chrono::seconds(15);
+constexpr Duration kMemberCallTimeout = std::chrono::seconds(3);
+constexpr std::int64_t kMinMemberPollMs = 100;
+constexpr std::int64_t kMaxMemberPollMs = 5000;
+/// On an embedded store a stopped process keeps its session, so a record must also be renewed to count.
+constexpr Duration kRenewMemberEvery = std::chrono::minutes(1);
+constexpr Duration kMemberExpiry = std::chrono::minutes(3);
+/// After this long without a list of members, a process assumes that it is alone.
+constexpr Duration kMemberListExpiry = std::chrono::minutes(1);
+constexpr int kMembersPerPage = 1000;
+
+Partition MemberPartition() { return Partition::Named(kMemberPrefix); }
+
+std::string MemberKey(std::uint64_t id, std::int64_t generation) {
+  return fmt::format("{}{}-{:020}", kMemberPrefix, id, generation);
+}
+
+/// The first three numbers of the value. Later releases may add more.
+std::optional<std::array<std::int64_t, 3>> MemberFields(std::string_view value) {
+  std::array<std::int64_t, 3> fields{};
+  for (std::int64_t& field : fields) {
+    const std::size_t end = std::min(value.find(' '), value.size());
+    const std::optional<std::int64_t> number = ParseDecimal(value.substr(0, end));
+    if (!number) return std::nullopt;
+    field = *number;
+    value.remove_prefix(std::min(end + 1, value.size()));
+  }
+  return fields;
+}
+
+/// SplitMix64's output function. All releases must agree on it, or a log could fall to nobody.
+std::uint64_t RendezvousWeight(std::uint64_t member, LogId log) {
+  std::uint64_t x = member + static_cast<std::uint64_t>(log.value()) * 0x9e3779b97f4a7c15;
+  x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9;
+  x = (x ^ (x >> 27)) * 0x94d049bb133111eb;
+  return x ^ (x >> 31);
+}
+
+}  // namespace
+
+bool LogShare::Contains(LogId log) const {
+  const std::uint64_t own = RendezvousWeight(self_, log);
+  return std::none_of(peers_.begin(), peers_.end(),
+                      [&](std::uint64_t peer) { return RendezvousWeight(peer, log) > own; });
+}
+
+Membership::Membership(Runtime& runtime, MetadataStore& meta, MetadataStore& sessions, Duration compact_every,
+                       Duration retain_every)
+    : runtime_(runtime),
+      meta_(meta),
+      self_{runtime.random.Below(std::numeric_limits<std::int64_t>::max()), ToMillis(compact_every),
+            ToMillis(retain_every), 0},
+      session_(runtime, meta, sessions, kMemberSessionTimeout) {}
+
+Task<Status> Membership::Announce(OpContext context) {
+  LS_CO_ASSIGN(const ClaimKeeper::SessionPtr session, co_await session_.Live(context));
+  if (session == announced_in_ && runtime_.Now() - announced_at_ < kRenewMemberEvery) co_return OkStatus();
+  const std::string key = MemberKey(self_.id, ++generation_);
+  const Buffer value = Buffer::CopyOf(fmt::format("{} {} {}", self_.id, self_.compact_ms, self_.retain_ms));
+  const Result<WriteAnswer> created = co_await meta_.CreateEphemeral(context, MemberPartition(), key, value, session);
+  if (created.status().code() == StatusCode::kFenced) session_.Forget(session);
+  LS_CO_TRY(created.status());
+  announced_in_ = session;
+  announced_at_ = runtime_.Now();
+  if (generation_ == 1) co_return OkStatus();
+  co_return co_await meta_.DeleteRange(std::move(context), MemberPartition(), MemberKey(self_.id, 0), key);
+}
+
+Task<Status> Membership::ReadMembers(OpContext context) {
+  KeyRange range;
+  range.partition = MemberPartition();
+  range.from = kMemberPrefix;
+  range.to = range.from + "~";
+  std::vector<Member> members;
+  std::int64_t newest_ms = 0;
+  std::optional<std::string> cursor = "";
+  while (cursor) {
+    LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, kMembersPerPage));
+    for (const MetadataRecord& record : page.records) {
+      const std::optional<std::array<std::int64_t, 3>> fields = MemberFields(record.value.text());
+      if (!fields || !record.ephemeral) continue;
+      members.push_back(
+          Member{static_cast<std::uint64_t>((*fields)[0]), (*fields)[1], (*fields)[2], record.created_ms});
+      newest_ms = std::max(newest_ms, record.created_ms);
+    }
+    cursor = std::move(page.next);
+  }
+  std::erase_if(members, [&](const Member& member) {
+    return member.id == self_.id || newest_ms - member.renewed_ms > ToMillis(kMemberExpiry);
+  });
+  const std::lock_guard lock(mutex_);
+  peers_ = std::move(members);
+  read_at_ = runtime_.Now();
+  co_return OkStatus();
+}
+
+Task<void> Membership::Refresh(OpContext context) {
+  const Status announced = co_await Announce(context.WithDeadline(runtime_.Now() + kMemberCallTimeout));
+  const Status read = co_await ReadMembers(context.WithDeadline(runtime_.Now() + kMemberCallTimeout));
+  const Status& status = announced.ok() ? read : announced;
+  if (!status.ok()) LogMessage(LogLevel::kDebug, "cannot refresh the list of maintenance processes", status);
+}
+
+Task<Status> Membership::Run(OpContext context) {
+  const std::int64_t shortest_ms = std::min(self_.compact_ms, self_.retain_ms);
+  const Duration interval = std::chrono::milliseconds(std::clamp(shortest_ms, kMinMemberPollMs, kMaxMemberPollMs));
+  while (true) {
+    const Status slept = co_await SleepFor(runtime_, context, interval);
+    if (!slept.ok()) co_return OkStatus();
+    co_await Refresh(context);
+  }
+}
+
+LogShare Membership::ShareOf(std::int64_t Member::*interval) const {
+  std::vector<std::uint64_t> ids;
+  const std::lock_guard lock(mutex_);
+  if (runtime_.Now() - read_at_ < kMemberListExpiry) {
+    // A process with a longer interval would serve its share later than this one was asked to.
+    for (const Member& peer : peers_) {
+      if (peer.*interval == self_.*interval) ids.push_back(peer.id);
+    }
+  }
+  return LogShare(self_.id, std::move(ids));
+}
+
+}  // namespace lakestream

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "lakestream/status.h"
+#include "lakestream/task.h"
+#include "lakestream/types.h"
+#include "log/compactor/claim_keeper.h"
+#include "meta/metadata_store.h"
+#include "runtime/runtime.h"
+
+namespace lakestream {
+
+/// The logs of one job that fall to this process, by rendezvous hashing: when a process joins or leaves, only its own
+/// logs move.
+class LogShare {
+ public:
+  LogShare(std::uint64_t self, std::vector<std::uint64_t> peers) : self_(self), peers_(std::move(peers)) {}
+  bool Contains(LogId log) const;
+
+ private:
+  std::uint64_t self_;
+  std::vector<std::uint64_t> peers_;
+};
+
+/// Announces this process to the others that maintain the deployment (docs/format/maintenance-member.md). It only
+/// avoids duplicate work: every job is safe on any log at any time, so a process in doubt takes more logs, never fewer.
+/// Thread safety: the shares from any thread; the rest from one caller at a time.
+class Membership {
+ public:
+  /// The stores outlive this. `sessions`: where sessions are opened.
+  Membership(Runtime& runtime, MetadataStore& meta, MetadataStore& sessions, Duration compact_every,
+             Duration retain_every);
+
+  /// Creates or renews this process's record if necessary, and reads the others'. Returns within a few seconds.
+  Task<void> Refresh(OpContext context);
+  /// Refreshes until the context is cancelled.
+  Task<Status> Run(OpContext context);
+  /// Hands this process's logs to the others at once.
+  Task<Status> Leave(OpContext context) { return session_.Close(std::move(context)); }
+
+  LogShare CompactionShare() const { return ShareOf(&Member::compact_ms); }
+  LogShare RetentionShare() const { return ShareOf(&Member::retain_ms); }
+
+ private:
+  struct Member {
+    std::uint64_t id = 0;
+    std::int64_t compact_ms = 0;
+    std::int64_t retain_ms = 0;
+    std::int64_t renewed_ms = 0;  ///< by the store's clock
+  };
+
+  Task<Status> Announce(OpContext context);
+  Task<Status> ReadMembers(OpContext context);
+  LogShare ShareOf(std::int64_t Member::*interval) const;
+
+  Runtime& runtime_;
+  MetadataStore& meta_;
+  const Member self_;
+  ClaimKeeper session_;
+  ClaimKeeper::SessionPtr announced_in_;
+  MonotonicTime announced_at_{};
+  std::int64_t generation_ = 0;
+
+  mutable std::mutex mutex_;
+  std::vector<Member> peers_;  ///< guarded by mutex_
+  MonotonicTime read_at_{};    ///< guarded by mutex_
+};
+
+}  // namespace lakestream
