@@ -8,3 +8,5 @@ lakestream_library(log_cursor
 lakestream_test(log_cursor
   SOURCES cursor_record_test.cc cursor_store_test.cc offset_set_test.cc
   DEPS log_cursor meta_memory meta_wrap runtime_sim)
+
+lakestream_fuzz(cursor_record DEPS log_cursor)

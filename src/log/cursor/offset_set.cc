@@ -3,6 +3,7 @@
 #include <roaring/roaring.h>
 
 #include <algorithm>
+#include <bit>
 #include <limits>
 #include <utility>
 
@@ -31,6 +32,57 @@ Result<std::uint64_t> ReadLittleEndian(ByteReader& reader, std::uint64_t bytes, 
   std::uint64_t value = 0;
   for (std::size_t i = 0; i < span.size(); ++i) value |= std::uint64_t{span[i]} << (8 * i);
   return value;
+}
+
+std::uint32_t Word16(ByteSpan bytes, std::size_t index) { return bytes[2 * index] | std::uint32_t{bytes[2 * index + 1]} << 8; }
+
+Status CheckContainer(ByteReader& reader, bool is_runs, std::uint32_t cardinality) {
+  constexpr std::uint32_t kMaxArrayValues = 4096;
+  constexpr std::uint32_t kContainerValues = 65536;
+  bool valid = true;
+  if (is_runs) {
+    LS_ASSIGN(const std::uint64_t runs, ReadLittleEndian(reader, 2, "bitmap"));
+    LS_ASSIGN(const ByteSpan words, reader.ReadBytes(4 * runs, "bitmap"));
+    valid = runs > 0;
+    for (std::uint32_t i = 0, end = 0; valid && i < runs; ++i) {
+      const std::uint32_t start = Word16(words, std::size_t{2} * i);
+      valid = start >= end;
+      end = start + Word16(words, std::size_t{2} * i + 1) + 1;
+      valid = valid && end <= kContainerValues;
+    }
+  } else if (cardinality > kMaxArrayValues) {
+    LS_ASSIGN(const ByteSpan bits, reader.ReadBytes(kContainerValues / 8, "bitmap"));
+    int set = 0;
+    for (const std::uint8_t byte : bits) set += std::popcount(byte);
+    valid = std::cmp_equal(set, cardinality);
+  } else {
+    LS_ASSIGN(const ByteSpan words, reader.ReadBytes(std::uint64_t{2} * cardinality, "bitmap"));
+    for (std::size_t i = 1; valid && i < cardinality; ++i) valid = Word16(words, i - 1) < Word16(words, i);
+  }
+  return valid ? OkStatus() : reader.Fail("invalid bitmap", "bitmap");
+}
+
+/// Steps over one 32-bit bitmap in the portable format. CRoaring checks its bounds, but trusts its order and counts.
+Status CheckBitmap(ByteReader& reader) {
+  constexpr std::uint64_t kCookieWithoutRuns = 12346;
+  constexpr std::uint64_t kCookieWithRuns = 12347;
+  constexpr std::uint64_t kMinContainersWithPositions = 4;
+  LS_ASSIGN(const std::uint64_t cookie, ReadLittleEndian(reader, 4, "bitmap"));
+  const bool has_runs = (cookie & 0xffff) == kCookieWithRuns;
+  std::uint64_t containers = (cookie >> 16) + 1;
+  if (!has_runs) {
+    LS_ASSIGN(containers, ReadLittleEndian(reader, 4, "bitmap"));
+    if (cookie != kCookieWithoutRuns || containers == 0) return reader.Fail("invalid bitmap", "bitmap");
+  }
+  LS_ASSIGN(const ByteSpan run_flags, reader.ReadBytes(has_runs ? (containers + 7) / 8 : 0, "bitmap"));
+  LS_ASSIGN(const ByteSpan headers, reader.ReadBytes(4 * containers, "bitmap"));
+  if (!has_runs || containers >= kMinContainersWithPositions) LS_TRY(reader.ReadBytes(4 * containers, "bitmap").status());
+  for (std::size_t i = 0; i < containers; ++i) {
+    if (i > 0 && Word16(headers, 2 * i) <= Word16(headers, 2 * i - 2)) return reader.Fail("invalid bitmap", "bitmap");
+    const bool is_runs = has_runs && (run_flags[i / 8] >> (i % 8) & 1) != 0;
+    LS_TRY(CheckContainer(reader, is_runs, Word16(headers, 2 * i + 1) + 1));
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -136,12 +188,9 @@ Result<OffsetSet> OffsetSet::Decode(ByteReader& reader) {
       return reader.Fail("bitmap keys are out of range or out of order", "bitmap_key");
     }
     ByteReader ahead = reader;
-    LS_ASSIGN(const ByteSpan rest, ahead.ReadBytes(ahead.remaining(), "bitmap"));
-    const std::string_view bytes = AsText(rest);
-    const std::size_t size = roaring_bitmap_portable_deserialize_size(bytes.data(), bytes.size());
-    Bitmap bitmap(size == 0 ? nullptr : roaring_bitmap_portable_deserialize_safe(bytes.data(), size));
-    if (!bitmap || roaring_bitmap_is_empty(bitmap.get())) return reader.Fail("invalid bitmap", "bitmap");
-    LS_TRY(reader.ReadBytes(size, "bitmap").status());
+    LS_TRY(CheckBitmap(ahead));
+    LS_ASSIGN(const ByteSpan bytes, reader.ReadBytes(ahead.offset() - reader.offset(), "bitmap"));
+    Bitmap bitmap(Allocated(roaring_bitmap_portable_deserialize_safe(AsText(bytes).data(), bytes.size())));
     set.chunks_.emplace(static_cast<std::uint32_t>(high), std::move(bitmap));
   }
   return set;

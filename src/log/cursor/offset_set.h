@@ -36,7 +36,7 @@ class OffsetSet {
 
   /// The portable serialization of 64-bit Roaring bitmaps.
   std::string Encode() const;
-  /// CRoaring checks bounds but not contents, so the bytes must have passed a checksum. Errors: corrupt.
+  /// Errors: corrupt.
   static Result<OffsetSet> Decode(ByteReader& reader);
 
  private:

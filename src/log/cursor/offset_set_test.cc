@@ -57,6 +57,16 @@ TEST(OffsetSet, AgreesWithAPlainBitVectorAcrossA32BitBoundary) {
   }
 }
 
+TEST(OffsetSet, RejectsValuesOutOfOrder) {
+  OffsetSet set;
+  set.Add(Offset(6), Offset(7));
+  set.Add(Offset(9), Offset(10));
+  std::string bytes = set.Encode();
+  bytes[bytes.size() - 2] = 5;
+  ByteReader reader(AsBytes(bytes), "cursor");
+  EXPECT_EQ(OffsetSet::Decode(reader).status().code(), StatusCode::kCorrupt);
+}
+
 TEST(OffsetSet, HoldsTheHighestOffsets) {
   const Offset max(std::numeric_limits<std::int64_t>::max());
   OffsetSet set;
