@@ -14,13 +14,15 @@ void FuzzOne(ByteSpan input) {
   std::string sealed(AsText(input));
   AppendBigEndian(sealed, Crc32c(input), 4);
   Result<CursorRecord> record = DecodeCursorRecord(AsBytes(sealed), "cursor");
-  if (!FuzzAnswer("cursor_record", record.status(), {StatusCode::kCorrupt, StatusCode::kUnimplemented}, {"object="})) return;
+  if (!FuzzAnswer("cursor_record", record.status(), {StatusCode::kCorrupt, StatusCode::kUnimplemented}, {"object="}))
+    return;
 
   CursorState& state = record->state;
   const Offset mark = state.mark_delete;
   const std::int64_t acknowledged = state.individual.Count();
   state.Normalize();
-  LS_INVARIANT(state.mark_delete >= mark && state.individual.Count() <= acknowledged, "normalizing only advances the mark");
+  LS_INVARIANT(state.mark_delete >= mark && state.individual.Count() <= acknowledged,
+               "normalizing only advances the mark");
   const Result<Buffer> encoded = EncodeCursorRecord(record->holder, state);
   LS_INVARIANT(encoded.ok(), "a decoded cursor can be encoded");
   const Result<CursorRecord> again = DecodeCursorRecord(encoded->span(), "cursor");

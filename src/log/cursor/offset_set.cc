@@ -34,7 +34,9 @@ Result<std::uint64_t> ReadLittleEndian(ByteReader& reader, std::uint64_t bytes, 
   return value;
 }
 
-std::uint32_t Word16(ByteSpan bytes, std::size_t index) { return bytes[2 * index] | std::uint32_t{bytes[2 * index + 1]} << 8; }
+std::uint32_t Word16(ByteSpan bytes, std::size_t index) {
+  return bytes[2 * index] | std::uint32_t{bytes[2 * index + 1]} << 8;
+}
 
 Status CheckContainer(ByteReader& reader, bool is_runs, std::uint32_t cardinality) {
   constexpr std::uint32_t kMaxArrayValues = 4096;
@@ -76,7 +78,8 @@ Status CheckBitmap(ByteReader& reader) {
   }
   LS_ASSIGN(const ByteSpan run_flags, reader.ReadBytes(has_runs ? (containers + 7) / 8 : 0, "bitmap"));
   LS_ASSIGN(const ByteSpan headers, reader.ReadBytes(4 * containers, "bitmap"));
-  if (!has_runs || containers >= kMinContainersWithPositions) LS_TRY(reader.ReadBytes(4 * containers, "bitmap").status());
+  if (!has_runs || containers >= kMinContainersWithPositions)
+    LS_TRY(reader.ReadBytes(4 * containers, "bitmap").status());
   for (std::size_t i = 0; i < containers; ++i) {
     if (i > 0 && Word16(headers, 2 * i) <= Word16(headers, 2 * i - 2)) return reader.Fail("invalid bitmap", "bitmap");
     const bool is_runs = has_runs && (run_flags[i / 8] >> (i % 8) & 1) != 0;
