@@ -13,3 +13,11 @@ lakestream_library(kafka_protocol
 target_include_directories(lakestream_kafka_protocol SYSTEM PUBLIC ${generated})
 # The messages have no base classes or virtual functions, so offsetof works whatever the library types in them.
 target_compile_options(lakestream_kafka_protocol PRIVATE -Wno-invalid-offsetof)
+
+if(LAKESTREAM_TESTS)
+  lakestream_library(kafka_protocol_testing SOURCES testing/message_types.cc DEPS kafka_protocol)
+  add_executable(kafka-transcode testing/transcode.cc)
+  target_link_libraries(kafka-transcode PRIVATE lakestream_kafka_protocol_testing)
+endif()
+
+lakestream_fuzz(kafka_request DEPS kafka_protocol_testing)
