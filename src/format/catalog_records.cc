@@ -12,6 +12,8 @@ namespace lakestream {
 namespace {
 
 constexpr std::int64_t kMaxInt32 = std::numeric_limits<std::int32_t>::max();
+/// Ursa's generation of a stream that has no owner.
+constexpr std::int64_t kLegacyGeneration = -1;
 constexpr std::string_view kNumPartitions = "numPartitions";
 constexpr std::string_view kNativeCreate = "NATIVE_CREATE";
 constexpr std::array<std::string_view, 4> kStates = {"ACTIVE", "PROVISIONING", "ABORTING", "DROPPED"};
@@ -262,7 +264,7 @@ Result<StreamConfigRecord> DecodeStreamConfig(std::string_view value, std::strin
   LS_ASSIGN(r.owner_token, fields.TakeOptionalString("_ownerToken"));
   LS_ASSIGN(r.owner_generation, fields.TakeOptionalInt("_ownerGeneration", 0));
   LS_ASSIGN(r.metadata_source_owner_token, fields.TakeOptionalString("_metadataSourceOwnerToken"));
-  LS_ASSIGN(r.metadata_source_generation, fields.TakeOptionalInt("_metadataSourceGeneration", 0));
+  LS_ASSIGN(r.metadata_source_generation, fields.TakeOptionalInt("_metadataSourceGeneration", kLegacyGeneration));
   LS_ASSIGN(r.creation_kind, fields.TakeString("_creationKind"));
   if (r.creation_kind != kNativeCreate) {
     return fields.Fail("unsupported stream creation kind", "_creationKind")
@@ -364,6 +366,15 @@ Result<std::string> EncodeNamespace(const NamespaceRecord& r) {
 Result<NamespaceRecord> DecodeNamespace(std::string_view value, std::string_view object) {
   LS_ASSIGN(JsonFields fields, JsonFields::Parse(value, object));
   NamespaceRecord r;
+  // Ursa's older form is the map of properties itself.
+  const std::vector<JsonMember> members = JsonFields(fields).TakeRest();
+  const auto is_property = [](const JsonMember& member) {
+    return member.value.kind == JsonValue::Kind::kString && member.name != "properties";
+  };
+  if (std::all_of(members.begin(), members.end(), is_property)) {
+    for (const JsonMember& member : members) r.properties.emplace_back(member.name, member.value.text);
+    return r;
+  }
   LS_ASSIGN(r.properties, fields.TakeStringMap("properties"));
   r.unknown = fields.TakeRest();
   return r;

@@ -26,8 +26,13 @@ StreamConfigRecord Tombstone() {
 /// The config under a new owner, so that nobody who read it before can go on with what he does. A growth that is
 /// under way counts as done: its logs may be there.
 StreamConfigRecord TakenOver(StreamConfigRecord record, Random& random) {
-  record.metadata_source_owner_token = record.owner_token;
-  record.metadata_source_generation = record.owner_generation;
+  // If Ursa began the drop, the source already identifies the owner of the partitions.
+  if (record.state != ProvisioningState::kAborting) {
+    record.metadata_source_owner_token = record.owner_token;
+    record.metadata_source_generation = record.owner_generation;
+  }
+  // Ursa rejects an owner without an incarnation.
+  if (!record.incarnation_id) record.incarnation_id = kLegacyOwner;
   record.owner_token = random.Uuid();
   record.owner_generation = record.owner_generation.value_or(0) + 1;
   if (record.pending_expansion) {

@@ -67,6 +67,46 @@ TEST(UrsaRecords, ADropInProgressIsAborting) {
   EXPECT_GT(aborting, 0);
 }
 
+/// The stream's config in the middle of a drop that started from `before`.
+StreamConfigRecord ConfigDuringDrop(const std::string& before) {
+  for (int calls = 0;; ++calls) {
+    CatalogWorld world;
+    EXPECT_TRUE(world.Create("s", 1).ok());
+    world.Put(StreamConfigKey("default", "s"), before);
+    CrashStore crash(world.meta, calls, false);
+    CatalogStore catalog(world.sim.runtime(), crash);
+    const bool done = world.sim.Run(catalog.DropStream(OpContext(), *StreamIdentifier::Parse("s"))).ok();
+    if (done) return StreamConfigRecord();
+    const std::string config = world.Records()[StreamConfigKey("default", "s")];
+    if (config != before) return *DecodeStreamConfig(config, "config");
+  }
+}
+
+TEST(UrsaRecords, DroppingAnOwnerlessStreamWritesACompleteOwner) {
+  const StreamConfigRecord config = ConfigDuringDrop(R"({"partitions":1,"_creationKind":"NATIVE_CREATE"})");
+  EXPECT_TRUE(config.incarnation_id && config.owner_token && config.owner_generation);
+}
+
+TEST(UrsaRecords, TakingOverADropKeepsThePartitionsOwner) {
+  const StreamConfigRecord config = ConfigDuringDrop(
+      R"({"partitions":1,"_incarnationId":"i","_ownerToken":"dropper","_ownerGeneration":2,)"
+      R"("_metadataSourceOwnerToken":"creator","_metadataSourceGeneration":1,"_creationKind":"NATIVE_CREATE",)"
+      R"("_provisioning":true,"_provisioningState":"ABORTING"})");
+  EXPECT_EQ(config.owner_generation, 3);
+  EXPECT_EQ(config.metadata_source_owner_token, "creator");
+  EXPECT_EQ(config.metadata_source_generation, 1);
+}
+
+TEST(UrsaRecords, TheMetadataSourceMayBeOfTheLegacyGeneration) {
+  const std::string config = R"({"partitions":1,"_metadataSourceGeneration":-1,"_creationKind":"NATIVE_CREATE"})";
+  EXPECT_EQ(DecodeStreamConfig(config, "config")->metadata_source_generation, -1);
+}
+
+TEST(UrsaRecords, ANamespaceMayBeAFlatMapOfProperties) {
+  const StringMap expected = {{"env", "staging"}, {"team", "data"}};
+  EXPECT_EQ(DecodeNamespace(R"({"env":"staging","team":"data"})", "namespace")->properties, expected);
+}
+
 TEST(UrsaRecords, ATopicCreatedAfterOurDropIsFound) {
   CatalogWorld world;
   const std::map<std::string, std::string> kafka = {{"lakestream.binding", "kafka"}};

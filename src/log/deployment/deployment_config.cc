@@ -24,6 +24,7 @@ namespace lakestream {
 namespace {
 
 constexpr std::int64_t kRemoteReadAhead = std::int64_t{128} << 20;
+constexpr int kOxiaIndexPutBudget = 5000;
 
 /// Where a key's value goes, which also says what it must be.
 using Target = std::variant<std::string*, Duration*, std::int64_t*, int*, double*, bool*>;
@@ -209,6 +210,7 @@ Status FlattenGateway(const Reader& reader, const toml::table& table, const std:
 
 void ApplyStoreDefaults(DeploymentOptions& options) {
   if (IsS3Url(options.wal_url)) options.writer = RemoteWriterOptions();
+  if (options.metadata_url.starts_with("oxia:")) options.writer.index_put_budget_per_second = kOxiaIndexPutBudget;
   if (IsS3Url(options.wal_url) || IsS3Url(options.compacted_url)) options.reader.read_ahead_bytes = kRemoteReadAhead;
 }
 

@@ -1,0 +1,277 @@
+#include "log/doctor/doctor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "format/catalog_records.h"
+#include "format/key_bounds.h"
+#include "format/metadata_record.h"
+#include "log/deployment/adoption.h"
+#include "log/deployment/oxia_connection.h"
+#include "log/deployment/root_claim.h"
+#include "log/doctor/probes.h"
+#include "log/holds/holds.h"
+#include "runtime/when_all.h"
+
+namespace lakestream {
+namespace {
+
+constexpr std::array<std::string_view, 2> kRootNames = {"wal", "compacted"};
+constexpr int kNamespacesChecked = 10'000;
+
+std::string_view OxiaRemedy(StatusCode code) {
+  switch (code) {
+    case StatusCode::kPermissionDenied:
+      return "check oxia.token_file or $LAKESTREAM_OXIA_TOKEN, and the certificates in [oxia]";
+    case StatusCode::kInvalidArgument:
+      return "correct the URL and [oxia]; the namespace must exist in the Oxia cluster's configuration";
+    case StatusCode::kUnimplemented: return "install the gRPC library";
+    default:
+      return "check that the servers are up, that this host can reach their public addresses, and that oxia.tls "
+             "matches them";
+  }
+}
+
+std::string_view RootRemedy(const StoreUrl& url, StatusCode code) {
+  if (url.kind != StoreUrl::Kind::kS3) return "check that the directory is mounted and readable";
+  if (code == StatusCode::kPermissionDenied) return "check the AWS credentials, and grant s3:ListBucket on the bucket";
+  return "check the bucket name, the URL's endpoint and region, the credentials and the network";
+}
+
+class Doctor {
+ public:
+  Doctor(Runtime& runtime, DeploymentOptions options) : runtime_(runtime), options_(std::move(options)) {
+    options_.create = false;
+  }
+
+  Task<std::vector<Diagnosis>> Run() {
+    Result<DeploymentUrls> urls =
+        DeploymentUrls::Parse(options_.metadata_url, options_.wal_url, options_.compacted_url);
+    if (!urls.ok()) {
+      deployment_.Fail("configuration", urls.status(), "correct the configuration file");
+      co_return std::move(found_[0]);
+    }
+    urls_ = *std::move(urls);
+    CheckConfiguration();
+    std::vector<Task<bool>> connections;
+    connections.push_back(ReachMetadata());
+    for (std::size_t i = 0; i < roots_.size(); ++i) connections.push_back(ReachRoot(i));
+    const std::vector<bool> reached = co_await WhenAll(runtime_, std::move(connections));
+    if (std::find(reached.begin(), reached.end(), false) == reached.end()) {
+      const bool usable = co_await OpenDeployment();
+      if (usable) co_await Probe();
+    } else {
+      deployment_.Add("record", Health::kSkipped, "a store is unreachable");
+    }
+    Status stopped;
+    if (stores_) stopped = co_await stores_->Stop(Context());
+    if (oxia_) stopped = co_await oxia_->Stop(Context());
+    if (!stopped.ok()) LogMessage(LogLevel::kInfo, "the metadata store did not stop cleanly", stopped);
+    std::vector<Diagnosis> all;
+    for (const std::vector<Diagnosis>& part : found_) all.insert(all.end(), part.begin(), part.end());
+    co_return all;
+  }
+
+ private:
+  Duration timeout() const { return options_.oxia.connect_timeout; }
+  OpContext Context() const { return OpContext().WithDeadline(runtime_.Now() + timeout()); }
+  bool distributed() const { return urls_.metadata.kind == StoreUrl::Kind::kOxia; }
+  const StoreUrl& RootUrl(std::size_t i) const { return i == 0 ? urls_.wal : urls_.compacted; }
+
+  void CheckConfiguration() {
+    if (distributed() && (urls_.wal.kind != StoreUrl::Kind::kS3 || urls_.compacted.kind != StoreUrl::Kind::kS3)) {
+      deployment_.Add("configuration", Health::kWarning, "the metadata is shared, but a root is local to this host",
+                      "use s3:// roots before a second machine joins");
+    } else if (distributed() && SendsToken(options_.oxia) && !UsesTls(options_.oxia)) {
+      deployment_.Add("configuration", Health::kWarning, "the Oxia token is sent unencrypted", "set oxia.tls = true");
+    } else {
+      deployment_.Add("configuration", Health::kOk, "valid");
+    }
+  }
+
+  /// LMDB is checked by opening the deployment.
+  Task<bool> ReachMetadata() {
+    if (!distributed()) co_return true;
+    const MonotonicTime deadline = runtime_.Now() + timeout();
+    const Status connected = co_await ConnectAndReadShards(deadline);
+    if (!connected.ok()) {
+      metadata_.Fail("access", connected, OxiaRemedy(connected.code()));
+      co_return false;
+    }
+    metadata_.Add("access", Health::kOk,
+                  fmt::format("{} responds; shards: {}", urls_.metadata.Location(), oxia_->ShardPartitions().size()));
+    co_return true;
+  }
+
+  Task<Status> ConnectAndReadShards(MonotonicTime deadline) {
+    LS_CO_ASSIGN(oxia_, co_await OpenOxia(runtime_, options_.metadata_url, options_.oxia, deadline));
+    const OpContext context = OpContext().WithDeadline(deadline + std::chrono::seconds(1));
+    const std::string key(kDeploymentKey);
+    for (const Partition& shard : oxia_->ShardPartitions()) {
+      const Status read = (co_await oxia_->Get(context, shard, key)).status();
+      LS_CO_TRY(read.With("shard", oxia_->ShardIdOf(shard)));
+    }
+    co_return OkStatus();
+  }
+
+  Task<bool> ReachRoot(std::size_t i) {
+    const StoreUrl& url = RootUrl(i);
+    Result<std::unique_ptr<Root>> root = co_await Root::Open(runtime_, url, options_.s3, false);
+    if (url.kind == StoreUrl::Kind::kFile && root.status().code() == StatusCode::kNotFound) {
+      root_lists_[i].Add("access", Health::kSkipped, url.Location() + " does not exist");
+      co_return true;
+    }
+    Status status = root.status();
+    if (status.ok()) status = (co_await (*root)->unguarded().List(Context(), "", "", 1)).status();
+    if (!status.ok()) {
+      root_lists_[i].Fail("access", status.With("root", url.Location()), RootRemedy(url, status.code()));
+      co_return false;
+    }
+    roots_[i] = *std::move(root);
+    root_lists_[i].Add("access", Health::kOk, url.Location() + " can be listed");
+    co_return true;
+  }
+
+  /// Returns true if the stores are this deployment's, or free for a new one, so that they may be probed.
+  Task<bool> OpenDeployment() {
+    DeploymentOptions read_only = options_;
+    read_only.read_only = true;
+    Result<std::unique_ptr<DeploymentStores>> opened = co_await DeploymentStores::Open(runtime_, read_only);
+    Status status = opened.status();
+    if (status.code() == StatusCode::kNotFound) {
+      status = co_await CheckRootsAreFree(runtime_, Context(), urls_, options_.s3);
+      if (status.ok()) {
+        deployment_.Add("record", Health::kWarning, "there is no deployment yet; the roots are free",
+                        "check --deployment, or create one with \"lakestream stream create NAME\"");
+        co_return true;
+      }
+    }
+    if (!status.ok()) {
+      deployment_.Fail("record", status, "check that the configured URLs all belong to the same deployment");
+      co_return false;
+    }
+    stores_ = *std::move(opened);
+    co_await CheckRecord();
+    co_return true;
+  }
+
+  Task<void> CheckRecord() {
+    const DeploymentRecord& record = stores_->record();
+    if (stores_->foreign()) {
+      deployment_.Add("record", Health::kWarning, "created by Ursa, and read-only",
+                      "run \"lakestream adopt\" to write");
+    } else if (record.moving) {
+      deployment_.Add("record", Health::kFailed, "a move is in progress, or was interrupted",
+                      "wait for \"lakestream move\", or run it again");
+    } else {
+      deployment_.Add("record", Health::kOk, fmt::format("id {}, epoch {}", record.deployment_id, record.epoch));
+    }
+    if (record.adopted && record.format_version == kFormatVersion) co_await CheckUrsaStores();
+    if (stores_->foreign()) co_return;
+    co_await CheckMaintenanceCanRun();
+    for (std::size_t i = 0; i < roots_.size(); ++i) {
+      const Status owned = co_await CheckOwnership(i);
+      if (!owned.ok()) root_lists_[i].Fail("owner", owned, "check the URL and this host's permissions");
+    }
+  }
+
+  Task<void> CheckUrsaStores() {
+    const Status matches = co_await CheckStoresMatch(*stores_, OpContext());
+    if (matches.ok()) {
+      deployment_.Add("stores_match", Health::kOk, "sampled logs have their streams and objects");
+    } else {
+      deployment_.Fail("stores_match", matches, "copy the four locations from Ursa's configuration");
+    }
+    KeyRange range;
+    range.from = NamespaceKey("");
+    range.to = EndOfSubtree(range.from);
+    const Result<std::vector<std::string>> keys =
+        co_await FirstKeys(stores_->metadata(), Context(), range, kNamespacesChecked);
+    if (!keys.ok()) co_return deployment_.Fail("namespaces", keys.status(), OxiaRemedy(keys.status().code()));
+    for (const std::string& key : *keys) {
+      if (!key.starts_with(range.from) || ClassifyKey(key).kind == RecordKind::kNamespace) continue;
+      co_return deployment_.Add("namespaces", Health::kWarning,
+                                "Lakestream cannot address the namespace " + key.substr(range.from.size()),
+                                "keep using Ursa for its streams; they are not listed, compacted or trimmed here");
+    }
+  }
+
+  Task<void> CheckMaintenanceCanRun() {
+    if (!stores_->record().maintenance) {
+      co_return deployment_.Add("maintenance", Health::kWarning, "turned off, so Lakestream reclaims no space",
+                                "leave it to Ursa, or run \"lakestream adopt --maintenance on\"");
+    }
+    const Result<std::vector<CollectionHold>> holds = co_await ListHolds(stores_->metadata(), Context());
+    if (!holds.ok()) co_return deployment_.Fail("maintenance", holds.status(), "run \"lakestream fsck\"");
+    if (holds->empty()) co_return deployment_.Add("maintenance", Health::kOk, "allowed, and there is no hold");
+    deployment_.Add("maintenance", Health::kWarning,
+                    "no object is deleted while there is the hold " + holds->front().name,
+                    "see \"lakestream hold list\", and release holds that are no longer needed");
+  }
+
+  Task<Status> CheckOwnership(std::size_t i) {
+    const DeploymentRecord& record = stores_->record();
+    Checklist& list = root_lists_[i];
+    Root& root = *stores_->roots()[i];
+    if (record.root_state == RootState::kUnmarked || root.url().kind == StoreUrl::Kind::kMemory) {
+      list.Add("owner", Health::kSkipped, "the first write adds the owner marker");
+      co_return OkStatus();
+    }
+    const std::string own = OwnerMarkerKey(record.owner_id);
+    LS_CO_ASSIGN(std::vector<std::string> others, co_await root.ListMarkers(Context()));
+    if (std::erase(others, own) == 0) {
+      list.Add("owner", Health::kFailed, "the owner marker " + own + " is missing, so writes are refused",
+               "check the URL and the mount; if this is the right root, create the marker as an empty object");
+    } else if (!others.empty()) {
+      list.Add("owner", Health::kWarning,
+               "another deployment has the marker " + others.front() + ", so nothing is deleted",
+               "separate the two with \"lakestream move\", or delete the marker if that deployment no longer exists");
+    } else {
+      LS_CO_TRY(co_await root.CheckNotNested(Context(), own));
+      list.Add("owner", Health::kOk, "owned by this deployment alone");
+    }
+    co_return OkStatus();
+  }
+
+  Task<void> Probe() {
+    if (options_.read_only || (stores_ && stores_->foreign())) {
+      co_return deployment_.Add("probes", Health::kSkipped,
+                                "read-only, so writes, clocks and latency were not checked");
+    }
+    ProbeLimits limits;
+    limits.timeout = timeout();
+    limits.grace = stores_ ? std::chrono::milliseconds(stores_->record().grace_ms) : options_.times.grace;
+    MetadataStore* const meta = stores_ ? &stores_->unrestricted_metadata() : oxia_.get();
+    if (meta != nullptr) co_await ProbeMetadata(runtime_, *meta, limits, metadata_);
+    for (std::size_t i = 0; i < roots_.size(); ++i) {
+      if (roots_[i]) co_await ProbeObjects(runtime_, *roots_[i], limits, root_lists_[i]);
+    }
+  }
+
+  Runtime& runtime_;
+  DeploymentOptions options_;
+  DeploymentUrls urls_;
+  std::array<std::vector<Diagnosis>, 4> found_;  ///< one for each list, because the stores are reached concurrently
+  Checklist deployment_{"deployment", found_[0]};
+  Checklist metadata_{"metadata", found_[1]};
+  std::array<Checklist, 2> root_lists_{Checklist(std::string(kRootNames[0]), found_[2]),
+                                       Checklist(std::string(kRootNames[1]), found_[3])};
+  std::unique_ptr<MetadataStore> oxia_;
+  Roots roots_;
+  std::unique_ptr<DeploymentStores> stores_;
+};
+
+}  // namespace
+
+Task<std::vector<Diagnosis>> Diagnose(Runtime& runtime, DeploymentOptions options) {
+  Doctor doctor(runtime, std::move(options));
+  co_return co_await doctor.Run();
+}
+
+}  // namespace lakestream

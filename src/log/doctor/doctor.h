@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "log/deployment/deployment_options.h"
+#include "runtime/runtime.h"
+
+namespace lakestream {
+
+enum class Health : std::uint8_t { kOk, kSkipped, kWarning, kFailed };
+
+struct Diagnosis {
+  std::string check;  ///< for example "wal.clock"; part of the command's JSON output
+  Health health = Health::kOk;
+  std::string detail;
+  std::string remedy;  ///< set for every warning and failure
+};
+
+/// Checks that this host can use the deployment, or create one with these options. Unless `options.read_only` is set
+/// or the deployment is Ursa's, it writes and removes a few probe objects and ephemeral records. An unreachable store
+/// is reported within oxia.connect_timeout and does not hide the others.
+Task<std::vector<Diagnosis>> Diagnose(Runtime& runtime, DeploymentOptions options);
+
+}  // namespace lakestream

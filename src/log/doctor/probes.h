@@ -1,0 +1,39 @@
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "log/deployment/root.h"
+#include "log/doctor/doctor.h"
+#include "meta/metadata_store.h"
+
+namespace lakestream {
+
+/// Collects the diagnoses of one store, whose name prefixes the checks.
+class Checklist {
+ public:
+  Checklist(std::string store, std::vector<Diagnosis>& out) : store_(std::move(store)), out_(out) {}
+
+  void Add(std::string_view check, Health health, std::string_view detail, std::string_view remedy = "");
+  void Fail(std::string_view check, const Status& error, std::string_view remedy) {
+    Add(check, Health::kFailed, error.message(), remedy);
+  }
+
+ private:
+  const std::string store_;
+  std::vector<Diagnosis>& out_;
+};
+
+struct ProbeLimits {
+  Duration timeout{};  ///< of each request
+  Duration grace{};    ///< the deployment's, which determines how far clocks may differ
+};
+
+/// Checks permissions, create-only writes, the clock and latency with objects that it then deletes.
+Task<void> ProbeObjects(Runtime& runtime, Root& root, ProbeLimits limits, Checklist& list);
+
+/// Checks sessions, conditional writes, the clock and latency of every shard with ephemeral records.
+Task<void> ProbeMetadata(Runtime& runtime, MetadataStore& meta, ProbeLimits limits, Checklist& list);
+
+}  // namespace lakestream
