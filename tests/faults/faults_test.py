@@ -329,9 +329,7 @@ class Bits(TestCase):
             return "served"
         if result.returncode in self.CRASHES:
             return self.CRASHES[result.returncode]
-        # With a damaged header the file looks like another program's, or a later release's.
-        foreign = b"not a metadata store" in result.stderr or b"unsupported metadata store layout" in result.stderr
-        self.assertIn(result.returncode, (2,) if foreign else (1, 5), (bit, result.stderr))
+        self.assertIn(result.returncode, (1, 5), (bit, result.stderr))
         self.assertTrue(result.stderr.splitlines()[-1].startswith(b"lakestream: "), (bit, result.stderr))
         return f"error {result.returncode}"
 
@@ -359,6 +357,19 @@ class Bits(TestCase):
         pathlib.Path(data).write_bytes(whole)
         print(f"\n{flips} flips in {len(whole)} bytes; read, then append, then read: {dict(outcomes)}", file=sys.stderr)
         self.assertEqual(self.ok("read", "s"), lines(0, 20))
+
+    def test_in_the_header_of_the_metadata(self):
+        self.append_in_objects("s", 1)
+        data = pathlib.Path(self.deployment, "meta", "data.mdb")
+        whole = data.read_bytes()
+        # Stale pages hold copies of the record. Its key is two bytes, its value twenty.
+        copies = [i for i in range(len(whole)) if whole.startswith(b"\xffhlakemeta", i)]
+        self.assertTrue(copies)
+        for byte in range(22):
+            data.write_bytes(whole)
+            for copy in copies:
+                flip(data, (copy + byte) * 8 + byte % 8)
+            self.explained(self.command("read", "s"), 5, "header")
 
     def test_in_the_lock_files(self):
         self.append_in_objects("s", 2)

@@ -258,15 +258,23 @@ Status LmdbEnvironment::LoadHeader() {
   }
   std::string_view bytes;
   const int rc = scope.txn().Get(StoreHeaderKey(), &bytes);
+  if (rc != 0 && rc != MDB_NOTFOUND) return LmdbError(rc, "the metadata store's header cannot be read");
   if (rc == 0) {
-    LS_ASSIGN(const StoreHeader header, DecodeStoreHeader(bytes));
-    shards_ = header.shards;
-    return OkStatus();
+    const Result<StoreHeader> header = DecodeStoreHeader(bytes);
+    if (header.ok()) shards_ = header->shards;
+    if (header.ok() || HasStoreMagic(bytes) || header.status().code() == StatusCode::kCorrupt) return header.status();
   }
-  if (rc != MDB_NOTFOUND) return LmdbError(rc, "the metadata store's header cannot be read");
+  // Without a header, a record with this project's checksum shows that the file is damaged and not foreign.
+  constexpr int kRecordsToTry = 16;
   LmdbCursor cursor(scope.txn());
-  LmdbTxn::Found any;
-  if (cursor.Last(&any) == 0) {
+  LmdbTxn::Found found;
+  int tried = 0;
+  for (int moved = cursor.First(&found); moved == 0 && tried < kRecordsToTry; moved = cursor.Next(&found), ++tried) {
+    if (IsSealed(found.key, found.value)) {
+      return Corrupt("the metadata store has lost its header").With("directory", directory_);
+    }
+  }
+  if (tried > 0) {
     return InvalidArgument("the LMDB file is not a metadata store of this project").With("directory", directory_);
   }
   return NotFound("the directory holds no metadata store").With("directory", directory_);

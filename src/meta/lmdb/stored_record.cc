@@ -146,7 +146,20 @@ std::string EncodeStoreHeader(const StoreHeader& header) {
   return bytes;
 }
 
+bool HasStoreMagic(std::string_view header) { return header.starts_with(kMagic); }
+
+bool IsSealed(std::string_view stored_key, std::string_view bytes) { return Unsealed(stored_key, bytes).ok(); }
+
 Result<StoreHeader> DecodeStoreHeader(std::string_view bytes) {
+  // The checksum tells this release's header with a damaged magic or layout from a foreign or newer one.
+  std::string front(kMagic);
+  Append(front, kLmdbLayout);
+  if (bytes.size() == front.size() + 8 && !bytes.starts_with(front)) {
+    Taker checksum(bytes.substr(front.size() + 4));
+    if (checksum.Take(4) == Checksum(StoreHeaderKey(), front, bytes.substr(front.size(), 4))) {
+      return Corrupt("the metadata store's header is malformed");
+    }
+  }
   if (!bytes.starts_with(kMagic)) return InvalidArgument("the LMDB file is not a metadata store of this project");
   Taker taker(bytes.substr(kMagic.size()));
   StoreHeader header;

@@ -58,6 +58,9 @@ struct StoreHeader {
 std::string EncodeStoreHeader(const StoreHeader& header);
 /// Errors: corrupt; invalid_argument where it is another program's or has another layout.
 Result<StoreHeader> DecodeStoreHeader(std::string_view bytes);
+bool HasStoreMagic(std::string_view header);
+/// Whether the value starts with the checksum that this project gives it under this key.
+bool IsSealed(std::string_view stored_key, std::string_view bytes);
 
 struct StoreCounters {
   std::int64_t next_version = 1;

@@ -88,7 +88,12 @@ TEST(StoredRecordTest, OwnRecords) {
   EXPECT_EQ(DecodeStoreHeader(header_bytes)->shards, 4);
   EXPECT_EQ(DecodeStoreHeader("lakemeta\0\0\0\x02\0\0\0\0\x3c\x1d\x93\xa0"s).status().code(), StatusCode::kCorrupt);
   EXPECT_EQ(DecodeStoreHeader(header_bytes + "x").status().code(), StatusCode::kCorrupt);
-  EXPECT_EQ(DecodeStoreHeader("lakematr\0\0\0\x02\0\0\0\x04\xfb\x87\x04\xbf"s).status().code(),
+  for (std::size_t at = 0; at < header_bytes.size(); ++at) {
+    std::string damaged = header_bytes;
+    damaged[at] ^= 1;
+    EXPECT_EQ(DecodeStoreHeader(damaged).status().code(), StatusCode::kCorrupt) << at;
+  }
+  EXPECT_EQ(DecodeStoreHeader("lakematr\0\0\0\x02\0\0\0\x04\x01\x02\x03\x04"s).status().code(),
             StatusCode::kInvalidArgument);
   for (const char other : {'\x01', '\x03'}) {
     const std::string bytes = "lakemeta\0\0\0"s + other + "\0\0\0\x04"s;
