@@ -192,6 +192,28 @@ struct Day {
   MonotonicTime end;
 };
 
+/// A time in which the shard of these logs had no leader.
+struct Outage {
+  std::set<LogId> logs;
+  MonotonicTime from;
+  MonotonicTime to;
+};
+
+/// Something that a process did to a log.
+struct LogAction {
+  Place place = 0;
+  std::string process;
+  LogId log;
+};
+
+/// A scan of a log's index that the store delayed between two pages.
+struct TornScan {
+  std::string process;
+  LogId log;
+  MonotonicTime from;
+  MonotonicTime to;
+};
+
 /// All that is known about a run when it is judged.
 struct Evidence {
   /// Of real processes: nobody wrote down what the stores did, so `store`, `puts` and what follows from them are empty,
@@ -205,6 +227,11 @@ struct Evidence {
   std::vector<PutEvent> puts;
   std::vector<Deletion> deletions;
   std::vector<LatePut> late_puts;
+  std::vector<Outage> outages;
+  std::map<AppendNumber, std::int64_t> sequences;  ///< of the appends of idempotent producers
+  std::vector<LogAction> closes_under_puts;        ///< a session was closed with an index put in flight under it
+  std::vector<LogAction> install_writes;           ///< C3 or C4 passed its last check
+  std::vector<TornScan> torn_scans;                ///< only in runs whose metadata store has no other delays
   // Where something is compacted.
   std::vector<CompactedEvent> compacted;
   std::vector<CompactionPass> passes;

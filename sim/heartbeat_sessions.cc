@@ -39,14 +39,19 @@ Task<void> HeartbeatServer::Watch() {
 
 class HeartbeatMetadataStore::Session final : public MetadataSession {
  public:
-  Session(Runtime& runtime, std::shared_ptr<MetadataSession> inner, Duration timeout)
-      : runtime_(runtime), inner_(std::move(inner)), timeout_(timeout), sent_(runtime.clock.Boot()) {}
+  Session(HeartbeatMetadataStore& store, std::shared_ptr<MetadataSession> inner, Duration timeout)
+      : store_(store), runtime_(store.runtime_), inner_(std::move(inner)), timeout_(timeout), sent_(runtime_.clock.Boot()) {}
 
   const std::string& id() const override { return inner_->id(); }
   bool ProvablyAlive() const override {
     return !over_ && inner_->ProvablyAlive() && runtime_.clock.Boot() - sent_ < timeout_ * 2 / 3;
   }
   Task<Status> Close(OpContext context) override {
+    for (const std::multimap<std::string, Partition>& call : store_.puts_in_flight_) {
+      for (const auto& [session, partition] : call) {
+        if (session == id() && ProvablyAlive() && store_.on_early_close_) store_.on_early_close_(partition);
+      }
+    }
     over_ = true;
     co_return co_await inner_->Close(std::move(context));
   }
@@ -61,6 +66,7 @@ class HeartbeatMetadataStore::Session final : public MetadataSession {
   }
 
  private:
+  HeartbeatMetadataStore& store_;
   Runtime& runtime_;
   const std::shared_ptr<MetadataSession> inner_;
   const Duration timeout_;
@@ -68,15 +74,39 @@ class HeartbeatMetadataStore::Session final : public MetadataSession {
   bool over_ = false;
 };
 
-HeartbeatMetadataStore::HeartbeatMetadataStore(Runtime& runtime, MetadataStore& inner, HeartbeatServer& server)
-    : ForwardingMetadataStore(inner), runtime_(runtime), server_(server), gate_(runtime) {}
+HeartbeatMetadataStore::HeartbeatMetadataStore(Runtime& runtime, MetadataStore& inner, HeartbeatServer& server,
+                                               std::function<void(const Partition&)> on_early_close)
+    : ForwardingMetadataStore(inner),
+      runtime_(runtime),
+      server_(server),
+      on_early_close_(std::move(on_early_close)),
+      gate_(runtime) {}
+
+Task<Result<WriteAnswer>> HeartbeatMetadataStore::CreateEphemeral(OpContext context, Partition partition,
+                                                                  std::string key, Buffer value,
+                                                                  std::shared_ptr<MetadataSession> session) {
+  if (session) shards_[session->id()].emplace(ShardIdOf(partition), partition);
+  return inner().CreateEphemeral(std::move(context), std::move(partition), std::move(key), std::move(value),
+                                 std::move(session));
+}
+
+Task<std::vector<Result<SequencedPutAnswer>>> HeartbeatMetadataStore::SequencedPut(
+    OpContext context, std::vector<SequencedPutRequest> requests) {
+  const auto call = puts_in_flight_.emplace(puts_in_flight_.end());
+  for (const SequencedPutRequest& request : requests) {
+    if (request.guard.session) call->emplace(request.guard.session->id(), request.partition);
+  }
+  std::vector<Result<SequencedPutAnswer>> answers = co_await inner().SequencedPut(std::move(context), std::move(requests));
+  puts_in_flight_.erase(call);
+  co_return answers;
+}
 
 Task<Result<std::shared_ptr<MetadataSession>>> HeartbeatMetadataStore::OpenSession(OpContext context,
                                                                                    Duration timeout) {
   const BootTime sent = runtime_.clock.Boot();
   LS_CO_ASSIGN(std::shared_ptr<MetadataSession> opened, co_await inner().OpenSession(std::move(context), timeout));
   (void)server_.Heard(opened->id(), timeout);
-  const auto session = std::make_shared<Session>(runtime_, std::move(opened), timeout);
+  const auto session = std::make_shared<Session>(*this, std::move(opened), timeout);
   session->Answered(sent);
   gate_.Spawn(Beat(session));
   std::shared_ptr<MetadataSession> wrapped = session;
@@ -89,8 +119,11 @@ Task<void> HeartbeatMetadataStore::Beat(std::shared_ptr<Session> session) {
     if (!slept.ok() || session->over()) co_return;
     const BootTime sent = runtime_.clock.Boot();
     const OpContext soon = OpContext().WithDeadline(runtime_.Now() + session->timeout() / 3);
-    const Result<ReadAnswer> answer =
-        co_await inner().Get(soon, Partition::Named("heartbeat"), "/heartbeat/" + session->id());
+    const std::string key = "/heartbeat/" + session->id();
+    std::vector<ReadRequest> beats;
+    for (const auto& [shard, partition] : shards_[session->id()]) beats.push_back(ReadRequest{partition, key});
+    if (beats.empty()) beats.push_back(ReadRequest{Partition::Named("heartbeat"), key});
+    const Result<std::vector<ReadAnswer>> answer = co_await inner().Read(soon, std::move(beats));
     if (!answer.ok()) continue;
     if (!server_.Heard(session->id(), session->timeout())) {
       session->Ended();

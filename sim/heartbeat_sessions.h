@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -33,12 +35,18 @@ class HeartbeatServer {
   Gate gate_;
 };
 
-/// Sessions as a remote store has them: kept by heartbeats, which travel like every other call; provably alive while
+/// Sessions as a remote store has them: kept by heartbeats to each shard on which they have records; provably alive while
 /// the last answered one was sent less than two thirds of the time-out ago, by boottime. Writes are not guarded.
 class HeartbeatMetadataStore final : public ForwardingMetadataStore {
  public:
   /// `inner`, through which the heartbeats go, and `server` outlive this.
-  HeartbeatMetadataStore(Runtime& runtime, MetadataStore& inner, HeartbeatServer& server);
+  /// `on_early_close` gets the partition of each index put that is in flight when its live session is closed.
+  HeartbeatMetadataStore(Runtime& runtime, MetadataStore& inner, HeartbeatServer& server,
+                         std::function<void(const Partition&)> on_early_close = nullptr);
+  Task<Result<WriteAnswer>> CreateEphemeral(OpContext context, Partition partition, std::string key, Buffer value,
+                                            std::shared_ptr<MetadataSession> session) override;
+  Task<std::vector<Result<SequencedPutAnswer>>> SequencedPut(OpContext context,
+                                                             std::vector<SequencedPutRequest> requests) override;
   Task<Result<std::shared_ptr<MetadataSession>>> OpenSession(OpContext context, Duration timeout) override;
   MetadataCapabilities capabilities() const override;
 
@@ -48,6 +56,9 @@ class HeartbeatMetadataStore final : public ForwardingMetadataStore {
 
   Runtime& runtime_;
   HeartbeatServer& server_;
+  const std::function<void(const Partition&)> on_early_close_;
+  std::map<std::string, std::map<ShardId, Partition>> shards_;         ///< where each session has created records
+  std::list<std::multimap<std::string, Partition>> puts_in_flight_;  ///< for each call, by session
   Gate gate_;
 };
 

@@ -258,7 +258,8 @@ Plan MakePlan(const Scenario& scenario, Random& random, unsigned troubles) {
   // Last, so that what compacts nothing is as it was.
   if (plan.collects) FitCollection(plan);
   if (plan.compactors > 0 || plan.collects) SwarmCompaction(plan, random, troubles);
-  plan.retries = OneIn(random, 2);
+  plan.retries = OneIn(random, 2) || plan.retries;
+  if (plan.barrier_percent == 0 && OneIn(random, 3)) plan.barrier_percent = OneIn(random, 2) ? 20 : 100;
   return plan;
 }
 

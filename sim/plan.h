@@ -101,6 +101,10 @@ struct Plan {
   std::int64_t max_payload = 200;
   int max_records = 3;
   int shards = 4;
+  bool shard_outages = false;   ///< one metadata shard after another fails
+  bool sequencers = false;      ///< each process has a sequencer for each log
+  bool watch_installs = false;  ///< requires that nothing but compactors changes or deletes index records
+  int barrier_percent = 0;      ///< of the barriers succeed
   /// true: as LMDB, a session ends with its process and writes hold it. false: as Oxia, a session ends when it was
   /// silent for too long, and a put that is on its way is not stopped by that.
   bool guarded = true;

@@ -85,8 +85,28 @@ class Process::WatchedCompacted final : public ForwardingObjectStore {
 /// Tells of every lease record that is asked for, and how batches end.
 class Process::WatchedMetadata final : public ForwardingMetadataStore {
  public:
-  WatchedMetadata(MetadataStore& inner, std::string process, Observer& observer)
-      : ForwardingMetadataStore(inner), process_(std::move(process)), observer_(observer) {}
+  WatchedMetadata(Runtime& far, MetadataStore& inner, std::string process, Observer& observer)
+      : ForwardingMetadataStore(inner), far_(far), process_(std::move(process)), observer_(observer) {}
+  Task<Result<WriteAnswer>> CompareAndSet(OpContext context, Partition partition, std::string key, Buffer value,
+                                          std::int64_t version, WriteGuard guard) override {
+    WatchIndexUpdate(key, guard);
+    return inner().CompareAndSet(std::move(context), std::move(partition), std::move(key), std::move(value), version,
+                                 std::move(guard));
+  }
+  Task<Status> DeleteRange(OpContext context, Partition partition, std::string from, std::string to,
+                           WriteGuard guard) override {
+    WatchIndexUpdate(from, guard);
+    return inner().DeleteRange(std::move(context), std::move(partition), std::move(from), std::move(to),
+                               std::move(guard));
+  }
+  Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) override {
+    const MonotonicTime began = far_.Now();
+    Result<ScanPage> page = co_await inner().Scan(std::move(context), range, std::move(cursor), limit);
+    if (far_.Now() == began) co_return page;
+    const Result<IndexKey> from = IndexKey::Decode(range.from);
+    if (from.ok()) observer_.OnSlowScan(process_, from->log, far_.Now() - began);
+    co_return page;
+  }
   Task<Result<WriteAnswer>> CreateEphemeral(OpContext context, Partition partition, std::string key, Buffer value,
                                             std::shared_ptr<MetadataSession> session) override {
     observer_.OnLease(process_, key);
@@ -110,6 +130,17 @@ class Process::WatchedMetadata final : public ForwardingMetadataStore {
   }
 
  private:
+  void WatchIndexUpdate(const std::string& key, WriteGuard& guard) {
+    const Result<IndexKey> index = IndexKey::Decode(key);
+    if (!index.ok()) return;
+    guard.admit = [this, log = index->log, admit = std::move(guard.admit)] {
+      Status admitted = admit ? admit() : OkStatus();
+      if (admitted.ok()) observer_.OnIndexUpdate(process_, log);
+      return admitted;
+    };
+  }
+
+  Runtime& far_;
   const std::string process_;
   Observer& observer_;
 };
@@ -135,12 +166,21 @@ Process::Process(SimScheduler& scheduler, Far& far, const Plan& plan, std::strin
     far_meta = &far.unguarded;
   }
   faulty_meta_ = std::make_unique<FaultMetadataStore>(runtime, *near, meta_faults_, far.runtime, *far_meta);
+  Random& barriers = scheduler.Stream("barriers of " + title_);
+  faulty_meta_->AllowBarriers([&barriers, &plan] { return static_cast<int>(barriers.Below(100)) < plan.barrier_percent; });
   MetadataStore* leased = faulty_meta_.get();
+  if (plan.shard_outages) {
+    outage_meta_ = std::make_unique<OutageMetadataStore>(*leased, far.outage);
+    leased = outage_meta_.get();
+  }
   if (!plan.guarded) {
-    heartbeats_ = std::make_unique<HeartbeatMetadataStore>(runtime, *faulty_meta_, far.heartbeats);
+    const auto on_early_close = [this, &observer](const Partition& partition) {
+      observer.OnCloseUnderPut(title_, LogId(std::stoll(partition.name())));
+    };
+    heartbeats_ = std::make_unique<HeartbeatMetadataStore>(runtime, *leased, far.heartbeats, on_early_close);
     leased = heartbeats_.get();
   }
-  watched_meta_ = std::make_unique<WatchedMetadata>(*leased, title_, observer);
+  watched_meta_ = std::make_unique<WatchedMetadata>(far.runtime, *leased, title_, observer);
   engine_meta_ = watched_meta_.get();
   if (plan.retries) {
     retried_meta_ = std::make_unique<RetryMetadataStore>(runtime, *watched_meta_, plan.metadata_retries);
@@ -255,7 +295,7 @@ void Process::Trouble(Random& random) {
 }
 
 void Process::CutOff(bool objects, bool metadata) {
-  const Duration late = std::chrono::seconds(30);
+  const Duration late = plan_.sequencers ? plan_.metadata.max_late : std::chrono::seconds(30);
   if (metadata) {
     const MetadataFault fault = plan_.guarded ? MetadataFault::FailUnavailable() : MetadataFault::ApplyLate(late);
     for (const MetadataOp op : kMetadataOps) meta_faults_.Always(op, "", fault);

@@ -29,6 +29,7 @@
 #include "sim/heartbeat_sessions.h"
 #include "sim/near_metadata_store.h"
 #include "sim/plan.h"
+#include "sim/shard_outage.h"
 
 namespace lakestream::sim {
 
@@ -45,6 +46,7 @@ struct Far {
   MemoryObjectStore compacted;
   HeartbeatServer heartbeats;
   WriteLock lock;
+  ShardOutage outage;
 };
 
 /// One life of a simulated process: the real engine over its own view of the stores.
@@ -63,6 +65,11 @@ class Process {
     virtual void OnDamage() = 0;
     /// An upload to the compacted store begins.
     virtual void OnUpload(const std::string& process, const std::string& object) = 0;
+    virtual void OnCloseUnderPut(const std::string& process, LogId log) = 0;
+    /// A write or deletion of index records has passed its last check.
+    virtual void OnIndexUpdate(const std::string& process, LogId log) = 0;
+    /// A page of the log's index has taken this long.
+    virtual void OnSlowScan(const std::string& process, LogId log, Duration time) = 0;
     /// A pass of a collector makes its record.
     virtual void OnCollection(const std::string& process, const std::string& key) = 0;
   };
@@ -148,6 +155,7 @@ class Process {
   std::unique_ptr<NearMetadataStore> near_meta_;
   std::unique_ptr<UnguardedMetadataStore> unguarded_;
   std::unique_ptr<FaultMetadataStore> faulty_meta_;
+  std::unique_ptr<OutageMetadataStore> outage_meta_;
   std::unique_ptr<HeartbeatMetadataStore> heartbeats_;
   std::unique_ptr<MetadataStore> watched_meta_;
   std::unique_ptr<RetryMetadataStore> retried_meta_;  ///< null where the plan repeats nothing

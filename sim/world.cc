@@ -15,6 +15,7 @@
 #include "sim/collection_clients.h"
 #include "sim/compaction_clients.h"
 #include "sim/final_record.h"
+#include "sim/sequencer_clients.h"
 #include "sim/troubles.h"
 
 namespace lakestream::sim {
@@ -43,7 +44,7 @@ World::World(SimScheduler& scheduler, const Plan& plan)
   const MetadataFaultRates& meta = plan.metadata;
   evidence_.fence_seen_within = 8 * (plan.writer.fence_poll + 2 * meta.max_delay);
   evidence_.isolation_seen_within = evidence_.fence_seen_within + plan.writer.put_deadline;
-  evidence_.tail_wakes_within = seconds(1) + (meta.delay + meta.tear_scan > 0 ? 4 * meta.max_delay : Duration(0)) +
+  evidence_.tail_wakes_within = seconds(1) + (meta.delay > 0 ? 4 * meta.max_delay : Duration(0)) +
                                 (plan.objects.delay > 0 ? 4 * plan.objects.max_delay : Duration(0)) +
                                 (meta.watch_late + meta.watch_missed > 0 ? 2 * plan.reader.tail_poll : Duration(0));
   // The catalog's ids begin at 1.
@@ -117,6 +118,19 @@ void World::OnLatePut(const std::string& process, const std::string& object, con
 
 void World::OnBatch(std::size_t done, std::size_t failed) {
   if (done > 0 && failed > 0) ++evidence_.met.mixed_batches;
+}
+
+void World::OnCloseUnderPut(const std::string& process, LogId log) {
+  evidence_.closes_under_puts.push_back(LogAction{NextPlace(), process, log});
+}
+
+void World::OnIndexUpdate(const std::string& process, LogId log) {
+  if (plan_.watch_installs) evidence_.install_writes.push_back(LogAction{NextPlace(), process, log});
+}
+
+void World::OnSlowScan(const std::string& process, LogId log, Duration time) {
+  if (plan_.metadata.tear_scan == 0 || plan_.metadata.delay > 0) return;
+  evidence_.torn_scans.push_back(TornScan{process, log, scheduler_.Now() - time, scheduler_.Now()});
 }
 
 void World::OnPage(const std::string& process, const KeyRange& range, const std::string& cursor, Place last) {
@@ -299,6 +313,9 @@ void World::StartClients(Process& process) {
   if (plan_.collects) start(RunCollector(*this, process, client++));
   for (int i = 0; i < plan_.retainers; ++i) start(RunRetainer(*this, process, client++));
   for (int i = 0; i < plan_.holders; ++i) start(RunHolder(*this, process, client++));
+  for (const LogId log : logs_) {
+    if (plan_.sequencers) start(RunSequencer(*this, process, client++, log));
+  }
 }
 
 void World::Run() {
@@ -308,6 +325,7 @@ void World::Run() {
   for (int i = 0; i < plan_.deleted_logs; ++i) gate_.Spawn(DeleteLog(*this, logs_[static_cast<std::size_t>(i)]));
   for (int i = 0; i < plan_.isolated_logs; ++i) gate_.Spawn(IsolateLog(*this, logs_[static_cast<std::size_t>(i)]));
   if (plan_.stuck_log) gate_.Spawn(IsolateStuckLog(*this));
+  if (plan_.shard_outages) gate_.Spawn(RunShardOutages(*this));
   if (plan_.stranger) gate_.Spawn(RunStranger(*this));
   if (plan_.lost_registrations) gate_.Spawn(LoseRegistrations(*this));
   TroubledPhase();

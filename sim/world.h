@@ -84,6 +84,9 @@ class World : private Process::Observer {
   void OnDamage() override { ++evidence_.met.flipped_headers; }
   void OnUpload(const std::string& process, const std::string& object) override;
   void OnCollection(const std::string& process, const std::string& key) override { collections_[process] = key; }
+  void OnCloseUnderPut(const std::string& process, LogId log) override;
+  void OnIndexUpdate(const std::string& process, LogId log) override;
+  void OnSlowScan(const std::string& process, LogId log, Duration time) override;
   void OnPage(const std::string& process, const KeyRange& range, const std::string& cursor, Place last) override;
   Place LastChange() const override { return evidence_.store.empty() ? 0 : evidence_.store.back().place; }
   void OnLockWait(const std::string&) override { ++evidence_.met.lock_waits; }

@@ -109,6 +109,13 @@ enum class Rule : std::uint8_t {
   kMarkerHidesWithinARange,
   kMissingFileIsLookedUpAgain,
   kRowHoldsItsOffset,
+  // Shards and owners.
+  kAbsenceNeedsABarrier,
+  kSlowLogsAreBlocked,
+  kPutsGoByShard,
+  kOwnerIsChecked,
+  kTakeoverWaits,
+  kSessionIsDrained,
   // Retention.
   kRetentionKeepsTheBytes,
   kRetentionGoesByTheStoresClock,

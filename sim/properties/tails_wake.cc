@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "sim/properties/property.h"
 
 namespace lakestream::sim::tails_wake {
@@ -24,6 +26,16 @@ Earliest CollectAppends(const Evidence& evidence) {
   return appends;
 }
 
+/// A torn scan returns its page late, and a tail can meet several in a row. That time is the store's, not the tail's.
+Duration TornTime(const Evidence& evidence, const Operation& tail, MonotonicTime from) {
+  Duration torn{};
+  for (const TornScan& scan : evidence.torn_scans) {
+    if (scan.process != tail.process || scan.log != tail.log || scan.from < tail.at) continue;
+    torn += std::max(Duration(0), std::min(scan.to, tail.ended_at) - std::max(scan.from, from));
+  }
+  return torn;
+}
+
 Contradiction Check(const Evidence& evidence) {
   const Earliest appends = CollectAppends(evidence);
   for (const Operation& tail : evidence.operations) {
@@ -35,6 +47,7 @@ Contradiction Check(const Evidence& evidence) {
     if (wanted == of_log->second.end()) continue;
     const Operation& append = *wanted->second;
     if (append.ended_at + evidence.tail_wakes_within >= tail.ended_at) continue;
+    if (append.ended_at + evidence.tail_wakes_within + TornTime(evidence, tail, append.ended_at) >= tail.ended_at) continue;
     return fmt::format("{} waited {} longer, and did not see {}", ToString(tail),
                        FormatDuration(tail.ended_at - append.ended_at), ToString(append));
   }

@@ -268,9 +268,10 @@ struct LeaseKeeper::Parts {
       const Status slept = co_await kReleaseBackoff.Sleep(runtime, until_stopped, retry);
       if (!slept.ok()) co_return;
     }
-    for (int retry = 0;; ++retry) {
+    // The leases of a lost session are no longer tracked, so it is left to expire.
+    for (int retry = 0; ending->ProvablyAlive(); ++retry) {
       const Status closed = co_await Close(until_stopped, ending);
-      if (closed.ok() || !ending->ProvablyAlive()) co_return;
+      if (closed.ok()) co_return;
       const Status slept = co_await kReleaseBackoff.Sleep(runtime, until_stopped, retry);
       if (!slept.ok()) co_return;
     }

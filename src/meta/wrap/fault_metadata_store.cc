@@ -48,6 +48,21 @@ Status FaultMetadataStore::Call::Lost() const {
   return lost.With("op", MetadataOpName(op)).With("key", keys.empty() ? std::string() : keys.front());
 }
 
+void FaultMetadataStore::Call::ShareAdmit(WriteGuard& guard) {
+  if (!guard.admit) return;
+  struct Once {
+    std::once_flag asked;
+    std::function<Status()> check;
+    Status result;
+  };
+  const auto once = std::make_shared<Once>();
+  once->check = std::move(guard.admit);
+  admit = guard.admit = [once] {
+    std::call_once(once->asked, [&once] { once->result = std::exchange(once->check, nullptr)(); });
+    return once->result;
+  };
+}
+
 FaultMetadataStore::FaultMetadataStore(Runtime& runtime, MetadataStore& inner, MetadataFaultPlan& plan)
     : FaultMetadataStore(runtime, inner, plan, runtime, inner) {}
 FaultMetadataStore::FaultMetadataStore(Runtime& runtime, MetadataStore& inner, MetadataFaultPlan& plan,
@@ -164,6 +179,7 @@ Task<R> FaultMetadataStore::RunApart(OpContext context, Call call, MetadataFault
     CountUnstoppable(1);
     started = gate_.Spawn(Held<R>(fault.hold_, apart, call, std::move(inner), answer));
   } else {
+    if (const Status admitted = call.admit ? call.admit() : OkStatus(); !admitted.ok()) co_return Failure<R>(call, admitted);
     const bool endless = context.deadline == MonotonicTime::max() && !context.cancel.stop_possible();
     const MonotonicTime now = runtime_.Now();
     if (context.deadline == MonotonicTime::max()) context.deadline = now;
@@ -179,6 +195,7 @@ Task<R> FaultMetadataStore::RunApart(OpContext context, Call call, MetadataFault
   LS_INVARIANT(started, "no call is held or late once the store was stopped");
   const Status waited = co_await answer.Ready(std::move(context));
   if (waited.ok()) co_return std::move(answer.value());
+  if (call.admit) (void)call.admit();
   co_return Failure<R>(call, ChangesStore(call.op) ? call.Lost() : waited);
 }
 
@@ -230,6 +247,7 @@ Task<Result<std::vector<ReadAnswer>>> FaultMetadataStore::Read(OpContext context
 Task<Result<WriteAnswer>> FaultMetadataStore::Put(OpContext context, Partition partition, std::string key,
                                                   Buffer value, WriteGuard guard) {
   Call call{MetadataOp::kPut, {key}};
+  call.ShareAdmit(guard);
   return Run<Result<WriteAnswer>>(std::move(context), std::move(call),
                                   [partition, key, value, guard](MetadataStore& store, OpContext c) {
                                     return store.Put(std::move(c), partition, key, value, guard);
@@ -239,6 +257,7 @@ Task<Result<WriteAnswer>> FaultMetadataStore::Put(OpContext context, Partition p
 Task<Result<WriteAnswer>> FaultMetadataStore::CreateIfAbsent(OpContext context, Partition partition, std::string key,
                                                              Buffer value, WriteGuard guard) {
   Call call{MetadataOp::kCreateIfAbsent, {key}};
+  call.ShareAdmit(guard);
   return Run<Result<WriteAnswer>>(std::move(context), std::move(call),
                                   [partition, key, value, guard](MetadataStore& store, OpContext c) {
                                     return store.CreateIfAbsent(std::move(c), partition, key, value, guard);
@@ -258,6 +277,7 @@ Task<Result<WriteAnswer>> FaultMetadataStore::CreateEphemeral(OpContext context,
 Task<Result<WriteAnswer>> FaultMetadataStore::CompareAndSet(OpContext context, Partition partition, std::string key,
                                                             Buffer value, std::int64_t version, WriteGuard guard) {
   Call call{MetadataOp::kCompareAndSet, {key}};
+  call.ShareAdmit(guard);
   return Run<Result<WriteAnswer>>(
       std::move(context), std::move(call), [partition, key, value, version, guard](MetadataStore& store, OpContext c) {
         return store.CompareAndSet(std::move(c), partition, key, value, version, guard);
@@ -266,6 +286,7 @@ Task<Result<WriteAnswer>> FaultMetadataStore::CompareAndSet(OpContext context, P
 
 Task<Status> FaultMetadataStore::Delete(OpContext context, Partition partition, std::string key, WriteGuard guard) {
   Call call{MetadataOp::kDelete, {key}};
+  call.ShareAdmit(guard);
   return Run<Status>(std::move(context), std::move(call), [partition, key, guard](MetadataStore& store, OpContext c) {
     return store.Delete(std::move(c), partition, key, guard);
   });
@@ -274,6 +295,7 @@ Task<Status> FaultMetadataStore::Delete(OpContext context, Partition partition, 
 Task<Status> FaultMetadataStore::DeleteRange(OpContext context, Partition partition, std::string from, std::string to,
                                              WriteGuard guard) {
   Call call{MetadataOp::kDeleteRange, {from}};
+  call.ShareAdmit(guard);
   return Run<Status>(std::move(context), std::move(call), [partition, from, to, guard](MetadataStore& store, OpContext c) {
     return store.DeleteRange(std::move(c), partition, from, to, guard);
   });

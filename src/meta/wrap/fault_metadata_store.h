@@ -68,7 +68,10 @@ class FaultMetadataStore final : public ForwardingMetadataStore {
   struct Call {
     MetadataOp op;
     std::vector<std::string> keys;
+    std::function<Status()> admit = nullptr;
     Status Lost() const;
+    /// Lets `admit` run the guard's check early, for a call that outlives its caller. The check runs once.
+    void ShareAdmit(WriteGuard& guard);
   };
   /// Sends the call to the store that is given.
   template <class R>

@@ -1,0 +1,46 @@
+#include "sim/mutants/mutant.h"
+
+namespace lakestream::sim::mutants::shard_failures {
+namespace {
+
+const MutantRegistration kRegistered[] = {
+    MutantRegistration({"absent_without_barrier",
+                        "an in-doubt put is sent again when its record is not found",
+                        Rule::kAbsenceNeedsABarrier,
+                        "pauses",
+                        {"no_phantom"},
+                        100}),
+    MutantRegistration({"slow_logs_flushed",
+                        "a log with a slow lease or put keeps taking memory",
+                        Rule::kSlowLogsAreBlocked,
+                        "shard_outages",
+                        {"outages_are_confined"},
+                        20}),
+    MutantRegistration({"shards_share_a_call",
+                        "index puts to all shards travel in one call",
+                        Rule::kPutsGoByShard,
+                        "shard_outages",
+                        {"outages_are_confined"},
+                        20}),
+    MutantRegistration({"owner_not_checked",
+                        "a deposed owner's index puts are sent",
+                        Rule::kOwnerIsChecked,
+                        "sequencers",
+                        {"sequences_are_exact"},
+                        100}),
+    MutantRegistration({"takeover_at_once",
+                        "a new owner does not wait for its predecessor's puts",
+                        Rule::kTakeoverWaits,
+                        "sequencers",
+                        {"sequences_are_exact"},
+                        100}),
+    MutantRegistration({"session_closed_undrained",
+                        "a session gives way to a fence under other logs' puts",
+                        Rule::kSessionIsDrained,
+                        "fence_races",
+                        {"sessions_outlive_puts"},
+                        100}),
+};
+
+}  // namespace
+}  // namespace lakestream::sim::mutants::shard_failures

@@ -1,0 +1,72 @@
+#include "sim/plan.h"
+
+namespace lakestream::sim::scenarios::shard_failures {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+/// No other faults, so that every delay is the outage's. The memory holds about 25 appends.
+void FillOutages(Plan& plan, Random& random) {
+  plan.guarded = false;
+  plan.nasty = false;
+  plan.shard_outages = true;
+  plan.barrier_percent = 100;
+  plan.logs = 12;
+  plan.readers = plan.tailers = 0;
+  plan.window = 1000;
+  plan.operations = 900;
+  plan.pause = milliseconds(800);
+  plan.writer.max_queued_bytes = 22'000;
+  if (random.Below(2) == 0) plan.writer.lease_idle = seconds(1);
+}
+
+void FillSequencers(Plan& plan, Random& random) {
+  plan.guarded = random.Below(2) == 0;
+  plan.sequencers = true;
+  plan.processes = 3;
+  plan.logs = 2;
+  plan.appenders = static_cast<int>(random.Below(2));
+  plan.readers = plan.tailers = 0;
+  plan.window = 5;
+  plan.operations = plan.appenders > 0 ? 1500 : 500;
+  plan.pause = milliseconds(600);
+  plan.chaos = ChaosRates{1, 0.5, 0.2, 0, 0.5, 2, 0.2, 0};
+  plan.objects.fail = 300;
+  plan.objects.delay = 1500;
+  plan.objects.max_delay = seconds(10);
+  plan.metadata.fail = plan.metadata.lose_answer = 200;
+  plan.metadata.apply_late = plan.metadata.delay = 500;
+  // What LogWriter::takeover_delay assumes of a store without guards.
+  plan.metadata.max_late = milliseconds(900);
+}
+
+/// Failed writes are retried with long backoffs, during which the compactor's session ends and another takes over.
+void FillTakeovers(Plan& plan, Random& random) {
+  DrawCompaction(plan, random);
+  plan.guarded = false;
+  plan.nasty = false;
+  plan.retries = true;
+  plan.watch_installs = true;
+  plan.processes = 3;
+  plan.logs = 2;
+  plan.compactors = 1;
+  plan.readers = plan.tailers = 0;
+  plan.pause = seconds(2);
+  plan.compaction_pause = milliseconds(300);
+  plan.writer.settle_time = milliseconds(200);
+  plan.compactor.retry_first = milliseconds(50);
+  plan.compactor.retry_most = milliseconds(200);
+  plan.metadata_retries.first_wait = plan.metadata_retries.max_wait = seconds(4);
+  plan.chaos.sessions = 6;
+  plan.metadata.fail = 600;
+}
+
+const ScenarioRegistration kRegistered[] = {
+    ScenarioRegistration({"shard_outages", "one metadata shard after another loses its leader", FillOutages}),
+    ScenarioRegistration({"sequencers", "idempotent producers retry while their logs change owners", FillSequencers}),
+    ScenarioRegistration({"install_takeovers", "compactors are deposed between retries of C3 and C4", FillTakeovers}),
+};
+
+}  // namespace
+}  // namespace lakestream::sim::scenarios::shard_failures
