@@ -1,0 +1,16 @@
+find_package(OpenSSL 1.1.1 REQUIRED COMPONENTS Crypto)
+find_path(RE2_INCLUDE_DIR re2/re2.h REQUIRED)
+find_library(RE2_LIBRARY re2 REQUIRED)
+
+# The state machines and their stored form, which the command also reads without a gateway.
+lakestream_library(server_group_state
+  SOURCES classic_group.cc consumer_protocol.cc offset_table.cc group.cc assignors.cc consumer_group.cc migration.cc
+    group_records.cc group_store.cc
+  DEPS base kafka_protocol meta runtime
+  PRIVATE_DEPS codec codec_compression OpenSSL::Crypto)
+
+lakestream_library(server_groups
+  SOURCES group_slot.cc coordinator.cc cached_topics.cc groups_service.cc member_apis.cc offset_apis.cc admin_apis.cc
+  DEPS server_cluster server_core server_group_state server_topics)
+target_include_directories(lakestream_server_groups SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
+target_link_libraries(lakestream_server_groups PRIVATE ${RE2_LIBRARY})

@@ -1,0 +1,175 @@
+#include "server/groups/coordinator.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "runtime/backoff.h"
+#include "server/cluster/membership.h"
+
+namespace lakestream::server::groups {
+namespace {
+
+constexpr Duration kReviewInterval = std::chrono::seconds(1);
+constexpr Duration kTakeoverWait = std::chrono::seconds(2);
+constexpr Duration kClaimDoubt = std::chrono::minutes(1);
+constexpr Backoff kClaimBackoff{std::chrono::milliseconds(20), std::chrono::milliseconds(250)};
+
+void Notify(std::shared_ptr<Event>& event) {
+  if (event) std::exchange(event, nullptr)->Set();
+}
+
+}  // namespace
+
+Coordinator::Coordinator(GatewayContext& gateway, TopicCache& topics, const GroupConfig& config)
+    : gateway_(gateway),
+      shared_{gateway.runtime, topics, GroupStore(gateway.runtime, gateway.metadata), config},
+      gate_(gateway.runtime) {
+  gateway.membership.OnChange([this] { ReviewAll(); });
+}
+
+void Coordinator::Start() { gate_.Spawn(Supervise()); }
+
+Task<void> Coordinator::Close() {
+  closing_.request_stop();
+  ReviewAll();
+  co_await gate_.Close();
+}
+
+// Nothing reports that a session was lost.
+Task<void> Coordinator::Supervise() {
+  const OpContext context = OpContext().WithCancel(closing_.get_token());
+  while (!closing_.stop_requested()) {
+    ReviewAll();
+    (void)co_await SleepFor(gateway_.runtime, context, kReviewInterval);
+  }
+}
+
+void Coordinator::ReviewAll() {
+  const std::lock_guard lock(mutex_);
+  for (int index = 0; index < kSlots; ++index) {
+    SlotState& state = StateOf(index);
+    if (!state.in_transition && gateway_.runtime.Now() < state.claim_in_doubt_until) state.may_hold_claim = true;
+    Review(index);
+  }
+}
+
+bool Coordinator::Settled(const SlotState& state) {
+  return state.wanted ? state.serving && state.serving->alive() : !state.serving && !state.may_hold_claim;
+}
+
+void Coordinator::Review(int index) {
+  SlotState& state = StateOf(index);
+  const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
+  state.wanted = !closing_.stop_requested() && view->IsSelf(view->CoordinatorOf(index));
+  if (!state.wanted) Notify(state.changed);
+  if (!state.in_transition && !Settled(state)) state.in_transition = gate_.Spawn(Transition(index));
+}
+
+Task<void> Coordinator::Transition(int index) {
+  SlotState& state = StateOf(index);
+  for (int failures = 0;;) {
+    std::shared_ptr<GroupSlot> old;
+    bool acquire = false;
+    {
+      const std::lock_guard lock(mutex_);
+      if (Settled(state)) {
+        state.in_transition = false;
+        co_return;
+      }
+      old = std::exchange(state.serving, nullptr);
+      acquire = state.wanted;
+    }
+    if (old) {
+      // The claim is released only after the last write has been acknowledged.
+      co_await old->Close();
+      continue;
+    }
+    const Status status = co_await Reclaim(index, acquire);
+    if (status.ok()) continue;
+    // The end of the session removes the claim in any case.
+    if (closing_.stop_requested()) co_return;
+    if (status.code() != StatusCode::kAlreadyExists && failures % 100 == 10) {
+      LogMessage(LogLevel::kWarning, "cannot claim or release consumer groups", status.With("slot", index));
+    }
+    (void)co_await kClaimBackoff.Sleep(gateway_.runtime, OpContext(), failures++);
+  }
+}
+
+Task<Status> Coordinator::Reclaim(int index, bool acquire) {
+  SlotState& state = StateOf(index);
+  MetadataStore& metadata = gateway_.metadata;
+  const OpContext context = OpContext().WithDeadline(gateway_.runtime.Now() + kStoreTimeout);
+  const Partition partition = SlotPartition(index);
+  const std::string key = ClaimKey(index);
+  // A claim of an earlier session counts as another gateway's: it ends with that session.
+  LS_CO_ASSIGN(const std::shared_ptr<MetadataSession> session,
+               co_await gateway_.membership.Session(context, partition));
+  LS_CO_ASSIGN(const ReadAnswer claim, co_await metadata.Get(context, partition, key));
+  const bool ours = claim && claim->session == session->id();
+  if (ours) {
+    // Never reused, since an earlier attempt to delete it may still take effect.
+    WriteGuard guard;
+    guard.delete_version = claim->version;
+    LS_CO_TRY(co_await metadata.Delete(context, partition, key, guard));
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    state.may_hold_claim = false;
+  }
+  if (!acquire) co_return OkStatus();
+  if (claim && !ours) co_return AlreadyExists("another gateway coordinates these groups");
+
+  Buffer value("{\"version\":1,\"node_id\":" + std::to_string(gateway_.membership.view()->self_id) + "}");
+  const Result<WriteAnswer> created =
+      co_await metadata.CreateEphemeral(context, partition, key, std::move(value), session);
+  const std::lock_guard lock(mutex_);
+  state.may_hold_claim = true;
+  if (created.status().code() == StatusCode::kIndeterminate) {
+    state.claim_in_doubt_until = gateway_.runtime.Now() + kClaimDoubt;
+  }
+  LS_CO_TRY(created.status());
+  state.serving = std::make_shared<GroupSlot>(shared_, index, session, created->version);
+  state.serving->Start();
+  Notify(state.changed);
+  co_return OkStatus();
+}
+
+Task<Outcome> Coordinator::Execute(OpContext context, std::string group_id, GroupOperation operation) {
+  GroupKey key = GroupKey::Of(group_id);
+  SlotState& state = StateOf(key.slot);
+  const OpContext takeover = context.WithDeadline(gateway_.runtime.Now() + kTakeoverWait);
+  std::shared_ptr<GroupSlot> slot;
+  while (true) {
+    std::shared_ptr<Event> changed;
+    {
+      const std::lock_guard lock(mutex_);
+      slot = state.serving;
+      if (slot) break;
+      Review(key.slot);
+      if (state.wanted && !state.changed) state.changed = std::make_shared<Event>(gateway_.runtime.executor);
+      changed = state.changed;
+    }
+    if (!changed) {
+      // The client may have a newer view than this gateway.
+      gateway_.membership.RequestRefresh();
+      co_return ErrorCode::kNotCoordinator;
+    }
+    const Status waited = co_await changed->WaitFor(takeover);
+    if (!waited.ok()) co_return ErrorCode::kCoordinatorLoadInProgress;
+  }
+  co_return co_await slot->Execute(std::move(context), std::move(key), std::move(group_id), std::move(operation));
+}
+
+Task<ErrorCode> Coordinator::Run(OpContext context, std::string group_id, GroupOperation operation) {
+  const Outcome outcome = co_await Execute(std::move(context), std::move(group_id), std::move(operation));
+  co_return std::get<ErrorCode>(outcome);
+}
+
+int Coordinator::OwnedSlots() const {
+  const std::lock_guard lock(mutex_);
+  return static_cast<int>(std::ranges::count_if(slots_, [](const SlotState& s) { return s.serving != nullptr; }));
+}
+
+}  // namespace lakestream::server::groups

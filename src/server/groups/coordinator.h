@@ -1,0 +1,68 @@
+#pragma once
+
+#include <array>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <string>
+
+#include "runtime/gate.h"
+#include "server/core/service.h"
+#include "server/groups/group_slot.h"
+
+namespace lakestream::server::groups {
+
+/// Claims the slots that the cluster view places on this gateway, releases the others, and routes requests to them.
+/// A slot is served only under its claim, an ephemeral record, so gateways whose views differ never both serve it.
+/// Thread safety: any thread.
+class Coordinator {
+ public:
+  Coordinator(GatewayContext& gateway, TopicCache& topics, const GroupConfig& config);
+
+  void Start();
+  /// Releases all slots, so that their next owners need not wait for this gateway's session to end.
+  Task<void> Close();
+
+  /// GroupSlot::Execute. Waits briefly for a slot that is being taken over.
+  Task<Outcome> Execute(OpContext context, std::string group_id, GroupOperation operation);
+  /// The same for an operation that does not wait for a reply.
+  Task<ErrorCode> Run(OpContext context, std::string group_id, GroupOperation operation);
+
+  GatewayContext& gateway() { return gateway_; }
+  TopicCache& topics() { return shared_.topics; }
+  const SlotContext& shared() const { return shared_; }
+  int OwnedSlots() const;
+
+ private:
+  struct SlotState {
+    std::shared_ptr<GroupSlot> serving;
+    bool wanted = false;
+    bool in_transition = false;
+    bool may_hold_claim = false;
+    /// Until then, a claim whose outcome was unknown may still appear.
+    MonotonicTime claim_in_doubt_until = MonotonicTime::min();
+    std::shared_ptr<Event> changed;  ///< for requests that wait
+  };
+
+  Task<void> Supervise();
+  void ReviewAll();
+  /// Starts a transition if the slot is not as it should be. Requires: mutex_ is held.
+  void Review(int index);
+  static bool Settled(const SlotState& state);
+  Task<void> Transition(int index);
+  /// Deletes this gateway's claim if there is one and then, with `acquire`, makes a new one and serves the slot.
+  /// Errors: already_exists (another gateway holds the claim), and the store's.
+  Task<Status> Reclaim(int index, bool acquire);
+  SlotState& StateOf(int index) { return slots_[static_cast<std::size_t>(index)]; }
+
+  GatewayContext& gateway_;
+  SlotContext shared_;
+  std::stop_source closing_;
+
+  mutable std::mutex mutex_;
+  std::array<SlotState, kSlots> slots_;  // guarded by mutex_
+
+  Gate gate_;
+};
+
+}  // namespace lakestream::server::groups

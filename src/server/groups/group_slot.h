@@ -1,0 +1,109 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <string>
+#include <unordered_map>
+
+#include "runtime/gate.h"
+#include "server/groups/group_store.h"
+
+namespace lakestream::server {
+class TopicCache;
+}
+
+namespace lakestream::server::groups {
+
+/// How long one round of store calls may take.
+inline constexpr Duration kStoreTimeout = std::chrono::seconds(5);
+
+/// What the slots of a gateway share.
+struct SlotContext {
+  Runtime& runtime;
+  TopicCache& topics;
+  GroupStore store;
+  GroupConfig config;
+
+  std::atomic<std::int64_t> active_groups = 0;
+  std::atomic<std::int64_t> rebalances = 0;
+  std::atomic<std::int64_t> records_written = 0;
+  std::atomic<std::int64_t> store_failures = 0;
+};
+
+/// One request to a group.
+struct GroupOperation {
+  enum class Wait : std::uint8_t {
+    kNothing,  ///< completes once applied
+    kDurable,  ///< completes once everything that it changed or saw is durable
+    kReply,    ///< completes when the state machine responds to its ticket
+  };
+
+  Wait wait = Wait::kDurable;
+  /// Called at most once, under the slot's lock, before Execute returns.
+  std::function<void(Group&, Step&)> apply = nullptr;
+  /// Called after `apply`, without the lock.
+  std::function<void()> applied = nullptr;
+  bool accepts_damaged = false;
+};
+
+/// Coordinates the groups of one slot for as long as this gateway holds its claim.
+///
+/// A group is loaded on first use, and stays in memory while it has members or has been used recently. One task per
+/// group runs its timers and its writes. Changes made during a write share the next one. If a write fails, the group is
+/// dropped and its requests get a retriable error, so the next request starts from what is stored.
+///
+/// Thread safety: any thread.
+class GroupSlot {
+ public:
+  GroupSlot(SlotContext& context, int index, std::shared_ptr<MetadataSession> session, std::int64_t owner_epoch);
+  ~GroupSlot();
+
+  void Start();
+  /// Finishes the writes that are due, and answers parked requests with NOT_COORDINATOR.
+  Task<void> Close();
+  bool alive() const { return session_->ProvablyAlive(); }
+
+  /// Returns kNone or the state machine's response if the operation completed, and otherwise the error for the client.
+  Task<Outcome> Execute(OpContext context, GroupKey key, std::string group_id, GroupOperation operation);
+
+ private:
+  struct Entry;
+  struct Round;
+
+  /// Finds or creates the group's entry.
+  std::variant<ErrorCode, std::shared_ptr<Entry>> EntryFor(const GroupKey& key, const std::string& group_id);
+  Step NewStep() const;
+  /// Returns what the operation has to wait for, if anything. Requires: mutex_ is held and the group is loaded.
+  std::optional<Future<Outcome>> Apply(Entry& entry, const GroupOperation& operation);
+  void Absorb(Entry& entry, Step& step);
+  /// Requires: mutex_ is held.
+  void Drop(Entry& entry, ErrorCode error);
+
+  Task<void> Run(std::shared_ptr<Entry> entry);
+  bool FinishLoad(Entry& entry, Result<StoredGroup> stored);
+  Round NextRound(Entry& entry);
+  bool FinishRound(Entry& entry, Round& round, const Status& written);
+  ErrorCode NoteFailure(const Entry& entry, const Status& status);
+
+  Task<void> Maintain();
+  /// Loads the groups that have members, so that their timers run. With `expire`, applies retention to all groups.
+  Task<Status> Sweep(OpContext context, bool expire);
+
+  SlotContext& context_;
+  const int index_;
+  const std::shared_ptr<MetadataSession> session_;
+  const std::int64_t owner_epoch_;
+  std::stop_source closing_;
+
+  std::mutex mutex_;
+  std::unordered_map<std::string, std::shared_ptr<Entry>> entries_;  // by group ID; guarded by mutex_, as are they
+  Ticket last_ticket_ = 0;                                           // guarded by mutex_
+
+  Gate gate_;
+};
+
+}  // namespace lakestream::server::groups

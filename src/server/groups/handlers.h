@@ -1,0 +1,34 @@
+#pragma once
+
+#include <string_view>
+
+#include "server/core/request_context.h"
+#include "server/core/router.h"
+#include "server/groups/coordinator.h"
+
+namespace lakestream::server::groups {
+
+/// FindCoordinator, JoinGroup, SyncGroup, Heartbeat, LeaveGroup and ConsumerGroupHeartbeat.
+void AddMemberApis(Router& router, Coordinator& coordinator);
+/// OffsetCommit, OffsetFetch and OffsetDelete.
+void AddOffsetApis(Router& router, Coordinator& coordinator);
+/// ListGroups, DescribeGroups, ConsumerGroupDescribe and DeleteGroups.
+void AddAdminApis(Router& router, Coordinator& coordinator);
+
+template <class Request>
+void AddApi(Router& router, Coordinator& coordinator,
+            Task<typename Request::Response> (*handler)(Coordinator&, RequestContext&, Request)) {
+  router.Add<Request>([&coordinator, handler](RequestContext& context, Request request) {
+    return handler(coordinator, context, std::move(request));
+  });
+}
+
+inline bool AllowedOnGroup(const RequestContext& context, AclOperation operation, std::string_view group_id) {
+  return context.Allowed(operation, ResourceType::kGroup, group_id);
+}
+
+inline bool AllowedOnTopic(const RequestContext& context, AclOperation operation, std::string_view topic) {
+  return context.Allowed(operation, ResourceType::kTopic, topic);
+}
+
+}  // namespace lakestream::server::groups

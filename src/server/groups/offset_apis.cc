@@ -1,0 +1,274 @@
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "kafka/protocol/messages/offset_commit.h"
+#include "kafka/protocol/messages/offset_delete.h"
+#include "kafka/protocol/messages/offset_fetch.h"
+#include "server/groups/handlers.h"
+#include "server/topics/topic_cache.h"
+
+// Offsets are kept by topic ID, so each request first refreshes the topic cache. With a stale ID, a commit to a topic
+// that was created again would be lost, and a fetch would return the offsets of the old topic.
+
+namespace lakestream::server::groups {
+namespace {
+
+using FetchGroupRequest = wire::OffsetFetchRequest::OffsetFetchRequestGroup;
+using FetchGroupResponse = wire::OffsetFetchResponse::OffsetFetchResponseGroup;
+using FetchedPartition = wire::OffsetFetchResponse::OffsetFetchResponsePartitions;
+
+// Commit metadata is the only part of a response that a small request can inflate.
+constexpr std::int64_t kMaxFetchedBytes = std::int64_t{100} << 20U;
+
+struct RequestedTopic {
+  TopicPtr topic;  ///< null if there is an error
+  ErrorCode error = ErrorCode::kNone;
+
+  ErrorCode ErrorOf(std::int32_t partition) const {
+    return !topic || topic->LogOf(partition) ? error : ErrorCode::kUnknownTopicOrPartition;
+  }
+};
+
+// Version 10 of OffsetCommit and OffsetFetch identifies topics by ID.
+RequestedTopic FindTopic(Coordinator& coordinator, const RequestContext& context, AclOperation operation,
+                         const std::string& name, const Uuid& id) {
+  const bool by_id = context.version() >= 10;
+  TopicPtr topic = by_id ? coordinator.topics().Find(id) : coordinator.topics().Find(name);
+  if (by_id && !topic) return {nullptr, ErrorCode::kUnknownTopicId};
+  if (!AllowedOnTopic(context, operation, by_id ? topic->name : name)) {
+    return {nullptr, ErrorCode::kTopicAuthorizationFailed};
+  }
+  if (!topic) return {nullptr, ErrorCode::kUnknownTopicOrPartition};
+  return {std::move(topic)};
+}
+
+Task<ErrorCode> AuthorizeAndRefresh(Coordinator& coordinator, const RequestContext& context, AclOperation operation,
+                                    const std::string& group_id) {
+  if (!AllowedOnGroup(context, operation, group_id)) co_return ErrorCode::kGroupAuthorizationFailed;
+  const Status refreshed = co_await coordinator.topics().Refresh(context.op());
+  co_return refreshed.ok() ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
+}
+
+Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestContext& context,
+                                              wire::OffsetCommitRequest request) {
+  const ErrorCode refused = co_await AuthorizeAndRefresh(coordinator, context, AclOperation::kRead, request.group_id);
+  std::int64_t expire_ms = -1;
+  if (request.retention_time_ms >= 0) {
+    const std::int64_t now_ms = ToMillis(coordinator.gateway().runtime.clock.Wall());
+    expire_ms = now_ms + std::min(request.retention_time_ms, std::numeric_limits<std::int64_t>::max() - now_ms);
+  }
+  wire::OffsetCommitResponse response;
+  Group::Commits commits;
+  for (auto& topic : request.topics) {
+    RequestedTopic found{nullptr, refused};
+    if (refused == ErrorCode::kNone) {
+      found = FindTopic(coordinator, context, AclOperation::kRead, topic.name, topic.topic_id);
+    }
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    out.topic_id = topic.topic_id;
+    for (auto& partition : topic.partitions) {
+      std::string metadata = std::move(partition.committed_metadata).value_or("");
+      ErrorCode error = found.ErrorOf(partition.partition_index);
+      if (error == ErrorCode::kNone && metadata.size() > coordinator.shared().config.max_metadata_bytes) {
+        error = ErrorCode::kOffsetMetadataTooLarge;
+      }
+      out.partitions.push_back({partition.partition_index, error});
+      if (error != ErrorCode::kNone) continue;
+      commits.emplace_back(TopicPartition{found.topic->id, partition.partition_index},
+                           CommittedOffset{partition.committed_offset, partition.committed_leader_epoch, 0, expire_ms,
+                                           std::move(metadata)});
+    }
+  }
+  if (commits.empty()) co_return response;
+
+  const MemberRef from{request.member_id, request.group_instance_id, request.generation_id_or_member_epoch};
+  ErrorCode verdict = ErrorCode::kNone;
+  GroupOperation operation;
+  operation.apply = [&](Group& group, Step& step) {
+    verdict = group.Commit(step, from, context.version() >= 9, std::move(commits));
+  };
+  // Commits that a client pipelines are applied in order and share a write.
+  operation.applied = [&] { context.Proceed(); };
+  const ErrorCode error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) {
+      if (partition.error_code == ErrorCode::kNone) partition.error_code = error != ErrorCode::kNone ? error : verdict;
+    }
+  }
+  co_return response;
+}
+
+// Fills the response for one group, under the slot's lock.
+class OffsetReader {
+ public:
+  OffsetReader(Coordinator& coordinator, const RequestContext& context, FetchGroupResponse& out, std::int64_t& budget)
+      : coordinator_(coordinator), context_(context), out_(out), budget_(budget) {}
+
+  void Read(const Group& group, const FetchGroupRequest& request) {
+    if (group.consumer() != nullptr && (request.member_id || request.member_epoch >= 0)) {
+      out_.error_code = group.consumer()->CheckFetch({request.member_id.value_or(""), {}, request.member_epoch});
+      if (out_.error_code != ErrorCode::kNone) return;
+    }
+    if (!request.topics) return ReadAll(group.offsets());
+    for (const auto& topic : *request.topics) {
+      const RequestedTopic found =
+          FindTopic(coordinator_, context_, AclOperation::kDescribe, topic.name, topic.topic_id);
+      AddTopic(topic.name, topic.topic_id);
+      for (const std::int32_t index : topic.partition_indexes) {
+        FetchedPartition& partition =
+            Add(index, found.topic ? group.offsets().Find({found.topic->id, index}) : nullptr);
+        if (found.error != ErrorCode::kUnknownTopicOrPartition) partition.error_code = found.error;
+      }
+    }
+  }
+
+ private:
+  void ReadAll(const OffsetTable& offsets) {
+    std::optional<Uuid> current;
+    bool visible = false;
+    offsets.ForEach([&](const TopicPartition& partition, const CommittedOffset& offset) {
+      if (std::exchange(current, partition.topic) != partition.topic) {
+        const TopicPtr topic = coordinator_.topics().Find(partition.topic);
+        visible = topic && AllowedOnTopic(context_, AclOperation::kDescribe, topic->name);
+        if (visible) AddTopic(topic->name, topic->id);
+      }
+      if (visible) Add(partition.partition, &offset);
+    });
+  }
+
+  void AddTopic(const std::string& name, const Uuid& id) {
+    auto& topic = out_.topics.emplace_back();
+    topic.name = name;
+    topic.topic_id = id;
+  }
+
+  FetchedPartition& Add(std::int32_t index, const CommittedOffset* offset) {
+    FetchedPartition& partition = out_.topics.back().partitions.emplace_back();
+    partition.partition_index = index;
+    partition.committed_offset = -1;
+    if (offset == nullptr) return partition;
+    budget_ -= static_cast<std::int64_t>(sizeof(partition) + offset->metadata.size());
+    if (budget_ < 0) return partition;
+    partition.committed_offset = offset->offset;
+    partition.committed_leader_epoch = offset->leader_epoch;
+    partition.metadata = offset->metadata;
+    return partition;
+  }
+
+  Coordinator& coordinator_;
+  const RequestContext& context_;
+  FetchGroupResponse& out_;
+  std::int64_t& budget_;
+};
+
+Task<FetchGroupResponse> FetchGroup(Coordinator& coordinator, RequestContext& context, const FetchGroupRequest& request,
+                                    std::int64_t& budget) {
+  FetchGroupResponse response;
+  response.group_id = request.group_id;
+  ErrorCode error = co_await AuthorizeAndRefresh(coordinator, context, AclOperation::kDescribe, request.group_id);
+  if (error == ErrorCode::kNone && budget >= 0) {
+    GroupOperation operation;
+    operation.apply = [&](Group& group, Step&) {
+      OffsetReader(coordinator, context, response, budget).Read(group, request);
+    };
+    error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+  }
+  if (budget < 0) error = ErrorCode::kInvalidRequest;
+  if (error == ErrorCode::kNone) co_return response;
+  // Older clients do not retry COORDINATOR_NOT_AVAILABLE here.
+  response.error_code = error == ErrorCode::kCoordinatorNotAvailable ? ErrorCode::kNotCoordinator : error;
+  response.topics.clear();
+  co_return response;
+}
+
+Task<wire::OffsetFetchResponse> OffsetFetch(Coordinator& coordinator, RequestContext& context,
+                                            wire::OffsetFetchRequest request) {
+  wire::OffsetFetchResponse response;
+  std::int64_t budget = kMaxFetchedBytes;
+  for (const FetchGroupRequest& group : request.groups) {
+    FetchGroupResponse fetched = co_await FetchGroup(coordinator, context, group, budget);
+    response.groups.push_back(std::move(fetched));
+    if (response.groups.size() % 64 == 0) co_await Yield(coordinator.gateway().runtime);
+  }
+  if (context.version() >= 8) co_return response;
+
+  FetchGroupRequest single;
+  single.group_id = request.group_id;
+  single.topics.reset();
+  if (request.topics) {
+    single.topics.emplace();
+    for (const auto& topic : *request.topics) single.topics->push_back({topic.name, Uuid(), topic.partition_indexes});
+  }
+  FetchGroupResponse fetched = co_await FetchGroup(coordinator, context, single, budget);
+  response.error_code = fetched.error_code;
+  for (auto& topic : fetched.topics) {
+    auto& out = response.topics.emplace_back();
+    out.name = std::move(topic.name);
+    for (FetchedPartition& p : topic.partitions) {
+      out.partitions.push_back(
+          {p.partition_index, p.committed_offset, p.committed_leader_epoch, std::move(p.metadata), p.error_code});
+    }
+  }
+  // Version 1 has no error for the whole response.
+  if (context.version() > 1 || fetched.error_code == ErrorCode::kNone || !request.topics) co_return response;
+  for (const auto& topic : *request.topics) {
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    for (const std::int32_t index : topic.partition_indexes) {
+      out.partitions.push_back({index, -1, -1, "", fetched.error_code});
+    }
+  }
+  co_return response;
+}
+
+void DeleteOffsets(Coordinator& coordinator, const RequestContext& context, const wire::OffsetDeleteRequest& request,
+                   Group& group, wire::OffsetDeleteResponse& response) {
+  const std::optional<std::set<std::string>> subscribed = group.SubscribedTopics();
+  if (!group.exists()) {
+    response.error_code = ErrorCode::kGroupIdNotFound;
+  } else if (group.size() != 0 && group.ProtocolType() != kConsumerProtocolType) {
+    response.error_code = ErrorCode::kNonEmptyGroup;
+  }
+  if (response.error_code != ErrorCode::kNone) return;
+  for (const auto& topic : request.topics) {
+    const RequestedTopic found = FindTopic(coordinator, context, AclOperation::kRead, topic.name, Uuid());
+    const bool in_use = !subscribed || subscribed->contains(topic.name);
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    for (const auto& partition : topic.partitions) {
+      ErrorCode error = found.ErrorOf(partition.partition_index);
+      if (error == ErrorCode::kNone && in_use) error = ErrorCode::kGroupSubscribedToTopic;
+      if (error == ErrorCode::kNone) group.offsets().Erase({found.topic->id, partition.partition_index});
+      out.partitions.push_back({partition.partition_index, error});
+    }
+  }
+}
+
+Task<wire::OffsetDeleteResponse> OffsetDelete(Coordinator& coordinator, RequestContext& context,
+                                              wire::OffsetDeleteRequest request) {
+  wire::OffsetDeleteResponse response;
+  ErrorCode error = co_await AuthorizeAndRefresh(coordinator, context, AclOperation::kDelete, request.group_id);
+  if (error == ErrorCode::kNone && request.group_id.empty()) error = ErrorCode::kInvalidGroupId;
+  if (error == ErrorCode::kNone) {
+    GroupOperation operation;
+    operation.apply = [&](Group& group, Step&) { DeleteOffsets(coordinator, context, request, group, response); };
+    error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+  }
+  if (error != ErrorCode::kNone) {
+    response.error_code = error;
+    response.topics.clear();
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void AddOffsetApis(Router& router, Coordinator& coordinator) {
+  AddApi(router, coordinator, OffsetCommit);
+  AddApi(router, coordinator, OffsetFetch);
+  AddApi(router, coordinator, OffsetDelete);
+}
+
+}  // namespace lakestream::server::groups

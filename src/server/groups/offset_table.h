@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/groups/step.h"
+
+namespace lakestream::server::groups {
+
+struct CommittedOffset {
+  std::int64_t offset = -1;
+  std::int32_t leader_epoch = -1;
+  std::int64_t commit_ms = 0;
+  std::int64_t expire_ms = -1;  ///< set if the client chose a retention time (OffsetCommit v2 to v4)
+  std::string metadata;
+};
+
+using OffsetPage = std::map<TopicPartition, CommittedOffset>;
+
+/// A group's committed offsets, keyed by topic ID so that a topic that is created again starts without any.
+///
+/// They are divided into pages, each stored as one record. A partition stays on the page that had room at its first
+/// commit. A small group therefore commits with one write, and a member of a large one rewrites only a few pages.
+class OffsetTable {
+ public:
+  static constexpr std::size_t kPageSize = 256;
+
+  const CommittedOffset* Find(const TopicPartition& partition) const;
+  void Put(const TopicPartition& partition, CommittedOffset offset);
+  void Erase(const TopicPartition& partition);
+  void EraseIf(const std::function<bool(const TopicPartition&, const CommittedOffset&)>& predicate);
+  void Clear();
+  /// Visits the offsets by topic ID and partition.
+  void ForEach(const std::function<void(const TopicPartition&, const CommittedOffset&)>& visit) const;
+  bool empty() const { return page_of_.empty(); }
+
+  /// Adds a stored page. Its offsets replace those of the same partitions on pages that were restored before.
+  void Restore(std::int32_t number, OffsetPage page);
+  const OffsetPage& page(std::int32_t number) const { return pages_.at(number); }
+  bool dirty() const { return !dirty_.empty(); }
+  /// The numbers of the pages that have changed since the last call.
+  std::set<std::int32_t> TakeDirty() { return std::exchange(dirty_, {}); }
+
+ private:
+  std::map<std::int32_t, OffsetPage> pages_;
+  std::map<TopicPartition, std::int32_t> page_of_;
+  std::set<std::int32_t> dirty_;
+};
+
+}  // namespace lakestream::server::groups
