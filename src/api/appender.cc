@@ -17,10 +17,13 @@ namespace lakestream::api {
 template <class T>
 class Appender::Pending final : public ResultState<T>, public AppendCallback {
  public:
-  Pending(std::shared_ptr<Appender> appender, const AppendCall& call)
-      : ResultState<T>(appender->handle_.core().callbacks()),
-        appender_(std::move(appender)),
-        slot_(appender_->Begin()),
+  // The result's reference to the callback queue is also this append's reference to the appender.
+  Pending(Appender* appender, Slot slot, const AppendCall& call)
+      : ResultState<T>(
+            std::shared_ptr<CallbackQueue>(std::move(slot.anchor), appender->handle_.core().callbacks().get())),
+        appender_(appender),
+        epoch_(slot.epoch),
+        call_(slot.call),
         log_(call.log),
         partition_(call.partition) {}
 
@@ -35,8 +38,8 @@ class Appender::Pending final : public ResultState<T>, public AppendCallback {
     } else {
       this->Complete(outcome.With("partition", partition_));
     }
-    appender_->End(slot_, outcome);
-    appender_->handle_.scope().Leave();
+    appender_->End(*epoch_, call_, outcome);
+    appender_->handle_.scope().LeaveFromEngine();
   }
 
   void Cancel() override {
@@ -46,8 +49,9 @@ class Appender::Pending final : public ResultState<T>, public AppendCallback {
   }
 
  private:
-  const std::shared_ptr<Appender> appender_;
-  const Slot slot_;
+  Appender* const appender_;
+  Epoch* const epoch_;  ///< valid until End
+  const std::uint64_t call_;
   const LogId log_;
   const int partition_;
   AppendTicket ticket_;
@@ -89,7 +93,7 @@ AsyncResult<T> Appender::Append(AppendCall call) {
   }
   Core& core = handle_.core();
   LogWriter& writer = core.deployment().writer();
-  auto pending = std::allocate_shared<Pending<T>>(SlabAllocator<Pending<T>>(), shared_from_this(), call);
+  auto pending = std::allocate_shared<Pending<T>>(SlabAllocator<Pending<T>>(), this, Begin(), call);
   AppendRequest request;
   if (stop_on_failure_) request.lane = lanes_[static_cast<std::size_t>(call.partition)];
   AppendLane* const lane = request.lane.get();
@@ -126,15 +130,19 @@ AsyncResult<void> Appender::Flush() {
   auto flush = std::make_shared<ResultState<void>>(handle_.core().callbacks());
   const std::lock_guard lock(mutex_);
   epochs_.back().flush = flush;
+  epochs_.back().pending -= Epoch::kOpen - std::exchange(appends_in_epoch_, 0);
   epochs_.emplace_back();
   CompleteFlushesLocked();
   return AsyncResult<void>(std::move(flush));
 }
 
 Appender::Slot Appender::Begin() {
+  constexpr std::uint64_t kAppendsPerAnchor = 256;
   const std::lock_guard lock(mutex_);
-  ++epochs_.back().pending;
-  return Slot{first_epoch_ + epochs_.size() - 1, calls_++};
+  std::shared_ptr<Anchor> anchor = calls_ % kAppendsPerAnchor == 0 ? nullptr : anchor_.lock();
+  if (!anchor) anchor_ = anchor = std::make_shared<Anchor>(Anchor{shared_from_this()});
+  ++appends_in_epoch_;
+  return Slot{std::move(anchor), &epochs_.back(), calls_++};
 }
 
 void Appender::NoteRefusal(const Status& why) {
@@ -148,20 +156,22 @@ void Appender::Epoch::Note(std::uint64_t call, const Status& outcome) {
   failed_call = call;
 }
 
-void Appender::End(Slot slot, const Status& outcome) {
+void Appender::End(Epoch& epoch, std::uint64_t call, const Status& outcome) {
+  if (!outcome.ok()) {
+    const std::lock_guard lock(mutex_);
+    epoch.Note(call, outcome);
+  }
+  if (--epoch.pending != 0) return;
   const std::lock_guard lock(mutex_);
-  Epoch& epoch = epochs_[slot.epoch - first_epoch_];
-  epoch.Note(slot.call, outcome);
-  if (--epoch.pending == 0) CompleteFlushesLocked();
+  CompleteFlushesLocked();
 }
 
 void Appender::CompleteFlushesLocked() {
   while (epochs_.front().flush && epochs_.front().pending == 0) {
-    const Epoch epoch = std::move(epochs_.front());
-    epochs_.pop_front();
-    ++first_epoch_;
+    const Epoch& epoch = epochs_.front();
     if (stop_on_failure_ && lasting_failure_.ok()) lasting_failure_ = epoch.failure;
     epoch.flush->Complete(stop_on_failure_ ? lasting_failure_ : epoch.failure);
+    epochs_.pop_front();
   }
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -49,31 +50,40 @@ class Appender : public std::enable_shared_from_this<Appender> {
 
   /// The appends between two flushes.
   struct Epoch {
-    std::int64_t pending = 0;
+    /// Starts above any possible count, so that starting an append need not touch it. Flush subtracts the surplus.
+    static constexpr std::int64_t kOpen = std::int64_t{1} << 62;
+    std::atomic<std::int64_t> pending = kOpen;
     Status failure;  ///< of the earliest append that failed
     std::uint64_t failed_call = 0;
     std::shared_ptr<ResultState<void>> flush;  ///< null for the newest epoch
 
     void Note(std::uint64_t call, const Status& outcome);
   };
+  /// Keeps the appender alive for a run of appends. The engine completes old runs while the caller adds to the newest,
+  /// so they do not contend for one reference count.
+  struct Anchor {
+    std::shared_ptr<Appender> appender;
+  };
   struct Slot {
-    std::uint64_t epoch = 0;
+    std::shared_ptr<Anchor> anchor;
+    Epoch* epoch = nullptr;
     std::uint64_t call = 0;
   };
 
   Status Check(const AppendCall& call) const;
   void NoteRefusal(const Status& why);
   Slot Begin();
-  void End(Slot slot, const Status& outcome);
+  void End(Epoch& epoch, std::uint64_t call, const Status& outcome);
   void CompleteFlushesLocked();
 
   const Handle handle_;
   const bool stop_on_failure_;
   std::vector<std::shared_ptr<AppendLane>> lanes_;  ///< by partition; empty unless stop_on_failure_
 
-  std::mutex mutex_;          ///< guards the members below
-  std::deque<Epoch> epochs_;  ///< oldest first; never empty
-  std::uint64_t first_epoch_ = 0;
+  alignas(kCacheLineBytes) std::mutex mutex_;  ///< guards the members below, except Epoch::pending
+  std::deque<Epoch> epochs_;                   ///< oldest first; never empty
+  std::int64_t appends_in_epoch_ = 0;
+  std::weak_ptr<Anchor> anchor_;
   std::uint64_t calls_ = 0;
   Status lasting_failure_;  ///< with stop_on_failure_, what every later Flush reports
 };

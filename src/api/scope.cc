@@ -11,7 +11,8 @@ Scope::Scope(std::shared_ptr<Scope> parent, std::string_view kind) : parent_(std
 
 Status Scope::Enter(int count) {
   Status status;
-  if ((state_.fetch_add(count) & kClosed) != 0) {
+  entered_ += count;
+  if (closed_) {
     status = PreconditionFailed(std::string(kind_) + " is closed");
   } else if (parent_) {
     status = parent_->Enter(count);
@@ -25,25 +26,43 @@ void Scope::Leave() {
   if (parent_) parent_->Leave();
 }
 
+void Scope::LeaveFromEngine() {
+  ++left_from_engine_;
+  RunIdleCallbacks();
+  if (parent_) parent_->LeaveFromEngine();
+}
+
 void Scope::Release(int count) {
-  if (state_.fetch_sub(count) - count != kClosed) return;
-  std::vector<std::function<void()>> idle;
+  entered_ -= count;
+  RunIdleCallbacks();
+}
+
+bool Scope::idle() const {
+  if (!closed_) return false;
+  // In this order, so that an outdated count can only make the scope look busy.
+  const std::int64_t left = left_from_engine_;
+  return entered_ == left;
+}
+
+void Scope::RunIdleCallbacks() {
+  if (!idle()) return;
+  std::vector<std::function<void()>> callbacks;
   {
     const std::lock_guard lock(mutex_);
-    idle.swap(idle_);
+    callbacks.swap(idle_);
   }
-  for (const std::function<void()>& callback : idle) callback();
+  for (const std::function<void()>& callback : callbacks) callback();
 }
 
 void Scope::Close() {
-  state_.fetch_or(kClosed);
+  closed_ = true;
   closing_.request_stop();
 }
 
 void Scope::WhenIdle(std::function<void()> idle) {
   {
     const std::lock_guard lock(mutex_);
-    if (state_.load() != kClosed) {
+    if (!this->idle()) {
       idle_.push_back(std::move(idle));
       return;
     }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -13,6 +14,8 @@
 #include "lakestream/status.h"
 
 namespace lakestream::api {
+
+inline constexpr std::size_t kCacheLineBytes = 64;
 
 /// Forwards a stop request.
 struct RequestStop {
@@ -31,6 +34,9 @@ class Scope {
   /// Starts `count` operations, each ended by one Leave. Errors: precondition_failed (this or a parent is closed).
   Status Enter(int count = 1);
   void Leave();
+  /// Leave for an operation that ends on an engine thread. It is counted apart, so that a thread that appends and one
+  /// that completes appends do not write to the same cache line.
+  void LeaveFromEngine();
 
   /// Refuses new operations and requests stop on closing().
   void Close();
@@ -40,13 +46,15 @@ class Scope {
   std::stop_token closing() const { return closing_.get_token(); }
 
  private:
-  static constexpr std::int64_t kClosed = std::int64_t{1} << 62;
-
   void Release(int count);
+  bool idle() const;
+  void RunIdleCallbacks();
 
   const std::shared_ptr<Scope> parent_;
   const std::string_view kind_;
-  std::atomic<std::int64_t> state_ = 0;  ///< kClosed plus the number of operations
+  std::atomic<bool> closed_ = false;
+  alignas(kCacheLineBytes) std::atomic<std::int64_t> entered_ = 0;  ///< less those that called Leave
+  alignas(kCacheLineBytes) std::atomic<std::int64_t> left_from_engine_ = 0;
   std::stop_source closing_;
   std::optional<std::stop_callback<RequestStop>> parent_closing_;
   std::mutex mutex_;
