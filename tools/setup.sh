@@ -30,6 +30,8 @@ run    libgrpc-dev          transport of the Oxia client
 run    libre2-dev           regular expressions of consumer subscriptions
 run    libroaring-dev       individual acknowledgements of cursors
 run    prometheus-cpp-dev   metrics over HTTP
+run    libcivetweb-dev      health endpoint of the gateway
+run    libboost1.81-dev     event loop and sockets of the gateway
 run    python3-venv         virtual environments for the wheels below
 test   libgtest-dev         unit tests
 test   python3              drives the tests; some of them are written in it
@@ -38,6 +40,8 @@ test   shellcheck           checks the scripts
 test   openjdk-17-jdk-headless  reads compacted files with the library of the reference
 test   maven                fetches that library
 test   prometheus           evaluates what the dashboard asks; its service is not used
+test   kcat                 a Kafka client
+test   openssl              makes certificates for the TLS tests
 test   ccache               repeated builds
 test   mold                 links the test programs
 test   pkgconf              builds an example against the installed library
@@ -70,6 +74,7 @@ test   ruff==0.17.8         lint
 # set  jars                     with what they depend on, by this file
 jars='
 test   parquet-avro==1.16.0  tests/parquet/java/pom.xml
+test   kafka==4.4.0          tests/compat/kafka/pom.xml
 test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
 '
 

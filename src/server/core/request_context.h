@@ -29,6 +29,8 @@ struct ClientSession {
   /// False on a SASL listener until a handler sets it. Until then, other requests than those registered with
   /// ApiTraits::before_authentication close the connection.
   bool authenticated = false;
+  /// From then on the client must authenticate again.
+  MonotonicTime expires_at = MonotonicTime::max();
   std::shared_ptr<void> sasl_state;  ///< belongs to the SASL handlers
   /// While set, frames have no Kafka header and go to this function (SaslHandshake v0). A result is sent as a frame.
   std::function<Task<std::optional<Buffer>>(RequestContext&, Buffer)> raw_token_handler;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "kafka/protocol/api_key.h"
 #include "kafka/protocol/codec.h"
 #include "lakestream/buffer.h"
 #include "lakestream/task.h"

@@ -1,0 +1,168 @@
+#include "cli/commands/serve.h"
+
+#include <poll.h>
+#include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+
+#include "api/engine_access.h"
+#include "base/try.h"
+#include "cli/environment.h"
+#include "cli/exit_code.h"
+#include "cli/stop_signals.h"
+#include "metrics/status_server.h"
+#include "runtime/asio/asio_runtime.h"
+#include "runtime/wait.h"
+#include "server/core/metric_sink.h"
+#include "server/core/settings.h"
+#include "server/gateway.h"
+
+namespace lakestream {
+namespace {
+
+using Listeners = std::vector<std::unique_ptr<server::Listener>>;
+
+constexpr int kDefaultStatusPort = 9464;
+
+class GatewaySamples final : public server::MetricSink {
+ public:
+  explicit GatewaySamples(SampleWriter& writer) : writer_(writer) {}
+  void Counter(const char* name, const char* help, double value, const Labels& labels) override {
+    writer_.Counter(name, help, value, labels);
+  }
+  void Gauge(const char* name, const char* help, double value, const Labels& labels) override {
+    writer_.Gauge(name, help, value, labels);
+  }
+  void Durations(const char* name, const char* help, const HistogramSnapshot& seen, const Labels& labels) override {
+    writer_.Durations(name, help, seen, labels);
+  }
+
+ private:
+  SampleWriter& writer_;
+};
+
+void RaiseOpenFileLimit() {
+  rlimit files{};
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;
+  files.rlim_cur = files.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &files);
+}
+
+/// Half of the cores: file I/O, compression and compaction run on other threads.
+int DefaultNetworkThreads() {
+  cpu_set_t cores;
+  return sched_getaffinity(0, sizeof(cores), &cores) == 0 ? std::clamp(CPU_COUNT(&cores) / 2, 1, 8) : 1;
+}
+
+std::vector<server::Endpoint> AdvertisedEndpoints(const ServeOptions& options, const Listeners& listeners) {
+  std::array<char, 256> host_name{};
+  gethostname(host_name.data(), host_name.size() - 1);
+  std::vector<server::Endpoint> endpoints = options.advertise;
+  for (std::size_t i = 0; i < listeners.size(); ++i) {
+    if (options.advertise.empty()) {
+      endpoints.push_back(listeners[i]->endpoint());
+      if (listeners[i]->wildcard()) endpoints[i].host = host_name.data();
+    }
+    if (endpoints[i].port == 0) endpoints[i].port = listeners[i]->endpoint().port;
+  }
+  return endpoints;
+}
+
+/// The default port is only a convenience, so that several gateways can start on one machine without options.
+Result<std::unique_ptr<StatusServer>> ServeStatus(const StreamCatalog& catalog, const server::Gateway& gateway,
+                                                  const CommonOptions& common) {
+  const auto collect = [&gateway](SampleWriter& writer) {
+    GatewaySamples samples(writer);
+    gateway.Collect(samples);
+  };
+  StatusSources sources{DeploymentOf(catalog), MaintenanceOf(catalog), collect,
+                        [&gateway] { return gateway.Health(); }};
+  const ListenAddress address = common.metrics.value_or(ListenAddress{.port = kDefaultStatusPort});
+  Result<std::unique_ptr<StatusServer>> started = StatusServer::Start(RuntimeOf(catalog), address, std::move(sources));
+  if (started.ok()) {
+    if (!common.quiet) PrintNote("metrics are served at http://" + (*started)->address().ToString() + "/metrics");
+  } else if (!common.metrics) {
+    LogMessage(LogLevel::kWarning, "no metrics or health endpoint; choose another port with --metrics",
+               started.status());
+    return std::unique_ptr<StatusServer>();
+  }
+  return started;
+}
+
+Status RunGateway(const StreamCatalog& catalog, server::Settings& settings, Listeners listeners,
+                  const ServeOptions& options, const StopSignals& signals) {
+  const std::vector<server::Endpoint> advertised = AdvertisedEndpoints(options, listeners);
+  std::string ready = "ready for Kafka clients";
+  for (std::size_t i = 0; i < listeners.size(); ++i) {
+    ready += " listen=" + listeners[i]->endpoint().ToString();
+    if (advertised[i] != listeners[i]->endpoint()) ready += " advertise=" + advertised[i].Address();
+  }
+  server::Gateway gateway(catalog, settings, std::move(listeners), advertised);
+  const auto serve = [&]() -> Status {
+    LS_TRY(gateway.Prepare(options.allow_unauthenticated));
+    LS_TRY(Wait(gateway.Start()));
+    LS_ASSIGN(const std::unique_ptr<StatusServer> status, ServeStatus(catalog, gateway, options.common));
+    if (!options.common.quiet) PrintNote(ready + " node=" + std::to_string(gateway.node_id()));
+    pollfd stop{signals.fd(), POLLIN, 0};
+    while (signals.received() == 0) poll(&stop, 1, -1);
+    LogMessage(LogLevel::kInfo, "draining signal=" + std::to_string(signals.received()));
+    return OkStatus();
+  };
+  Status outcome = serve();
+  Wait(gateway.Stop());
+  return outcome;
+}
+
+Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Settings& settings,
+                    const ServeOptions& options) {
+  const StopSignals signals;
+  Listeners listeners;
+  for (const server::Endpoint& endpoint : options.listen) {
+    LS_ASSIGN(auto listener, server::Listener::Open(asio, endpoint));
+    listeners.push_back(std::move(listener));
+  }
+  LS_ASSIGN(Deployment * deployment, environment.Open(true));
+  OpenOptions open;
+  open.read_only = deployment->options().read_only;
+  open.block_when_full = false;
+  open.maintenance.enabled = !options.no_maintenance && !open.read_only && deployment->CheckMaintenanceAllowed().ok();
+  const auto interval = [&settings](const char* name, std::chrono::milliseconds usual) {
+    return std::chrono::milliseconds(ToMillis(settings.Millis(name, usual.count(), 1)));
+  };
+  open.maintenance.compaction_interval = interval("compaction.check.interval.ms", open.maintenance.compaction_interval);
+  open.maintenance.retention_interval =
+      interval("log.retention.check.interval.ms", open.maintenance.retention_interval);
+  open.callback_executor = [&executor = asio.runtime().executor](std::function<void()> work) {
+    executor.Post(std::move(work));
+  };
+  LS_ASSIGN(const StreamCatalog catalog, AttachCatalog(asio.runtime(), *deployment, open));
+  const Status outcome = RunGateway(catalog, settings, std::move(listeners), options, signals);
+  const Status closed = catalog.Close();
+  return outcome.ok() ? closed : outcome;
+}
+
+}  // namespace
+
+int RunServe(Environment& outer, const ServeOptions& options) {
+  Result<DeploymentOptions> located = outer.Locate();
+  if (!located.ok()) return Ended(located.status());
+  std::map<std::string, std::string> given = options.settings;
+  given.merge(located->gateway);
+  server::Settings settings(std::move(given));
+  RaiseOpenFileLimit();
+  AsioRuntime asio(static_cast<int>(settings.Int("num.network.threads", DefaultNetworkThreads(), 1, 64)));
+  Environment environment(asio.runtime(), outer.out(), options.common);
+  const int code = Ended(OpenAndServe(asio, environment, settings, options));
+  const Status closed = environment.Close();
+  if (!closed.ok()) {
+    // A thread that waits for another process's lock cannot be joined.
+    PrintError(closed);
+    _exit(code);
+  }
+  return code;
+}
+
+}  // namespace lakestream

@@ -1,0 +1,100 @@
+#include "metrics/status_server.h"
+
+#include <civetweb.h>
+#include <prometheus/text_serializer.h>
+
+#include <array>
+#include <string_view>
+
+#include "metrics/engine_families.h"
+#include "runtime/wait.h"
+
+namespace lakestream {
+namespace {
+
+constexpr int kHttpOk = 200;
+constexpr int kHttpNotFound = 404;
+constexpr int kHttpUnavailable = 503;
+
+struct HttpReply {
+  int code = kHttpOk;
+  std::string body;
+};
+
+FamilyList::Labels ToPrometheusLabels(const SampleWriter::Labels& labels) {
+  FamilyList::Labels converted;
+  for (const auto& [name, value] : labels) converted.push_back({name, value});
+  return converted;
+}
+
+Task<HttpReply> ReplyTo(Runtime& runtime, const StatusSources& sources, std::string path) {
+  co_await Yield(runtime);  // the HTTP threads have small stacks; this also shows that the executor is alive
+  if (path == "/health") {
+    const Status health = sources.health();
+    if (health.ok()) co_return HttpReply{kHttpOk, "ok\n"};
+    co_return HttpReply{kHttpUnavailable, std::string(health.message()) + "\n"};
+  }
+  if (path != "/metrics") co_return HttpReply{kHttpNotFound, "not found; try /metrics or /health\n"};
+  FamilyList families;
+  AddDeployment(sources.deployment.stats(), &families);
+  if (sources.upkeep != nullptr) AddUpkeep(sources.upkeep->stats(), runtime.Now(), &families);
+  SampleWriter writer(families);
+  sources.more_metrics(writer);
+  co_return HttpReply{kHttpOk, prometheus::TextSerializer().Serialize(families.Take())};
+}
+
+}  // namespace
+
+void SampleWriter::Counter(const char* name, const char* help, double value, const Labels& labels) {
+  families_.Counter(name, help, value, ToPrometheusLabels(labels));
+}
+
+void SampleWriter::Gauge(const char* name, const char* help, double value, const Labels& labels) {
+  families_.Gauge(name, help, value, ToPrometheusLabels(labels));
+}
+
+void SampleWriter::Durations(const char* name, const char* help, const HistogramSnapshot& seen, const Labels& labels) {
+  families_.Durations(name, help, seen, ToPrometheusLabels(labels));
+}
+
+struct StatusServer::Parts {
+  static int Serve(mg_connection* connection) {
+    const mg_request_info* request = mg_get_request_info(connection);
+    const Parts& parts = *static_cast<const Parts*>(request->user_data);
+    const HttpReply reply =
+        Wait(ReplyTo(parts.runtime, parts.sources, request->local_uri == nullptr ? "" : request->local_uri));
+    mg_printf(connection,
+              "HTTP/1.1 %d %s\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: %zu\r\n"
+              "Connection: close\r\n\r\n",
+              reply.code, mg_get_response_code_text(connection, reply.code), reply.body.size());
+    if (std::string_view(request->request_method) != "HEAD") mg_write(connection, reply.body.data(), reply.body.size());
+    return reply.code;
+  }
+
+  Runtime& runtime;
+  StatusSources sources;
+  ListenAddress address;
+  std::unique_ptr<mg_context, decltype(&mg_stop)> http{nullptr, mg_stop};
+};
+
+Result<std::unique_ptr<StatusServer>> StatusServer::Start(Runtime& runtime, const ListenAddress& address,
+                                                          StatusSources sources) {
+  std::unique_ptr<Parts> parts(new Parts{runtime, std::move(sources), address});
+  const std::string ports = address.ToString();
+  std::array<const char*, 7> options = {"listening_ports",    ports.c_str(), "num_threads", "3",
+                                        "request_timeout_ms", "5000",        nullptr};
+  mg_callbacks callbacks{};
+  callbacks.begin_request = Parts::Serve;
+  parts->http.reset(mg_start(&callbacks, parts.get(), options.data()));
+  if (!parts->http) return Unavailable("cannot listen on the metrics address").With("address", ports);
+  mg_server_port bound{};
+  if (mg_get_server_ports(parts->http.get(), 1, &bound) == 1) parts->address.port = bound.port;
+  return std::unique_ptr<StatusServer>(new StatusServer(std::move(parts)));
+}
+
+StatusServer::StatusServer(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+StatusServer::~StatusServer() = default;
+
+const ListenAddress& StatusServer::address() const { return parts_->address; }
+
+}  // namespace lakestream

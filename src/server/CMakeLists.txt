@@ -1,0 +1,7 @@
+set(parts core cluster net)
+foreach(part IN LISTS parts)
+  add_subdirectory(${part})
+endforeach()
+
+list(TRANSFORM parts PREPEND server_)
+lakestream_library(server SOURCES gateway.cc DEPS api codec log_deployment ${parts})

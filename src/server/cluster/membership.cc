@@ -1,0 +1,267 @@
+#include "server/cluster/membership.h"
+
+#include <algorithm>
+#include <cctype>
+#include <mutex>
+#include <stop_token>
+#include <utility>
+#include <vector>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "meta/shard_sessions.h"
+#include "runtime/gate.h"
+#include "runtime/when_all.h"
+#include "server/cluster/node_record.h"
+#include "server/core/settings.h"
+
+namespace lakestream::server {
+namespace {
+
+using namespace std::chrono_literals;
+
+// No change hint announces the death of a process on an embedded store, so the list is also polled.
+constexpr Duration kPollInterval = 500ms;
+constexpr Duration kMinRefreshInterval = 50ms;
+constexpr Duration kRefreshTimeout = 3s;
+constexpr Duration kUnhealthyAfter = 10s;
+constexpr int kNodesPerPage = 1000;
+
+bool IsZoneName(const std::string& zone) {
+  return zone.size() <= 255 && std::ranges::all_of(zone, [](unsigned char c) { return std::isgraph(c) != 0; });
+}
+
+}  // namespace
+
+class Membership::Impl {
+ public:
+  Impl(Runtime& runtime, MetadataStore& metadata, Settings& settings)
+      : session_timeout(std::chrono::milliseconds(settings.Int("broker.session.timeout.ms", 6000, 2000, 300000))),
+        sessions(runtime, metadata, session_timeout),
+        runtime_(runtime),
+        metadata_(metadata),
+        fixed_id_(static_cast<std::int32_t>(settings.Int("node.id", -1, -1, INT32_MAX))),
+        gate_(runtime) {
+    self_.instance = runtime.random.Uuid();
+    self_.node.id = fixed_id_;
+    self_.node.zone = settings.Text("broker.rack");
+    if (!IsZoneName(self_.node.zone)) settings.Reject("broker.rack", "must be at most 255 visible ASCII characters");
+  }
+
+  std::shared_ptr<const ClusterView> view() const {
+    const std::lock_guard lock(mutex_);
+    return view_;
+  }
+
+  void RequestRefresh() {
+    std::unique_lock lock(mutex_);
+    std::stop_source wait = wait_;
+    lock.unlock();
+    wait.request_stop();
+  }
+
+  Status Health() const {
+    const std::lock_guard lock(mutex_);
+    if (view_->self_id < 0) return Unavailable("this gateway is not a member of the cluster");
+    if (runtime_.Now() - refreshed_ > kUnhealthyAfter) return Unavailable("the metadata store is unreachable");
+    return OkStatus();
+  }
+
+  Task<Status> Join(OpContext context, std::vector<Endpoint> endpoints) {
+    self_.node.endpoints = std::move(endpoints);
+    LS_CO_TRY(co_await ReplacePredecessor(context));
+    // The record of a killed gateway with the same fixed ID lasts until its session times out.
+    const bool remote = !metadata_.capabilities().guarded_writes;
+    const MonotonicTime give_up = runtime_.Now() + (remote ? session_timeout + 1s : Duration::zero());
+    while (true) {
+      const Status status = co_await Refresh(context);
+      if (status.ok()) break;
+      const bool may_pass = status.code() == StatusCode::kAlreadyExists || status.code() == StatusCode::kIndeterminate;
+      if (!may_pass || runtime_.Now() >= give_up) co_return status;
+      LS_CO_TRY(co_await SleepFor(runtime_, context, kPollInterval));
+    }
+    gate_.Spawn(Watch());
+    co_return OkStatus();
+  }
+
+  Task<void> StopWatching() {
+    stop_.request_stop();
+    RequestRefresh();
+    co_await gate_.Close();
+  }
+
+  Task<void> Leave(OpContext context) {
+    co_await StopWatching();
+    ClusterView rest = *view();
+    if (rest.self_id < 0) co_return;
+    const Status removed = co_await Remove(context.WithDeadline(runtime_.Now() + kRefreshTimeout), self_);
+    if (!removed.ok()) LogMessage(LogLevel::kWarning, "could not remove this gateway from the cluster", removed);
+    std::erase_if(rest.nodes, [&](const Node& node) { return node.id == rest.self_id; });
+    rest.self_id = -1;
+    Publish(std::move(rest));
+  }
+
+  Task<void> CloseSessions(OpContext context) {
+    const std::vector<std::shared_ptr<MetadataSession>> open = sessions.TakeAll();
+    std::vector<Task<Status>> closing;
+    closing.reserve(open.size());
+    for (const auto& session : open) closing.push_back(session->Close(context));
+    co_await WhenAll(runtime_, std::move(closing));  // one that cannot be closed times out
+  }
+
+  const Duration session_timeout;
+  ShardSessions sessions;
+  std::vector<std::function<void()>> callbacks;
+
+ private:
+  Task<Result<std::vector<NodeRecord>>> ReadNodes(OpContext context) {
+    std::vector<NodeRecord> nodes;
+    std::optional<std::string> cursor = "";
+    while (cursor) {
+      LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(context, NodesRange(), *cursor, kNodesPerPage));
+      for (const MetadataRecord& stored : page.records) {
+        if (std::optional<NodeRecord> record = DecodeNodeRecord(stored)) nodes.push_back(std::move(*record));
+      }
+      cursor = std::move(page.next);
+    }
+    std::ranges::sort(nodes, {}, [](const NodeRecord& record) { return record.node.id; });
+    co_return nodes;
+  }
+
+  /// By version, because another gateway may have taken the ID since.
+  Task<Status> Remove(OpContext context, NodeRecord record) {
+    WriteGuard guard;
+    guard.delete_version = record.version;
+    const Status status = co_await metadata_.Delete(context, NodesPartition(), NodeKey(record.node.id), guard);
+    co_return status.code() == StatusCode::kPreconditionFailed ? OkStatus() : status;
+  }
+
+  /// A record with this gateway's addresses is from a process that was killed: clients cannot reach it any more.
+  Task<Status> ReplacePredecessor(OpContext context) {
+    LS_CO_ASSIGN(const std::vector<NodeRecord> nodes, co_await ReadNodes(context));
+    for (const NodeRecord& record : nodes) {
+      if (record.node.endpoints != self_.node.endpoints) continue;
+      LogMessage(LogLevel::kWarning,
+                 "replacing a gateway that advertised the same address node=" + std::to_string(record.node.id));
+      LS_CO_TRY(co_await Remove(context, record));
+      if (fixed_id_ < 0) self_.node.id = record.node.id;
+    }
+    co_return OkStatus();
+  }
+
+  /// Takes the ID that this gateway had before, if it is free; otherwise the lowest free one.
+  Task<Status> Register(OpContext context, const std::vector<NodeRecord>& nodes) {
+    session_ = nullptr;
+    for (const NodeRecord& record : nodes) {
+      if (record.instance == self_.instance) LS_CO_TRY(co_await Remove(context, record));
+    }
+    LS_CO_ASSIGN(const std::shared_ptr<MetadataSession> session, co_await sessions.For(context, NodesPartition()));
+    std::int32_t next = 0;
+    for (std::int32_t id = self_.node.id < 0 ? next++ : self_.node.id;; id = next++) {
+      const Result<WriteAnswer> created =
+          co_await metadata_.CreateEphemeral(context, NodesPartition(), NodeKey(id), EncodeNodeRecord(self_), session);
+      if (created.ok()) {
+        self_.node.id = id;
+        self_.version = created->version;
+        session_ = session;
+        co_return OkStatus();
+      }
+      if (created.status().code() == StatusCode::kFenced) sessions.Forget(session);
+      if (created.status().code() != StatusCode::kAlreadyExists) co_return created.status();
+      if (fixed_id_ >= 0) co_return AlreadyExists("another gateway has this node.id").With("node.id", id);
+    }
+  }
+
+  Task<Status> Refresh(OpContext context) {
+    LS_CO_ASSIGN(std::vector<NodeRecord> nodes, co_await ReadNodes(context));
+    const auto is_self = [this](const NodeRecord& record) { return record.instance == self_.instance; };
+    Status registered;
+    if (!session_ || !session_->ProvablyAlive() || std::ranges::none_of(nodes, is_self)) {
+      registered = co_await Register(context, nodes);
+      LS_CO_ASSIGN(nodes, co_await ReadNodes(context));
+    }
+    ClusterView next;
+    for (NodeRecord& record : nodes) {
+      if (is_self(record)) next.self_id = record.node.id;
+      next.nodes.push_back(std::move(record.node));
+    }
+    Publish(std::move(next));
+    co_return registered;
+  }
+
+  void Publish(ClusterView next) {
+    const std::size_t count = next.nodes.size();
+    {
+      const std::lock_guard lock(mutex_);
+      refreshed_ = runtime_.Now();
+      if (*view_ == next) return;
+      view_ = std::make_shared<const ClusterView>(std::move(next));
+    }
+    LogMessage(LogLevel::kDebug, "the cluster has changed gateways=" + std::to_string(count));
+    for (const std::function<void()>& callback : callbacks) callback();
+  }
+
+  std::stop_token NewWait() {
+    const std::lock_guard lock(mutex_);
+    wait_ = std::stop_source();
+    return wait_.get_token();
+  }
+
+  Task<void> Watch() {
+    const OpContext context = OpContext().WithCancel(stop_.get_token());
+    bool failing = false;
+    while (true) {
+      const OpContext wait = OpContext().WithCancel(NewWait());
+      const std::uint64_t seen = metadata_.ChangeHint(NodesPartition());
+      const Status status = co_await Refresh(context.WithDeadline(runtime_.Now() + kRefreshTimeout));
+      if (stop_.stop_requested()) break;
+      if (!status.ok() && !failing) LogMessage(LogLevel::kWarning, "cannot update the cluster membership", status);
+      if (status.ok() && failing) LogMessage(LogLevel::kInfo, "the cluster membership is up to date again");
+      failing = !status.ok();
+      (void)co_await SleepFor(runtime_, context, kMinRefreshInterval);
+      (void)co_await metadata_.AwaitChange(wait.WithDeadline(runtime_.Now() + kPollInterval), NodesPartition(), seen);
+    }
+  }
+
+  Runtime& runtime_;
+  MetadataStore& metadata_;
+  const std::int32_t fixed_id_;
+  std::stop_source stop_;
+  // Join, Watch and Leave use these two, one after the other.
+  NodeRecord self_;
+  std::shared_ptr<MetadataSession> session_;
+
+  mutable std::mutex mutex_;  // guards the next three
+  std::shared_ptr<const ClusterView> view_ = std::make_shared<const ClusterView>();
+  MonotonicTime refreshed_;
+  std::stop_source wait_;
+
+  Gate gate_;
+};
+
+Membership::Membership(Runtime& runtime, MetadataStore& metadata, Settings& settings)
+    : impl_(std::make_unique<Impl>(runtime, metadata, settings)) {}
+Membership::~Membership() = default;
+
+std::shared_ptr<const ClusterView> Membership::view() const { return impl_->view(); }
+void Membership::OnChange(std::function<void()> callback) { impl_->callbacks.push_back(std::move(callback)); }
+void Membership::RequestRefresh() { impl_->RequestRefresh(); }
+Duration Membership::session_timeout() const { return impl_->session_timeout; }
+Status Membership::Health() const { return impl_->Health(); }
+
+Task<Result<std::shared_ptr<MetadataSession>>> Membership::Session(OpContext context, Partition partition) {
+  return impl_->sessions.For(std::move(context), std::move(partition));
+}
+
+Task<Status> Membership::Join(OpContext context, std::vector<Endpoint> endpoints) {
+  return impl_->Join(std::move(context), std::move(endpoints));
+}
+
+Task<void> Membership::Leave(OpContext context) { return impl_->Leave(std::move(context)); }
+
+Task<void> Membership::Stop(OpContext context) {
+  co_await impl_->StopWatching();
+  co_await impl_->CloseSessions(context);
+}
+
+}  // namespace lakestream::server

@@ -1,0 +1,48 @@
+#include "server/cluster/node_record.h"
+
+#include <algorithm>
+#include <charconv>
+
+namespace lakestream::server {
+namespace {
+
+constexpr std::string_view kNodesPrefix = "/lakestream/gateway/nodes/";
+
+}  // namespace
+
+Partition NodesPartition() { return Partition::Named(kNodesPrefix); }
+
+KeyRange NodesRange() {
+  return {NodesPartition(), std::string(kNodesPrefix) + "0", std::string(kNodesPrefix) + ":"};  // ':' follows '9'
+}
+
+std::string NodeKey(std::int32_t id) { return std::string(kNodesPrefix) + std::to_string(id); }
+
+Buffer EncodeNodeRecord(const NodeRecord& record) {
+  std::string text = "instance=" + record.instance + "\nzone=" + record.node.zone + "\n";
+  for (const Endpoint& endpoint : record.node.endpoints) text += "endpoint=" + endpoint.ToString() + "\n";
+  return Buffer(std::move(text));
+}
+
+std::optional<NodeRecord> DecodeNodeRecord(const MetadataRecord& stored) {
+  NodeRecord record;
+  record.version = stored.version;
+  if (!stored.key.starts_with(kNodesPrefix)) return std::nullopt;
+  const std::string_view id = std::string_view(stored.key).substr(kNodesPrefix.size());
+  std::from_chars(id.begin(), id.end(), record.node.id);
+  if (record.node.id < 0 || NodeKey(record.node.id) != stored.key) return std::nullopt;
+  for (std::string_view text = stored.value.text(); !text.empty();) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const std::string_view value = line.substr(line.find('=') + 1);
+    if (line.starts_with("instance=")) record.instance = value;
+    if (line.starts_with("zone=")) record.node.zone = value;
+    if (!line.starts_with("endpoint=")) continue;
+    Result<Endpoint> endpoint = ParseEndpoint(value);
+    if (endpoint.ok()) record.node.endpoints.push_back(*std::move(endpoint));
+  }
+  if (record.instance.empty() || record.node.endpoints.empty()) return std::nullopt;
+  return record;
+}
+
+}  // namespace lakestream::server

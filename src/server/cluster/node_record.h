@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "meta/metadata_store.h"
+#include "server/cluster/cluster_view.h"
+
+// The ephemeral record of a live gateway; see docs/format/gateway-node.md.
+
+namespace lakestream::server {
+
+struct NodeRecord {
+  Node node;
+  std::string instance;      ///< a UUID of the process, since node IDs are reused
+  std::int64_t version = 0;  ///< of the stored record
+};
+
+Partition NodesPartition();
+KeyRange NodesRange();
+std::string NodeKey(std::int32_t id);
+Buffer EncodeNodeRecord(const NodeRecord& record);
+/// Nothing if the record is malformed.
+std::optional<NodeRecord> DecodeNodeRecord(const MetadataRecord& stored);
+
+}  // namespace lakestream::server

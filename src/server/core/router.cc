@@ -1,0 +1,163 @@
+#include "server/core/router.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include "base/histogram.h"
+#include "base/logging.h"
+#include "base/try.h"
+#include "kafka/protocol/messages/api_versions.h"
+#include "server/core/metric_sink.h"
+#include "server/core/request_header.h"
+
+namespace lakestream::server {
+namespace {
+
+using kafka::protocol::ApiKey;
+using kafka::protocol::ApiVersionsRequest;
+using kafka::protocol::ApiVersionsResponse;
+using kafka::protocol::Encoder;
+using kafka::protocol::ErrorCode;
+
+std::vector<Buffer> Framed(Encoder& message) {
+  Encoder size;
+  size.Int32(static_cast<std::int32_t>(message.size()));
+  std::vector<Buffer> parts = message.Finish();
+  parts.insert(parts.begin(), size.Finish().front());
+  return parts;
+}
+
+bool IsSoftwareName(std::string_view name) {
+  const auto alphanumeric = [](unsigned char c) { return std::isalnum(c) != 0; };
+  return !name.empty() && alphanumeric(name.front()) && alphanumeric(name.back()) &&
+         std::ranges::all_of(name, [&](char c) { return alphanumeric(c) || c == '-' || c == '.'; });
+}
+
+/// The version 0 response from which a client that is too new learns what to ask for.
+void RefuseApiVersions(Encoder& out) {
+  ApiVersionsResponse response;
+  response.error_code = ErrorCode::kUnsupportedVersion;
+  response.api_keys.push_back({static_cast<std::int16_t>(ApiKey::kApiVersions), ApiVersionsRequest::kMinVersion,
+                               ApiVersionsRequest::kMaxVersion});
+  Encode(response, 0, out);
+}
+
+Task<ApiVersionsResponse> Ready(ApiVersionsResponse response) { co_return response; }
+
+}  // namespace
+
+struct Router::Route {
+  ApiKey key;
+  Versions versions;
+  bool before_authentication = false;
+  Invoke invoke;
+  Histogram durations;
+};
+
+Router::Router(Runtime& runtime) : runtime_(runtime) { AddApiVersions(); }
+Router::~Router() = default;
+
+void Router::AddRoute(ApiKey key, Versions versions, ApiTraits traits, Invoke invoke) {
+  auto route = std::make_unique<Route>();
+  route->key = key;
+  route->versions = {std::max<int>(versions.min, traits.min_version), std::min<int>(versions.max, traits.max_version),
+                     versions.first_flexible};
+  route->before_authentication = traits.before_authentication;
+  route->invoke = std::move(invoke);
+  routes_[static_cast<std::int16_t>(key)] = std::move(route);
+}
+
+void Router::AddApiVersions() {
+  const auto handler = [this](RequestContext& context, const ApiVersionsRequest& request) {
+    ApiVersionsResponse response;
+    if (context.version() >= 3 &&
+        !(IsSoftwareName(request.client_software_name) && IsSoftwareName(request.client_software_version))) {
+      response.error_code = ErrorCode::kInvalidRequest;
+      return Ready(std::move(response));
+    }
+    for (const auto& [key, route] : routes_) {
+      // As Kafka does: librdkafka before 2.11 compresses only if Produce v0 is listed.
+      const int min = route->key == ApiKey::kProduce ? 0 : route->versions.min;
+      response.api_keys.push_back(
+          {key, static_cast<std::int16_t>(min), static_cast<std::int16_t>(route->versions.max)});
+    }
+    for (const auto& [name, level] : features_) {
+      response.supported_features.push_back({name, level, level});
+      response.finalized_features.push_back({name, level, level});
+      response.finalized_features_epoch = 0;
+    }
+    return Ready(std::move(response));
+  };
+  Add<ApiVersionsRequest>(handler, {.before_authentication = true});
+}
+
+Task<Status> Router::Dispatch(RequestContext& context, Buffer frame, Encoder& out) {
+  const ClientSession& session = context.session();
+  LS_CO_ASSIGN(const RequestPrefix prefix, ParseRequestPrefix(frame.span()));
+  const auto found = routes_.find(prefix.api_key);
+  if (found == routes_.end()) co_return Unimplemented("unsupported API").With("api_key", prefix.api_key);
+  Route& route = *found->second;
+  const MonotonicTime started = runtime_.Now();
+  if (!route.before_authentication && (!session.authenticated || started >= session.expires_at)) {
+    co_return PermissionDenied("the client has not authenticated").With("api", ApiName(route.key));
+  }
+  out.Int32(prefix.correlation_id);
+  if (prefix.version < route.versions.min || prefix.version > route.versions.max) {
+    if (route.key != ApiKey::kApiVersions) {
+      co_return Unimplemented("unsupported API version")
+          .With("api", ApiName(route.key))
+          .With("version", prefix.version);
+    }
+    RefuseApiVersions(out);
+    co_return OkStatus();
+  }
+  const bool flexible = prefix.version >= route.versions.first_flexible;
+  LS_CO_ASSIGN(RequestHeader header, ParseRequestHeader(frame.span(), flexible));
+  if (flexible && route.key != ApiKey::kApiVersions) out.UnsignedVarint(0);
+  context.version_ = prefix.version;
+  context.client_id_ = std::move(header.client_id);
+  Task<Status> call = route.invoke(context, frame.Slice(header.size, frame.size() - header.size), out);
+  frame = Buffer();
+  const Status status = co_await call;
+  route.durations.Record(runtime_.Now() - started);
+  co_return status.With("api", ApiName(route.key));
+}
+
+Task<Reply> Router::Handle(RequestContext& context, Buffer frame) {
+  Reply reply;
+  Encoder out;
+  if (context.session().raw_token_handler) {
+    const auto handler = context.session().raw_token_handler;  // a copy: it may replace itself
+    const std::optional<Buffer> token = co_await handler(context, std::move(frame));
+    if (token) out.Raw(*token);
+    context.respond_ = token.has_value();
+  } else {
+    const Status status = co_await Dispatch(context, std::move(frame), out);
+    if (!status.ok()) {
+      // Clients can cause this at will, so only a few are logged at the default level.
+      const std::int64_t count = ++refused_;
+      LogMessage((count & (count - 1)) == 0 ? LogLevel::kInfo : LogLevel::kDebug, "closing a connection",
+                 status.With("client", context.session().host));
+      context.respond_ = false;
+      context.close_ = true;
+    }
+  }
+  if (context.respond_) reply.frame = Framed(out);
+  reply.close = context.close_;
+  reply.held = std::move(context.held_);
+  co_return reply;
+}
+
+void Router::Collect(MetricSink& sink) const {
+  for (const auto& [key, route] : routes_) {
+    const HistogramSnapshot seen = route->durations.Snapshot();
+    if (seen.count() == 0 && route->key != ApiKey::kApiVersions) continue;
+    sink.Durations("lakestream_gateway_request_seconds", "Time from a request to its response, long polls included.",
+                   seen, {{"api", std::string(ApiName(route->key))}});
+  }
+  sink.Counter("lakestream_gateway_refused_requests_total",
+               "Malformed, unsupported and unauthenticated requests; each closed its connection.",
+               static_cast<double>(refused_.load()));
+}
+
+}  // namespace lakestream::server

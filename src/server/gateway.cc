@@ -1,0 +1,117 @@
+#include "server/gateway.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "api/engine_access.h"
+#include "base/try.h"
+#include "codec/base64.h"
+#include "log/deployment/deployment.h"
+#include "runtime/when_all.h"
+#include "server/core/metric_sink.h"
+#include "server/core/settings.h"
+
+namespace lakestream::server {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kStartTimeout = 30s;
+// Together these stay under the 30 s that Kubernetes allows by default.
+constexpr Duration kDrainTimeout = 12s;
+constexpr Duration kCloseTimeout = 5s;
+constexpr Duration kStopTimeout = 5s;
+
+std::string ClusterIdOf(std::string uuid) {
+  std::erase(uuid, '-');
+  std::string bytes;
+  for (std::size_t i = 0; i + 1 < uuid.size(); i += 2) {
+    std::uint8_t byte = 0;
+    std::from_chars(&uuid[i], &uuid[i + 2], byte, 16);
+    bytes += static_cast<char>(byte);
+  }
+  std::string id = Base64Encode(AsBytes(bytes));
+  std::ranges::replace(id, '+', '-');
+  std::ranges::replace(id, '/', '_');
+  std::erase(id, '=');
+  return id;
+}
+
+GatewayContext MakeContext(const StreamCatalog& catalog, Membership& membership, Settings& settings,
+                           const std::vector<std::unique_ptr<Listener>>& listeners) {
+  Deployment& deployment = DeploymentOf(catalog);
+  GatewayContext context{RuntimeOf(catalog), catalog,         deployment.sessions(),        membership,
+                         settings,           deployment.id(), ClusterIdOf(deployment.id()), {}};
+  for (const auto& listener : listeners) context.listeners.push_back(listener->endpoint());
+  return context;
+}
+
+Task<bool> DrainService(Service& service, OpContext context) {
+  co_await service.Drain(context);
+  co_return true;
+}
+
+}  // namespace
+
+template <class S, class... Others>
+S& Gateway::Add(Others&... others) {
+  auto service = std::make_unique<S>(context_, others...);
+  S& added = *service;
+  added.Register(router_);
+  services_.push_back(std::move(service));
+  return added;
+}
+
+Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<std::unique_ptr<Listener>> listeners,
+                 std::vector<Endpoint> advertised)
+    : advertised_(std::move(advertised)),
+      membership_(RuntimeOf(catalog), DeploymentOf(catalog).sessions(), settings),
+      context_(MakeContext(catalog, membership_, settings, listeners)),
+      router_(context_.runtime),
+      server_(context_.runtime, settings, router_, std::move(listeners)) {}
+
+Gateway::~Gateway() {
+  while (!services_.empty()) services_.pop_back();  // each may refer to earlier ones
+}
+
+Status Gateway::Prepare(bool allow_unauthenticated) {
+  LS_TRY(context_.settings.Check());
+  return server_.Prepare(allow_unauthenticated);
+}
+
+Task<Status> Gateway::Start() {
+  const OpContext context = OpContext().WithDeadline(context_.runtime.Now() + kStartTimeout);
+  for (const auto& service : services_) LS_CO_TRY(co_await service->Start(context));
+  LS_CO_TRY(co_await membership_.Join(context, advertised_));
+  server_.Start();
+  started_ = true;
+  co_return OkStatus();
+}
+
+Task<void> Gateway::Stop() {
+  Runtime& runtime = context_.runtime;
+  server_.StopAccepting();
+  if (started_) {
+    const OpContext draining = OpContext().WithDeadline(runtime.Now() + kDrainTimeout);
+    co_await membership_.Leave(draining);
+    std::vector<Task<bool>> drains;
+    drains.reserve(services_.size());
+    for (const auto& service : services_) drains.push_back(DrainService(*service, draining));
+    co_await WhenAll(runtime, std::move(drains));
+  }
+  co_await server_.Stop(OpContext().WithDeadline(runtime.Now() + kCloseTimeout));
+  const OpContext stopping = OpContext().WithDeadline(runtime.Now() + kStopTimeout);
+  for (std::size_t i = services_.size(); i-- > 0;) co_await services_[i]->Stop(stopping);
+  co_await membership_.Stop(OpContext().WithDeadline(runtime.Now() + kStopTimeout));
+}
+
+void Gateway::Collect(MetricSink& sink) const {
+  sink.Gauge("lakestream_gateway_nodes", "Live gateways, as this one sees them.",
+             static_cast<double>(membership_.view()->nodes.size()));
+  server_.Collect(sink);
+  router_.Collect(sink);
+  for (const auto& service : services_) service->Collect(sink);
+}
+
+}  // namespace lakestream::server

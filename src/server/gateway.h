@@ -1,0 +1,49 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "lakestream/catalog.h"
+#include "server/cluster/membership.h"
+#include "server/core/router.h"
+#include "server/core/service.h"
+#include "server/net/server.h"
+
+namespace lakestream::server {
+
+/// A Kafka broker on a Lakestream deployment: the services behind one router, with their listeners.
+class Gateway {
+ public:
+  /// `advertised`: one endpoint for each listener. The catalog and the settings outlive the gateway.
+  Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<std::unique_ptr<Listener>> listeners,
+          std::vector<Endpoint> advertised);
+  ~Gateway();
+
+  /// Checks the settings and loads the TLS files. Blocks. Errors: invalid_argument.
+  Status Prepare(bool allow_unauthenticated);
+  /// Joins the cluster and accepts clients.
+  Task<Status> Start();
+  /// Hands this gateway's partitions and groups to the others, finishes running requests and closes all connections.
+  /// Required before destruction, even if Start failed or was not called.
+  Task<void> Stop();
+
+  // These may be called on any thread between Start and Stop.
+  std::int32_t node_id() const { return membership_.view()->self_id; }
+  Status Health() const { return membership_.Health(); }
+  void Collect(MetricSink& sink) const;
+
+ private:
+  template <class S, class... Others>
+  S& Add(Others&... others);
+
+  const std::vector<Endpoint> advertised_;
+  Membership membership_;
+  GatewayContext context_;
+  Router router_;
+  std::vector<std::unique_ptr<Service>> services_;
+  Server server_;
+  bool started_ = false;
+};
+
+}  // namespace lakestream::server

@@ -1,0 +1,127 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <vector>
+
+#include "runtime/gate.h"
+#include "server/core/router.h"
+#include "server/net/frame_reader.h"
+#include "server/net/output_queue.h"
+#include "server/net/request_budget.h"
+
+namespace lakestream::server {
+
+struct ConnectionLimits {
+  std::size_t request_bytes = 0;
+  std::size_t unauthenticated_request_bytes = 0;
+  Duration authentication_timeout{};
+  Duration request_timeout{};
+  Duration response_timeout{};
+  Duration idle_timeout{};
+};
+
+enum class CloseReason : std::uint8_t { kClient, kRequest, kTooLarge, kTimeout, kIdle, kTls, kLimit, kShutdown };
+inline constexpr std::size_t kCloseReasons = 8;
+
+/// What all connections of a server share. A connection does not use it after `on_closed` and its last handler.
+struct ConnectionEnvironment {
+  Runtime& runtime;
+  Router& router;
+  Gate& handlers;
+  const ConnectionLimits limits;
+  RequestBudget budget;
+  /// Both are called with the connection's lock held. Established: authenticated, and a request has been handled.
+  std::function<void(std::uint64_t id)> on_established = nullptr;
+  std::function<void(std::uint64_t id, CloseReason)> on_closed = nullptr;
+  std::atomic<std::int64_t> received_bytes = 0;
+  std::atomic<std::int64_t> sent_bytes = 0;
+};
+
+/// One client: reads requests, starts their handlers in order, and writes the responses in the same order. It reads at
+/// most one request ahead, so a client that sends faster than it is served waits in TCP. Thread safety: any thread.
+class Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  Connection(ConnectionEnvironment& environment, std::uint64_t id, SecurityProtocol protocol,
+             std::unique_ptr<Socket> socket, std::unique_ptr<Transport> transport);
+
+  void Start();
+  /// Starts no more requests, cancels long polls, and closes after the last response.
+  void Drain();
+  void Abort(CloseReason reason);
+  /// Closes the connection if one of its time limits has passed.
+  void CheckDeadlines(MonotonicTime now);
+
+ private:
+  enum class State : std::uint8_t {
+    kHandshake,
+    kOpen,
+    kFinishing,  ///< no new request starts
+    kLingering,  ///< discards input, since closing with unread input would reset the connection
+    kClosed,
+  };
+
+  /// Runs `change` under the lock, then does all I/O that is possible.
+  template <class Change>
+  void Update(Change change);
+  void Pump();
+  void Handshake();
+  bool WriteOutput();
+  bool ReadRequest();
+  bool StartRequest();
+  bool MayRead();
+  void Account();
+  void DiscardInput();
+  void Await(Direction direction);
+  void Finish(CloseReason reason);
+  void Close(CloseReason reason);
+  std::optional<CloseReason> Expired(MonotonicTime now) const;
+
+  static Task<void> Handle(std::shared_ptr<Connection> self, std::uint64_t sequence, Buffer frame);
+  void Complete(std::uint64_t sequence, Reply& reply, std::size_t request_bytes);
+
+  ConnectionEnvironment& environment_;
+  ClientSession session_;  ///< belongs to the running handler
+  std::stop_source cancel_;
+
+  std::mutex mutex_;  ///< guards the rest
+  State state_ = State::kHandshake;
+  CloseReason reason_ = CloseReason::kClient;
+  const std::unique_ptr<Socket> socket_;
+  const std::unique_ptr<Transport> transport_;
+  bool authenticated_ = false;
+  bool established_ = false;
+  bool cancelled_ = false;
+
+  FrameReader input_;
+  std::optional<Buffer> next_request_;
+  std::int64_t incomplete_bytes_ = 0;  ///< as charged to the budget
+  std::int64_t waiting_bytes_ = 0;     ///< likewise, of next_request_
+  bool overdraft_ = false;
+  bool throttled_ = false;
+
+  std::deque<std::optional<Reply>> replies_;  ///< one for each started request that is not yet in output_
+  std::uint64_t first_sequence_ = 0;          ///< of replies_.front()
+  std::optional<std::uint64_t> blocker_;      ///< the request that has neither completed nor called Proceed
+  std::uint16_t running_api_ = 0;
+  bool drop_replies_ = false;
+  OutputQueue output_;
+  std::vector<std::shared_ptr<void>> released_;  ///< destroyed outside the lock
+
+  Direction read_blocked_ = Direction::kNone;
+  Direction write_blocked_ = Direction::kNone;
+  bool awaiting_read_ = false;
+  bool awaiting_write_ = false;
+
+  const MonotonicTime accepted_;
+  MonotonicTime active_;
+  std::optional<MonotonicTime> request_began_;
+};
+
+}  // namespace lakestream::server

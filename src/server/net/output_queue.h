@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <vector>
+
+#include "base/time.h"
+#include "lakestream/buffer.h"
+#include "server/net/transport.h"
+
+namespace lakestream::server {
+
+/// The responses that a connection has yet to write. Thread safety: none.
+class OutputQueue {
+ public:
+  /// `held` is moved to Write's `released` once the last part has been written.
+  void Push(std::vector<Buffer> parts, std::shared_ptr<void> held, MonotonicTime now);
+  /// Writes once. Requires: not empty.
+  IoResult Write(Transport& transport, std::vector<std::shared_ptr<void>>& released);
+  void Clear(std::vector<std::shared_ptr<void>>& released);
+
+  bool empty() const { return parts_.empty(); }
+  std::size_t bytes() const { return bytes_; }
+  /// When the oldest response was queued. Requires: not empty.
+  MonotonicTime oldest() const { return parts_.front().queued; }
+
+ private:
+  struct Part {
+    Buffer bytes;
+    MonotonicTime queued;
+    std::shared_ptr<void> held;
+  };
+
+  std::deque<Part> parts_;
+  std::size_t offset_ = 0;  ///< in the first part
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace lakestream::server

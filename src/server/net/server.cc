@@ -1,0 +1,246 @@
+#include "server/net/server.h"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <mutex>
+#include <set>
+#include <stop_token>
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "server/core/metric_sink.h"
+#include "server/core/settings.h"
+#include "server/net/connection.h"
+#include "server/net/tls.h"
+
+namespace lakestream::server {
+namespace {
+
+constexpr std::array<const char*, kCloseReasons> kCloseReasonNames = {"client", "request", "too_large", "timeout",
+                                                                      "idle",   "tls",     "limit",     "shutdown"};
+
+/// Leaves a quarter of the file descriptors, up to 1,024, to the engine.
+std::int64_t DefaultMaxConnections() {
+  rlimit files{};
+  getrlimit(RLIMIT_NOFILE, &files);
+  const auto limit = static_cast<std::int64_t>(std::min<rlim_t>(files.rlim_cur, 1 << 20));
+  return std::min<std::int64_t>(limit - std::min<std::int64_t>(limit / 4, 1024), 50'000);
+}
+
+ConnectionLimits ReadConnectionLimits(Settings& settings) {
+  const auto bytes = [&](const char* name, std::int64_t usual) {
+    return static_cast<std::size_t>(settings.Int(name, usual, 1024, INT32_MAX));
+  };
+  return {.request_bytes = bytes("socket.request.max.bytes", 100 << 20),
+          .unauthenticated_request_bytes = bytes("sasl.server.max.receive.size", 64 << 10),
+          .authentication_timeout = settings.Millis("connections.authentication.timeout.ms", 10'000, 10),
+          .request_timeout = settings.Millis("socket.request.timeout.ms", 30'000, 10),
+          .response_timeout = settings.Millis("socket.response.timeout.ms", 60'000, 10),
+          .idle_timeout = settings.Millis("connections.max.idle.ms", 600'000, 10)};
+}
+
+}  // namespace
+
+class Server::Impl {
+ public:
+  Impl(Runtime& runtime, Settings& settings, Router& router, std::vector<std::unique_ptr<Listener>> listeners)
+      : runtime_(runtime),
+        listeners_(std::move(listeners)),
+        uses_tls_(std::ranges::any_of(listeners_, [](const auto& l) { return UsesTls(l->endpoint().protocol); })),
+        max_connections_(settings.Int("max.connections", DefaultMaxConnections(), 1, INT32_MAX)),
+        max_per_address_(settings.Int("max.connections.per.ip", INT32_MAX, 1, INT32_MAX)),
+        max_unauthenticated_(settings.Int("max.connections.unauthenticated", 1024, 1, INT32_MAX)),
+        tls_(settings),
+        handlers_(runtime),
+        background_(runtime),
+        environment_{runtime, router, handlers_, ReadConnectionLimits(settings),
+                     RequestBudget(settings.Int("queued.max.request.bytes", 256 << 20, 1024, INT64_MAX))},
+        all_closed_(runtime.executor) {
+    environment_.on_established = [this](std::uint64_t id) {
+      const std::lock_guard lock(mutex_);
+      silent_.erase(id);
+      unauthenticated_.erase(id);
+    };
+    environment_.on_closed = [this](std::uint64_t id, CloseReason reason) { Remove(id, reason); };
+  }
+
+  Status Prepare(bool allow_unauthenticated) {
+    for (const auto& listener : listeners_) {
+      const SecurityProtocol protocol = listener->endpoint().protocol;
+      const bool authenticates = UsesSasl(protocol) || (UsesTls(protocol) && tls_.requires_client_certificate());
+      if (listener->loopback() || authenticates || allow_unauthenticated) continue;
+      return InvalidArgument(
+                 "anyone who can reach this address could read and change all data; use a SASL_SSL listener or "
+                 "ssl.client.auth=required, or pass --allow-unauthenticated")
+          .With("listen", listener->endpoint().ToString());
+    }
+    return uses_tls_ ? tls_.Load() : OkStatus();
+  }
+
+  void Start() {
+    background_.Spawn(EnforceDeadlines());
+    if (uses_tls_) background_.Spawn(ReloadCertificates());
+    for (const auto& listener : listeners_) {
+      const SecurityProtocol protocol = listener->endpoint().protocol;
+      listener->Accept([this, protocol](std::unique_ptr<Socket> socket) { Admit(protocol, std::move(socket)); });
+    }
+  }
+
+  void StopAccepting() {
+    for (const auto& listener : listeners_) listener->Close();
+  }
+
+  Task<void> Stop(OpContext context) {
+    StopAccepting();
+    {
+      const std::lock_guard lock(mutex_);
+      stopping_ = true;
+      if (connections_.empty()) all_closed_.Set();
+    }
+    for (const auto& connection : Connections()) connection->Drain();
+    (void)co_await all_closed_.WaitFor(context);
+    for (const auto& connection : Connections()) connection->Abort(CloseReason::kShutdown);
+    co_await all_closed_.Wait();
+    stop_.request_stop();
+    co_await background_.Close();
+    co_await handlers_.Close();
+    const std::lock_guard lock(mutex_);  // the last Remove may still hold it
+  }
+
+  void Collect(MetricSink& sink) const {
+    const auto number = [](auto value) { return static_cast<double>(value); };
+    const std::lock_guard lock(mutex_);
+    sink.Gauge("lakestream_gateway_connections", "Open client connections.", number(connections_.size()));
+    for (std::size_t i = 0; i < kCloseReasons; ++i) {
+      sink.Counter("lakestream_gateway_closed_connections_total", "Client connections that have ended, by cause.",
+                   number(closed_[i]), {{"reason", kCloseReasonNames[i]}});
+    }
+    sink.Counter("lakestream_gateway_received_bytes_total", "Bytes received from clients.",
+                 number(environment_.received_bytes.load()));
+    sink.Counter("lakestream_gateway_sent_bytes_total", "Bytes sent to clients.",
+                 number(environment_.sent_bytes.load()));
+    sink.Gauge("lakestream_gateway_request_memory_bytes", "Bytes of requests that are being received or handled.",
+               number(environment_.budget.used()));
+    if (!uses_tls_) return;
+    sink.Gauge("lakestream_gateway_certificate_expiry_timestamp_seconds", "When the TLS certificate in use expires.",
+               number(ToMillis(tls_.not_after())) / 1000);
+  }
+
+ private:
+  struct Client {
+    std::shared_ptr<Connection> connection;
+    std::string address;
+  };
+
+  /// At a limit, the oldest connection that has not shown itself to be a client makes room. Refusing the new one
+  /// instead would let idle sockets lock everyone out.
+  void Admit(SecurityProtocol protocol, std::unique_ptr<Socket> socket) {
+    std::unique_ptr<Transport> transport =
+        UsesTls(protocol) ? tls_.Wrap(socket->fd()) : MakePlainTransport(socket->fd());
+    const std::string address = socket->peer_host();
+    std::shared_ptr<Connection> evicted;
+    std::shared_ptr<Connection> admitted;
+    {
+      const std::lock_guard lock(mutex_);
+      const bool secure = protocol != SecurityProtocol::kPlaintext;
+      std::set<std::uint64_t>* victims = nullptr;
+      if (std::ssize(connections_) >= max_connections_) victims = silent_.empty() ? &unauthenticated_ : &silent_;
+      if (secure && std::ssize(unauthenticated_) >= max_unauthenticated_) victims = &unauthenticated_;
+      const auto from_address = per_address_.find(address);
+      if (!transport || (victims != nullptr && victims->empty()) ||
+          (from_address != per_address_.end() && from_address->second >= max_per_address_)) {
+        ++closed_[static_cast<std::size_t>(CloseReason::kLimit)];
+        return;
+      }
+      if (victims != nullptr) evicted = connections_.at(victims->extract(victims->begin()).value()).connection;
+      const std::uint64_t id = ++last_id_;
+      admitted = std::make_shared<Connection>(environment_, id, protocol, std::move(socket), std::move(transport));
+      connections_[id] = {admitted, address};
+      ++per_address_[address];
+      (secure ? unauthenticated_ : silent_).insert(id);
+    }
+    if (evicted) evicted->Abort(CloseReason::kLimit);
+    admitted->Start();
+  }
+
+  void Remove(std::uint64_t id, CloseReason reason) {
+    const std::lock_guard lock(mutex_);
+    const auto client = connections_.find(id);
+    if (--per_address_[client->second.address] == 0) per_address_.erase(client->second.address);
+    connections_.erase(client);
+    silent_.erase(id);
+    unauthenticated_.erase(id);
+    ++closed_[static_cast<std::size_t>(reason)];
+    if (stopping_ && connections_.empty()) all_closed_.Set();
+  }
+
+  std::vector<std::shared_ptr<Connection>> Connections() const {
+    const std::lock_guard lock(mutex_);
+    std::vector<std::shared_ptr<Connection>> all;
+    all.reserve(connections_.size());
+    for (const auto& [id, client] : connections_) all.push_back(client.connection);
+    return all;
+  }
+
+  Task<void> EnforceDeadlines() {
+    const OpContext context = OpContext().WithCancel(stop_.get_token());
+    while (!stop_.stop_requested()) {
+      (void)co_await SleepFor(runtime_, context, std::chrono::milliseconds(500));
+      const MonotonicTime now = runtime_.Now();
+      for (const auto& connection : Connections()) connection->CheckDeadlines(now);
+    }
+  }
+
+  Task<void> ReloadCertificates() {
+    const OpContext context = OpContext().WithCancel(stop_.get_token());
+    const auto load = [this] { return tls_.Load(); };
+    std::string last_error;
+    while (true) {
+      const Status slept = co_await SleepFor(runtime_, context, tls_.reload_interval());
+      if (!slept.ok()) co_return;
+      const Status loaded = co_await RunBlocking(runtime_, load);
+      if (!loaded.ok() && loaded.message() != last_error) {
+        LogMessage(LogLevel::kWarning, "keeping the previous TLS certificates", loaded);
+      }
+      last_error = loaded.message();
+    }
+  }
+
+  Runtime& runtime_;
+  const std::vector<std::unique_ptr<Listener>> listeners_;
+  const bool uses_tls_;
+  const std::int64_t max_connections_;
+  const std::int64_t max_per_address_;
+  const std::int64_t max_unauthenticated_;
+  TlsContext tls_;
+  Gate handlers_;
+  Gate background_;
+  ConnectionEnvironment environment_;
+  std::stop_source stop_;
+  Event all_closed_;
+
+  mutable std::mutex mutex_;  // guards the rest; never held while calling a connection
+  std::map<std::uint64_t, Client> connections_;
+  std::map<std::string, std::int64_t> per_address_;
+  std::set<std::uint64_t> silent_;  // plaintext connections that have sent no request
+  std::set<std::uint64_t> unauthenticated_;
+  std::array<std::int64_t, kCloseReasons> closed_{};
+  std::uint64_t last_id_ = 0;
+  bool stopping_ = false;
+};
+
+Server::Server(Runtime& runtime, Settings& settings, Router& router, std::vector<std::unique_ptr<Listener>> listeners)
+    : impl_(std::make_unique<Impl>(runtime, settings, router, std::move(listeners))) {}
+Server::~Server() = default;
+
+Status Server::Prepare(bool allow_unauthenticated) { return impl_->Prepare(allow_unauthenticated); }
+void Server::Start() { impl_->Start(); }
+void Server::StopAccepting() { impl_->StopAccepting(); }
+Task<void> Server::Stop(OpContext context) { return impl_->Stop(std::move(context)); }
+void Server::Collect(MetricSink& sink) const { impl_->Collect(sink); }
+
+}  // namespace lakestream::server

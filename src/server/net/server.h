@@ -1,0 +1,39 @@
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "lakestream/status.h"
+#include "lakestream/task.h"
+#include "runtime/runtime.h"
+#include "server/net/socket.h"
+
+namespace lakestream::server {
+
+class MetricSink;
+class Router;
+class Settings;
+
+/// Accepts connections on the gateway's listeners and keeps them within their limits.
+class Server {
+ public:
+  /// `router` outlives this.
+  Server(Runtime& runtime, Settings& settings, Router& router, std::vector<std::unique_ptr<Listener>> listeners);
+  ~Server();
+
+  /// Loads the TLS files and checks the listeners. Blocks. Errors: invalid_argument, also if a listener beyond loopback
+  /// has no authentication and that is not allowed.
+  Status Prepare(bool allow_unauthenticated);
+  void Start();
+  void StopAccepting();
+  /// Lets running requests finish and sends their responses, until the context's deadline; then closes all connections
+  /// and waits for the handlers. Required before destruction.
+  Task<void> Stop(OpContext context);
+  void Collect(MetricSink& sink) const;
+
+ private:
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lakestream::server

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "base/time.h"
+#include "lakestream/status.h"
+#include "server/net/transport.h"
+
+struct ssl_ctx_st;
+
+namespace lakestream::server {
+
+class Settings;
+
+/// The gateway's certificate, key and trusted client CAs. Thread safety: any thread; one Load at a time.
+class TlsContext {
+ public:
+  explicit TlsContext(Settings& settings);
+
+  /// Reads the files and, if they have changed, uses them for new connections. On an error the previous ones stay in
+  /// use. Blocks. Errors: invalid_argument.
+  Status Load();
+  /// Null if out of memory. Requires: a Load has succeeded.
+  std::unique_ptr<Transport> Wrap(int fd) const;
+
+  bool requires_client_certificate() const { return client_auth_ == "required"; }
+  Duration reload_interval() const { return reload_interval_; }
+  /// When the certificate in use expires.
+  WallTime not_after() const;
+
+ private:
+  Result<std::shared_ptr<ssl_ctx_st>> Build() const;
+
+  const std::string certificate_file_;
+  const std::string key_file_;
+  const std::string ca_file_;
+  const std::string client_auth_;
+  const Duration reload_interval_;
+  std::string loaded_digest_;
+
+  mutable std::mutex mutex_;
+  std::shared_ptr<ssl_ctx_st> current_;  ///< guarded by mutex_
+};
+
+}  // namespace lakestream::server
