@@ -171,7 +171,7 @@ Task<Result<std::vector<Result<LogRange>>>> ReadRanges(Core& core, OpContext con
   ranges.reserve(extents.size());
   for (const Result<LogExtent>& extent : extents) {
     if (extent.ok()) {
-      ranges.emplace_back(LogRange{extent->first, extent->end, extent->cumulative_size});
+      ranges.emplace_back(LogRange{extent->first, extent->end, extent->cumulative_size, extent->stored_size});
     } else {
       ranges.emplace_back(extent.status());
     }

@@ -11,6 +11,9 @@
 #include "runtime/when_all.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
+#include "server/fetch/fetch_service.h"
+#include "server/produce/produce_service.h"
+#include "server/topics/topics_service.h"
 
 namespace lakestream::server {
 namespace {
@@ -69,7 +72,11 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
       membership_(RuntimeOf(catalog), DeploymentOf(catalog).sessions(), settings),
       context_(MakeContext(catalog, membership_, settings, listeners)),
       router_(context_.runtime),
-      server_(context_.runtime, settings, router_, std::move(listeners)) {}
+      server_(context_.runtime, settings, router_, std::move(listeners)) {
+  TopicsService& topics = Add<TopicsService>();
+  Add<ProduceService>(topics);
+  Add<FetchService>(topics);
+}
 
 Gateway::~Gateway() {
   while (!services_.empty()) services_.pop_back();  // each may refer to earlier ones

@@ -25,6 +25,7 @@ Status CheckSerdeType(const ParquetFile& file, const CompactedPlace& place) {
         .With("field", "entrySerDeType");
   }
   if (SameIgnoringCase(*type, place.entry_serde_type)) return OkStatus();
+  if (!place.other_serde_type.empty() && SameIgnoringCase(*type, place.other_serde_type)) return OkStatus();
   return Unimplemented("compacted file's payload type does not match the stream's binding")
       .With("object", place.path)
       .With("entry_serde_type", *type)
@@ -45,6 +46,7 @@ Task<Result<CompactedPlace>> CompactedFiles::Find(OpContext context, LogId log, 
   CompactedPlace place;
   place.path = home->directory + "/" + record->files->files[i].name;
   place.entry_serde_type = home->entry_serde_type;
+  place.other_serde_type = home->other_serde_type;
   co_return place;
 }
 

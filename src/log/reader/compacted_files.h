@@ -16,6 +16,7 @@ namespace lakestream {
 struct CompactedPlace {
   std::string path;              ///< its key below the compacted root
   std::string entry_serde_type;  ///< what its footer must say
+  std::string other_serde_type;  ///< also accepted, unless empty
 };
 
 /// Opens compacted files as an index record names them, and compares what they say with the record (specification,

@@ -23,7 +23,7 @@ struct TopicConfig {
   std::int64_t timestamp_before_max_ms = std::numeric_limits<std::int64_t>::max();
   std::int64_t timestamp_after_max_ms = 3'600'000;
   bool compact = false;  ///< cleanup.policy includes "compact", so records need keys
-  bool deletes = true;   ///< cleanup.policy includes "delete", or is empty
+  bool deletes = true;   ///< cleanup.policy includes "delete"
 };
 
 /// One incarnation of a topic at one revision. Immutable: a change makes a new object.

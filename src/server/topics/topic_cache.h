@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -16,6 +17,9 @@ namespace lakestream::server {
 
 struct GatewayContext;
 class TopicConfigs;
+
+/// The ID at the end of a topic stream's stored name. Requires: the name has that form.
+kafka::protocol::Uuid TopicIdOfStream(std::string_view stored_name);
 
 /// All topics of the deployment, in memory. The cache is loaded before the gateway accepts clients and then follows
 /// the catalog, usually within milliseconds. To find a topic, try Find, and if that misses, Load (or Refresh once for a
@@ -34,12 +38,17 @@ class TopicCache {
   TopicPtr Find(const kafka::protocol::Uuid& id) const;
   /// The cached topics, ordered by name.
   std::vector<TopicPtr> List() const;
+  /// The stored names of the topic's streams whose creation or deletion has not finished.
+  std::vector<std::string> UnfinishedStreams(std::string_view name) const;
+  std::size_t size() const;
   /// Increases with every change of the cache.
   std::uint64_t generation() const;
 
   /// Brings the cache up to date with every change that completed before this call. Concurrent calls share the work,
   /// which is one store read if nothing has changed. Takes at most five seconds. Errors: the store's.
   Task<Status> Refresh(OpContext context);
+  /// Like Refresh, but also finds changes by programs that do not announce them. It scans all stream definitions.
+  Task<Status> Rescan(OpContext context);
   /// Refresh, then Find: null means that the topic does not exist. Call it also when a cached topic lacks a partition
   /// or its log is fenced.
   Task<Result<TopicPtr>> Load(OpContext context, std::string name);

@@ -1,0 +1,84 @@
+#include "server/fetch/fetch_service.h"
+
+#include "base/logging.h"
+#include "lakestream/catalog.h"
+#include "server/core/metric_sink.h"
+#include "server/core/settings.h"
+#include "server/fetch/fetch_state.h"
+
+namespace lakestream::server {
+namespace {
+
+constexpr std::int64_t kMiB = std::int64_t{1} << 20;
+constexpr std::int64_t kSearchesAtOnce = 16;
+
+}  // namespace
+
+FetchState::FetchState(GatewayContext& gateway_context, TopicsService& topics_service)
+    : gateway(gateway_context),
+      topics(topics_service),
+      storage(gateway.catalog.log_storage()),
+      max_response_bytes(gateway.settings.Int("fetch.max.bytes", 55 * kMiB, 1024, 1024 * kMiB)),
+      ranges(gateway.runtime, gateway.metadata, storage),
+      sessions(gateway.runtime, static_cast<std::size_t>(gateway.settings.Int(
+                                    "max.incremental.fetch.session.cache.slots", 10'000, 0, 1'000'000))),
+      searches(gateway.runtime, kSearchesAtOnce) {
+  const std::int64_t memory = gateway.settings.Int("fetch.memory.bytes", 128 * kMiB, 2 * kMiB, kMiB * kMiB);
+  tail_memory = std::make_shared<FetchMemory>(gateway.runtime, memory / 2);
+  catch_up_memory = std::make_shared<FetchMemory>(gateway.runtime, memory / 2);
+}
+
+void FetchState::ReportFailure(const Status& status) {
+  ++failed_reads;
+  const MonotonicTime now = gateway.runtime.Now();
+  MonotonicTime due = next_report;
+  if (now < due || !next_report.compare_exchange_strong(due, now + std::chrono::seconds(1))) return;
+  LogMessage(LogLevel::kWarning, "cannot read a partition", status);
+}
+
+kafka::protocol::ErrorCode CheckLeaderEpoch(std::int32_t epoch) {
+  using kafka::protocol::ErrorCode;
+  if (epoch == -1 || epoch == kLeaderEpoch) return ErrorCode::kNone;
+  return epoch > kLeaderEpoch ? ErrorCode::kUnknownLeaderEpoch : ErrorCode::kFencedLeaderEpoch;
+}
+
+FetchService::FetchService(GatewayContext& gateway, TopicsService& topics)
+    : state_(std::make_unique<FetchState>(gateway, topics)) {}
+FetchService::~FetchService() = default;
+
+void FetchService::Register(Router& router) {
+  AddFetchApi(router, *state_);
+  AddOffsetApis(router, *state_);
+}
+
+Task<Status> FetchService::Start(OpContext /*context*/) {
+  state_->ranges.Start();
+  co_return OkStatus();
+}
+
+Task<void> FetchService::Drain(OpContext /*context*/) {
+  state_->ranges.Interrupt();
+  co_return;
+}
+
+Task<void> FetchService::Stop(OpContext /*context*/) { return state_->ranges.Stop(); }
+
+void FetchService::Collect(MetricSink& sink) const {
+  const auto number = [](std::int64_t value) { return static_cast<double>(value); };
+  sink.Counter("lakestream_gateway_fetch_bytes_total", "Record bytes in Fetch responses.",
+               number(state_->fetched_bytes));
+  sink.Counter("lakestream_gateway_fetch_errors_total", "Partition reads that failed in a store.",
+               number(state_->failed_reads));
+  sink.Counter("lakestream_gateway_fetch_lookups_total", "Lookups of a partition's offsets in the metadata store.",
+               number(state_->ranges.lookups()));
+  sink.Gauge("lakestream_gateway_fetch_waiting", "Fetch requests that are waiting for records.",
+             number(state_->waiting_fetches));
+  sink.Gauge("lakestream_gateway_fetch_sessions", "Incremental fetch sessions.",
+             static_cast<double>(state_->sessions.size()));
+  const char* const memory = "lakestream_gateway_fetch_memory_bytes";
+  const char* const help = "Record bytes of responses that are being read or sent.";
+  sink.Gauge(memory, help, number(state_->tail_memory->used()), {{"pool", "tail"}});
+  sink.Gauge(memory, help, number(state_->catch_up_memory->used()), {{"pool", "catch_up"}});
+}
+
+}  // namespace lakestream::server

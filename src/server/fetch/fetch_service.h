@@ -1,0 +1,28 @@
+#pragma once
+
+#include <memory>
+
+#include "server/core/service.h"
+
+namespace lakestream::server {
+
+struct FetchState;
+class TopicsService;
+
+/// Fetch, ListOffsets, OffsetForLeaderEpoch and DeleteRecords. Any gateway serves them for any partition.
+class FetchService final : public Service {
+ public:
+  FetchService(GatewayContext& gateway, TopicsService& topics);
+  ~FetchService() override;
+
+  void Register(Router& router) override;
+  Task<Status> Start(OpContext context) override;
+  Task<void> Drain(OpContext context) override;
+  Task<void> Stop(OpContext context) override;
+  void Collect(MetricSink& sink) const override;
+
+ private:
+  std::unique_ptr<FetchState> state_;
+};
+
+}  // namespace lakestream::server

@@ -1,0 +1,174 @@
+#include "server/fetch/fetch_sessions.h"
+
+#include <iterator>
+#include <list>
+#include <map>
+#include <utility>
+
+namespace lakestream::server {
+namespace {
+
+using kafka::protocol::ErrorCode;
+using kafka::protocol::FetchRequest;
+using kafka::protocol::FetchResponse;
+
+/// A partition weighs 1 and takes about 200 bytes.
+constexpr std::size_t kMaxSessionWeight = 500'000;
+constexpr std::int32_t kNewSessionEpoch = 0;
+constexpr std::int32_t kNoSessionEpoch = -1;
+
+std::size_t TopicWeight(const std::string& name) { return 1 + name.size() / 100; }
+
+}  // namespace
+
+class FetchSessions::Session {
+ public:
+  void Update(const FetchRequest& request) {
+    for (const auto& forgotten : request.forgotten_topics_data) {
+      const auto topic = topics_.find(FetchTopicKey{forgotten.topic, forgotten.topic_id});
+      if (topic == topics_.end()) continue;
+      for (const std::int32_t partition : forgotten.partitions) {
+        if (auto node = topic->second.extract(partition)) order_.erase(node.mapped());
+      }
+      if (!topic->second.empty()) continue;
+      topic_weight_ -= TopicWeight(forgotten.topic);
+      topics_.erase(topic);
+    }
+    for (const auto& wanted : request.topics) {
+      if (wanted.partitions.empty()) continue;
+      const auto [topic, added] = topics_.try_emplace(FetchTopicKey{wanted.topic, wanted.topic_id});
+      if (added) topic_weight_ += TopicWeight(wanted.topic);
+      const auto key =
+          added ? std::make_shared<const FetchTopicKey>(topic->first) : topic->second.begin()->second->topic;
+      for (const auto& partition : wanted.partitions) {
+        const auto [slot, is_new] = topic->second.try_emplace(partition.partition);
+        if (is_new) slot->second = order_.insert(order_.end(), FetchSlot{key, partition});
+        slot->second->wanted = partition;
+      }
+    }
+  }
+
+  void NoteSent(const FetchResponse& response) {
+    for (const auto& sent : response.responses) {
+      const auto topic = topics_.find(FetchTopicKey{sent.topic, sent.topic_id});
+      if (topic == topics_.end()) continue;
+      for (const auto& partition : sent.partitions) {
+        const auto slot = topic->second.find(partition.partition_index);
+        if (slot == topic->second.end()) continue;
+        slot->second->sent_high_watermark = partition.high_watermark;
+        slot->second->sent_log_start = partition.log_start_offset;
+        if (partition.records.size() > 0) order_.splice(order_.end(), order_, slot->second);
+      }
+    }
+  }
+
+  std::vector<FetchSlot> Slots() const { return {order_.begin(), order_.end()}; }
+  std::size_t weight() const { return order_.size() + topic_weight_; }
+
+  std::string principal;
+  bool topic_ids = false;
+  std::int32_t next_epoch = 1;
+  MonotonicTime used_at;
+
+ private:
+  std::list<FetchSlot> order_;
+  std::map<FetchTopicKey, std::map<std::int32_t, std::list<FetchSlot>::iterator>> topics_;  ///< none is empty
+  std::size_t topic_weight_ = 0;
+};
+
+FetchSessions::FetchSessions(Runtime& runtime, std::size_t max_sessions)
+    : runtime_(runtime), max_sessions_(max_sessions) {}
+FetchSessions::~FetchSessions() = default;
+
+void FetchSessions::EraseLocked(std::int32_t id) {
+  if (const auto node = sessions_.extract(id)) weight_ -= node.mapped()->weight();
+}
+
+bool FetchSessions::MakeRoomLocked(std::size_t weight) {
+  const auto fits = [&] { return sessions_.size() < max_sessions_ && weight_ + weight <= kMaxSessionWeight; };
+  const MonotonicTime now = runtime_.Now();
+  if (now >= evicted_at_ + std::chrono::seconds(1)) {
+    evicted_at_ = now;
+    const MonotonicTime idle_since = now - std::chrono::minutes(fits() ? 5 : 2);
+    std::erase_if(sessions_, [&](const auto& session) {
+      const bool idle = session.second->used_at < idle_since;
+      if (idle) weight_ -= session.second->weight();
+      return idle;
+    });
+  }
+  return fits();
+}
+
+FetchPlan FetchSessions::ContinueLocked(const FetchRequest& request, Session& session) {
+  FetchPlan plan;
+  weight_ -= session.weight();
+  session.Update(request);
+  weight_ += session.weight();
+  if (session.weight() == 0 || weight_ > kMaxSessionWeight) {
+    if (session.weight() > 0) plan.error = ErrorCode::kFetchSessionIdNotFound;
+    EraseLocked(request.session_id);
+    return plan;
+  }
+  session.next_epoch = session.next_epoch == INT32_MAX ? 1 : session.next_epoch + 1;
+  session.used_at = runtime_.Now();
+  return FetchPlan{ErrorCode::kNone, request.session_id, session.next_epoch, true, session.Slots()};
+}
+
+FetchPlan FetchSessions::Begin(const FetchRequest& request, bool topic_ids, const std::string& principal) {
+  FetchPlan plan;
+  const bool full = request.session_epoch == kNewSessionEpoch || request.session_epoch == kNoSessionEpoch;
+  std::size_t weight = 0;
+  if (full) {
+    for (const auto& topic : request.topics) {
+      const auto key = std::make_shared<const FetchTopicKey>(FetchTopicKey{topic.topic, topic.topic_id});
+      for (const auto& partition : topic.partitions) plan.slots.push_back(FetchSlot{key, partition});
+      weight += topic.partitions.size() + TopicWeight(topic.topic);
+    }
+    if (request.session_id == 0 && request.session_epoch == kNoSessionEpoch) return plan;
+  }
+
+  const std::lock_guard lock(mutex_);
+  const auto found = sessions_.find(request.session_id);
+  Session* const known =
+      found != sessions_.end() && found->second->principal == principal ? found->second.get() : nullptr;
+  if (!full) {
+    if (known == nullptr) {
+      plan.error = ErrorCode::kFetchSessionIdNotFound;
+    } else if (known->next_epoch != request.session_epoch) {
+      plan.error = ErrorCode::kInvalidFetchSessionEpoch;
+    } else if (known->topic_ids != topic_ids) {
+      plan.error = ErrorCode::kFetchSessionTopicIdError;
+    }
+    return plan.error == ErrorCode::kNone ? ContinueLocked(request, *known) : plan;
+  }
+  if (known != nullptr) EraseLocked(request.session_id);
+  if (request.session_epoch == kNoSessionEpoch || plan.slots.empty() || !MakeRoomLocked(weight)) return plan;
+  auto session = std::make_unique<Session>();
+  session->Update(request);
+  session->principal = principal;
+  session->topic_ids = topic_ids;
+  session->used_at = runtime_.Now();
+  while (plan.session_id == 0 || sessions_.contains(plan.session_id)) {
+    plan.session_id = static_cast<std::int32_t>(runtime_.random.Below(INT32_MAX));
+  }
+  plan.next_epoch = session->next_epoch;
+  weight_ += session->weight();
+  sessions_.emplace(plan.session_id, std::move(session));
+  return plan;
+}
+
+void FetchSessions::Finish(const FetchPlan& plan, const FetchResponse& response) {
+  if (plan.session_id == 0) return;
+  const std::lock_guard lock(mutex_);
+  const auto found = sessions_.find(plan.session_id);
+  if (found == sessions_.end() || found->second->next_epoch != plan.next_epoch) return;
+  found->second->used_at = runtime_.Now();
+  found->second->NoteSent(response);
+}
+
+std::size_t FetchSessions::size() const {
+  const std::lock_guard lock(mutex_);
+  return sessions_.size();
+}
+
+}  // namespace lakestream::server

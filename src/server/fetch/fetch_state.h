@@ -1,0 +1,48 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "kafka/protocol/error_code.h"
+#include "lakestream/log_storage.h"
+#include "runtime/semaphore.h"
+#include "server/core/service.h"
+#include "server/fetch/fetch_memory.h"
+#include "server/fetch/fetch_sessions.h"
+#include "server/fetch/range_tracker.h"
+#include "server/topics/topics_service.h"
+
+namespace lakestream::server {
+
+/// What the handlers of this folder share.
+struct FetchState {
+  FetchState(GatewayContext& gateway_context, TopicsService& topics_service);
+
+  /// Logs a failed read, at most once per second.
+  void ReportFailure(const Status& status);
+
+  GatewayContext& gateway;
+  TopicsService& topics;
+  const LogStorage storage;
+  const std::int64_t max_response_bytes;
+  RangeTracker ranges;
+  FetchSessions sessions;
+  /// Two pools, so that readers who are far behind cannot take the memory of those who are not.
+  std::shared_ptr<FetchMemory> tail_memory;
+  std::shared_ptr<FetchMemory> catch_up_memory;
+  AsyncSemaphore searches;  ///< searches by timestamp in flight
+  std::atomic<std::int64_t> fetched_bytes = 0;
+  std::atomic<std::int64_t> waiting_fetches = 0;
+  std::atomic<std::int64_t> failed_reads = 0;
+  std::atomic<MonotonicTime> next_report = MonotonicTime::min();
+};
+
+/// Checks the leader epoch that a client believes to be current.
+kafka::protocol::ErrorCode CheckLeaderEpoch(std::int32_t epoch);
+
+// Each adds the handlers of one source file. `state` outlives the router.
+void AddFetchApi(Router& router, FetchState& state);
+void AddOffsetApis(Router& router, FetchState& state);
+
+}  // namespace lakestream::server

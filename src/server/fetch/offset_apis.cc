@@ -1,0 +1,286 @@
+// ListOffsets, OffsetForLeaderEpoch and DeleteRecords.
+
+#include <algorithm>
+#include <atomic>
+#include <functional>
+#include <map>
+#include <utility>
+
+#include "base/try.h"
+#include "kafka/protocol/messages/delete_records.h"
+#include "kafka/protocol/messages/list_offsets.h"
+#include "kafka/protocol/messages/offset_for_leader_epoch.h"
+#include "log/trim/log_start.h"
+#include "runtime/when_all.h"
+#include "server/core/router.h"
+#include "server/fetch/fetch_state.h"
+#include "server/fetch/time_search.h"
+#include "server/topics/await.h"
+
+namespace lakestream::server {
+namespace {
+
+using namespace kafka::protocol;
+
+// Timestamps with a special meaning in ListOffsets.
+constexpr std::int64_t kLatestOffset = -1;
+constexpr std::int64_t kEarliestOffset = -2;
+constexpr std::int64_t kMaxTimestamp = -3;
+constexpr std::int64_t kEarliestLocalOffset = -4;
+constexpr std::int64_t kLatestTieredOffset = -5;
+constexpr std::int64_t kEarliestPendingUpload = -6;
+
+/// Below the request timeouts of clients. A search that runs out of time continues from the index when it is retried.
+constexpr std::int32_t kOffsetTimeoutMs = 20'000;
+
+/// A partition that a request names.
+struct NamedPartition {
+  const std::string* name = nullptr;
+  std::int32_t index = 0;
+  ErrorCode error = ErrorCode::kNone;
+  TopicPtr topic = nullptr;
+  LogId log = LogId();
+  PartitionRange range = PartitionRange();
+};
+
+OpContext WithRequestTimeout(FetchState& state, const RequestContext& context, std::int32_t timeout_ms) {
+  const std::chrono::milliseconds timeout(timeout_ms > 0 ? std::clamp(timeout_ms, 1000, 300'000) : kOffsetTimeoutMs);
+  return context.op().WithDeadline(state.gateway.runtime.Now() + timeout);
+}
+
+ErrorCode OffsetError(FetchState& state, const Status& status) {
+  if (status.code() == StatusCode::kFenced) return ErrorCode::kUnknownTopicOrPartition;
+  if (status.code() != StatusCode::kCancelled) state.ReportFailure(status);
+  return status.code() == StatusCode::kCorrupt ? ErrorCode::kCorruptMessage : ErrorCode::kLeaderNotAvailable;
+}
+
+/// Finds the log and the current range of each partition that has no error yet.
+Task<void> LookUpPartitions(FetchState& state, OpContext op, std::vector<NamedPartition>* partitions, bool refresh) {
+  const RangeTracker::Ticket since = state.ranges.Now();
+  TopicCache& cache = state.topics.cache();
+  const auto missing = [&cache](const NamedPartition& one) {
+    const TopicPtr topic = cache.Find(*one.name);
+    return one.error == ErrorCode::kNone && (topic == nullptr || !topic->LogOf(one.index));
+  };
+  Status refreshed;
+  if (refresh || std::ranges::any_of(*partitions, missing)) refreshed = co_await cache.Refresh(op);
+  std::vector<NamedPartition*> found;
+  std::vector<StreamPosition> positions;
+  for (NamedPartition& one : *partitions) {
+    if (one.error != ErrorCode::kNone) continue;
+    one.topic = cache.Find(*one.name);
+    const std::optional<LogId> log = one.topic != nullptr ? one.topic->LogOf(one.index) : std::nullopt;
+    if (!log || (refresh && !refreshed.ok())) {
+      one.error = refreshed.ok() ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kLeaderNotAvailable;
+      continue;
+    }
+    one.log = *log;
+    found.push_back(&one);
+    positions.push_back(StreamPosition{*log, Offset()});
+  }
+  const std::vector<Result<PartitionRange>> ranges = co_await state.ranges.Ranges(op, &positions, since, true);
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    if (ranges[i].ok()) {
+      found[i]->range = *ranges[i];
+    } else {
+      found[i]->error = OffsetError(state, ranges[i].status());
+    }
+  }
+}
+
+Task<Status> RunSome(std::vector<Task<void>>* tasks, std::atomic<std::size_t>* next, Runtime& runtime) {
+  for (std::size_t i = (*next)++; i < tasks->size(); i = (*next)++) {
+    Task<void> task = std::move((*tasks)[i]);
+    co_await task;
+    co_await Yield(runtime);
+  }
+  co_return OkStatus();
+}
+
+Task<void> RunConcurrently(Runtime& runtime, std::vector<Task<void>> tasks, std::size_t limit) {
+  std::atomic<std::size_t> next = 0;
+  std::vector<Task<Status>> workers;
+  for (std::size_t i = 0; i < std::min(limit, tasks.size()); ++i) workers.push_back(RunSome(&tasks, &next, runtime));
+  co_await WhenAll(runtime, std::move(workers));
+}
+
+bool IsSupportedTimestamp(std::int64_t timestamp, int version) {
+  switch (timestamp) {
+    case kMaxTimestamp: return version >= 7;
+    case kEarliestLocalOffset: return version >= 8;
+    case kLatestTieredOffset: return version >= 9;
+    case kEarliestPendingUpload: return version >= 11;
+    default: return timestamp >= kEarliestOffset;
+  }
+}
+
+Task<void> SearchByTime(FetchState& state, OpContext op, const NamedPartition* partition, std::int64_t timestamp,
+                        ListOffsetsResponse::ListOffsetsPartitionResponse* out) {
+  const Status admitted = co_await state.searches.Acquire(op, 1);
+  if (!admitted.ok()) {
+    out->error_code = ErrorCode::kLeaderNotAvailable;
+    co_return;
+  }
+  TimeSearch search(state.gateway.runtime, state.storage, state.topics.time_index(), partition->log, partition->range);
+  Task<TimeSearch::Found> find = timestamp == kMaxTimestamp ? search.FindLatest(op) : search.FindFirst(op, timestamp);
+  const TimeSearch::Found found = co_await find;
+  state.searches.Release(1);
+  if (!found.ok()) {
+    out->error_code = OffsetError(state, found.status());
+  } else if (const std::optional<TimedOffset>& record = *found; record) {
+    out->offset = record->offset.value();
+    out->timestamp = record->timestamp;
+    out->leader_epoch = kLeaderEpoch;
+  }
+}
+
+Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& context, ListOffsetsRequest request) {
+  const OpContext op = WithRequestTimeout(state, context, request.timeout_ms);
+  std::map<std::pair<std::string_view, std::int32_t>, int> counts;
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) ++counts[{topic.name, partition.partition_index}];
+  }
+  std::vector<NamedPartition> partitions;
+  for (const auto& topic : request.topics) {
+    const bool allowed = context.Allowed(AclOperation::kDescribe, ResourceType::kTopic, topic.name);
+    for (const auto& wanted : topic.partitions) {
+      ErrorCode error = CheckLeaderEpoch(wanted.current_leader_epoch);
+      if (!IsSupportedTimestamp(wanted.timestamp, context.version())) error = ErrorCode::kUnsupportedVersion;
+      if (counts[{topic.name, wanted.partition_index}] > 1) error = ErrorCode::kInvalidRequest;
+      if (!allowed) error = ErrorCode::kTopicAuthorizationFailed;
+      partitions.push_back(NamedPartition{&topic.name, wanted.partition_index, error});
+    }
+  }
+  co_await LookUpPartitions(state, op, &partitions, false);
+
+  ListOffsetsResponse response;
+  response.topics.reserve(request.topics.size());
+  std::vector<Task<void>> searches;
+  const NamedPartition* next = partitions.data();
+  for (const auto& topic : request.topics) {
+    auto& outs = response.topics.emplace_back();
+    outs.name = topic.name;
+    outs.partitions.reserve(topic.partitions.size());  // searches keep pointers into it
+    for (const auto& wanted : topic.partitions) {
+      const NamedPartition& partition = *next++;
+      auto& out = outs.partitions.emplace_back();
+      out.partition_index = partition.index;
+      out.error_code = partition.error;
+      if (partition.error != ErrorCode::kNone) continue;
+      if (wanted.timestamp >= 0 || wanted.timestamp == kMaxTimestamp) {
+        searches.push_back(SearchByTime(state, op, &partition, wanted.timestamp, &out));
+      } else if (wanted.timestamp >= kEarliestLocalOffset) {
+        out.offset = (wanted.timestamp == kLatestOffset ? partition.range.end : partition.range.start).value();
+        out.leader_epoch = kLeaderEpoch;
+      }
+    }
+  }
+  constexpr std::size_t kSearchesPerRequest = 8;
+  co_await RunConcurrently(state.gateway.runtime, std::move(searches), kSearchesPerRequest);
+  co_return response;
+}
+
+Task<OffsetForLeaderEpochResponse> HandleOffsetForLeaderEpoch(FetchState& state, RequestContext& context,
+                                                              OffsetForLeaderEpochRequest request) {
+  const bool on_cluster = context.AllowedOnCluster(AclOperation::kClusterAction);
+  std::vector<NamedPartition> partitions;
+  for (const auto& topic : request.topics) {
+    const bool allowed = on_cluster || context.Allowed(AclOperation::kDescribe, ResourceType::kTopic, topic.topic);
+    for (const auto& wanted : topic.partitions) {
+      const ErrorCode error =
+          allowed ? CheckLeaderEpoch(wanted.current_leader_epoch) : ErrorCode::kTopicAuthorizationFailed;
+      partitions.push_back(NamedPartition{&topic.topic, wanted.partition, error});
+    }
+  }
+  co_await LookUpPartitions(state, WithRequestTimeout(state, context, 0), &partitions, false);
+  OffsetForLeaderEpochResponse response;
+  const NamedPartition* next = partitions.data();
+  for (const auto& topic : request.topics) {
+    auto& outs = response.topics.emplace_back();
+    outs.topic = topic.topic;
+    for (const auto& wanted : topic.partitions) {
+      const NamedPartition& partition = *next++;
+      auto& out = outs.partitions.emplace_back();
+      out.partition = partition.index;
+      out.error_code = partition.error;
+      if (partition.error != ErrorCode::kNone || wanted.leader_epoch < 0) continue;
+      // Also for an epoch that another cluster assigned: "undefined" would make the client assume truncation.
+      out.leader_epoch = kLeaderEpoch;
+      out.end_offset = partition.range.end.value();
+    }
+  }
+  co_return response;
+}
+
+Task<Result<Offset>> DeleteBefore(FetchState& state, OpContext op, LogId log, Offset offset) {
+  Runtime& runtime = state.gateway.runtime;
+  LS_CO_TRY(op.Check(runtime.Now()));
+  LS_CO_ASSIGN(const TrimResult trimmed, co_await AwaitOrDetach(runtime, op, state.storage.SoftTrim(log, offset - 1)));
+  if (trimmed.first_offset >= offset) co_return trimmed.first_offset;
+  co_return co_await RaiseLogStart(runtime, state.gateway.metadata, op, log, offset);
+}
+
+Task<void> DeletePartitionRecords(FetchState& state, OpContext op, LogId log, Offset offset,
+                                  DeleteRecordsResponse::DeleteRecordsPartitionResult* out) {
+  const Result<Offset> start = co_await DeleteBefore(state, std::move(op), log, offset);
+  if (start.ok()) {
+    out->low_watermark = start->value();
+    co_return;
+  }
+  out->error_code = OffsetError(state, start.status());
+  // The deletion may have happened.
+  if (out->error_code == ErrorCode::kLeaderNotAvailable) out->error_code = ErrorCode::kRequestTimedOut;
+}
+
+Task<DeleteRecordsResponse> HandleDeleteRecords(FetchState& state, RequestContext& context,
+                                                DeleteRecordsRequest request) {
+  const OpContext op = WithRequestTimeout(state, context, request.timeout_ms);
+  std::vector<NamedPartition> partitions;
+  for (const auto& topic : request.topics) {
+    const bool allowed = context.Allowed(AclOperation::kDelete, ResourceType::kTopic, topic.name);
+    for (const auto& wanted : topic.partitions) {
+      const ErrorCode error = allowed ? ErrorCode::kNone : ErrorCode::kTopicAuthorizationFailed;
+      partitions.push_back(NamedPartition{&topic.name, wanted.partition_index, error});
+    }
+  }
+  co_await LookUpPartitions(state, op, &partitions, true);
+
+  DeleteRecordsResponse response;
+  response.topics.reserve(request.topics.size());
+  std::vector<Task<void>> deletions;
+  const NamedPartition* next = partitions.data();
+  for (const auto& topic : request.topics) {
+    auto& outs = response.topics.emplace_back();
+    outs.name = topic.name;
+    outs.partitions.reserve(topic.partitions.size());  // deletions keep pointers into it
+    for (const auto& wanted : topic.partitions) {
+      const NamedPartition& partition = *next++;
+      auto& out = outs.partitions.emplace_back();
+      out = {partition.index, -1, partition.error};
+      if (partition.error != ErrorCode::kNone) continue;
+      const Offset offset = wanted.offset == kLatestOffset ? partition.range.end : Offset(wanted.offset);
+      if (!partition.topic->config.deletes) {
+        out.error_code = ErrorCode::kPolicyViolation;
+      } else if (offset < Offset(0) || offset > partition.range.end) {
+        out.error_code = ErrorCode::kOffsetOutOfRange;
+      } else if (offset <= partition.range.start) {
+        out.low_watermark = partition.range.start.value();
+      } else {
+        deletions.push_back(DeletePartitionRecords(state, op, partition.log, offset, &out));
+      }
+    }
+  }
+  constexpr std::size_t kDeletionsPerRequest = 64;
+  co_await RunConcurrently(state.gateway.runtime, std::move(deletions), kDeletionsPerRequest);
+  co_return response;
+}
+
+}  // namespace
+
+void AddOffsetApis(Router& router, FetchState& state) {
+  router.Add<ListOffsetsRequest>(std::bind_front(HandleListOffsets, std::ref(state)));
+  router.Add<OffsetForLeaderEpochRequest>(std::bind_front(HandleOffsetForLeaderEpoch, std::ref(state)));
+  router.Add<DeleteRecordsRequest>(std::bind_front(HandleDeleteRecords, std::ref(state)));
+}
+
+}  // namespace lakestream::server

@@ -1,0 +1,130 @@
+#include "server/fetch/time_search.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/try.h"
+#include "kafka/records/entry_payload.h"
+#include "server/topics/await.h"
+
+namespace lakestream::server {
+namespace {
+
+constexpr std::int64_t kSearchReadBytes = std::int64_t{2} << 20;
+constexpr std::int64_t kNoTimestampBound = std::numeric_limits<std::int64_t>::max();
+
+Result<std::int64_t> MaxRecordTimestamp(const LogEntry& entry, Offset from) {
+  kafka::PayloadReader reader(entry.payload.span(), entry.header.offset.value(), from.value(), kafka::BatchSource());
+  std::int64_t max = -1;
+  for (kafka::Record record;;) {
+    LS_ASSIGN(const bool more, reader.Next(&record));
+    if (!more) return max;
+    max = std::max(max, record.timestamp_ms);
+  }
+}
+
+/// From the batch headers, unless a writer left one unset.
+Result<std::int64_t> MaxEntryTimestamp(const LogEntry& entry) {
+  std::int64_t max = -1;
+  for (ByteSpan rest = entry.payload.span(); !rest.empty();) {
+    LS_ASSIGN(const kafka::BatchHeader header, kafka::DecodeBatchHeader(rest, kafka::BatchSource()));
+    if (header.magic < 2 || header.max_timestamp <= 0) return MaxRecordTimestamp(entry, entry.header.offset);
+    max = std::max(max, header.max_timestamp);
+    rest = rest.subspan(header.size_bytes);
+  }
+  return max;
+}
+
+}  // namespace
+
+Task<Result<std::vector<TimeSearch::Part>>> TimeSearch::Parts(OpContext context) {
+  std::vector<Part> parts;
+  if (range_.start == range_.end) co_return parts;
+  LS_CO_ASSIGN(const std::vector<TimeSpan> spans, co_await index_.Spans(std::move(context), log_));
+  Offset at = range_.start;
+  for (const TimeSpan& span : spans) {
+    if (span.end <= at || span.begin >= range_.end) continue;
+    if (span.begin > at) parts.push_back(Part{at, span.begin, std::nullopt});
+    parts.push_back(Part{std::max(at, span.begin), std::min(span.end, range_.end), span.max_timestamp});
+    at = span.end;
+  }
+  if (at < range_.end) parts.push_back(Part{at, range_.end, std::nullopt});
+  co_return parts;
+}
+
+Task<Result<std::vector<LogEntry>>> TimeSearch::ReadPart(OpContext context, Part* part) {
+  std::vector<LogReadRequest> requests(1, LogReadRequest{log_, part->begin, kSearchReadBytes, part->end});
+  LS_CO_ASSIGN(std::vector<Result<ReadResult>> results,
+               co_await AwaitOrCancel(runtime_, std::move(context), storage_.ReadMany(std::move(requests))));
+  LS_CO_ASSIGN(ReadResult read, std::move(results.front()));
+  range_.start = std::max(range_.start, read.first_offset);
+  if (read.entries.empty() && range_.start < part->end) {
+    co_return Unavailable("the log changed during the search").With("log", log_.value());
+  }
+  part->begin = read.entries.empty() ? part->end : read.entries.back().header.end();
+  co_return std::move(read.entries);
+}
+
+Result<std::int64_t> TimeSearch::Examine(const LogEntry& entry, const Part& part) {
+  LS_ASSIGN(const std::int64_t max, MaxEntryTimestamp(entry));
+  const LogEntryHeader& header = entry.header;
+  if (!part.max_timestamp) index_.Add(log_, TimeSpan{header.offset, header.end(), max, header.entry_size});
+  if (header.offset >= range_.start) return max;
+  return MaxRecordTimestamp(entry, range_.start);
+}
+
+TimeSearch::Found TimeSearch::FindInEntry(const LogEntry& entry, std::int64_t timestamp) const {
+  kafka::PayloadReader reader(entry.payload.span(), entry.header.offset.value(), range_.start.value(),
+                              kafka::BatchSource());
+  for (kafka::Record record;;) {
+    LS_ASSIGN(const bool more, reader.Next(&record));
+    if (!more) return std::optional<TimedOffset>();
+    if (record.timestamp_ms >= timestamp) return std::optional(TimedOffset{Offset(record.offset), record.timestamp_ms});
+  }
+}
+
+Task<TimeSearch::Found> TimeSearch::FindFirst(OpContext context, std::int64_t timestamp) {
+  LS_CO_ASSIGN(std::vector<Part> parts, co_await Parts(context));
+  for (Part& part : parts) {
+    if (part.max_timestamp.value_or(kNoTimestampBound) < timestamp) continue;
+    while (part.begin < part.end) {
+      LS_CO_ASSIGN(const std::vector<LogEntry> entries, co_await ReadPart(context, &part));
+      for (const LogEntry& entry : entries) {
+        LS_CO_ASSIGN(const std::int64_t max, Examine(entry, part));
+        if (max < timestamp) continue;
+        Found found = FindInEntry(entry, timestamp);
+        if (!found.ok() || *found) co_return found;
+      }
+    }
+  }
+  co_return std::optional<TimedOffset>();
+}
+
+Task<TimeSearch::Found> TimeSearch::FindLatest(OpContext context) {
+  LS_CO_ASSIGN(std::vector<Part> parts, co_await Parts(context));
+  // A span's maximum may belong to a deleted record, so the most promising parts are read until none can do better.
+  std::ranges::stable_sort(parts, std::greater<>(),
+                           [](const Part& part) { return part.max_timestamp.value_or(kNoTimestampBound); });
+  std::optional<LogEntry> best;
+  std::int64_t best_timestamp = -1;
+  const auto beats = [&](std::int64_t timestamp, Offset offset) {
+    return timestamp > best_timestamp || (best && timestamp == best_timestamp && offset < best->header.offset);
+  };
+  for (Part& part : parts) {
+    while (part.begin < part.end && beats(part.max_timestamp.value_or(kNoTimestampBound), part.begin)) {
+      LS_CO_ASSIGN(const std::vector<LogEntry> entries, co_await ReadPart(context, &part));
+      for (const LogEntry& entry : entries) {
+        LS_CO_ASSIGN(const std::int64_t max, Examine(entry, part));
+        if (!beats(max, entry.header.offset)) continue;
+        best = entry;
+        best_timestamp = max;
+      }
+    }
+  }
+  if (!best) co_return std::optional<TimedOffset>();
+  LS_CO_ASSIGN(const std::int64_t timestamp, MaxRecordTimestamp(*best, range_.start));
+  co_return FindInEntry(*best, timestamp);
+}
+
+}  // namespace lakestream::server

@@ -1,0 +1,266 @@
+// Metadata, DescribeCluster and DescribeTopicPartitions.
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "kafka/protocol/messages/describe_cluster.h"
+#include "kafka/protocol/messages/describe_topic_partitions.h"
+#include "kafka/protocol/messages/metadata.h"
+#include "lakestream/catalog.h"
+#include "server/cluster/membership.h"
+#include "server/core/router.h"
+#include "server/topics/await.h"
+#include "server/topics/topic_admin.h"
+
+namespace lakestream::server {
+namespace {
+
+using namespace kafka::protocol;
+
+/// After this, Metadata answers from the cache: clients need it most when the store is in trouble.
+constexpr Duration kMetadataPatience = std::chrono::seconds(2);
+constexpr std::int32_t kAutoCreateTimeoutMs = 5000;
+constexpr std::size_t kMaxAutoCreations = 1000;
+constexpr std::int32_t kMaxDescribedPartitions = 2000;
+
+/// The cluster as one client sees it.
+class ClientView {
+ public:
+  ClientView(const TopicAdmin& admin, const RequestContext& context)
+      : view_(admin.gateway.membership.view()), zones_(view_->Zones()), protocol_(context.session().protocol) {}
+
+  /// Lists the gateways, and returns the one for admin requests. Any of them could serve those.
+  template <class Broker>
+  std::int32_t ListBrokers(std::vector<Broker>& brokers, std::int32_t Broker::*id) const {
+    for (const Node& node : view_->nodes) {
+      const Endpoint* const endpoint = node.EndpointFor(protocol_);
+      if (endpoint == nullptr) continue;
+      Broker& broker = brokers.emplace_back();
+      broker.*id = node.id;
+      broker.host = endpoint->host;
+      broker.port = endpoint->port;
+      if (!node.zone.empty()) broker.rack = node.zone;
+    }
+    return brokers.empty() ? -1 : brokers.front().*id;
+  }
+
+  template <class Partition>
+  void ListPartitions(const Topic& topic, std::int32_t from, std::int32_t to, std::vector<Partition>& out) const {
+    out.reserve(static_cast<std::size_t>(to - from));
+    for (std::int32_t i = from; i < to; ++i) {
+      Partition& partition = out.emplace_back();
+      partition.partition_index = i;
+      partition.leader_epoch = kLeaderEpoch;
+      partition.replica_nodes = ReplicasOf(*view_, zones_, topic.stream.logs[static_cast<std::size_t>(i)], protocol_);
+      partition.isr_nodes = partition.replica_nodes;
+      partition.leader_id = partition.replica_nodes.empty() ? -1 : partition.replica_nodes.front();
+      if (partition.leader_id < 0) partition.error_code = ErrorCode::kLeaderNotAvailable;
+    }
+  }
+
+ private:
+  const std::shared_ptr<const ClusterView> view_;
+  const std::vector<std::string> zones_;
+  const SecurityProtocol protocol_;
+};
+
+bool MayDescribe(const RequestContext& context, std::string_view topic) {
+  return context.Allowed(AclOperation::kDescribe, ResourceType::kTopic, topic);
+}
+
+std::int32_t ClusterOperations(const RequestContext& context) {
+  if (!context.AllowedOnCluster(AclOperation::kDescribe)) return 0;
+  return context.AuthorizedOperations(ResourceType::kCluster, kClusterResource);
+}
+
+/// A topic of a Metadata response, before its partitions are listed.
+struct MetadataItem {
+  std::optional<std::string> name;
+  Uuid id = {};
+  TopicPtr topic = nullptr;
+  ErrorCode error = ErrorCode::kNone;
+  bool create = false;
+};
+
+MetadataItem ResolveById(TopicAdmin& admin, const RequestContext& context, const Uuid& id, bool fresh) {
+  MetadataItem item = {std::nullopt, id, admin.cache.Find(id)};
+  if (item.topic == nullptr) {
+    item.error = fresh ? ErrorCode::kUnknownTopicId : ErrorCode::kLeaderNotAvailable;
+  } else if (MayDescribe(context, item.topic->name)) {
+    item.name = item.topic->name;
+  } else {
+    item.error = ErrorCode::kTopicAuthorizationFailed;
+  }
+  return item;
+}
+
+MetadataItem ResolveByName(TopicAdmin& admin, const RequestContext& context, const std::string& name, bool fresh,
+                           bool create) {
+  MetadataItem item = {name, Uuid(), admin.cache.Find(name)};
+  if (!MayDescribe(context, name)) {
+    item.error = ErrorCode::kTopicAuthorizationFailed;
+  } else if (item.topic != nullptr) {
+    return item;
+  } else if (create && !context.AllowedOnCluster(AclOperation::kCreate) &&
+             !context.Allowed(AclOperation::kCreate, ResourceType::kTopic, name)) {
+    item.error = ErrorCode::kTopicAuthorizationFailed;
+  } else if (!ValidateTopicName(name).ok()) {
+    item.error = ErrorCode::kInvalidTopicException;
+  } else {
+    item.create = fresh && create && !IsInternalTopic(name);
+    item.error = fresh && !item.create ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kLeaderNotAvailable;
+  }
+  return item;
+}
+
+Task<void> AutoCreate(TopicAdmin& admin, RequestContext& context, std::vector<MetadataItem>* items) {
+  std::vector<TopicAdmin::NewTopic> topics;
+  std::vector<MetadataItem*> missing;
+  for (MetadataItem& item : *items) {
+    if (!item.create || missing.size() == kMaxAutoCreations) continue;
+    topics.push_back(TopicAdmin::NewTopic{item.name.value_or(""), admin.default_partitions});
+    missing.push_back(&item);
+  }
+  const OpContext op = admin.WithTimeout(context, kAutoCreateTimeoutMs);
+  const std::vector<Result<StreamMetadata>> created = co_await admin.Create(op, std::move(topics));
+  for (std::size_t i = 0; i < missing.size(); ++i) {
+    MetadataItem& item = *missing[i];
+    const std::string name = item.name.value_or("");
+    item.topic = admin.cache.Find(name);
+    if (item.topic != nullptr) item.error = ErrorCode::kNone;
+    if (item.topic != nullptr || created[i].status().code() != StatusCode::kAlreadyExists) continue;
+    const Result<std::optional<StreamListing>> other =
+        co_await AwaitOrCancel(admin.gateway.runtime, op, admin.gateway.catalog.FindStream(name));
+    // Retrying does not help if the name belongs to a stream that is not a topic.
+    if (other.ok() && *other && (*other)->id.name == name) item.error = ErrorCode::kInvalidTopicException;
+  }
+}
+
+Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, RequestContext& context, MetadataRequest request) {
+  const bool all = !request.topics || (context.version() == 0 && request.topics->empty());
+  bool fresh = true;
+  if (all || !request.topics->empty()) {
+    const OpContext patient = context.op().WithDeadline(admin.gateway.runtime.Now() + kMetadataPatience);
+    const Status refreshed = co_await admin.cache.Refresh(patient);
+    fresh = refreshed.ok();
+  }
+  std::vector<MetadataItem> items;
+  if (all) {
+    for (const TopicPtr& topic : admin.cache.List()) {
+      if (MayDescribe(context, topic->name)) items.push_back(MetadataItem{topic->name, topic->id, topic});
+    }
+  } else {
+    const bool create = admin.auto_create && request.allow_auto_topic_creation;
+    std::set<std::string_view> names;
+    std::set<Uuid> ids;
+    for (const MetadataRequest::MetadataRequestTopic& wanted : *request.topics) {
+      if (context.version() < 12 && (!wanted.name || !wanted.topic_id.IsZero())) {
+        items.push_back(MetadataItem{wanted.name, wanted.topic_id, nullptr, ErrorCode::kInvalidRequest});
+      } else if (!wanted.name || !wanted.topic_id.IsZero()) {
+        if (ids.insert(wanted.topic_id).second) items.push_back(ResolveById(admin, context, wanted.topic_id, fresh));
+      } else if (names.insert(*wanted.name).second) {
+        items.push_back(ResolveByName(admin, context, *wanted.name, fresh, create));
+      }
+    }
+    co_await AutoCreate(admin, context, &items);
+  }
+
+  const ClientView view(admin, context);
+  MetadataResponse response;
+  response.cluster_id = admin.gateway.cluster_id;
+  response.controller_id = view.ListBrokers(response.brokers, &MetadataResponse::MetadataResponseBroker::node_id);
+  if (request.include_cluster_authorized_operations)
+    response.cluster_authorized_operations = ClusterOperations(context);
+  for (MetadataItem& item : items) {
+    MetadataResponse::MetadataResponseTopic& out = response.topics.emplace_back();
+    out.error_code = item.error;
+    out.name = context.version() < 12 ? item.name.value_or("") : item.name;
+    out.topic_id = item.id;
+    if (request.include_topic_authorized_operations && item.name && MayDescribe(context, *item.name)) {
+      out.topic_authorized_operations = context.AuthorizedOperations(ResourceType::kTopic, *item.name);
+    }
+    if (item.error != ErrorCode::kNone) continue;
+    out.topic_id = item.topic->id;
+    view.ListPartitions(*item.topic, 0, item.topic->partitions(), out.partitions);
+  }
+  co_return response;
+}
+
+Task<DescribeClusterResponse> HandleDescribeCluster(TopicAdmin& admin, RequestContext& context,
+                                                    DescribeClusterRequest request) {
+  constexpr std::int8_t kBrokerEndpoint = 1;
+  constexpr std::int8_t kControllerEndpoint = 2;
+  DescribeClusterResponse response;
+  if (request.endpoint_type != kBrokerEndpoint) {
+    response.error_code = request.endpoint_type == kControllerEndpoint ? ErrorCode::kMismatchedEndpointType
+                                                                       : ErrorCode::kUnsupportedEndpointType;
+    response.error_message = "Gateways have only broker endpoints.";
+    co_return response;
+  }
+  response.cluster_id = admin.gateway.cluster_id;
+  response.controller_id =
+      ClientView(admin, context)
+          .ListBrokers(response.brokers, &DescribeClusterResponse::DescribeClusterBroker::broker_id);
+  if (request.include_cluster_authorized_operations)
+    response.cluster_authorized_operations = ClusterOperations(context);
+  co_return response;
+}
+
+Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(TopicAdmin& admin, RequestContext& context,
+                                                                    DescribeTopicPartitionsRequest request) {
+  const Status refreshed = co_await admin.cache.Refresh(context.op());
+  const DescribeTopicPartitionsRequest::Cursor cursor =
+      request.cursor.value_or(DescribeTopicPartitionsRequest::Cursor());
+  std::set<std::string> names;
+  for (auto& topic : request.topics) names.insert(std::move(topic.name));
+  const bool invalid =
+      cursor.partition_index < 0 || (request.cursor && !request.topics.empty() && !names.contains(cursor.topic_name));
+  if (request.topics.empty()) {
+    for (const TopicPtr& topic : admin.cache.List()) {
+      if (MayDescribe(context, topic->name)) names.insert(topic->name);
+    }
+  }
+  const ClientView view(admin, context);
+  DescribeTopicPartitionsResponse response;
+  std::int32_t room = std::clamp(request.response_partition_limit, 1, kMaxDescribedPartitions);
+  for (auto name = invalid ? names.begin() : names.lower_bound(cursor.topic_name); name != names.end(); ++name) {
+    if (room == 0) {
+      response.next_cursor = DescribeTopicPartitionsResponse::Cursor{*name, 0};
+      break;
+    }
+    auto& out = response.topics.emplace_back();
+    out.name = *name;
+    if (invalid || !MayDescribe(context, *name)) {
+      out.error_code = invalid ? ErrorCode::kInvalidRequest : ErrorCode::kTopicAuthorizationFailed;
+      continue;
+    }
+    out.topic_authorized_operations = context.AuthorizedOperations(ResourceType::kTopic, *name);
+    const TopicPtr topic = admin.cache.Find(*name);
+    if (topic == nullptr) {
+      out.error_code = refreshed.ok() ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kLeaderNotAvailable;
+      if (!ValidateTopicName(*name).ok()) out.error_code = ErrorCode::kInvalidTopicException;
+      continue;
+    }
+    out.topic_id = topic->id;
+    const std::int32_t from = *name == cursor.topic_name ? std::min(cursor.partition_index, topic->partitions()) : 0;
+    const std::int32_t to = std::min(topic->partitions(), from + room);
+    view.ListPartitions(*topic, from, to, out.partitions);
+    for (auto& partition : out.partitions) partition.last_known_elr = partition.eligible_leader_replicas.emplace();
+    room -= to - from;
+    if (to == topic->partitions()) continue;
+    response.next_cursor = DescribeTopicPartitionsResponse::Cursor{*name, to};
+    break;
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void AddMetadataApis(Router& router, TopicAdmin& admin) {
+  router.Add<MetadataRequest>(std::bind_front(HandleMetadata, std::ref(admin)));
+  router.Add<DescribeClusterRequest>(std::bind_front(HandleDescribeCluster, std::ref(admin)));
+  router.Add<DescribeTopicPartitionsRequest>(std::bind_front(HandleDescribeTopicPartitions, std::ref(admin)));
+}
+
+}  // namespace lakestream::server

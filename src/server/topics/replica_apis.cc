@@ -1,0 +1,150 @@
+// DescribeLogDirs, ElectLeaders and the reassignment APIs. Gateways hold no replicas, so there is nothing to move.
+
+#include <map>
+#include <set>
+#include <utility>
+
+#include "kafka/protocol/messages/alter_partition_reassignments.h"
+#include "kafka/protocol/messages/describe_log_dirs.h"
+#include "kafka/protocol/messages/elect_leaders.h"
+#include "kafka/protocol/messages/list_partition_reassignments.h"
+#include "lakestream/catalog.h"
+#include "server/cluster/membership.h"
+#include "server/core/router.h"
+#include "server/topics/await.h"
+#include "server/topics/topic_admin.h"
+
+namespace lakestream::server {
+namespace {
+
+using namespace kafka::protocol;
+
+/// Each partition is reported by its leader alone, so that the sizes of all gateways add up to what is stored.
+Task<DescribeLogDirsResponse> HandleDescribeLogDirs(TopicAdmin& admin, RequestContext& context,
+                                                    DescribeLogDirsRequest request) {
+  DescribeLogDirsResponse response;
+  if (!context.AllowedOnCluster(AclOperation::kDescribe)) {
+    response.error_code = ErrorCode::kClusterAuthorizationFailed;
+    co_return response;
+  }
+  const OpContext op = admin.WithTimeout(context);
+  const Status refreshed = co_await admin.cache.Refresh(op);
+  std::map<std::string, std::set<std::int32_t>> wanted;
+  if (request.topics) {
+    for (const auto& topic : *request.topics)
+      wanted[topic.topic].insert(topic.partitions.begin(), topic.partitions.end());
+  }
+  auto& directory = response.results.emplace_back();
+  directory.log_dir = "/lakestream";
+  const std::shared_ptr<const ClusterView> view = admin.gateway.membership.view();
+  std::vector<LogId> logs;
+  for (const TopicPtr& topic : admin.cache.List()) {
+    DescribeLogDirsResponse::DescribeLogDirsTopic out = {topic->name, {}};
+    for (std::int32_t i = 0; i < topic->partitions(); ++i) {
+      const LogId log = topic->stream.logs[static_cast<std::size_t>(i)];
+      if ((request.topics && !wanted[topic->name].contains(i)) || !view->IsSelf(view->LeaderOf(log))) continue;
+      out.partitions.emplace_back().partition_index = i;
+      logs.push_back(log);
+    }
+    if (!out.partitions.empty()) directory.topics.push_back(std::move(out));
+  }
+  const LogStorage storage = admin.gateway.catalog.log_storage();
+  const Result<std::vector<Result<LogRange>>> ranges =
+      co_await AwaitOrCancel(admin.gateway.runtime, op, storage.GetRanges(std::move(logs)));
+  bool failed = !refreshed.ok() || !ranges.ok();
+  std::size_t next = 0;
+  for (auto& topic : directory.topics) {
+    for (auto& partition : topic.partitions) {
+      if (failed) break;
+      const Result<LogRange>& range = (*ranges)[next++];
+      if (range.ok()) partition.partition_size = range->stored_size;
+      failed = !range.ok() && range.status().code() != StatusCode::kFenced;
+    }
+  }
+  if (failed) {
+    directory.error_code = ErrorCode::kKafkaStorageError;
+    directory.topics.clear();
+  }
+  co_return response;
+}
+
+AdminResult CheckPartitionExists(TopicAdmin& admin, const Status& refreshed, const std::string& name,
+                                 std::int32_t partition) {
+  const TopicPtr topic = admin.cache.Find(name);
+  if (topic != nullptr && topic->LogOf(partition)) return {};
+  return refreshed.ok() ? AdminResult::UnknownTopic() : AdminResult::OfStore(refreshed);
+}
+
+AdminResult ClusterDenied() { return {ErrorCode::kClusterAuthorizationFailed, "Cluster authorization failed."}; }
+
+Task<ElectLeadersResponse> HandleElectLeaders(TopicAdmin& admin, RequestContext& context, ElectLeadersRequest request) {
+  ElectLeadersResponse response;
+  const bool allowed = context.AllowedOnCluster(AclOperation::kAlter);
+  if (!allowed) response.error_code = ErrorCode::kClusterAuthorizationFailed;
+  // An election of all partitions reports only those that needed one.
+  if (!request.topic_partitions) co_return response;
+  const Status refreshed = co_await admin.cache.Refresh(context.op());
+  for (const auto& topic : *request.topic_partitions) {
+    auto& out = response.replica_election_results.emplace_back();
+    out.topic = topic.topic;
+    for (const std::int32_t partition : topic.partitions) {
+      AdminResult result = allowed ? CheckPartitionExists(admin, refreshed, topic.topic, partition) : ClusterDenied();
+      if (result.ok()) result = {ErrorCode::kElectionNotNeeded, "Leader election not needed for topic partition."};
+      out.partition_result.emplace_back().partition_id = partition;
+      result.CopyTo(out.partition_result.back());
+    }
+  }
+  co_return response;
+}
+
+Task<AlterPartitionReassignmentsResponse> HandleAlterReassignments(TopicAdmin& admin, RequestContext& context,
+                                                                   AlterPartitionReassignmentsRequest request) {
+  AlterPartitionReassignmentsResponse response;
+  response.allow_replication_factor_change = request.allow_replication_factor_change;
+  const bool allowed = context.AllowedOnCluster(AclOperation::kAlter);
+  if (!allowed) ClusterDenied().CopyTo(response);
+  const Status refreshed = co_await admin.cache.Refresh(context.op());
+  const std::shared_ptr<const ClusterView> view = admin.gateway.membership.view();
+  const std::vector<std::string> zones = view->Zones();
+  for (const auto& wanted : request.topics) {
+    auto& out = response.responses.emplace_back();
+    out.name = wanted.name;
+    const TopicPtr topic = admin.cache.Find(wanted.name);
+    for (const auto& partition : wanted.partitions) {
+      const std::int32_t index = partition.partition_index;
+      const std::optional<LogId> log = topic != nullptr ? topic->LogOf(index) : std::nullopt;
+      AdminResult result;
+      if (!allowed) {
+        result = ClusterDenied();
+      } else if (!log) {
+        result = refreshed.ok() ? AdminResult::UnknownTopic() : AdminResult::OfStore(refreshed);
+      } else if (!partition.replicas) {
+        result = {ErrorCode::kNoReassignmentInProgress, "No partition reassignment is in progress."};
+      } else if (*partition.replicas != ReplicasOf(*view, zones, *log, context.session().protocol)) {
+        result = {ErrorCode::kInvalidReplicaAssignment,
+                  "Partitions are placed automatically and cannot be reassigned."};
+      }
+      out.partitions.emplace_back().partition_index = index;
+      result.CopyTo(out.partitions.back());
+    }
+  }
+  co_return response;
+}
+
+Task<ListPartitionReassignmentsResponse> HandleListReassignments(RequestContext& context,
+                                                                 ListPartitionReassignmentsRequest /*request*/) {
+  ListPartitionReassignmentsResponse response;
+  if (!context.AllowedOnCluster(AclOperation::kDescribe)) ClusterDenied().CopyTo(response);
+  co_return response;
+}
+
+}  // namespace
+
+void AddReplicaApis(Router& router, TopicAdmin& admin) {
+  router.Add<DescribeLogDirsRequest>(std::bind_front(HandleDescribeLogDirs, std::ref(admin)));
+  router.Add<ElectLeadersRequest>(std::bind_front(HandleElectLeaders, std::ref(admin)));
+  router.Add<AlterPartitionReassignmentsRequest>(std::bind_front(HandleAlterReassignments, std::ref(admin)));
+  router.Add<ListPartitionReassignmentsRequest>(HandleListReassignments);
+}
+
+}  // namespace lakestream::server

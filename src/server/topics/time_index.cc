@@ -1,0 +1,161 @@
+#include "server/topics/time_index.h"
+
+#include <algorithm>
+#include <mutex>
+#include <set>
+#include <stop_token>
+#include <unordered_map>
+#include <utility>
+
+#include "base/try.h"
+#include "format/gateway_keys.h"
+#include "log/trim/log_start.h"
+#include "meta/metadata_store.h"
+#include "runtime/gate.h"
+#include "runtime/when_all.h"
+#include "server/core/service.h"
+#include "server/topics/time_spans.h"
+
+namespace lakestream::server {
+namespace {
+
+constexpr Duration kStoreInterval = std::chrono::seconds(5);
+constexpr std::size_t kMaxStoredSpans = 2048;
+/// More spans than this are stored even if they are small, as when several gateways append to one log.
+constexpr std::size_t kMaxSmallSpans = 32;
+constexpr std::size_t kStoresAtOnce = 32;
+
+std::string TimeIndexKey(LogId log) { return GatewayLogKey(log, "time-index"); }
+
+/// A damaged index counts as empty, because the log has everything to build it again.
+Result<std::vector<TimeSpan>> StoredSpans(const ReadAnswer& answer) {
+  if (!answer) return std::vector<TimeSpan>();
+  Result<std::vector<TimeSpan>> spans = DecodeSpans(answer->value.span(), answer->key);
+  if (spans.status().code() == StatusCode::kCorrupt) return std::vector<TimeSpan>();
+  return spans;
+}
+
+}  // namespace
+
+class TimeIndex::Impl {
+ public:
+  explicit Impl(GatewayContext& gateway) : runtime(gateway.runtime), metadata(gateway.metadata), gate(runtime) {}
+
+  std::vector<TimeSpan> Pending(LogId log) {
+    const std::lock_guard lock(mutex);
+    const auto found = pending.find(log);
+    return found == pending.end() ? std::vector<TimeSpan>() : found->second;
+  }
+  Task<void> Run();
+  Task<void> StoreAll(OpContext context);
+
+  Runtime& runtime;
+  MetadataStore& metadata;
+  std::mutex mutex;
+  std::unordered_map<LogId, std::vector<TimeSpan>> pending;  ///< not stored yet; guarded by mutex
+  std::set<LogId> due;                                       ///< guarded by mutex
+  std::stop_source stop;
+  Gate gate;
+
+ private:
+  /// Removes the spans that will not grow any more. If storing them fails, the index has a gap.
+  std::vector<TimeSpan> TakeComplete(LogId log);
+  Task<Status> Store(OpContext context, LogId log);
+};
+
+std::vector<TimeSpan> TimeIndex::Impl::TakeComplete(LogId log) {
+  const std::lock_guard lock(mutex);
+  const auto found = pending.find(log);
+  if (found == pending.end() || found->second.empty()) return {};
+  std::vector<TimeSpan> complete = std::exchange(found->second, {});
+  if (complete.back().bytes < kTimeSpanBytes) {
+    found->second.push_back(complete.back());
+    complete.pop_back();
+  }
+  return complete;
+}
+
+Task<Status> TimeIndex::Impl::Store(OpContext context, LogId log) {
+  const Partition partition = Partition::OfLog(log);
+  const std::string key = TimeIndexKey(log);
+  std::vector<ReadRequest> requests;
+  for (const std::string& one : {key, TrimMarkerKey(log)}) requests.push_back(ReadRequest{partition, one});
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await metadata.Read(context, std::move(requests)));
+  const std::vector<TimeSpan> complete = TakeComplete(log);
+  if (complete.empty()) co_return OkStatus();
+  LS_CO_ASSIGN(std::vector<TimeSpan> spans, StoredSpans(answers[0]));
+  for (const TimeSpan& span : complete) InsertSpan(spans, span);
+  if (answers[1]) {
+    LS_CO_ASSIGN(const Offset marker, DecodeTrimMarker(answers[1]->value.text(), answers[1]->key));
+    std::erase_if(spans, [marker](const TimeSpan& span) { return span.end <= marker; });
+  }
+  LimitSpans(spans, kMaxStoredSpans);
+  const Buffer value(EncodeSpans(spans));
+  if (!answers[0]) co_return co_await CreateLogRecord(metadata, context, log, key, value);
+  const Result<WriteAnswer> set = co_await metadata.CompareAndSet(context, partition, key, value, answers[0]->version);
+  co_return set.status();
+}
+
+Task<void> TimeIndex::Impl::StoreAll(OpContext context) {
+  std::set<LogId> logs;
+  {
+    const std::lock_guard lock(mutex);
+    logs.swap(due);
+  }
+  while (!logs.empty()) {
+    const OpContext each = context.WithDeadline(runtime.Now() + kStoreInterval);
+    std::vector<Task<Status>> stores;
+    while (!logs.empty() && stores.size() < kStoresAtOnce) {
+      stores.push_back(Store(each, logs.extract(logs.begin()).value()));
+    }
+    co_await WhenAll(runtime, std::move(stores));
+  }
+}
+
+Task<void> TimeIndex::Impl::Run() {
+  const OpContext context = OpContext().WithCancel(stop.get_token());
+  while (true) {
+    const Status slept = co_await SleepFor(runtime, context, kStoreInterval);
+    if (!slept.ok()) co_return;
+    co_await StoreAll(context);
+  }
+}
+
+TimeIndex::TimeIndex(GatewayContext& gateway) : impl_(std::make_unique<Impl>(gateway)) {}
+TimeIndex::~TimeIndex() = default;
+
+void TimeIndex::Add(LogId log, const TimeSpan& span) {
+  const std::lock_guard lock(impl_->mutex);
+  std::vector<TimeSpan>& spans = impl_->pending[log];
+  InsertSpan(spans, span);
+  if (spans.empty()) return;
+  if (spans.size() > 2 * kMaxStoredSpans) LimitSpans(spans, kMaxStoredSpans);
+  const bool large = spans.front().bytes >= kTimeSpanBytes || spans.back().bytes >= kTimeSpanBytes;
+  if (large || spans.size() > kMaxSmallSpans) impl_->due.insert(log);
+}
+
+Task<Result<std::vector<TimeSpan>>> TimeIndex::Spans(OpContext context, LogId log) {
+  const std::vector<TimeSpan> pending = impl_->Pending(log);
+  Task<Result<ReadAnswer>> read = impl_->metadata.Get(std::move(context), Partition::OfLog(log), TimeIndexKey(log));
+  LS_CO_ASSIGN(const ReadAnswer answer, co_await read);
+  Result<std::vector<TimeSpan>> spans = StoredSpans(answer);
+  if (!spans.ok()) co_return pending;
+  for (const TimeSpan& span : pending) InsertSpan(*spans, span);
+  co_return spans;
+}
+
+void TimeIndex::Forget(LogId log) {
+  const std::lock_guard lock(impl_->mutex);
+  impl_->pending.erase(log);
+  impl_->due.erase(log);
+}
+
+void TimeIndex::Start() { impl_->gate.Spawn(impl_->Run()); }
+
+Task<void> TimeIndex::Stop(OpContext context) {
+  impl_->stop.request_stop();
+  co_await impl_->gate.Close();
+  co_await impl_->StoreAll(context.WithDeadline(impl_->runtime.Now() + std::chrono::seconds(1)));
+}
+
+}  // namespace lakestream::server

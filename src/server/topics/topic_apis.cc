@@ -1,0 +1,331 @@
+// CreateTopics, DeleteTopics and CreatePartitions.
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "format/gateway_keys.h"
+#include "kafka/protocol/messages/create_partitions.h"
+#include "kafka/protocol/messages/create_topics.h"
+#include "kafka/protocol/messages/delete_topics.h"
+#include "lakestream/catalog.h"
+#include "meta/metadata_store.h"
+#include "runtime/when_all.h"
+#include "server/cluster/membership.h"
+#include "server/core/router.h"
+#include "server/topics/await.h"
+#include "server/topics/topic_admin.h"
+
+namespace lakestream::server {
+namespace {
+
+using namespace kafka::protocol;
+
+/// Limits the work that one request can start.
+constexpr std::int64_t kMaxPartitionsPerRequest = 100'000;
+
+/// Keeps the first item of each name, and returns the names that occurred more than once.
+template <class Item>
+std::set<std::string> RemoveDuplicates(std::vector<Item>& items) {
+  std::set<std::string> seen;
+  std::set<std::string> duplicates;
+  std::vector<Item> unique;
+  for (Item& item : items) {
+    if (seen.insert(item.name).second) {
+      unique.push_back(std::move(item));
+    } else {
+      duplicates.insert(item.name);
+    }
+  }
+  items = std::move(unique);
+  return duplicates;
+}
+
+AdminResult DuplicateTopic() { return {ErrorCode::kInvalidRequest, "Duplicate topic name."}; }
+
+AdminResult TopicExists(const std::string& name) {
+  return {ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists."};
+}
+
+AdminResult CheckPartitionCount(std::int64_t partitions) {
+  if (partitions >= 1 && partitions <= kMaxTopicPartitions) return {};
+  return {ErrorCode::kInvalidPartitions, "The number of partitions must be from 1 to 10000."};
+}
+
+/// Assignments are checked as Kafka does, and then ignored: placement follows the live gateways.
+AdminResult CheckAssignment(const ClusterView& view, const std::vector<std::int32_t>& brokers) {
+  const std::set<std::int32_t> distinct(brokers.begin(), brokers.end());
+  const auto is_live = [&view](std::int32_t id) { return view.Find(id) != nullptr; };
+  if (!brokers.empty() && distinct.size() == brokers.size() && std::ranges::all_of(brokers, is_live)) return {};
+  return {ErrorCode::kInvalidReplicaAssignment, "A replica assignment must list one or more distinct, live brokers."};
+}
+
+/// Validates a topic, and replaces the defaults in its partition count and replication factor.
+AdminResult PlanTopic(TopicAdmin& admin, CreateTopicsRequest::CreatableTopic& topic, Properties& properties) {
+  if (AdminResult name = ValidateTopicName(topic.name); !name.ok()) return name;
+  if (IsInternalTopic(topic.name)) return {ErrorCode::kInvalidRequest, "The name is reserved for an internal topic."};
+  if (admin.cache.Find(topic.name) != nullptr) return TopicExists(topic.name);
+  for (const auto& config : topic.configs) {
+    if (!config.value) return {ErrorCode::kInvalidConfig, "Null value not supported for topic configs: " + config.name};
+    const Result<std::string> value = TopicConfigs::Normalize(config.name, *config.value);
+    if (!value.ok()) return {ErrorCode::kInvalidConfig, std::string(value.status().message())};
+    properties[config.name] = *value;
+  }
+  admin.cache.configs().AddRetentionDefaults(properties);
+  if (!topic.assignments.empty()) {
+    if (topic.num_partitions != -1 || topic.replication_factor != -1) {
+      return {ErrorCode::kInvalidRequest, "With a manual assignment, partitions and replication factor must be -1."};
+    }
+    const std::shared_ptr<const ClusterView> view = admin.gateway.membership.view();
+    std::ranges::sort(topic.assignments, {}, &CreateTopicsRequest::CreatableReplicaAssignment::partition_index);
+    topic.num_partitions = 0;
+    for (const auto& assignment : topic.assignments) {
+      if (AdminResult brokers = CheckAssignment(*view, assignment.broker_ids); !brokers.ok()) return brokers;
+      if (assignment.partition_index == topic.num_partitions++) continue;
+      return {ErrorCode::kInvalidReplicaAssignment, "Partitions must be numbered consecutively from 0."};
+    }
+    topic.replication_factor = static_cast<std::int16_t>(topic.assignments.front().broker_ids.size());
+  }
+  if (topic.replication_factor == -1) topic.replication_factor = admin.default_replication_factor;
+  if (topic.replication_factor < 1) {
+    return {ErrorCode::kInvalidReplicationFactor, "The replication factor must be positive, or -1 for the default."};
+  }
+  if (topic.num_partitions == -1) topic.num_partitions = admin.default_partitions;
+  return CheckPartitionCount(topic.num_partitions);
+}
+
+void DescribeCreated(TopicAdmin& admin, const RequestContext& context, const CreateTopicsRequest::CreatableTopic& topic,
+                     const Properties& properties, CreateTopicsResponse::CreatableTopicResult& out) {
+  if (!context.Allowed(AclOperation::kDescribeConfigs, ResourceType::kTopic, topic.name)) {
+    out.topic_config_error_code = ErrorCode::kTopicAuthorizationFailed;
+    return;
+  }
+  out.num_partitions = topic.num_partitions;
+  out.replication_factor = topic.replication_factor;
+  auto& configs = out.configs.emplace();
+  for (const ConfigDefinition& definition : TopicConfigs::All()) {
+    ConfigValue value = admin.cache.configs().Resolve(definition, properties).front();
+    auto& config = configs.emplace_back();
+    config.name = definition.name;
+    config.value = std::move(value.value);
+    config.config_source = static_cast<std::int8_t>(value.source);
+  }
+}
+
+Task<CreateTopicsResponse> HandleCreateTopics(TopicAdmin& admin, RequestContext& context, CreateTopicsRequest request) {
+  const OpContext op = admin.WithTimeout(context, request.timeout_ms);
+  const Status refreshed = co_await admin.cache.Refresh(op);
+  const std::set<std::string> duplicates = RemoveDuplicates(request.topics);
+  const bool on_cluster = context.AllowedOnCluster(AclOperation::kCreate);
+  CreateTopicsResponse response;
+  std::vector<TopicAdmin::NewTopic> planned;
+  std::vector<std::size_t> positions;
+  std::int64_t partitions = 0;
+  for (CreateTopicsRequest::CreatableTopic& topic : request.topics) {
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    Properties properties;
+    AdminResult result = AdminResult::OfStore(refreshed);
+    if (!on_cluster && !context.Allowed(AclOperation::kCreate, ResourceType::kTopic, topic.name)) {
+      result = AdminResult::TopicDenied();
+    }
+    if (duplicates.contains(topic.name)) result = DuplicateTopic();
+    if (result.ok()) result = PlanTopic(admin, topic, properties);
+    if (result.ok() && (partitions + topic.num_partitions > kMaxPartitionsPerRequest ||
+                        planned.size() == static_cast<std::size_t>(kMaxTopicPartitions))) {
+      result = {ErrorCode::kPolicyViolation, "One request may create at most 10000 topics and 100000 partitions."};
+    }
+    result.CopyTo(out);
+    if (!result.ok()) continue;
+    partitions += topic.num_partitions;
+    DescribeCreated(admin, context, topic, properties, out);
+    planned.push_back(TopicAdmin::NewTopic{topic.name, topic.num_partitions, std::move(properties)});
+    positions.push_back(response.topics.size() - 1);
+  }
+  if (request.validate_only) co_return response;
+
+  const std::vector<Result<StreamMetadata>> created = co_await admin.Create(op, std::move(planned));
+  for (std::size_t i = 0; i < created.size(); ++i) {
+    auto& out = response.topics[positions[i]];
+    if (created[i].ok()) {
+      out.topic_id = TopicIdOfStream(created[i]->id.name);
+      continue;
+    }
+    const bool exists = created[i].status().code() == StatusCode::kAlreadyExists;
+    const AdminResult failure = exists ? TopicExists(out.name) : AdminResult::OfStore(created[i].status());
+    out = CreateTopicsResponse::CreatableTopicResult();
+    out.name = request.topics[positions[i]].name;
+    failure.CopyTo(out);
+  }
+  co_return response;
+}
+
+/// A topic of a DeleteTopics request that is being dropped.
+struct Deletion {
+  std::size_t position = 0;  ///< in the response
+  TopicPtr topic;
+  Future<Status> dropped;
+};
+
+Future<Status> StartDrop(TopicAdmin& admin, const std::string& stored_name) {
+  const Future<Status> dropped(admin.gateway.runtime.executor);
+  admin.gateway.catalog.DropStream(stored_name).Then([dropped](const Result<StreamDropped>& result) {
+    if (!result.ok()) LogMessage(LogLevel::kWarning, "deletion of a topic did not finish", result.status());
+    dropped.Set(result.status());
+  });
+  return dropped;
+}
+
+/// Waits until the topics are invisible to every gateway. Their logs are removed afterwards, as that waits for the
+/// writers, and those let go when they see the deletion.
+Task<Status> AwaitDeletions(TopicAdmin& admin, OpContext op, const std::vector<Deletion>* deletions) {
+  Runtime& runtime = admin.gateway.runtime;
+  const auto done = [&admin](const Deletion& one) { return admin.cache.Find(one.topic->id) == nullptr; };
+  for (std::chrono::milliseconds wait(10);; wait = std::min(2 * wait, std::chrono::milliseconds(500))) {
+    (void)co_await deletions->back().dropped.Ready(op.WithDeadline(runtime.Now() + wait));
+    std::vector<bool> ended;
+    for (const Deletion& one : *deletions) ended.push_back(one.dropped.IsSet());
+    LS_CO_TRY(co_await admin.cache.Rescan(op));
+    bool all = true;
+    for (std::size_t i = 0; i < ended.size(); ++i) all = all && (ended[i] || done((*deletions)[i]));
+    if (all) break;
+    if (ended.back()) LS_CO_TRY(co_await SleepFor(runtime, op, wait));
+  }
+  const std::string key(kCatalogChangeKey);
+  const Result<WriteAnswer> announced =
+      co_await admin.gateway.metadata.Put(op, Partition::OfKey(key), key, Buffer::CopyOf("1"));
+  co_return announced.status();
+}
+
+/// Sets `topic` if it may be deleted.
+AdminResult FindDeletable(TopicAdmin& admin, const RequestContext& context,
+                          DeleteTopicsResponse::DeletableTopicResult& out, TopicPtr& topic) {
+  const bool by_id = !out.topic_id.IsZero();
+  if (by_id == out.name.has_value()) return {ErrorCode::kInvalidRequest, "Give either a topic name or a topic ID."};
+  const TopicPtr found = by_id ? admin.cache.Find(out.topic_id) : admin.cache.Find(out.name.value_or(""));
+  if (by_id && found == nullptr) return {ErrorCode::kUnknownTopicId, "This server does not host this topic ID."};
+  const std::string name = by_id ? found->name : out.name.value_or("");
+  const bool on_cluster = context.AllowedOnCluster(AclOperation::kDelete);
+  if (!on_cluster && !context.Allowed(AclOperation::kDescribe, ResourceType::kTopic, name)) {
+    return AdminResult::TopicDenied();
+  }
+  out.name = name;
+  const bool allowed = on_cluster || context.Allowed(AclOperation::kDelete, ResourceType::kTopic, name);
+  if (found == nullptr) {
+    // An interrupted creation would block the name, although clients cannot see the topic.
+    if (allowed) {
+      for (const std::string& stream : admin.cache.UnfinishedStreams(name)) StartDrop(admin, stream);
+    }
+    return AdminResult::UnknownTopic();
+  }
+  if (!allowed) return AdminResult::TopicDenied();
+  out.topic_id = found->id;
+  topic = found;
+  return {};
+}
+
+Task<DeleteTopicsResponse> HandleDeleteTopics(TopicAdmin& admin, RequestContext& context, DeleteTopicsRequest request) {
+  const OpContext op = admin.WithTimeout(context, request.timeout_ms);
+  for (std::string& name : request.topic_names) request.topics.emplace_back().name = std::move(name);
+  DeleteTopicsResponse response;
+  std::map<std::pair<std::optional<std::string>, Uuid>, int> counts;
+  for (const auto& wanted : request.topics) {
+    if (++counts[{wanted.name, wanted.topic_id}] > 1) continue;
+    auto& out = response.responses.emplace_back();
+    out.name = wanted.name;
+    out.topic_id = wanted.topic_id;
+  }
+  const Status refreshed = co_await admin.cache.Refresh(op);
+  std::vector<Deletion> deletions;
+  for (std::size_t i = 0; i < response.responses.size(); ++i) {
+    auto& out = response.responses[i];
+    AdminResult result = AdminResult::OfStore(refreshed);
+    if (counts[{out.name, out.topic_id}] > 1) result = DuplicateTopic();
+    if (!admin.delete_enabled) {
+      result = {context.version() < 3 ? ErrorCode::kInvalidRequest : ErrorCode::kTopicDeletionDisabled,
+                "Topic deletion is disabled."};
+    }
+    TopicPtr topic;
+    if (result.ok()) result = FindDeletable(admin, context, out, topic);
+    result.CopyTo(out);
+    if (topic != nullptr) deletions.push_back(Deletion{i, topic, StartDrop(admin, topic->stream.id.name)});
+  }
+  if (deletions.empty()) co_return response;
+  const Status awaited = co_await AwaitDeletions(admin, op, &deletions);
+  for (const Deletion& deletion : deletions) {
+    const bool visible = admin.cache.Find(deletion.topic->id) != nullptr;
+    const Status& status = awaited.ok() && visible ? deletion.dropped.value() : awaited;
+    AdminResult::OfStore(status).CopyTo(response.responses[deletion.position]);
+  }
+  co_return response;
+}
+
+AdminResult PlanGrowth(TopicAdmin& admin, const TopicPtr& topic,
+                       const CreatePartitionsRequest::CreatePartitionsTopic& wanted) {
+  if (topic == nullptr) return AdminResult::UnknownTopic();
+  if (wanted.count <= topic->partitions()) {
+    return {ErrorCode::kInvalidPartitions,
+            "Topic already has " + std::to_string(topic->partitions()) + " partition(s)."};
+  }
+  if (AdminResult count = CheckPartitionCount(wanted.count); !count.ok()) return count;
+  // Some clients send an empty list for "no assignment".
+  if (!wanted.assignments || wanted.assignments->empty()) return {};
+  if (std::ssize(*wanted.assignments) != wanted.count - topic->partitions()) {
+    return {ErrorCode::kInvalidReplicaAssignment, "There must be one assignment for each new partition."};
+  }
+  const std::shared_ptr<const ClusterView> view = admin.gateway.membership.view();
+  for (const auto& assignment : *wanted.assignments) {
+    if (AdminResult brokers = CheckAssignment(*view, assignment.broker_ids); !brokers.ok()) return brokers;
+  }
+  return {};
+}
+
+Task<CreatePartitionsResponse> HandleCreatePartitions(TopicAdmin& admin, RequestContext& context,
+                                                      CreatePartitionsRequest request) {
+  const OpContext op = admin.WithTimeout(context, request.timeout_ms);
+  const Status refreshed = co_await admin.cache.Refresh(op);
+  const std::set<std::string> duplicates = RemoveDuplicates(request.topics);
+  CreatePartitionsResponse response;
+  std::vector<Task<Result<int>>> growths;
+  std::vector<std::size_t> positions;
+  std::int64_t partitions = 0;
+  for (const auto& wanted : request.topics) {
+    const TopicPtr topic = admin.cache.Find(wanted.name);
+    AdminResult result = refreshed.ok() ? PlanGrowth(admin, topic, wanted) : AdminResult::OfStore(refreshed);
+    if (!context.Allowed(AclOperation::kAlter, ResourceType::kTopic, wanted.name)) result = AdminResult::TopicDenied();
+    if (duplicates.contains(wanted.name)) result = DuplicateTopic();
+    if (result.ok()) partitions += wanted.count - topic->partitions();
+    if (result.ok() && partitions > kMaxPartitionsPerRequest) {
+      result = {ErrorCode::kPolicyViolation, "One request may create at most 100000 partitions."};
+    }
+    auto& out = response.results.emplace_back();
+    out.name = wanted.name;
+    result.CopyTo(out);
+    if (!result.ok() || request.validate_only) continue;
+    growths.push_back(AwaitOrDetach(admin.gateway.runtime, op,
+                                    admin.gateway.catalog.IncreasePartitions(topic->stream.id.name, wanted.count)));
+    positions.push_back(response.results.size() - 1);
+  }
+  if (growths.empty()) co_return response;
+  const std::vector<Result<int>> grown = co_await WhenAll(admin.gateway.runtime, std::move(growths));
+  (void)co_await admin.cache.Rescan(op);
+  for (std::size_t i = 0; i < grown.size(); ++i) {
+    const bool deleted = grown[i].status().code() == StatusCode::kNotFound;
+    (deleted ? AdminResult::UnknownTopic() : AdminResult::OfStore(grown[i].status()))
+        .CopyTo(response.results[positions[i]]);
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void AddTopicApis(Router& router, TopicAdmin& admin) {
+  router.Add<CreateTopicsRequest>(std::bind_front(HandleCreateTopics, std::ref(admin)));
+  router.Add<DeleteTopicsRequest>(std::bind_front(HandleDeleteTopics, std::ref(admin)));
+  router.Add<CreatePartitionsRequest>(std::bind_front(HandleCreatePartitions, std::ref(admin)));
+}
+
+}  // namespace lakestream::server
