@@ -13,6 +13,7 @@
 #include "server/core/settings.h"
 #include "server/fetch/fetch_service.h"
 #include "server/produce/produce_service.h"
+#include "server/security/security_service.h"
 #include "server/topics/topics_service.h"
 
 namespace lakestream::server {
@@ -73,6 +74,7 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
       context_(MakeContext(catalog, membership_, settings, listeners)),
       router_(context_.runtime),
       server_(context_.runtime, settings, router_, std::move(listeners)) {
+  Add<SecurityService>();
   TopicsService& topics = Add<TopicsService>();
   Add<ProduceService>(topics);
   Add<FetchService>(topics);

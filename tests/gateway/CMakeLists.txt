@@ -1,6 +1,6 @@
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
-lakestream_runs(lakestream)
+lakestream_runs(lakestream kafka-transcode)
 
 # Each class of each *_test.py is the test gateway.CLASS. A name that ends in "TestCase" is a shared base, and one that
 # ends in "Deep" belongs to the deep tier.

@@ -187,7 +187,7 @@ class MessageReader {
   std::size_t memory_left_;
   std::int16_t version_;
   bool flexible_;
-  const char* field_ = "";
+  const char* field_ = "none";  // the last one that was begun
   const char* error_ = "";
 };
 

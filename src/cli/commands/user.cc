@@ -1,0 +1,209 @@
+#include <termios.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+
+#include "base/try.h"
+#include "cli/command.h"
+#include "cli/environment.h"
+#include "format/json.h"
+#include "runtime/wait.h"
+#include "server/security/acl_authorizer.h"
+#include "server/security/user_store.h"
+
+namespace lakestream {
+namespace {
+
+constexpr std::size_t kMaxPasswordBytes = 1024;
+
+struct UserOptions {
+  std::string name;
+  int iterations = server::kMinScramIterations;
+  bool admin = false;
+  bool json = false;
+};
+
+// Reads the first line of standard input, without its line ending.
+Result<std::string> ReadPasswordLine() {
+  std::string line;
+  char byte = 0;
+  while (line.size() <= kMaxPasswordBytes + 1) {
+    const ssize_t count = ::read(STDIN_FILENO, &byte, 1);
+    if (count < 0 && errno != EINTR) return Unavailable("cannot read the password from standard input");
+    if (count == 0 || (count == 1 && byte == '\n')) break;
+    if (count == 1) line += byte;
+  }
+  if (line.ends_with('\r')) line.pop_back();
+  if (line.empty() || line.size() > kMaxPasswordBytes || line.find('\0') != std::string::npos) {
+    return InvalidArgument("the password on standard input must be 1 to 1,024 bytes without NUL");
+  }
+  return line;
+}
+
+termios terminal_before_prompt;
+
+void RestoreTerminalAndRaise(int signal) {
+  ::tcsetattr(STDIN_FILENO, TCSANOW, &terminal_before_prompt);
+  std::signal(signal, SIG_DFL);
+  std::raise(signal);
+}
+
+Result<std::string> PromptForPassword(std::string_view prompt) {
+  termios silent = terminal_before_prompt;
+  silent.c_lflag = (silent.c_lflag & ~static_cast<tcflag_t>(ECHO)) | ECHONL;
+  const auto previous_handler = std::signal(SIGINT, RestoreTerminalAndRaise);
+  ::tcsetattr(STDIN_FILENO, TCSANOW, &silent);
+  PrintRaw(prompt);
+  Result<std::string> password = ReadPasswordLine();
+  ::tcsetattr(STDIN_FILENO, TCSANOW, &terminal_before_prompt);
+  std::signal(SIGINT, previous_handler);
+  return password;
+}
+
+Result<std::string> ReadNewPassword() {
+  if (::tcgetattr(STDIN_FILENO, &terminal_before_prompt) != 0) return ReadPasswordLine();
+  LS_ASSIGN(std::string password, PromptForPassword("Password: "));
+  LS_ASSIGN(const std::string repeated, PromptForPassword("Repeat the password: "));
+  if (password != repeated) return InvalidArgument("the passwords do not match");
+  return password;
+}
+
+Status UserNotFound(const std::string& name) { return NotFound("the user does not exist").With("user", name); }
+
+Status GrantAllOperations(Environment& environment, Deployment& deployment, const std::string& name) {
+  using enum server::ResourceType;
+  const auto grant = [&name](server::AclSet& acls) {
+    for (const server::ResourceType type : {kTopic, kGroup, kCluster, kTransactionalId}) {
+      const std::string resource(type == kCluster ? server::kClusterResource : server::kAclWildcard);
+      acls.insert({type, resource, server::PatternType::kLiteral, "User:" + name, std::string(server::kAclWildcard),
+                   server::AclOperation::kAll, server::Permission::kAllow});
+    }
+  };
+  return Wait(server::UpdateAcls(environment.runtime(), deployment.metadata(), OpContext(), grant));
+}
+
+Status StorePassword(Environment& environment, const UserOptions& options, bool create) {
+  LS_ASSIGN(const std::string password, ReadNewPassword());
+  LS_ASSIGN(Deployment * deployment, environment.Open(create));
+  const auto edit = [&](server::User& user) {
+    if (create && !user.credentials.empty()) {
+      return AlreadyExists("the user already exists; use \"lakestream user password\"").With("user", user.name);
+    }
+    if (!create && user.credentials.empty()) return UserNotFound(user.name);
+    for (const server::ScramMechanism mechanism : server::kScramMechanisms) {
+      user.credentials[mechanism] = server::ScramCredential::FromPassword(
+          mechanism, options.iterations, server::SecureRandomBytes(server::kScramSaltBytes), password);
+    }
+    return OkStatus();
+  };
+  LS_TRY(
+      Wait(server::UserStore(environment.runtime(), deployment->metadata()).Update(OpContext(), options.name, edit)));
+  environment.NoteChanged("the password was stored");
+  if (options.admin) LS_TRY(GrantAllOperations(environment, *deployment, options.name));
+  if (!environment.quiet()) PrintNote((create ? "created user " : "changed the password of ") + options.name);
+  return OkStatus();
+}
+
+Status DeleteUser(Environment& environment, const UserOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  const auto edit = [](server::User& user) {
+    if (user.credentials.empty()) return UserNotFound(user.name);
+    user.credentials.clear();
+    return OkStatus();
+  };
+  LS_TRY(
+      Wait(server::UserStore(environment.runtime(), deployment->metadata()).Update(OpContext(), options.name, edit)));
+  environment.NoteChanged("the user was deleted");
+  // Otherwise a later user of the same name would inherit the permissions. Denials are harmless, and are kept.
+  const auto revoke = [principal = "User:" + options.name](server::AclSet& acls) {
+    std::erase_if(acls, [&](const server::Acl& acl) {
+      return acl.principal == principal && acl.permission == server::Permission::kAllow;
+    });
+  };
+  LS_TRY(Wait(server::UpdateAcls(environment.runtime(), deployment->metadata(), OpContext(), revoke)));
+  if (!environment.quiet()) PrintNote("deleted user " + options.name);
+  return OkStatus();
+}
+
+Status ListUsers(Environment& environment, const UserOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.OpenToRead());
+  LS_ASSIGN(const std::vector<server::User> users,
+            Wait(server::UserStore(environment.runtime(), deployment->metadata()).List(OpContext())));
+  JsonValue json = JsonValue::Array();
+  std::string text;
+  for (const server::User& user : users) {
+    JsonValue mechanisms = JsonValue::Array();
+    text += user.name;
+    for (const auto& [mechanism, credential] : user.credentials) {
+      text.append(mechanisms.items.empty() ? "\t" : ",").append(server::ScramName(mechanism));
+      mechanisms.Append(JsonValue::String(server::ScramName(mechanism)));
+    }
+    text += '\n';
+    JsonValue item = JsonValue::Object();
+    item.Add("name", JsonValue::String(user.name)).Add("mechanisms", std::move(mechanisms));
+    json.Append(std::move(item));
+  }
+  environment.out().Write(options.json ? DumpJson(json) + "\n" : text);
+  return OkStatus();
+}
+
+int RunUserCreate(Environment& environment, const UserOptions& options) {
+  return Ended(StorePassword(environment, options, true));
+}
+int RunUserPassword(Environment& environment, const UserOptions& options) {
+  return Ended(StorePassword(environment, options, false));
+}
+int RunUserDelete(Environment& environment, const UserOptions& options) {
+  return Ended(DeleteUser(environment, options));
+}
+int RunUserList(Environment& environment, const UserOptions& options) { return Ended(ListUsers(environment, options)); }
+
+void UserNameArgument(Command& command, UserOptions& options) {
+  command.Text("NAME", &options.name, "The user name").Required();
+  command.Check([&options] {
+    // An ACL for one of these would apply to other clients.
+    if (options.name == "*" || options.name == "ANONYMOUS") return InvalidArgument("this user name is reserved");
+    return server::CheckUserName(options.name);
+  });
+}
+
+void PasswordOptions(Command& command, UserOptions& options) {
+  UserNameArgument(command, options);
+  command.Details(
+      "Prompts for the password on a terminal, and otherwise reads the first line of standard input. The user can log "
+      "in with PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512.");
+  command.Flag("--admin", &options.admin, "Also add ACLs that allow every operation");
+  const NumberRange iterations{server::kMinScramIterations, server::kMaxScramIterations};
+  command.Number("--iterations", &options.iterations, iterations, "PBKDF2 iterations, 4096 (default) to 16384")
+      .Value("N");
+  command.CommonFlags();
+}
+
+}  // namespace
+
+void DefineUser(Command& root) {
+  Command& user = root.Subcommand("user", "Manage the accounts of Kafka clients");
+  user.Examples("  lakestream user create admin --admin\n  lakestream user list\n");
+
+  Command& create = user.Subcommand("create", "Create a user");
+  create.Examples("  lakestream user create admin --admin\n");
+  PasswordOptions(create, create.Runs(RunUserCreate));
+
+  Command& password = user.Subcommand("password", "Change a user's password");
+  password.Examples("  lakestream user password alice\n");
+  PasswordOptions(password, password.Runs(RunUserPassword));
+
+  Command& list = user.Subcommand("list", "List the users");
+  list.Examples("  lakestream user list\n");
+  list.Flag("--json", &list.Runs(RunUserList).json, "Print a JSON array");
+  list.CommonFlags();
+
+  Command& remove = user.Subcommand("delete", "Delete a user and the ACLs that grant it access");
+  remove.Examples("  lakestream user delete alice\n");
+  UserNameArgument(remove, remove.Runs(RunUserDelete));
+  remove.CommonFlags();
+}
+
+}  // namespace lakestream

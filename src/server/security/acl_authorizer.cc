@@ -1,0 +1,139 @@
+#include "server/security/acl_authorizer.h"
+
+#include <algorithm>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "format/security_keys.h"
+#include "server/core/metric_sink.h"
+#include "server/core/request_context.h"
+#include "server/core/settings.h"
+#include "server/security/record_update.h"
+
+namespace lakestream::server {
+namespace {
+
+// Change notifications are only hints, so the record is also read at this interval.
+constexpr Duration kAclPollInterval = std::chrono::seconds(5);
+// An embedded store also signals writes to unrelated keys.
+constexpr Duration kAclMinRefreshInterval = std::chrono::milliseconds(100);
+constexpr Duration kAclReadTimeout = std::chrono::seconds(10);
+
+std::set<std::string> ReadSuperUsers(Settings& settings) {
+  const std::string list = settings.Text("super.users");
+  std::set<std::string> users;
+  for (std::size_t begin = 0; (begin = list.find_first_not_of("; ", begin)) != std::string::npos;) {
+    const std::size_t end = std::min(list.find(';', begin), list.size());
+    std::string user = list.substr(begin, list.find_last_not_of(' ', end - 1) + 1 - begin);
+    if (!user.starts_with("User:")) settings.Reject("super.users", "must have the form User:NAME;User:NAME");
+    users.insert(std::move(user));
+    begin = end;
+  }
+  return users;
+}
+
+Result<std::shared_ptr<const AclIndex>> BuildAclIndex(std::string_view value) {
+  LS_ASSIGN(AclSet acls, DecodeAcls(value));
+  return std::make_shared<const AclIndex>(std::move(acls));
+}
+
+}  // namespace
+
+Task<Status> UpdateAcls(Runtime& runtime, MetadataStore& metadata, OpContext op, std::function<void(AclSet&)> edit) {
+  RecordEdit rewrite = [edit = std::move(edit)](std::string_view current) -> Result<std::string> {
+    LS_ASSIGN(AclSet acls, DecodeAcls(current));
+    edit(acls);
+    return EncodeAcls(acls);
+  };
+  return UpdateRecord(runtime, metadata, std::move(op), std::string(kAclKey), std::move(rewrite));
+}
+
+AclAuthorizer::AclAuthorizer(Runtime& runtime, MetadataStore& metadata, Settings& settings)
+    : runtime_(runtime),
+      metadata_(metadata),
+      super_users_(ReadSuperUsers(settings)),
+      allow_without_acls_(settings.Bool("allow.everyone.if.no.acl.found", false)),
+      updating_(runtime),
+      refreshing_(runtime),
+      refreshed_at_(runtime.Now()) {}
+
+std::shared_ptr<const AclIndex> AclAuthorizer::index() const {
+  const std::lock_guard lock(mutex_);
+  return index_;
+}
+
+bool AclAuthorizer::Allowed(const ClientSession& client, AclOperation operation, ResourceType type,
+                            std::string_view name) const {
+  if (super_users_.contains(client.principal)) return true;
+  if (const std::shared_ptr<const AclIndex> acls = index()) {
+    const AclIndex::Verdict verdict = acls->Evaluate({client.principal, client.host, operation, type}, name);
+    if (verdict == AclIndex::Verdict::kAllow) return true;
+    if (verdict == AclIndex::Verdict::kNoAcls && allow_without_acls_) return true;
+  }
+  denials_.fetch_add(1, std::memory_order_relaxed);
+  return false;
+}
+
+bool AclAuthorizer::AllowedOnAny(const ClientSession& client, AclOperation operation, ResourceType type) const {
+  if (super_users_.contains(client.principal)) return true;
+  const std::shared_ptr<const AclIndex> acls = index();
+  if (!acls) return false;
+  const AclIndex::Request request{client.principal, client.host, operation, type};
+  // Only a wildcard covers the empty name. Without one, some name has no ACLs.
+  return (allow_without_acls_ && acls->Evaluate(request, "") == AclIndex::Verdict::kNoAcls) || acls->AllowsAny(request);
+}
+
+Task<Result<std::shared_ptr<const AclIndex>>> AclAuthorizer::Refresh(OpContext op) {
+  op = op.WithDeadline(runtime_.Now() + kAclReadTimeout);
+  LS_CO_ASSIGN(const AsyncMutex::Lock turn, co_await refreshing_.Acquire(op));
+  LS_CO_ASSIGN(const ReadAnswer record, co_await metadata_.Get(op, Partition::OfKey(kAclKey), std::string(kAclKey)));
+  const Buffer value = record ? record->value : Buffer();
+  std::shared_ptr<const AclIndex> acls = index();
+  if (!acls || value != loaded_) {
+    auto building = RunBlocking(runtime_, [value] { return BuildAclIndex(value.text()); });
+    const Result<std::shared_ptr<const AclIndex>> built = co_await building;
+    acls = built.ok() ? *built : nullptr;
+    loaded_ = value;
+    const std::lock_guard lock(mutex_);
+    index_ = acls;
+    LS_CO_TRY(built.status());
+  }
+  refreshed_at_ = runtime_.Now();
+  co_return acls;
+}
+
+Task<Status> AclAuthorizer::Update(OpContext op, std::function<void(AclSet&)> edit) {
+  LS_CO_ASSIGN(const AsyncMutex::Lock turn, co_await updating_.Acquire(op));
+  LS_CO_TRY(co_await UpdateAcls(runtime_, metadata_, op, std::move(edit)));
+  // The change is stored, so a failure here only delays it until Watch succeeds.
+  [[maybe_unused]] const Result<std::shared_ptr<const AclIndex>> refreshed = co_await Refresh(op);
+  co_return OkStatus();
+}
+
+Task<void> AclAuthorizer::Watch(OpContext op) {
+  const Partition partition = Partition::OfKey(kAclKey);
+  bool failing = false;
+  while (!op.cancel.stop_requested()) {
+    const std::uint64_t hint = metadata_.ChangeHint(partition);
+    const Result<std::shared_ptr<const AclIndex>> refreshed = co_await Refresh(op);
+    if (!refreshed.ok() && !failing && !op.cancel.stop_requested()) {
+      LogMessage(LogLevel::kWarning, "cannot refresh the ACLs", refreshed.status());
+    }
+    failing = !refreshed.ok();
+    const Duration interval = failing ? kAclPollInterval / 5 : kAclPollInterval;
+    (void)co_await SleepFor(runtime_, op, kAclMinRefreshInterval);
+    (void)co_await metadata_.AwaitChange(op.WithDeadline(runtime_.Now() + interval), partition, hint);
+  }
+}
+
+void AclAuthorizer::Collect(MetricSink& sink) const {
+  const std::shared_ptr<const AclIndex> acls = index();
+  sink.Gauge("lakestream_gateway_acls", "ACLs in effect.", acls ? static_cast<double>(acls->acls().size()) : 0);
+  sink.Gauge("lakestream_gateway_acl_age_seconds", "Time since the ACLs were last read from the metadata store.",
+             std::chrono::duration<double>(runtime_.Now() - refreshed_at_.load()).count());
+  sink.Counter("lakestream_gateway_acl_denials_total",
+               "Permission checks that failed, including those that filter lists.",
+               static_cast<double>(denials_.load()));
+}
+
+}  // namespace lakestream::server

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kafka/protocol/messages/sasl_authenticate.h"
+#include "kafka/protocol/messages/sasl_handshake.h"
+#include "runtime/semaphore.h"
+#include "server/core/request_context.h"
+#include "server/core/service.h"
+#include "server/security/user_store.h"
+
+namespace lakestream::server {
+
+/// SASL PLAIN and SCRAM, both against the users' SCRAM credentials. Thread safety: any thread.
+class Authenticator {
+ public:
+  Authenticator(GatewayContext& gateway, const UserStore& users);
+
+  void Register(Router& router);
+  void Collect(MetricSink& sink) const;
+
+ private:
+  struct Login;
+
+  Task<kafka::protocol::SaslHandshakeResponse> Handshake(RequestContext& context,
+                                                         kafka::protocol::SaslHandshakeRequest request);
+  Task<kafka::protocol::SaslAuthenticateResponse> Authenticate(RequestContext& context,
+                                                               kafka::protocol::SaslAuthenticateRequest request);
+  Task<std::optional<Buffer>> AuthenticateRaw(RequestContext& context, Buffer token);
+  /// Handles one token and returns the reply. Any error ends the login and closes the connection.
+  Task<Result<std::string>> Step(RequestContext& context, Login& login, Buffer token);
+  Task<Result<std::string>> StepPlain(OpContext op, Login& login, Buffer token);
+  Task<Result<std::string>> StepScram(OpContext op, Login& login, Buffer token);
+  Task<Result<ScramCredential>> FindCredential(OpContext op, Login& login, std::string name);
+
+  Runtime& runtime_;
+  const UserStore& users_;
+  const std::string decoy_seed_;
+  const std::vector<std::string> mechanisms_;
+  const Duration failure_delay_;
+  const Duration session_lifetime_;  // zero for no limit
+  AsyncSemaphore hashing_;
+  std::atomic<std::int64_t> successes_ = 0;
+  std::atomic<std::int64_t> failures_ = 0;
+  std::atomic<std::int64_t> errors_ = 0;
+};
+
+}  // namespace lakestream::server

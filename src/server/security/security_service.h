@@ -1,0 +1,26 @@
+#pragma once
+
+#include <memory>
+
+#include "server/core/service.h"
+
+namespace lakestream::server {
+
+/// SASL authentication, ACLs, and the APIs that manage users and ACLs (docs/security.md).
+class SecurityService final : public Service {
+ public:
+  explicit SecurityService(GatewayContext& gateway);
+  ~SecurityService() override;
+
+  void Register(Router& router) override;
+  /// Fails if ACLs are enabled and cannot be read.
+  Task<Status> Start(OpContext context) override;
+  Task<void> Stop(OpContext context) override;
+  void Collect(MetricSink& sink) const override;
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lakestream::server

@@ -1,0 +1,129 @@
+#include "server/security/user_store.h"
+
+#include <algorithm>
+
+#include "base/try.h"
+#include "codec/base64.h"
+#include "codec/utf8.h"
+#include "format/json.h"
+#include "format/key_bounds.h"
+#include "format/security_keys.h"
+#include "server/security/record_update.h"
+
+namespace lakestream::server {
+namespace {
+
+constexpr int kUserFormat = 1;
+constexpr std::size_t kMaxUserNameBytes = 1024;
+constexpr int kUsersPerPage = 1000;
+
+std::string UserKey(std::string_view name) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string key(kUserKeyPrefix);
+  const std::string digest = Sha256(name);
+  for (const std::uint8_t byte : AsBytes(digest)) {
+    key += kDigits[byte >> 4];
+    key += kDigits[byte & 15];
+  }
+  return key;
+}
+
+Result<std::string> TakeBase64(JsonFields& fields, std::string_view name) {
+  LS_ASSIGN(const std::string text, fields.TakeString(name));
+  return Base64Decode(text);
+}
+
+Result<User> ParseUser(std::string_view value, std::string_view key) {
+  LS_ASSIGN(JsonFields fields, JsonFields::Parse(value, key));
+  LS_ASSIGN(const std::int64_t version, fields.TakeInt("version", 1));
+  if (version != kUserFormat) return Unimplemented("the user was written by a newer release").With("object", key);
+  User user;
+  LS_ASSIGN(user.name, fields.TakeString("name"));
+  LS_ASSIGN(std::vector<JsonValue> items, fields.TakeArray("credentials"));
+  for (JsonValue& item : items) {
+    JsonFields parts(std::move(item), key, "");
+    LS_ASSIGN(const std::string name, parts.TakeString("mechanism"));
+    const std::optional<ScramMechanism> mechanism = ParseScramName(name);
+    if (!mechanism) return Corrupt("unknown mechanism");
+    ScramCredential& credential = user.credentials[*mechanism];
+    credential.mechanism = *mechanism;
+    LS_ASSIGN(const std::int64_t iterations, parts.TakeInt("iterations", kMinScramIterations, kMaxScramIterations));
+    credential.iterations = static_cast<int>(iterations);
+    LS_ASSIGN(credential.salt, TakeBase64(parts, "salt"));
+    LS_ASSIGN(credential.stored_key, TakeBase64(parts, "stored_key"));
+    LS_ASSIGN(credential.server_key, TakeBase64(parts, "server_key"));
+  }
+  return user;
+}
+
+Result<User> DecodeOrAbsent(std::string_view value, const std::string& name) {
+  if (value.empty()) return User{name, {}};
+  return DecodeUser(value, UserKey(name));
+}
+
+}  // namespace
+
+Status CheckUserName(std::string_view name) {
+  if (name.empty() || name.size() > kMaxUserNameBytes || Printable(name) != name) {
+    return InvalidArgument("a user name must be 1 to 1,024 bytes of UTF-8 without control characters");
+  }
+  return OkStatus();
+}
+
+std::string EncodeUser(const User& user) {
+  JsonValue credentials = JsonValue::Array();
+  for (const auto& [mechanism, credential] : user.credentials) {
+    JsonValue item = JsonValue::Object();
+    item.Add("mechanism", JsonValue::String(ScramName(mechanism)))
+        .Add("iterations", JsonValue::Int(credential.iterations))
+        .Add("salt", JsonValue::String(Base64Encode(AsBytes(credential.salt))))
+        .Add("stored_key", JsonValue::String(Base64Encode(AsBytes(credential.stored_key))))
+        .Add("server_key", JsonValue::String(Base64Encode(AsBytes(credential.server_key))));
+    credentials.Append(std::move(item));
+  }
+  JsonValue json = JsonValue::Object();
+  json.Add("version", JsonValue::Int(kUserFormat))
+      .Add("name", JsonValue::String(user.name))
+      .Add("credentials", std::move(credentials));
+  return DumpJson(json);
+}
+
+Result<User> DecodeUser(std::string_view value, std::string_view key) {
+  Result<User> user = ParseUser(value, key);
+  if (user.ok() || user.status().code() == StatusCode::kUnimplemented) return user;
+  return Corrupt("invalid user record").With("object", key);
+}
+
+Task<Result<User>> UserStore::Get(OpContext op, std::string name) const {
+  const std::string key = UserKey(name);
+  LS_CO_ASSIGN(const ReadAnswer record, co_await metadata_.Get(op, Partition::OfKey(key), key));
+  co_return DecodeOrAbsent(record ? record->value.text() : std::string_view(), name);
+}
+
+Task<Result<std::vector<User>>> UserStore::List(OpContext op) const {
+  KeyRange range;
+  range.from = kUserKeyPrefix;
+  range.to = std::string(kUserKeyPrefix).append(kAfterNames);
+  std::vector<User> users;
+  for (std::optional<std::string> cursor = ""; cursor;) {
+    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(op, range, *cursor, kUsersPerPage));
+    for (const MetadataRecord& record : page.records) {
+      LS_CO_ASSIGN(User user, DecodeUser(record.value.text(), record.key));
+      users.push_back(std::move(user));
+    }
+    cursor = std::move(page.next);
+  }
+  std::ranges::sort(users, std::less<>(), &User::name);
+  co_return users;
+}
+
+Task<Status> UserStore::Update(OpContext op, const std::string& name, std::function<Status(User&)> edit) const {
+  RecordEdit rewrite = [name, edit = std::move(edit)](std::string_view current) -> Result<std::string> {
+    LS_ASSIGN(User user, DecodeOrAbsent(current, name));
+    LS_TRY(edit(user));
+    return user.credentials.empty() ? std::string() : EncodeUser(user);
+  };
+  return UpdateRecord(runtime_, metadata_, std::move(op), UserKey(name), std::move(rewrite));
+}
+
+}  // namespace lakestream::server
