@@ -63,7 +63,7 @@ class WriterLatencyTest : public ::testing::Test {
   }
 
   SimScheduler scheduler_{7};
-  MemoryMetadataStore meta_store_{rt()};
+  MemoryMetadataStore meta_store_{rt(), MemoryMetadataOptions{1}};  // Index puts travel together only within a shard.
   MetadataFaultPlan meta_faults_{rt()};
   FaultMetadataStore meta_{rt(), meta_store_, meta_faults_};
   MemoryObjectStore objects_{rt()};
