@@ -64,7 +64,7 @@ class CatalogPass {
 
   Task<Status> Run() {
     KeyRange range;
-    range.from = "/";
+    range.from = std::string("/");
     range.to = EndOfSubtree("/");
     std::optional<std::string> cursor = "";
     while (cursor) {
