@@ -74,6 +74,7 @@ test   ruff==0.17.8         lint
 # set  jars                     with what they depend on, by this file
 jars='
 test   parquet-avro==1.16.0  tests/parquet/java/pom.xml
+test   oxia-client==0.9.4    tests/interop/java/pom.xml
 test   kafka==4.4.0          tests/compat/kafka/pom.xml
 test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
 '

@@ -31,6 +31,19 @@ TEST(DeploymentRecord, KnownBytes) {
   EXPECT_EQ(*decoded, record);
 }
 
+TEST(DeploymentRecord, FieldsOfAnAdoptedDeployment) {
+  const std::string text =
+      R"({"format_version":3,"deployment_id":"3f2b8f5e-1c2d-4e3f-8a9b-0c1d2e3f4a5b","epoch":1,"wal_root":"s3://b/w",)"
+      R"("compacted_root":"s3://b/c","grace_ms":20,"publish_deadline_ms":1,"index_deadline_ms":1,"metadata_shards":1,)"
+      R"("compactor_family":"ursa","settle_time_ms":60000,"adopted":true,"maintenance":false,"separate_catalog":true})";
+  const Result<DeploymentRecord> record = DecodeDeploymentRecord(text);
+  ASSERT_TRUE(record.ok()) << record.status().ToString();
+  EXPECT_EQ(record->settle_time_ms, 60'000);
+  EXPECT_TRUE(record->adopted && record->separate_catalog);
+  EXPECT_EQ(CheckMaintenance(*record).code(), StatusCode::kPermissionDenied);
+  EXPECT_EQ(*EncodeDeploymentRecord(*record), text);
+}
+
 TEST(DeploymentRecord, KeepsUnknownFields) {
   const std::string text = Replaced(R"("lakestream"})", R"("lakestream","later":{"a":[1.50]},"x":null})");
   Result<DeploymentRecord> decoded = DecodeDeploymentRecord(text);

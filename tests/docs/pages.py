@@ -4,7 +4,7 @@
 docs/format: each example is a block after a comment that names where its bytes are stated,
 `<!-- bytes: FILE [first N] -->` before hexadecimal lines or `<!-- text: FILE -->` before text, of which ends of lines
 and indents do not count. Every error that a page tells of is one that the code has.
-docs/testing.md, docs/faults.md: every test that it names is there. All pages: so is every file."""
+docs/testing.md, docs/faults.md, docs/conformance.md: every test that it names is there. All pages: so is every file."""
 
 import argparse
 import glob
@@ -20,7 +20,7 @@ _DIRECTIVE = re.compile(r'<!-- (bytes|text): (\S+)(?: first (\d+))? -->')
 _HEX_LINE = re.compile(r'([0-9a-f]{2}(?: [0-9a-f]{2})*)(?:  .*)?')
 _SENTENCE = re.compile(r'\| `(\w+)` \| `([^`]+)` \|')
 _LINK = re.compile(r'\]\(([^)#:]+)\)')
-_TEST_NAME = re.compile(r'`([A-Z]\w+|crash)\.(\w+)`')
+_TEST_NAME = re.compile(r'`([A-Z]\w+|crash|interop)\.(\w+)`')
 _TEST = re.compile(r'\bTEST(?:_F|_P)?\(\s*(\w+)\s*,\s*(\w+)\s*\)')
 # A case of a table: {"Name", ...}.
 _CASE = re.compile(r'\{"(\w+)",')
@@ -161,7 +161,7 @@ def check_tree(root):
             count += 1
             index = texts.get(f'{PAGES}/README.md', '')
             checks.append(check_format_page(root, name, text, index, codes, sentences))
-        if path in ('docs/testing.md', 'docs/faults.md'):
+        if path in ('docs/testing.md', 'docs/faults.md', 'docs/conformance.md'):
             checks.append(check_tests(root, text))
         for check in checks:
             found += [(path, line, message) for line, message in check]

@@ -146,5 +146,18 @@ TEST(DeploymentConfig, S3HasItsOwnDefaultsWhichKeysOverride) {
   EXPECT_EQ(tuned->s3.request_timeout, std::chrono::seconds(2));
 }
 
+TEST(DeploymentConfig, GatewayPropertiesMayBeDottedOrQuoted) {
+  const std::string urls = "metadata = 'oxia://h'\nwal = 'memory:'\ncompacted = 'memory:'\n[gateway]\n";
+  const Result<DeploymentOptions> options =
+      ParseDeploymentConfig(urls + "num.partitions = 4\n'auto.create' = false\nratio = 0.1\nrack = 'a'", "f");
+  ASSERT_TRUE(options.ok()) << options.status().ToString();
+  const std::map<std::string, std::string> expected = {
+      {"num.partitions", "4"}, {"auto.create", "false"}, {"ratio", "0.1"}, {"rack", "a"}};
+  EXPECT_EQ(options->gateway, expected);
+  for (const char* bad : {"a.b = 1\n'a.b' = 2", "list = [1]"}) {
+    EXPECT_EQ(ParseDeploymentConfig(urls + bad, "f").status().code(), StatusCode::kInvalidArgument) << bad;
+  }
+}
+
 }  // namespace
 }  // namespace lakestream

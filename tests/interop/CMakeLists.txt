@@ -1,0 +1,8 @@
+# The command and a second, Java implementation of the format on the same Oxia and S3 servers.
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+
+lakestream_runs(lakestream)
+
+add_test(NAME interop.java
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/interop_test.py $<TARGET_FILE:lakestream>)
+set_tests_properties(interop.java PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)

@@ -1,0 +1,251 @@
+"""The command and a Java implementation of the format on one deployment. Usage: interop_test.py LAKESTREAM
+
+The Java side is ours, written from the specification on the libraries that Ursa uses. Ursa itself is not run.
+"""
+
+import json
+import pathlib
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "operations"))
+
+from cluster_case import ClusterTestCase, Oxia, main
+from peer import Peer, PeerError
+
+TOPIC = "orders-topic-id-DoZSD7MWQRGZSg7TTy1u7w"
+NO_SETTLING = '[writer]\nsettle_time = "1ms"\n'
+SHORT_GRACE = '[times]\npublish_deadline = "200ms"\nindex_deadline = "100ms"\ngrace = "3s"\n'
+CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
+
+
+class Interop(ClusterTestCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.java = cls.enterClassContext(Peer(cls.s3.endpoint, cls.s3.bucket, cls.s3.environment()))
+
+    def start_oxia(self):
+        oxia = self.enterContext(Oxia(shards=3))
+        self.addCleanup(self.java, "disconnect")
+        return oxia
+
+    def connect(self, index, catalog=None):
+        self.java("connect", index=index.addresses[0], catalog=(catalog or index).addresses[0], prefix=self.prefix)
+
+    def ursa_deployment(self, separate_catalog):
+        """Two partitions that share WAL objects. The start of the first is compacted."""
+        self.index = self.start_oxia()
+        self.catalog = self.start_oxia() if separate_catalog else self.index
+        self.connect(self.index, self.catalog)
+        self.logs = self.java("create", stream=TOPIC, partitions=2)
+        self.values = [[], []]
+        for codec in CODECS:
+            entries = [(partition, [f"{codec}-{i}-{j}" for j in range(i + 1)]) for i, partition in enumerate((0, 1, 0))]
+            self.java("append", codec=codec, entries=[(self.logs[partition], values) for partition, values in entries])
+            for partition, values in entries:
+                self.values[partition] += values
+        self.java("compact", stream=TOPIC, log=self.logs[0], offset=0, records=3)
+
+    def use_ursa(self, tables=NO_SETTLING, **keys):
+        self.configure(self.index.url, tables, **{"catalog": self.catalog.url, **keys})
+
+    def state(self):
+        return self.objects(), [self.java("versions", address=o.addresses[0]) for o in (self.index, self.catalog)]
+
+    def append(self, values, *options, stream="orders"):
+        self.ok("append", stream, "--partition", 0, *options, stdin="".join(f"{v}\n" for v in values).encode())
+
+    def expect_same(self, values, start=0, stream=TOPIC, log=None, partition=0):
+        """Both sides read these values from offset `start` on. Returns Java's entries."""
+        records = self.json_lines("read", stream, "--partition", partition, "--binding", "kafka", "--format", "json")
+        self.assertEqual([(r["offset"], r["value"]) for r in records], list(enumerate(values, start)))
+        entries = self.java("read", stream=stream, log=self.logs[partition] if log is None else log, offset=0)
+        read = [pair for entry in entries for pair in enumerate(entry["values"], entry["header"]["offset"])]
+        self.assertEqual(read, list(enumerate(values, start)))
+        ours = self.json_lines("read", stream, "--partition", partition, "--binding", "raw", "--format", "json")
+        self.assertEqual(
+            [(e["offset"], e["record_count"], e["timestamp_ms"]) for e in ours],
+            [(e["header"]["offset"], e["header"]["records"], e["header"]["timestamp"]) for e in entries],
+        )
+        return entries
+
+    def test_an_ursa_deployment_is_read_without_changing_it(self):
+        self.ursa_deployment(separate_catalog=True)
+        (plain,) = self.java("create", stream="plain", partitions=1)
+        self.java("append", entries=[(plain, ["a"]), (plain, ["b"])])
+        self.java("compact", stream="plain", log=plain, offset=0, records=1)
+        self.use_ursa()
+        before = self.state()
+        self.assertIn(b"orders", self.ok("stream", "list"))
+        self.assertEqual({entry["type"] for entry in self.expect_same(self.values[0])}, {"RAW", "PARQUET"})
+        self.expect_same(self.values[1], partition=1)
+        self.expect_same(["a", "b"], stream="plain", log=plain)
+        self.assertEqual(self.json_lines("fsck", "--deep", "--json")[-1]["records"], sum(map(len, before[1])))
+        self.assertEqual(self.doctor(0)["deployment.stores_match"]["status"], "ok")
+        changes = [("append", "orders"), ("stream", "create", "new"), ("stream", "drop", "orders"), ("gc",)]
+        for arguments in [*changes, ("compact", "--now"), ("trim", "orders", "--partition", 0, "--before", 4)]:
+            result = self.command(*arguments, stdin=b"a\n")
+            self.assertEqual(result.returncode, 1, result)
+            self.assertIn(b"lakestream adopt", result.stderr)
+        self.assertEqual(self.state(), before)
+
+    def test_stores_that_do_not_belong_together_are_not_adopted(self):
+        self.ursa_deployment(separate_catalog=True)
+        elsewhere = self.s3.url(f"{self.prefix}/elsewhere")
+        before = self.state()
+        mistakes = [
+            ({"metadata": self.catalog.url}, "no logs"),
+            ({"metadata": self.catalog.url, "catalog": self.index.url}, "oxiaStorageUrl"),
+            ({"catalog": self.index.url}, "metadataStoreUrl"),
+            ({"wal": elsewhere}, "not in the WAL root"),
+            ({"compacted": elsewhere}, "not in the compacted root"),
+            ({"compacted": self.s3.url(self.prefix)}, "overlap"),
+        ]
+        for keys, explanation in mistakes:
+            with self.subTest(keys=keys):
+                self.configure(**{"metadata": self.index.url, "catalog": self.catalog.url, **keys})
+                self.assertIn(explanation, self.refused(1, "adopt"))
+                self.assertNotEqual(self.command("gc").returncode, 0)
+        self.assertEqual(self.state(), before)
+
+        # Another cluster's index has the same stream and log IDs, but has never seen these objects.
+        other = self.start_oxia()
+        self.connect(other)
+        self.java("create", stream=TOPIC, partitions=2)
+        self.configure(other.url)
+        self.assertIn("this index does not have", self.refused(1, "adopt"))
+
+        self.use_ursa()
+        self.ok("adopt")
+        for catalog in (self.index.url, other.url):
+            self.use_ursa(catalog=catalog)
+            self.assertIn("catalog is elsewhere", self.refused(1, "stream", "list"))
+
+    def test_after_adoption_nothing_is_removed_until_maintenance_is_on(self):
+        self.ursa_deployment(separate_catalog=True)
+        self.use_ursa()
+        self.assertTrue(self.json_lines("adopt", "--json")[0]["newly_adopted"])
+        self.assertFalse(self.json_lines("adopt", "--json")[0]["newly_adopted"])
+        self.append(["ours"])
+        self.ok("stream", "set", "orders", "retention.ms=1")
+        self.ok("stream", "grow", "orders", "--partitions", 3)
+        self.assertEqual(self.java("logs", stream=TOPIC)[:2], self.logs)
+        before = self.state()
+        trim = ("trim", "orders", "--partition", 0, "--before", 4)
+        for arguments in (("compact", "--now"), ("retain",), ("gc",), ("run",), ("stream", "drop", "orders"), trim):
+            result = self.command(*arguments)
+            self.assertEqual(result.returncode, 1, result)
+            self.assertIn(b"--maintenance on", result.stderr + result.stdout)
+        self.assertEqual(self.state(), before)
+
+        leader = {"address": self.catalog.addresses[0], "key": "/compact/leader"}
+        self.java("put", **leader, value="compactor-0", ephemeral=True)
+        self.assertIn("compactor-0", self.refused(1, "adopt", "--maintenance", "on"))
+        self.java("delete", **leader)
+        self.ok("adopt", "--maintenance", "on")
+        self.ok(*trim)
+        self.expect_same([*self.values[0], "ours"][4:], start=4)
+        self.ok("adopt", "--maintenance", "off")
+        self.assertIn("--maintenance on", self.refused(1, "stream", "drop", "orders"))
+
+    def test_gc_spares_the_objects_of_an_index_that_it_cannot_see(self):
+        self.ursa_deployment(separate_catalog=False)
+        self.connect(self.start_oxia())
+        (log,) = self.java("create", stream="other", partitions=1)
+        self.java("append", entries=[(log, ["in the same root" * 1000])])
+        self.use_ursa(SHORT_GRACE)
+        self.ok("adopt", "--maintenance", "on")
+        before = self.objects()
+        deadline = time.monotonic() + 100
+        while b"shared-roots" not in (result := self.command("gc")).stderr:
+            self.assertLess(time.monotonic(), deadline, result)
+            time.sleep(1)
+        self.assertEqual(self.objects(), before)
+
+    def test_appends_compactions_trims_and_fences_interleave(self):
+        self.ursa_deployment(separate_catalog=False)
+        self.use_ursa()
+        self.ok("adopt", "--maintenance", "on")
+        log, values = self.logs[0], self.values[0]
+        for codec in CODECS:
+            ours = [f"ours-{codec}-{i}" for i in range(200)]
+            self.append(ours, "--batch", 1 if codec == "none" else 50, "--compression", codec)
+            (ack,) = self.java("append", entries=[(log, [f"theirs-{codec}"])])
+            values += [*ours, f"theirs-{codec}"]
+            self.assertEqual(ack["offset"], len(values) - 1)
+        raw = self.expect_same(values)
+
+        # Each side compacts what both wrote, after a range that the other compacted.
+        self.ok("compact", "--now")
+        compacted = self.expect_same(values)
+        self.assertEqual([entry["header"] for entry in compacted], [entry["header"] for entry in raw])
+        self.assertEqual({entry["type"] for entry in compacted}, {"PARQUET"})
+        middle = len(values)
+        for value in ("x", "y", "z"):
+            self.append([value])
+            values.append(value)
+        self.assertEqual(self.java("compact", stream=TOPIC, log=log, offset=middle, records=2), middle + 2)
+        self.expect_same(values)
+
+        self.assertEqual(self.java("trim", log=log, offset=11), 12)
+        self.java("hard_trim", stream=TOPIC, log=log, offset=12)
+        self.expect_same(values[12:], start=12)
+        self.ok("trim", "orders", "--partition", 0, "--before", middle)
+        self.ok("retain")
+        self.assertEqual(self.java("trim", log=log, offset=20), middle)
+        self.expect_same(values[middle:], start=middle)
+        self.ok("fsck", "--deep")
+
+        self.java("fence", log=log)
+        self.assertEqual(self.command("append", "orders", "--partition", 0, stdin=b"late\n").returncode, 1)
+        self.expect_same(values[middle:], start=middle)
+        self.java("drop", stream=TOPIC)
+        self.refused(4, "read", "orders")
+        self.ok("gc")
+        self.ok("fsck")
+
+    def test_java_joins_a_deployment_of_ours(self):
+        oxia = self.start_oxia()
+        self.configure(oxia.url)
+        self.connect(oxia)
+        self.ok("stream", "create", TOPIC, "--partitions", 20)
+        self.logs = self.java("logs", stream=TOPIC)
+        log = self.logs[0]
+
+        writer = self.start("append", TOPIC, "--partition", 0, "--offsets", env=self.environment)
+        acknowledged = {}
+        for i in range(20):
+            writer.stdin.write(b"ours-%d\n" % i)
+            writer.stdin.flush()
+            acknowledged[self.java("append", entries=[(log, [f"theirs-{i}"])])[0]["offset"]] = f"theirs-{i}"
+            acknowledged[int(writer.stdout.readline().split()[2])] = f"ours-{i}"
+        writer.stdin.close()
+        self.assertEqual(writer.wait(), 0)
+        self.expect_same([acknowledged[offset] for offset in range(40)])
+
+        # The gateway's records may be anywhere, and inspect keeps them private.
+        secret = {"key": "/lakestream/gateway/users/alice", "value": "stored-key", "partition": "any"}
+        self.java("put", address=oxia.addresses[0], **secret, ephemeral=True)
+        self.assertEqual(len(self.json_lines("fsck", "--json")), 1)
+        shown = self.json_lines("inspect", "meta", secret["key"], "--json")[0]
+        self.assertEqual(shown["kind"], "gateway")
+        self.assertNotIn(secret["value"], json.dumps(shown))
+
+        # Our drop fences the log and then waits for the other side's lease.
+        lease = self.java("lease", log=log)
+        with ThreadPoolExecutor(1) as pool:
+            drop = pool.submit(self.ok, "stream", "drop", TOPIC)
+            while not self.java("has_fence", log=log) and not drop.done():
+                time.sleep(0.02)
+            with self.assertRaisesRegex(PeerError, "fenced"):
+                self.java("append", entries=[(log, ["late"])])
+            self.assertEqual(len(self.java("read", stream=TOPIC, log=log, offset=0)), 40)
+            self.java("release", log=log, key=lease)
+            drop.result()
+        self.assertEqual(self.java("read", stream=TOPIC, log=log, offset=0), [])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,11 @@
+# The command on real Oxia and S3 servers, and the doctor.
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+
+lakestream_runs(lakestream fault_clock)
+
+foreach(name doctor oxia)
+  add_test(NAME operations.${name}
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py $<TARGET_FILE:lakestream>)
+  set_tests_properties(operations.${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600
+    ENVIRONMENT "LAKESTREAM_CLOCK=$<TARGET_FILE:fault_clock>")
+endforeach()

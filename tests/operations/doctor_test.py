@@ -1,0 +1,94 @@
+"""Each fault that `lakestream doctor` is meant to find, on real servers. Usage: doctor_test.py LAKESTREAM"""
+
+import os
+import pathlib
+import socket
+
+from cluster_case import ClusterTestCase, Oxia, harness, main
+from s3_proxy import S3Proxy
+
+
+def having(status, checks):
+    return {name for name, check in checks.items() if check["status"] == status}
+
+
+def problems(checks):
+    """Leaves out the checks that a busy machine can trip."""
+    found = having("warning", checks) | having("failed", checks)
+    return {name for name in found if not name.endswith((".latency", ".notifications"))}
+
+
+class Doctor(ClusterTestCase):
+    def create(self, **options):
+        self.oxia = self.enterContext(Oxia(shards=2, **options))
+        self.configure(self.oxia.url)
+        self.ok("stream", "create", "s")
+
+    def test_a_healthy_deployment_is_left_as_it_was(self):
+        self.create()
+        before = self.objects(), self.ok("inspect", "meta")
+        checks = self.doctor(0)
+        self.assertEqual(problems(checks), set())
+        wanted = {"metadata.write", "metadata.clock", "wal.conditional_write", "wal.owner", "compacted.clock"}
+        self.assertLessEqual(wanted, having("ok", checks))
+        self.assertEqual((self.objects(), self.ok("inspect", "meta")), before)
+
+    def test_before_creation(self):
+        self.configure(self.enterContext(Oxia()).url)
+        checks = self.doctor(0)
+        self.assertEqual(problems(checks), {"deployment.record"})
+        self.assertIn("wal.write", having("ok", checks))
+        self.ok("stream", "create", "s")
+
+    def test_a_folder(self):
+        self.deployment = f"{self.folder}/data"
+        self.assertEqual(problems(self.doctor(0)), {"deployment.record"})
+        self.assertFalse(os.path.exists(self.deployment))
+        self.ok("stream", "create", "s")
+        self.assertEqual(problems(self.doctor(0)), set())
+        self.ok("fsck")
+        self.ok("hold", "add", "forgotten", "--reason", "test")
+        pathlib.Path(self.deployment, "wal/.lakestream-owner-other").touch()
+        next(pathlib.Path(self.deployment, "compacted").glob(".lakestream-owner-*")).unlink()
+        checks = self.doctor(1)
+        self.assertEqual(problems(checks), {"deployment.maintenance", "wal.owner", "compacted.owner"})
+        self.assertEqual(having("failed", checks), {"compacted.owner"})
+
+    def test_one_unreachable_store_does_not_hide_the_others(self):
+        with socket.socket() as down:
+            down.bind(("127.0.0.1", 0))
+            wal = self.s3.url("wal").replace(f"//{self.s3.bucket}/", "//no-such-bucket/")
+            self.configure(f"oxia://127.0.0.1:{down.getsockname()[1]}", '[oxia]\nconnect_timeout = "2s"\n', wal=wal)
+            self.assertLessEqual({"metadata.access", "wal.access"}, having("failed", self.doctor(1)))
+
+    def test_credentials(self):
+        self.create()
+        self.environment = self.s3.environment(self.s3.credentials_for(["s3:GetObject", "s3:ListBucket"]))
+        self.assertEqual(problems(self.doctor(1)), {"wal.write", "compacted.write"})
+        self.assertEqual(problems(self.doctor(0, "--read-only")), set())
+        self.environment["AWS_SECRET_ACCESS_KEY"] = "wrong"
+        checks = self.doctor(1)
+        self.assertEqual(problems(checks), {"wal.access", "compacted.access"})
+        self.assertIn("credentials", checks["wal.access"]["remedy"])
+
+    def test_a_server_that_ignores_the_write_condition(self):
+        self.create()
+        proxy = self.enterContext(S3Proxy(self.s3.endpoint))
+        self.configure(self.oxia.url, wal=self.s3.url(f"{self.prefix}/wal", proxy.endpoint))
+        proxy.add_fault("replace", method="PUT", count=-1, status=200, body="")
+        self.assertEqual(problems(self.doctor(1)), {"wal.conditional_write"})
+
+    def test_a_wrong_clock_a_plain_text_token_and_no_notifications(self):
+        self.create(notifications=False)
+        preload = harness.preloading(os.environ["LAKESTREAM_CLOCK"])
+        self.environment |= {key: preload[key] for key in ("LD_PRELOAD", "ASAN_OPTIONS")}
+        self.environment |= {"SHIFT_CLOCK_SECONDS": "300", "LAKESTREAM_OXIA_TOKEN": "not-a-real-token"}
+        checks = self.doctor(0)
+        clocks = {"metadata.clock", "wal.clock", "compacted.clock"}
+        self.assertEqual(problems(checks), {"deployment.configuration", *clocks})
+        self.assertIn("behind", checks["metadata.clock"]["detail"])
+        self.assertIn("metadata.notifications", having("warning", checks))
+
+
+if __name__ == "__main__":
+    main()
