@@ -7,5 +7,5 @@ add_subdirectory(table)
 add_subdirectory(baseline)
 
 lakestream_library(export
-  SOURCES export_file.cc export_folder.cc exporter.cc scan_scheduler.cc stream_scanner.cc
+  SOURCES block_reader.cc export_file.cc export_folder.cc exporter.cc scan_scheduler.cc stream_scanner.cc
   DEPS api export_baseline export_schema export_table objstore parquet runtime)

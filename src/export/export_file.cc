@@ -13,6 +13,8 @@ namespace {
 constexpr std::int64_t kRowGroupBytes = std::int64_t{16} << 20;
 // Bounds the footer, and the work that a crash loses, where data compresses very well.
 constexpr int kMaxRowGroupsPerFile = 64;
+// Ordinary records get their statistics back soon, without a new file for every change of size.
+constexpr int kMaxOrdinaryBlocksAfterOversized = 16;
 
 }  // namespace
 
@@ -39,14 +41,27 @@ Status ExportFile::Upload(BufferChain bytes) {
   return Wait(upload_->Append(OpContext(), std::move(bytes)));
 }
 
+bool ExportFile::Accepts(bool oversized) const {
+  if (counts_.rows == 0) return true;
+  if (!started_oversized_) return !oversized;
+  return oversized || ordinary_blocks_ < kMaxOrdinaryBlocksAfterOversized;
+}
+
 Status ExportFile::Append(RowBlock block) {
   LS_TRY(AwaitEncoder());
+  if (counts_.rows == 0) started_oversized_ = block.oversized;
+  ordinary_blocks_ = block.oversized ? 0 : ordinary_blocks_ + 1;
+  counts_ += block.counts;
+  const bool in_background = !block.oversized;
+  // Overlapping an oversized block with the next one would hold both in memory.
+  if (!in_background) LS_TRY(writer_.Write(std::exchange(block, RowBlock())));
   BufferChain encoded = writer_.TakeOutput();
   full_ = writer_.file_bytes() >= target_bytes_ || writer_.finished_row_groups() >= kMaxRowGroupsPerFile;
-  counts_ += block.counts;
-  const auto done = std::make_shared<std::promise<Status>>();
-  encoding_ = done->get_future();
-  runtime_.blocking.Submit([this, done, rows = std::move(block)] { done->set_value(writer_.Write(rows)); });
+  if (in_background) {
+    const auto done = std::make_shared<std::promise<Status>>();
+    encoding_ = done->get_future();
+    runtime_.blocking.Submit([this, done, rows = std::move(block)] { done->set_value(writer_.Write(rows)); });
+  }
   return Upload(std::move(encoded));
 }
 

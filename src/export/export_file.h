@@ -24,6 +24,8 @@ class ExportFile {
 
   Status Append(RowBlock block);
   bool full() const { return full_; }
+  /// False if such a block belongs in a new file: the first block decides a file's encodings (see TableFileWriter).
+  bool Accepts(bool oversized) const;
   const RowCounts& counts() const { return counts_; }
 
   /// Publishes the file with the checkpoint after its rows, and returns its size. Errors: as CommitExportFile.
@@ -43,6 +45,8 @@ class ExportFile {
   std::unique_ptr<ObjectUpload> upload_;
   RowCounts counts_;
   bool full_ = false;
+  bool started_oversized_ = false;
+  int ordinary_blocks_ = 0;  // since the last oversized one
 };
 
 }  // namespace lakestream

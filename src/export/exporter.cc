@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "export/block_reader.h"
 #include "export/export_file.h"
 #include "export/schema_inference.h"
 #include "export/stream_scanner.h"
@@ -17,17 +18,6 @@ constexpr std::int64_t kMinSampleRecordsPerPartition = 1'000;
 constexpr std::size_t kSampleBytes = std::size_t{2} << 20;
 
 Status StreamWasDropped(const std::string& stream) { return NotFound("the stream was dropped").With("stream", stream); }
-
-/// Adds records until the block is full. Returns false at the end of the scan.
-Result<bool> FillBlock(StreamScanner& scanner, RowBlockBuilder& builder, Status* read_error) {
-  while (!builder.full()) {
-    const Result<bool> more = scanner.Next();
-    if (!more.ok()) *read_error = more.status();
-    if (!more.ok() || !*more) return false;
-    LS_TRY(builder.Add(scanner.partition(), scanner.record()));
-  }
-  return true;
-}
 
 }  // namespace
 
@@ -161,30 +151,31 @@ Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const
 
 Status Exporter::CopyRecords(Binding binding, ExportCheckpoint checkpoint, const std::vector<LogRange>& ranges) {
   StreamScanner scanner(storage_, binding, ScanOrder::kFastest, checkpoint.partitions, ranges);
-  RowBlockBuilder builder(checkpoint.schema);
+  BlockReader blocks(runtime_, scanner, checkpoint.schema, [this] { return ShouldStop(); });
   const std::int64_t trimmed_before = totals_.trimmed;
   // The records read before an error are still committed: after a drop they exist nowhere else.
-  Status read_error;
-  for (bool more = true; more;) {
+  while (!blocks.done()) {
     ExportFile file(runtime_, store_, folder_->next_file, options_.file_bytes);
-    while (more && !file.full()) {
-      LS_ASSIGN(more, FillBlock(scanner, builder, &read_error));
-      LS_ASSIGN(RowBlock block, builder.Finish());
-      LS_TRY(file.Append(std::move(block)));
-      more = more && !ShouldStop();
+    std::int64_t trimmed = 0;
+    while (!blocks.done() && !file.full()) {
+      LS_ASSIGN(const bool oversized, blocks.NextIsOversized());
+      if (!file.Accepts(oversized)) break;
+      LS_ASSIGN(BlockReader::Block block, blocks.Next());
+      LS_TRY(file.Append(std::move(block.rows)));
+      checkpoint.partitions = std::move(block.progress);
+      trimmed = block.trimmed;
     }
     // The first file is written even without rows, so that the folder has a schema and opens as a table.
-    if (file.counts().rows == 0 && (folder_->checkpoint || !read_error.ok())) break;
-    checkpoint.partitions = scanner.progress();
+    if (file.counts().rows == 0 && (folder_->checkpoint || !blocks.read_error().ok())) break;
     LS_ASSIGN(const std::int64_t bytes, file.Commit(checkpoint));
     if (!folder_->checkpoint) totals_.created_schema = checkpoint.schema;
     folder_ = ExportFolderState{folder_->next_file + 1, checkpoint};
     totals_.counts += file.counts();
     totals_.files += 1;
     totals_.bytes += bytes;
-    totals_.trimmed = trimmed_before + scanner.trimmed();
+    totals_.trimmed = trimmed_before + trimmed;
   }
-  return read_error;
+  return blocks.read_error();
 }
 
 }  // namespace lakestream

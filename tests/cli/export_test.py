@@ -3,6 +3,7 @@
 import base64
 import collections
 import csv
+import hashlib
 import json
 import os
 import pathlib
@@ -355,17 +356,32 @@ class ExportKills(ExportTestCase):
 
 
 class ExportMemory(ExportTestCase):
-    def test_incompressible_records_stay_under_256_mib(self):
+    def setUp(self):
         if any(name in pathlib.Path(harness.BINARY).read_bytes() for name in (b"__asan_init", b"__tsan_init")):
             self.skipTest("sanitizers change the memory use")
+        super().setUp()
+
+    def test_incompressible_records_stay_under_256_mib(self):
         noise = base64.b64encode(random.Random(1).randbytes(15_000_000))
         self.create()
         appender = self.start("append", "s", "--quiet")
         for _ in range(15):
             appender.stdin.write(b"\n".join(noise[at : at + 1000] for at in range(0, len(noise), 1000)) + b"\n")
         appender.communicate(timeout=harness.TIMEOUT)
+        self.assert_exports_under_256_mib(300_000)
+
+    def test_records_of_16_mib_stay_under_256_mib(self):
+        large = base64.b64encode(random.Random(1).randbytes(12 << 20))[:-1000]
+        small = [b"%d" % i + b"." * 1000 for i in range(20_000)]
+        values = small + [b"%d" % i + large for i in range(8)] + small
+        self.create(b"\n".join(values))
+        self.assert_exports_under_256_mib(len(values))
+        found = self.sql('SELECT md5(value) FROM TABLE ORDER BY "offset"')
+        self.assertTrue(found == [[hashlib.md5(value).hexdigest()] for value in values])
+
+    def assert_exports_under_256_mib(self, records):
         follower = self.start("export", "s", self.table, "--json", "--follow")
-        self.assertEqual(json.loads(follower.stdout.readline())["records"], 300_000)
+        self.assertEqual(json.loads(follower.stdout.readline())["records"], records)
         status = pathlib.Path(f"/proc/{follower.pid}/status").read_text()
         self.assertLess(int(status.split("VmHWM:")[1].split()[0]), 256 * 1024)
         follower.terminate()

@@ -4,8 +4,9 @@
 #include <arrow/array/builder_binary.h>
 #include <arrow/array/builder_nested.h>
 #include <arrow/array/builder_primitive.h>
-#include <arrow/io/interfaces.h>
 #include <arrow/record_batch.h>
+#include <arrow/table.h>
+#include <arrow/type_traits.h>
 #include <arrow/util/byte_size.h>
 #include <arrow/util/key_value_metadata.h>
 #include <parquet/arrow/writer.h>
@@ -18,11 +19,13 @@
 #include "export/table/memory_pool.h"
 #include "export/table/value_decoder.h"
 #include "export/value_text.h"
+#include "parquet/writer/memory_output_stream.h"
 
 namespace lakestream {
 namespace {
 
 constexpr std::size_t kBlockBytes = std::size_t{1} << 20;
+constexpr std::size_t kOversizedBlockBytes = 3 * kBlockBytes;
 // A tiny record still takes a cell in every column.
 constexpr std::size_t kMaxBlockCells = 500'000;
 constexpr std::size_t kFixedColumns = 8;
@@ -77,43 +80,7 @@ arrow::Status AppendErrorColumns(const arrow::BinaryArray& values, DecodedValues
   return messages.Finish(&decoded->columns.emplace_back());
 }
 
-/// Collects what the Parquet writer produces until it is taken.
-class ChainOutputStream final : public arrow::io::OutputStream {
- public:
-  arrow::Status Write(const void* data, std::int64_t size) override {
-    // Pieces of one size do not fragment the heap.
-    for (std::string_view rest(static_cast<const char*>(data), static_cast<std::size_t>(size)); !rest.empty();) {
-      if (piece_.empty()) piece_.reserve(kBlockBytes);
-      const std::string_view part = rest.substr(0, kBlockBytes - piece_.size());
-      piece_ += part;
-      rest.remove_prefix(part.size());
-      if (piece_.size() == kBlockBytes) chain_.Append(Buffer(std::exchange(piece_, std::string())));
-    }
-    written_ += size;
-    return arrow::Status::OK();
-  }
-  using arrow::io::OutputStream::Write;
-  arrow::Status Close() override {
-    closed_ = true;
-    return arrow::Status::OK();
-  }
-  arrow::Result<std::int64_t> Tell() const override { return written_; }
-  bool closed() const override { return closed_; }
-
-  std::int64_t written() const { return written_; }
-  BufferChain Take() {
-    chain_.Append(Buffer(std::exchange(piece_, std::string())));
-    return std::exchange(chain_, BufferChain());
-  }
-
- private:
-  BufferChain chain_;
-  std::string piece_;
-  std::int64_t written_ = 0;
-  bool closed_ = false;
-};
-
-std::shared_ptr<parquet::WriterProperties> TableFileProperties() {
+std::shared_ptr<parquet::WriterProperties> TableFileProperties(const RowBlock& first) {
   parquet::WriterProperties::Builder builder;
   builder.memory_pool(ExportMemoryPool())
       ->compression(arrow::Compression::ZSTD)
@@ -126,8 +93,47 @@ std::shared_ptr<parquet::WriterProperties> TableFileProperties() {
       ->disable_statistics("raw_value")
       // The footer stays in memory until the file ends, and long bounds rarely prune anything.
       ->max_statistics_size(256);
+  if (first.oversized) {
+    builder.disable_dictionary()->disable_statistics();
+    for (const auto& field : first.batch->schema()->fields()) {
+      if (arrow::is_primitive(field->type()->id())) builder.enable_statistics(field->name());
+    }
+  }
   return builder.build();
 }
+
+/// A block whose values are not parsed yet.
+struct SealedBlock {
+  arrow::Result<RowBlock> Parse() const {
+    ARROW_ASSIGN_OR_RAISE(DecodedValues decoded, DecodeValues(*schema, values));
+    if (schema->format != ValueFormat::kBinary) ARROW_RETURN_NOT_OK(AppendErrorColumns(*values, &decoded));
+    arrow::ArrayVector columns = {partitions, offsets, timestamps, keys, headers};
+    columns.insert(columns.end(), decoded.columns.begin(), decoded.columns.end());
+    RowBlock block;
+    block.batch = arrow::RecordBatch::Make(arrow_schema, values->length(), std::move(columns));
+    block.oversized = oversized;
+    block.counts.rows = values->length();
+    block.counts.parse_errors = static_cast<std::int64_t>(decoded.errors.size());
+    block.counts.header_lines = header_lines;
+    if (!decoded.errors.empty()) {
+      const auto& [row, message] = *decoded.errors.begin();
+      block.counts.first_error = "partition " + std::to_string(partitions->Value(row)) + ", offset " +
+                                 std::to_string(offsets->Value(row)) + ": " + message;
+    }
+    return block;
+  }
+
+  std::shared_ptr<const TableSchema> schema;
+  std::shared_ptr<arrow::Schema> arrow_schema;
+  std::shared_ptr<arrow::Int32Array> partitions;
+  std::shared_ptr<arrow::Int64Array> offsets;
+  std::shared_ptr<arrow::Array> timestamps;
+  std::shared_ptr<arrow::Array> keys;
+  std::shared_ptr<arrow::Array> headers;
+  std::shared_ptr<arrow::BinaryArray> values;
+  std::int64_t header_lines = 0;
+  bool oversized = false;
+};
 
 }  // namespace
 
@@ -141,7 +147,7 @@ RowCounts& RowCounts::operator+=(const RowCounts& other) {
 
 struct RowBlockBuilder::Impl {
   explicit Impl(const TableSchema& table)
-      : schema(table),
+      : schema(std::make_shared<const TableSchema>(table)),
         arrow_schema(ArrowSchemaOf(table)),
         max_rows(static_cast<std::int64_t>(kMaxBlockCells / (kFixedColumns + CountLeafColumns(table.columns)))) {}
 
@@ -165,34 +171,20 @@ struct RowBlockBuilder::Impl {
     return arrow::Status::OK();
   }
 
-  arrow::Status Finish(RowBlock* block) {
-    std::shared_ptr<arrow::Int32Array> partition_array;
-    std::shared_ptr<arrow::Int64Array> offset_array;
-    std::shared_ptr<arrow::BinaryArray> value_array;
-    ARROW_RETURN_NOT_OK(partitions.Finish(&partition_array));
-    ARROW_RETURN_NOT_OK(offsets.Finish(&offset_array));
-    ARROW_RETURN_NOT_OK(values.Finish(&value_array));
-    arrow::ArrayVector columns = {partition_array, offset_array};
-    for (arrow::ArrayBuilder* builder : std::initializer_list<arrow::ArrayBuilder*>{&timestamps, &keys, &headers}) {
-      ARROW_RETURN_NOT_OK(builder->Finish(&columns.emplace_back()));
-    }
-    ARROW_ASSIGN_OR_RAISE(DecodedValues decoded, DecodeValues(schema, value_array));
-    if (schema.format != ValueFormat::kBinary) ARROW_RETURN_NOT_OK(AppendErrorColumns(*value_array, &decoded));
-    columns.insert(columns.end(), decoded.columns.begin(), decoded.columns.end());
-    block->batch = arrow::RecordBatch::Make(arrow_schema, value_array->length(), std::move(columns));
-    block->counts.rows = value_array->length();
-    block->counts.parse_errors = static_cast<std::int64_t>(decoded.errors.size());
-    block->counts.header_lines = std::exchange(header_lines, 0);
-    if (!decoded.errors.empty()) {
-      const auto& [row, message] = *decoded.errors.begin();
-      block->counts.first_error = "partition " + std::to_string(partition_array->Value(row)) + ", offset " +
-                                  std::to_string(offset_array->Value(row)) + ": " + message;
-    }
-    bytes = 0;
-    return arrow::Status::OK();
+  arrow::Status Seal(SealedBlock* block) {
+    block->schema = schema;
+    block->arrow_schema = arrow_schema;
+    block->header_lines = std::exchange(header_lines, 0);
+    block->oversized = std::exchange(bytes, 0) > kOversizedBlockBytes;
+    ARROW_RETURN_NOT_OK(partitions.Finish(&block->partitions));
+    ARROW_RETURN_NOT_OK(offsets.Finish(&block->offsets));
+    ARROW_RETURN_NOT_OK(timestamps.Finish(&block->timestamps));
+    ARROW_RETURN_NOT_OK(keys.Finish(&block->keys));
+    ARROW_RETURN_NOT_OK(headers.Finish(&block->headers));
+    return values.Finish(&block->values);
   }
 
-  const TableSchema schema;
+  const std::shared_ptr<const TableSchema> schema;
   const std::shared_ptr<arrow::Schema> arrow_schema;
   const std::int64_t max_rows;
   arrow::MemoryPool* const pool = ExportMemoryPool();
@@ -214,7 +206,7 @@ RowBlockBuilder::RowBlockBuilder(const TableSchema& schema) : impl_(std::make_un
 RowBlockBuilder::~RowBlockBuilder() = default;
 
 Status RowBlockBuilder::Add(int partition, const kafka::Record& record) {
-  const std::string& header_line = impl_->schema.header_line;
+  const std::string& header_line = impl_->schema->header_line;
   if (!header_line.empty() && record.value && StripLineFraming(*record.value) == header_line) {
     ++impl_->header_lines;
     return OkStatus();
@@ -224,20 +216,33 @@ Status RowBlockBuilder::Add(int partition, const kafka::Record& record) {
 
 bool RowBlockBuilder::full() const { return impl_->bytes >= kBlockBytes || impl_->offsets.length() >= impl_->max_rows; }
 
-Result<RowBlock> RowBlockBuilder::Finish() {
-  RowBlock block;
-  const arrow::Status finished = impl_->Finish(&block);
-  if (!finished.ok()) return FromArrow(finished);
-  return block;
+bool RowBlockBuilder::oversized() const { return impl_->bytes > kOversizedBlockBytes; }
+
+Result<RowBlockBuilder::Parse> RowBlockBuilder::Seal() {
+  SealedBlock sealed;
+  const arrow::Status status = impl_->Seal(&sealed);
+  if (!status.ok()) return FromArrow(status);
+  return Parse([sealed = std::move(sealed)]() -> Result<RowBlock> {
+    arrow::Result<RowBlock> block = sealed.Parse();
+    if (!block.ok()) return FromArrow(block.status());
+    return block.MoveValueUnsafe();
+  });
 }
 
 struct TableFileWriter::Impl {
-  arrow::Status Write(const arrow::RecordBatch& batch) {
+  arrow::Status Write(const RowBlock& block) {
+    const arrow::RecordBatch& batch = *block.batch;
     if (file == nullptr) {
-      ARROW_ASSIGN_OR_RAISE(
-          file, parquet::arrow::FileWriter::Open(*batch.schema(), ExportMemoryPool(), output, TableFileProperties()));
+      ARROW_ASSIGN_OR_RAISE(file, parquet::arrow::FileWriter::Open(*batch.schema(), ExportMemoryPool(), output,
+                                                                   TableFileProperties(block)));
     }
     if (batch.num_rows() == 0) return arrow::Status::OK();
+    if (block.oversized) {
+      // An unbuffered row group of its own saves a copy.
+      ++finished_row_groups;
+      open_group_bytes = 0;
+      return file->WriteTable(*arrow::Table::Make(batch.schema(), batch.columns()), batch.num_rows());
+    }
     if (open_group_bytes >= row_group_bytes) {
       ARROW_RETURN_NOT_OK(file->NewBufferedRowGroup());
       open_group_bytes = 0;
@@ -247,7 +252,7 @@ struct TableFileWriter::Impl {
     return file->WriteRecordBatch(batch);
   }
 
-  const std::shared_ptr<ChainOutputStream> output = std::make_shared<ChainOutputStream>();
+  const std::shared_ptr<MemoryOutputStream> output = std::make_shared<MemoryOutputStream>(kBlockBytes);
   std::unique_ptr<parquet::arrow::FileWriter> file;
   std::int64_t row_group_bytes = 0;
   std::int64_t open_group_bytes = 0;
@@ -260,7 +265,7 @@ TableFileWriter::TableFileWriter(std::int64_t row_group_bytes) : impl_(std::make
 
 TableFileWriter::~TableFileWriter() = default;
 
-Status TableFileWriter::Write(const RowBlock& block) { return FromArrow(impl_->Write(*block.batch)); }
+Status TableFileWriter::Write(const RowBlock& block) { return FromArrow(impl_->Write(block)); }
 
 Status TableFileWriter::Finish(std::string_view key, std::string value) {
   const arrow::Status added =

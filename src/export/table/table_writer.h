@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -32,20 +33,26 @@ struct RowCounts {
 struct RowBlock {
   std::shared_ptr<arrow::RecordBatch> batch;
   RowCounts counts;
+  bool oversized = false;  ///< As RowBlockBuilder::oversized.
 };
 
 /// Converts records to rows. Not thread-safe. Errors: resource_exhausted, internal; never for a record's content.
 class RowBlockBuilder {
  public:
+  /// Parses the values of a block. May be called on any thread, also after the builder is destroyed.
+  using Parse = std::function<Result<RowBlock>()>;
+
   explicit RowBlockBuilder(const TableSchema& schema);
   ~RowBlockBuilder();
 
   /// Copies the record.
   Status Add(int partition, const kafka::Record& record);
-  /// True once Finish should be called.
+  /// True once Seal should be called.
   bool full() const;
-  /// Parses the values added since the last call.
-  Result<RowBlock> Finish();
+  /// True if a record has made the block several times its usual size.
+  bool oversized() const;
+  /// Takes the records added since the last call.
+  Result<Parse> Seal();
 
  private:
   struct Impl;
@@ -53,7 +60,8 @@ class RowBlockBuilder {
 };
 
 /// Encodes blocks of one schema as a Parquet file with statistics and page checksums. Not thread-safe.
-/// Errors: resource_exhausted, internal.
+/// For statistics and dictionaries Arrow keeps several copies of a value, so a file whose first block is oversized has
+/// neither for its variable-length columns. Errors: resource_exhausted, internal.
 class TableFileWriter {
  public:
   /// A row group ends once its rows took `row_group_bytes` in memory before encoding.

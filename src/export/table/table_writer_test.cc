@@ -37,7 +37,7 @@ RowCounts Convert(const TableSchema& schema, const std::vector<std::string>& val
     record.value = value;
     EXPECT_TRUE(builder.Add(0, record).ok());
   }
-  const Result<RowBlock> block = builder.Finish();
+  const Result<RowBlock> block = (*builder.Seal())();
   EXPECT_TRUE(block.ok()) << block.status().ToString() << " in " << testing::PrintToString(values);
   if (!block.ok()) return RowCounts();
   TableFileWriter writer(1 << 20);

@@ -1,7 +1,6 @@
 #include "parquet/writer/parquet_writer.h"
 
 #include <arrow/buffer.h>
-#include <arrow/io/interfaces.h>
 #include <arrow/memory_pool.h>
 #include <arrow/util/config.h>
 #include <arrow/util/key_value_metadata.h>
@@ -17,6 +16,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "parquet/writer/memory_output_stream.h"
 
 namespace lakestream {
 
@@ -24,38 +24,6 @@ namespace {
 
 constexpr std::int64_t kKiB = 1024;
 constexpr std::int64_t kMiB = kKiB * 1024;
-
-/// What the file becomes, until somebody takes it.
-class OutputPieces final : public arrow::io::OutputStream {
- public:
-  arrow::Status Write(const void* data, std::int64_t size) override {
-    // As much as was taken the last time: growing step by step would copy it all once more.
-    if (bytes_.empty()) bytes_.reserve(usual_);
-    bytes_.append(static_cast<const char*>(data), static_cast<std::size_t>(size));
-    written_ += size;
-    return arrow::Status::OK();
-  }
-  using arrow::io::OutputStream::Write;
-  arrow::Status Close() override {
-    closed_ = true;
-    return arrow::Status::OK();
-  }
-  arrow::Result<std::int64_t> Tell() const override { return written_; }
-  bool closed() const override { return closed_; }
-
-  std::size_t size() const { return bytes_.size(); }
-  std::int64_t written() const { return written_; }
-  Buffer Take() {
-    usual_ = std::max(usual_, bytes_.size());
-    return Buffer(std::exchange(bytes_, std::string()));
-  }
-
- private:
-  std::string bytes_;
-  std::size_t usual_ = 0;
-  std::int64_t written_ = 0;
-  bool closed_ = false;
-};
 
 arrow::Compression::type CodecOf(Compression compression) {
   switch (compression) {
@@ -144,7 +112,7 @@ Status Guarded(Call&& call) {
 }  // namespace
 
 struct ParquetWriter::Impl {
-  std::shared_ptr<OutputPieces> output = std::make_shared<OutputPieces>();
+  std::shared_ptr<MemoryOutputStream> output = std::make_shared<MemoryOutputStream>(MemoryOutputStream::kOnePiece);
   std::unique_ptr<parquet::ParquetFileWriter> file;
   parquet::ByteArrayWriter* column = nullptr;  ///< of the row group under way
   std::int64_t row_group_bytes = 0;
@@ -208,10 +176,10 @@ Status ParquetWriter::Finish() {
   return OkStatus();
 }
 
-std::uint64_t ParquetWriter::output_bytes() const { return impl_->output->size(); }
+std::uint64_t ParquetWriter::output_bytes() const { return impl_->output->buffered(); }
 
 std::uint64_t ParquetWriter::file_bytes() const { return static_cast<std::uint64_t>(impl_->output->written()); }
 
-Buffer ParquetWriter::TakeOutput() { return impl_->output->Take(); }
+Buffer ParquetWriter::TakeOutput() { return impl_->output->Take().Flatten(); }
 
 }  // namespace lakestream

@@ -1,0 +1,60 @@
+#include "export/block_reader.h"
+
+#include <memory>
+#include <utility>
+
+#include "base/try.h"
+
+namespace lakestream {
+namespace {
+
+constexpr std::size_t kBlocksAhead = 3;
+
+}  // namespace
+
+BlockReader::BlockReader(Runtime& runtime, StreamScanner& scanner, const TableSchema& schema,
+                         std::function<bool()> should_stop)
+    : runtime_(runtime), scanner_(scanner), builder_(schema), should_stop_(std::move(should_stop)) {}
+
+BlockReader::~BlockReader() {
+  for (const Pending& pending : ahead_) pending.rows.wait();
+}
+
+Status BlockReader::FillBlock() {
+  while (!builder_.full()) {
+    const Result<bool> more = scanner_.Next();
+    read_error_ = more.status();
+    scan_ended_ = !more.ok() || !*more;
+    if (scan_ended_) return OkStatus();
+    LS_TRY(builder_.Add(scanner_.partition(), scanner_.record()));
+  }
+  scan_ended_ = should_stop_();
+  return OkStatus();
+}
+
+Status BlockReader::ReadAhead() {
+  while (!scan_ended_ && ahead_.size() < kBlocksAhead && (ahead_.empty() || !ahead_.back().oversized)) {
+    LS_TRY(FillBlock());
+    const bool oversized = builder_.oversized();
+    LS_ASSIGN(RowBlockBuilder::Parse parse, builder_.Seal());
+    const auto parsed = std::make_shared<std::promise<Result<RowBlock>>>();
+    ahead_.push_back(Pending{parsed->get_future(), oversized, scanner_.progress(), scanner_.trimmed()});
+    runtime_.blocking.Submit([parsed, parse = std::move(parse)] { parsed->set_value(parse()); });
+  }
+  return OkStatus();
+}
+
+Result<bool> BlockReader::NextIsOversized() {
+  LS_TRY(ReadAhead());
+  return ahead_.front().oversized;
+}
+
+Result<BlockReader::Block> BlockReader::Next() {
+  LS_TRY(ReadAhead());
+  Pending next = std::move(ahead_.front());
+  ahead_.pop_front();
+  LS_ASSIGN(RowBlock rows, next.rows.get());
+  return Block{std::move(rows), std::move(next.progress), next.trimmed};
+}
+
+}  // namespace lakestream

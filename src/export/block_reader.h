@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <future>
+#include <vector>
+
+#include "export/stream_scanner.h"
+#include "export/table/table_writer.h"
+#include "runtime/runtime.h"
+
+namespace lakestream {
+
+/// Cuts a scan into blocks of rows, and parses a few blocks ahead on the runtime's blocking pool. Nothing is read ahead
+/// of an oversized block. Blocks; not thread-safe; not for threads of the runtime.
+class BlockReader {
+ public:
+  struct Block {
+    RowBlock rows;
+    std::vector<PartitionProgress> progress;  ///< after its last record
+    std::int64_t trimmed = 0;                 ///< StreamScanner::trimmed at that point
+  };
+
+  /// `runtime` and `scanner` outlive this. `should_stop` is called after each block and ends the scan early.
+  BlockReader(Runtime& runtime, StreamScanner& scanner, const TableSchema& schema, std::function<bool()> should_stop);
+  /// Waits for the blocks that are being parsed.
+  ~BlockReader();
+  BlockReader(const BlockReader&) = delete;
+  BlockReader& operator=(const BlockReader&) = delete;
+
+  /// False before the first block, which may be empty.
+  bool done() const { return scan_ended_ && ahead_.empty(); }
+  /// Both require !done(). Errors: those of RowBlockBuilder.
+  Result<bool> NextIsOversized();
+  Result<Block> Next();
+  /// The error that ended the scan, if any. The records before it are still returned.
+  const Status& read_error() const { return read_error_; }
+
+ private:
+  struct Pending {
+    std::future<Result<RowBlock>> rows;
+    bool oversized = false;
+    std::vector<PartitionProgress> progress;
+    std::int64_t trimmed = 0;
+  };
+
+  Status ReadAhead();
+  Status FillBlock();
+
+  Runtime& runtime_;
+  StreamScanner& scanner_;
+  RowBlockBuilder builder_;
+  const std::function<bool()> should_stop_;
+  std::deque<Pending> ahead_;
+  bool scan_ended_ = false;
+  Status read_error_;
+};
+
+}  // namespace lakestream
