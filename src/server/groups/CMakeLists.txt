@@ -14,3 +14,7 @@ lakestream_library(server_groups
   DEPS server_cluster server_core server_group_state server_topics)
 target_include_directories(lakestream_server_groups SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
 target_link_libraries(lakestream_server_groups PRIVATE ${RE2_LIBRARY})
+
+lakestream_test(server_group_state
+  SOURCES group_test.cc
+  DEPS server_group_state)
