@@ -1,0 +1,126 @@
+"""Coordinators that drain, crash, pause and hand over."""
+
+import contextlib
+import threading
+import unittest
+
+import group_members as gm
+import wire
+from group_members import GroupTestCase, commit, committed
+from harness import wait_until
+
+
+class FailoverTestCase(GroupTestCase):
+    def coordinator_of(self, group, gateways):
+        """Waits until the gateways agree on one of them, and it answers."""
+
+        def agreed():
+            named = set()
+            for gateway in gateways:
+                with wire.Connection(gateway.address) as c:
+                    named.add(c.call("FindCoordinator", 3, key=group).port)
+            for gateway in gateways:
+                with wire.Connection(gateway.address) as c:
+                    if named == {gateway.port} and self.describe(group, c).error_code == 0:
+                        return gateway
+            return None
+
+        return wait_until(agreed, 60)
+
+    def pair(self):
+        """Starts a second gateway, and returns both with the coordinator of "g" first."""
+        gateways = [self.g, self.start()]
+        wait_until(lambda: all(self.metric("nodes", gateway) == 2 for gateway in gateways))
+        first = self.coordinator_of("g", gateways)
+        gateways.remove(first)
+        return first, gateways[0]
+
+    def check_members_survive(self, end):
+        first, second = self.pair()
+        members = self.stable(self.member(first), self.member(first, instance="i"))
+        self.assertEqual(members[0].commit({("t", 0): 5}), [0])
+        self.assertEqual(self.describe("g", self.connect(second)).error_code, gm.NOT_COORDINATOR)
+        end(first)
+        self.coordinator_of("g", [second])
+        for member in members:
+            member.connection = self.connect(second)
+            self.assertEqual((member.heartbeat(), member.sync().assignment), (0, member.id.encode()))
+        self.assertEqual(committed(members[0].connection, "g"), {("t", 0): 5})
+        return first, second, members
+
+
+class GroupFailover(FailoverTestCase):
+    def test_members_survive_a_crash_without_a_rebalance(self):
+        self.check_members_survive(lambda gateway: gateway.kill())
+
+    def test_members_survive_a_drain_and_the_return_of_their_coordinator(self):
+        first, second, members = self.check_members_survive(lambda gateway: gateway.stop())
+        members[0].send_join()
+        wait_until(lambda: members[1].heartbeat() == gm.REBALANCING)
+        first.start()
+        self.assertEqual(members[0].joined().error_code, gm.NOT_COORDINATOR)
+        self.assertIs(self.coordinator_of("g", [first, second]), first)
+        for member in members:
+            member.connection = self.connect(first)
+            member.send_join()
+        self.assertEqual([member.joined().generation_id for member in members], [3, 3])
+
+    def test_new_coordinator_expires_members_of_a_group_that_nobody_asks_about(self):
+        self.member(session_ms=1500).join()
+        self.g.kill()
+        self.g.start()
+        wait_until(lambda: self.cli("list")[0]["state"] == "Empty")
+
+    def test_no_acknowledged_commit_is_lost_while_gateways_come_and_go(self):
+        gateways = [self.g, self.start(), self.start()]
+        acknowledged = {f"g{n}": 0 for n in range(8)}
+        problems, stopping = [], threading.Event()
+
+        def session(group, address):
+            with wire.Connection(address) as c:
+                found = c.call("FindCoordinator", 3, key=group)
+            if found.error_code:
+                return
+            with wire.Connection(f"{found.host}:{found.port}") as c:
+                fetched = c.call("OffsetFetch", 7, group_id=group, topics=[{"name": "t", "partition_indexes": [0]}])
+                error = fetched.error_code
+                if not error and max(fetched.topics[0].partitions[0].committed_offset, 0) < acknowledged[group]:
+                    problems.append((group, acknowledged[group], fetched))
+                while not error and not stopping.wait(0.005):
+                    (error,) = commit(c, group, {("t", 0): acknowledged[group] + 1})
+                    acknowledged[group] += not error
+                if error and error not in gm.RETRIABLE:
+                    problems.append((group, error))
+
+        def client(group):
+            while not stopping.wait(0.02):
+                for gateway in gateways:
+                    with contextlib.suppress(OSError):
+                        session(group, gateway.address)
+
+        def progress():
+            before = dict(acknowledged)
+            wait_until(lambda: all(acknowledged[group] > before[group] + 1 for group in before), 60)
+
+        threads = [threading.Thread(target=client, args=[group]) for group in acknowledged]
+        for thread in threads:
+            thread.start()
+        try:
+            for turn in range(6):
+                gateway = gateways[turn % 3]
+                progress()
+                gateway.kill() if turn % 2 else gateway.stop()
+                progress()
+                gateway.start()
+        finally:
+            stopping.set()
+            for thread in threads:
+                thread.join()
+        self.assertEqual(problems, [])
+        wait_until(lambda: all(self.metric("nodes", gateway) == 3 for gateway in gateways))
+        listed = [name for gateway in gateways for name in self.listed(self.connect(gateway))]
+        self.assertEqual(sorted(listed), sorted(acknowledged))
+
+
+if __name__ == "__main__":
+    unittest.main()
