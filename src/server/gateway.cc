@@ -12,6 +12,7 @@
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 #include "server/fetch/fetch_service.h"
+#include "server/groups/groups_service.h"
 #include "server/produce/produce_service.h"
 #include "server/security/security_service.h"
 #include "server/topics/topics_service.h"
@@ -78,6 +79,7 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
   TopicsService& topics = Add<TopicsService>();
   Add<ProduceService>(topics);
   Add<FetchService>(topics);
+  Add<GroupsService>(topics);
 }
 
 Gateway::~Gateway() {

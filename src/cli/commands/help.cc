@@ -45,7 +45,7 @@ std::string HelpRow(const std::string& term, std::string_view text, std::size_t 
 std::string Overview(const Command& root) {
   // Commands that are in no group are listed in the last one.
   const std::vector<std::pair<std::string, std::vector<std::string>>> groups = {
-      {"Streams and records", {"serve", "stream", "append", "read", "export", "trim", "user"}},
+      {"Streams and records", {"serve", "group", "stream", "append", "read", "export", "trim", "user"}},
       {"Maintenance", {"run", "compact", "retain", "gc", "backup", "restore", "move", "hold", "adopt"}},
       {"Diagnostics", {"doctor", "fsck", "inspect", "cost", "bench"}},
       {"Other", {"completion", "version", "help"}}};

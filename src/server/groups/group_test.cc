@@ -113,21 +113,27 @@ class GroupTest : public ::testing::Test {
     Sync("b", 2);
     ASSERT_EQ(group_.StateName(), "Stable");
   }
-  const wire::JoinGroupResponse& Joined(Ticket ticket) { return std::get<wire::JoinGroupResponse>(replies_.at(ticket)); }
+  const wire::JoinGroupResponse& Joined(Ticket ticket) {
+    return std::get<wire::JoinGroupResponse>(replies_.at(ticket));
+  }
 
   ErrorCode Commit(const MemberRef& from, std::size_t topic, std::int32_t partition = 0) {
     ErrorCode error = ErrorCode::kNone;
-    Do([&](Step& step) { error = group_.Commit(step, from, true, {{{TestId(topic), partition}, {5, -1, 0, -1, ""}}}); });
+    Do([&](Step& step) {
+      error = group_.Commit(step, from, true, {{{TestId(topic), partition}, {5, -1, 0, -1, ""}}});
+    });
     return error;
   }
   // Topic 0 is "t", topic 1 is "other", and the rest have been deleted.
   std::set<int> TopicsAfterExpiry() {
     const std::map<Uuid, std::string> names = {{TestId(0), "t"}, {TestId(1), "other"}};
     Do([&](Step& step) {
-      group_.Expire(step, [&](const Uuid& id) { return names.contains(id) ? std::optional(names.at(id)) : std::nullopt; });
+      group_.Expire(step,
+                    [&](const Uuid& id) { return names.contains(id) ? std::optional(names.at(id)) : std::nullopt; });
     });
     std::set<int> left;
-    group_.offsets().ForEach([&](const TopicPartition& p, const CommittedOffset&) { left.insert(p.topic.bytes[0] - 1); });
+    group_.offsets().ForEach(
+        [&](const TopicPartition& p, const CommittedOffset&) { left.insert(p.topic.bytes[0] - 1); });
     return left;
   }
 

@@ -1,0 +1,280 @@
+#include "server/groups/group.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/try.h"
+#include "cli/command.h"
+#include "cli/environment.h"
+#include "cli/tree_text.h"
+#include "codec/base64.h"
+#include "format/json.h"
+#include "format/topic_record.h"
+#include "lakestream/log_storage.h"
+#include "runtime/wait.h"
+#include "server/groups/group_store.h"
+
+namespace lakestream {
+namespace {
+
+namespace groups = server::groups;
+
+constexpr Duration kGroupReadTimeout = std::chrono::seconds(30);
+
+struct GroupOptions {
+  std::string id;
+  bool json = false;
+};
+
+// A partition that the group has committed or assigned.
+struct GroupPartition {
+  std::optional<std::int64_t> offset;
+  std::optional<std::int64_t> end;
+  std::optional<std::int64_t> commit_ms;
+  std::optional<std::string> member_id;
+
+  std::optional<std::int64_t> lag() const {
+    if (!offset || !end || *offset < 0) return std::nullopt;
+    return std::max<std::int64_t>(*end - *offset, 0);
+  }
+};
+
+using GroupPartitions = std::map<std::pair<std::string, std::int32_t>, GroupPartition>;
+
+// Reads groups, and each topic's end offsets once, from the stores.
+class GroupReader {
+ public:
+  GroupReader(Environment& environment, Deployment& deployment)
+      : environment_(environment), store_(environment.runtime(), deployment.metadata()) {}
+
+  Status LoadTopicNames() {
+    LS_ASSIGN(const std::vector<StreamListing> streams, environment_.catalog().ListStreams("default").Get());
+    for (const StreamListing& stream : streams) {
+      const std::string& stored = stream.id.name;
+      if (stream.state != LifecycleState::kActive || stored.size() <= stream.logical_name.size() + kTopicIdLength) {
+        continue;
+      }
+      names_[stored.substr(stored.size() - kTopicIdLength)] = stream.logical_name;
+      ends_[stream.logical_name];
+    }
+    return OkStatus();
+  }
+
+  Result<std::vector<std::string>> Ids() const {
+    std::vector<std::string> ids;
+    const auto add = [&](const std::string& id, const groups::Group&) { ids.push_back(id); };
+    for (int slot = 0; slot < groups::kSlots; ++slot)
+      LS_TRY(Wait(store_.Scan(OpContext(), kGroupReadTimeout, slot, add)));
+    std::ranges::sort(ids);
+    return ids;
+  }
+
+  Result<groups::Group> Load(const std::string& id) const {
+    const OpContext context = OpContext().WithDeadline(environment_.runtime().Now() + kGroupReadTimeout);
+    LS_ASSIGN(groups::StoredGroup stored, Wait(store_.Load(context, groups::GroupKey::Of(id))));
+    LS_TRY(stored.damage.With("group", id));
+    return std::move(stored.group);
+  }
+
+  Result<GroupPartitions> Partitions(const groups::Group& group) {
+    GroupPartitions result;
+    group.offsets().ForEach([&](const groups::TopicPartition& partition, const groups::CommittedOffset& committed) {
+      const auto name = names_.find(IdText(partition.topic));
+      if (name == names_.end()) return;
+      GroupPartition& out = result[{name->second, partition.partition}];
+      out.offset = committed.offset;
+      out.commit_ms = committed.commit_ms;
+    });
+    for (const auto& [member_id, topics] : Assignments(group)) {
+      for (const auto& [topic, indexes] : topics) {
+        for (const std::int32_t index : indexes) result[{topic, index}].member_id = member_id;
+      }
+    }
+    for (auto& [key, partition] : result) {
+      LS_ASSIGN(partition.end, EndOffset(key.first, key.second));
+    }
+    return result;
+  }
+
+ private:
+  static std::string IdText(const groups::Uuid& id) {
+    std::string text = Base64Encode(id.bytes).substr(0, kTopicIdLength);
+    std::ranges::replace(text, '+', '-');
+    std::ranges::replace(text, '/', '_');
+    return text;
+  }
+
+  static std::map<std::string, groups::PartitionsByName> Assignments(const groups::Group& group) {
+    std::map<std::string, groups::PartitionsByName> result;
+    if (const groups::ConsumerGroup* consumer = group.consumer()) {
+      for (const auto& [id, member] : consumer->state().members) result[id] = consumer->AssignedByName(member);
+    } else if (group.ProtocolType() == groups::kConsumerProtocolType && group.StateName() == "Stable") {
+      for (const auto& [id, member] : group.classic()->state().members) {
+        if (auto assignment = groups::ParseAssignment(member.assignment))
+          result[id] = std::move(assignment->partitions);
+      }
+    }
+    return result;
+  }
+
+  Result<std::optional<std::int64_t>> EndOffset(const std::string& topic, std::int32_t partition) {
+    using End = std::optional<std::int64_t>;
+    const auto it = ends_.find(topic);
+    if (it == ends_.end()) return End();
+    std::vector<End>& ends = it->second;
+    if (ends.empty()) {
+      const Result<StreamMetadata> stream = environment_.catalog().LoadStream(topic).Get();
+      if (stream.status().code() == StatusCode::kNotFound) return End();
+      LS_TRY(stream.status());
+      LS_ASSIGN(const std::vector<Result<LogRange>> ranges,
+                environment_.catalog().log_storage().GetRanges(stream->logs).Get());
+      for (const Result<LogRange>& range : ranges) {
+        // The topic may be deleted meanwhile.
+        const StatusCode code = range.status().code();
+        if (code != StatusCode::kFenced && code != StatusCode::kNotFound) LS_TRY(range.status());
+        ends.push_back(range.ok() ? End(range->end.value()) : End());
+      }
+    }
+    return partition >= 0 && partition < std::ssize(ends) ? ends[static_cast<std::size_t>(partition)] : End();
+  }
+
+  Environment& environment_;
+  groups::GroupStore store_;
+  std::map<std::string, std::string> names_;                              // by topic ID
+  std::map<std::string, std::vector<std::optional<std::int64_t>>> ends_;  // by topic; empty until read
+};
+
+JsonValue NullableInt(const std::optional<std::int64_t>& value) {
+  return value ? JsonValue::Int(*value) : JsonValue::Null();
+}
+
+JsonValue NullableText(const std::optional<std::string>& value) {
+  return value ? JsonValue::String(*value) : JsonValue::Null();
+}
+
+JsonValue GroupSummary(const std::string& id, const groups::Group& group, const GroupPartitions& partitions) {
+  std::optional<std::int64_t> lag;
+  for (const auto& [key, partition] : partitions) {
+    if (const std::optional<std::int64_t> own = partition.lag()) lag = lag.value_or(0) + *own;
+  }
+  JsonValue json = JsonValue::Object();
+  json.Add("group", JsonValue::String(id))
+      .Add("type", JsonValue::String(group.TypeName()))
+      .Add("state", JsonValue::String(group.StateName()))
+      .Add("member_count", JsonValue::Int(static_cast<std::int64_t>(group.size())))
+      .Add("lag", NullableInt(lag));
+  return json;
+}
+
+template <class Members>
+JsonValue GroupMembers(const Members& members, const GroupPartitions& partitions) {
+  std::map<std::string, std::int64_t> assigned;
+  for (const auto& [key, partition] : partitions) {
+    if (partition.member_id) ++assigned[*partition.member_id];
+  }
+  JsonValue list = JsonValue::Array();
+  for (const auto& [id, member] : members) {
+    JsonValue json = JsonValue::Object();
+    json.Add("member_id", JsonValue::String(id))
+        .Add("instance_id", NullableText(member.client.instance_id))
+        .Add("client_id", JsonValue::String(member.client.id))
+        .Add("host", JsonValue::String(member.client.host.substr(member.client.host.starts_with('/') ? 1 : 0)))
+        .Add("partitions", JsonValue::Int(assigned[id]));
+    list.Append(std::move(json));
+  }
+  return list;
+}
+
+Status ListGroups(Environment& environment, const GroupOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.OpenToRead());
+  GroupReader reader(environment, *deployment);
+  LS_TRY(reader.LoadTopicNames());
+  LS_ASSIGN(const std::vector<std::string> ids, reader.Ids());
+  JsonValue list = JsonValue::Array();
+  for (const std::string& id : ids) {
+    const Result<groups::Group> group = reader.Load(id);
+    if (group.status().code() == StatusCode::kCorrupt) {
+      environment.Warn(group.status().message());
+      continue;
+    }
+    LS_TRY(group.status());
+    LS_ASSIGN(const GroupPartitions partitions, reader.Partitions(*group));
+    if (group->exists()) list.Append(GroupSummary(id, *group, partitions));
+  }
+  environment.out().Write(options.json ? DumpJson(list) + "\n"
+                                       : TreeText(JsonValue::Object().Add("groups", std::move(list))));
+  return OkStatus();
+}
+
+Status DescribeGroup(Environment& environment, const GroupOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.OpenToRead());
+  GroupReader reader(environment, *deployment);
+  LS_ASSIGN(const groups::Group group, reader.Load(options.id));
+  if (!group.exists())
+    return NotFound("no such consumer group; see \"lakestream group list\"").With("group", options.id);
+  LS_TRY(reader.LoadTopicNames());
+  LS_ASSIGN(const GroupPartitions partitions, reader.Partitions(group));
+
+  JsonValue json = GroupSummary(options.id, group, partitions);
+  json.Add("protocol_type", JsonValue::String(group.ProtocolType()));
+  if (const groups::ConsumerGroup* consumer = group.consumer()) {
+    json.Add("assignor", JsonValue::String(consumer->Assignor()))
+        .Add("epoch", JsonValue::Int(consumer->state().epoch))
+        .Add("members", GroupMembers(consumer->state().members, partitions));
+  } else {
+    const groups::ClassicState& state = group.classic()->state();
+    json.Add("assignor", NullableText(state.protocol_name))
+        .Add("epoch", JsonValue::Int(state.generation))
+        .Add("members", GroupMembers(state.members, partitions));
+  }
+  JsonValue offsets = JsonValue::Array();
+  for (const auto& [key, partition] : partitions) {
+    JsonValue row = JsonValue::Object();
+    row.Add("topic", JsonValue::String(key.first))
+        .Add("partition", JsonValue::Int(key.second))
+        .Add("offset", NullableInt(partition.offset))
+        .Add("end_offset", NullableInt(partition.end))
+        .Add("lag", NullableInt(partition.lag()))
+        .Add("committed_ms", NullableInt(partition.commit_ms))
+        .Add("member_id", NullableText(partition.member_id));
+    offsets.Append(std::move(row));
+  }
+  json.Add("offsets", std::move(offsets));
+  environment.out().Write(options.json ? DumpJson(json) + "\n" : TreeText(json));
+  return OkStatus();
+}
+
+int RunGroupList(Environment& environment, const GroupOptions& options) {
+  return Ended(ListGroups(environment, options));
+}
+
+int RunGroupDescribe(Environment& environment, const GroupOptions& options) {
+  return Ended(DescribeGroup(environment, options));
+}
+
+}  // namespace
+
+void DefineGroup(Command& root) {
+  Command& group = root.Subcommand("group", "Show Kafka consumer groups and their lag");
+  group.Details("Reads the stores, so no gateway needs to run. Use Kafka's tools to reset offsets or delete groups.");
+  group.Examples("  lakestream group list\n");
+  group.Hints({{"ls", "list"}, {"info", "describe"}, {"lag", "describe"}});
+
+  Command& list = group.Subcommand("list", "List consumer groups with their state and total lag");
+  list.Examples("  lakestream group list\n");
+  list.Flag("--json", &list.Runs(RunGroupList).json, "Print a JSON array");
+  list.CommonFlags();
+
+  Command& describe = group.Subcommand("describe", "Show a group's members, committed offsets and lag");
+  describe.Examples("  lakestream group describe billing\n");
+  GroupOptions& options = describe.Runs(RunGroupDescribe);
+  describe.Text("GROUP", &options.id, "The group ID").Required();
+  describe.Flag("--json", &options.json, "Print one JSON object");
+  describe.CommonFlags();
+}
+
+}  // namespace lakestream
