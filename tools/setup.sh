@@ -182,6 +182,7 @@ install_jars() {
 }
 
 # build_with_go NAME DESTINATION FOLDER: builds a Go module of this project, with conda-forge's Go if the machine's is too old.
+# shellcheck disable=SC2317  # called through the array `install`
 build_with_go() {
   local go=go wanted
   wanted=$(awk '$1 == "go" { print $2 }' "$root/$3/go.mod")

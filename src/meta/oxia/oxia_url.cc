@@ -1,3 +1,5 @@
+#include "meta/oxia/oxia_url.h"
+
 #include <algorithm>
 #include <charconv>
 
@@ -5,7 +7,7 @@
 #include "meta/oxia/oxia_metadata_store.h"
 
 namespace lakestream {
-namespace {
+namespace oxia {
 
 bool IsOxiaName(std::string_view name) {
   const auto alphanumeric = [](char c) { return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z'); };
@@ -13,7 +15,7 @@ bool IsOxiaName(std::string_view name) {
          std::ranges::all_of(name, [&](char c) { return alphanumeric(c) || c == '_' || c == '.' || c == '-'; });
 }
 
-bool IsBracketedIpv6(std::string_view host) {
+static bool IsBracketedIpv6(std::string_view host) {
   return host.size() > 3 && host.front() == '[' && host.back() == ']' &&
          host.find_first_not_of("0123456789abcdefABCDEF:.", 1) == host.size() - 1;
 }
@@ -33,7 +35,7 @@ Result<std::string> ParseOxiaServer(std::string_view server) {
   return std::string(host) + ":" + std::to_string(port);
 }
 
-}  // namespace
+}  // namespace oxia
 
 Result<OxiaOptions> ParseOxiaUrl(std::string_view url) {
   constexpr std::string_view kScheme = "oxia://";
@@ -45,13 +47,13 @@ Result<OxiaOptions> ParseOxiaUrl(std::string_view url) {
   OxiaOptions options;
   const std::size_t slash = url.find('/');
   if (slash != url.npos && slash + 1 < url.size()) options.name_space = url.substr(slash + 1);
-  if (!IsOxiaName(options.name_space)) {
+  if (!oxia::IsOxiaName(options.name_space)) {
     return InvalidArgument("Oxia namespace must consist of letters, digits, '_', '.' and '-'")
         .With("namespace", options.name_space);
   }
   for (std::string_view rest = url.substr(0, slash);;) {
     const std::size_t comma = rest.find(',');
-    LS_ASSIGN(std::string server, ParseOxiaServer(rest.substr(0, comma)));
+    LS_ASSIGN(std::string server, oxia::ParseOxiaServer(rest.substr(0, comma)));
     options.servers.push_back(std::move(server));
     if (comma == rest.npos) return options;
     rest.remove_prefix(comma + 1);

@@ -155,7 +155,7 @@ Task<Status> WriteInOrder(MetadataStore& store, int rounds, std::shared_ptr<bool
 }
 
 /// One snapshot shows "a" equal to "b" or one ahead, whichever is asked for first.
-Task<Status> CheckSnapshots(MetadataStore& store, int reads) {
+Task<Status> CheckSnapshots(MetadataStore& store, int reads, bool only_ordered) {
   for (int i = 0; i < reads; ++i) {
     std::vector<ReadRequest> requests;
     for (const char* key : {"a", "b", "a"}) requests.push_back(ReadRequest{kLog7, key, kEqual});
@@ -167,18 +167,19 @@ Task<Status> CheckSnapshots(MetadataStore& store, int reads) {
       seen[j] = answer ? std::stoi(std::string(answer->value.text())) : 0;
     }
     const int ahead = seen[0] - seen[1];
-    if (ahead < 0 || ahead > 1 || seen[0] != seen[2]) {
+    const bool ordered = ahead <= 1 && seen[2] >= seen[1] && seen[2] >= seen[0];
+    if (!ordered || (!only_ordered && (ahead < 0 || seen[0] != seen[2]))) {
       co_return Internal("torn").With("a", seen[0]).With("b", seen[1]).With("a_again", seen[2]);
     }
   }
   co_return OkStatus();
 }
 
-TEST_P(MetadataStoreConformance, ReadBatchOfOnePartitionIsOneSnapshot) {
+TEST_P(MetadataStoreConformance, ReadBatchOfOnePartitionIsOrderedOrOneSnapshot) {
   const auto done = std::make_shared<bool>(false);
   std::vector<Task<Status>> tasks;
   tasks.push_back(WriteInOrder(store(), 60, done));
-  for (int i = 0; i < 3; ++i) tasks.push_back(CheckSnapshots(other(), 100));
+  for (int i = 0; i < 3; ++i) tasks.push_back(CheckSnapshots(other(), 100, GetParam().remote));
   for (const Status& status : RunAll(std::move(tasks))) EXPECT_TRUE(status.ok()) << status.ToString();
   EXPECT_TRUE(*done);
 }

@@ -9,7 +9,7 @@
 
 // Streams of calls that follow from a seed, done by the store and by the memory store: every answer must be equal, and
 // so must everything that is there at the end. Keys are drawn from both classes without regard to the bounds that
-// callers may rely on (MetadataKeyLess): a store with another order needs a capability that narrows them.
+// callers may rely on (MetadataKeyLess): for a remote store they are narrowed.
 
 namespace lakestream {
 namespace {
@@ -83,8 +83,8 @@ std::optional<Difference> RunStream(const StreamWorld& world, const std::vector<
     if (batch) *world.put_off += truth.not_done.size();
     if (batch) *world.requests += calls[i].parts.size();
   }
-  Difference difference{calls.size(), oracle.Everything(truth), {}};
-  difference.actual = store.Everything(truth);
+  Difference difference{calls.size(), oracle.Everything(truth, world.param.remote), {}};
+  difference.actual = store.Everything(truth, world.param.remote);
   if (difference.expected != difference.actual) return difference;
   return std::nullopt;
 }
@@ -123,7 +123,7 @@ TEST_P(MetadataStoreConformance, StreamsOfCallsAgreeWithTheMemoryStore) {
   std::uint64_t ran = 0;
   std::size_t calls_done = 0;
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed, ++ran) {
-    const std::vector<StreamCall> calls = DrawStream(seed);
+    const std::vector<StreamCall> calls = DrawStream(seed, GetParam().remote);
     const std::optional<Difference> difference = RunStream(world, calls);
     calls_done += calls.size();
     if (difference) FAIL() << Shortest(world, seed, calls, *difference);

@@ -247,6 +247,35 @@ TEST_P(MetadataStoreConformance, Delete) {
   EXPECT_TRUE(Run(store().Delete(Context(), kLog7, "a")).ok()) << "removing an absent record is ok";
 }
 
+TEST_P(MetadataStoreConformance, DeleteOfAVersion) {
+  const Result<WriteAnswer> put = Put(kLog7, "k", "v");
+  ASSERT_TRUE(put.ok());
+  WriteGuard guard;
+  guard.delete_version = put->version + 1;
+  EXPECT_EQ(Run(store().Delete(Context(), kLog7, "k", guard)).code(), StatusCode::kPreconditionFailed);
+  EXPECT_EQ(ValueOf(kLog7, "k"), "v");
+  guard.delete_version = put->version;
+  EXPECT_TRUE(Run(store().Delete(Context(), kLog7, "k", guard)).ok());
+  EXPECT_EQ(Run(store().Delete(Context(), kLog7, "k", guard)).code(), StatusCode::kPreconditionFailed);
+}
+
+TEST_P(MetadataStoreConformance, EveryWriteAsksItsAdmit) {
+  const Result<WriteAnswer> kept = Put(kLog7, "k", "kept");
+  ASSERT_TRUE(kept.ok());
+  WriteGuard guard;
+  guard.admit = [] { return Fenced("too late"); };
+  const Buffer value = Buffer::CopyOf("late");
+  EXPECT_EQ(Run(store().Put(Context(), kLog7, "k", value, guard)).status().code(), StatusCode::kFenced);
+  EXPECT_EQ(Run(store().CreateIfAbsent(Context(), kLog7, "new", value, guard)).status().code(), StatusCode::kFenced);
+  EXPECT_EQ(Run(store().CompareAndSet(Context(), kLog7, "k", value, kept->version, guard)).status().code(),
+            StatusCode::kFenced);
+  EXPECT_EQ(Run(store().Delete(Context(), kLog7, "k", guard)).code(), StatusCode::kFenced);
+  EXPECT_EQ(Run(store().DeleteRange(Context(), kLog7, "a", "z", guard)).code(), StatusCode::kFenced);
+  EXPECT_TRUE(Run(store().Barrier(Context(), kLog7)).ok());
+  EXPECT_EQ(ValueOf(kLog7, "k"), "kept");
+  EXPECT_EQ(ValueOf(kLog7, "new"), "none");
+}
+
 TEST_P(MetadataStoreConformance, PutGuardedByAnEndedSessionIsFenced) {
   LS_CONFORMANCE_NEEDS(guarded_writes);
   const std::shared_ptr<MetadataSession> session = OpenSession(store());

@@ -60,6 +60,9 @@ struct MetadataConformanceParam {
   std::string name;
   std::function<std::unique_ptr<ConformanceDriver>()> driver;
   std::function<std::unique_ptr<MetadataBackend>(Runtime&)> backend;
+  /// The store holds only what the contract promises, not what the embedded stores add: a batch of reads is no snapshot,
+  /// keys are UTF-8, and only siblings have a defined order.
+  bool remote = false;
 };
 
 /// The store on a ThreadRuntime of its own.

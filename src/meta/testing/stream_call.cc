@@ -1,5 +1,6 @@
 #include "meta/testing/stream_call.h"
 
+#include <algorithm>
 #include <limits>
 
 #include "base/testing/op_stream.h"
@@ -25,6 +26,18 @@ const std::vector<std::string>& Prefixes() {
                                                     std::string("a\0", 2), std::string(kLongestPrefix, 'k')};
   return prefixes;
 }
+/// For a remote store. No key disturbs a sequence, because a client cannot see such a write of another client in time.
+const std::vector<std::string>& RemoteKeys() {
+  static const std::vector<std::string> keys = {
+      "a", "ab", "b", "p", "pp", "p-00000000000000000007", std::string("a\0", 2), std::string("a\0b", 3), "a\xc3\xa9",
+      "\xef\xbf\xbf", "~", "-", std::string(kMaxMetadataKeyBytes, 'k'), std::string(kMaxMetadataKeyBytes - 1, 'k')};
+  return keys;
+}
+const std::vector<std::string>& RemotePrefixes() {
+  static const std::vector<std::string> prefixes = {"p", "pp", "a", "q", "00000000000000000007",
+                                                    std::string(kLongestPrefix, 'k')};
+  return prefixes;
+}
 const std::vector<std::string>& BadKeys() {
   static const std::vector<std::string> keys = {"", std::string(kMaxMetadataKeyBytes + 1, 'k')};
   return keys;
@@ -36,9 +49,9 @@ const std::vector<std::string>& BadPrefixes() {
 
 class Drawer {
  public:
-  explicit Drawer(std::uint64_t seed) : draws_(seed) {
-    keys_ = draws_.Some(Keys(), 9);
-    prefixes_ = draws_.Some(Prefixes(), 3);
+  Drawer(std::uint64_t seed, bool remote) : draws_(seed), remote_(remote) {
+    keys_ = draws_.Some(AllKeys(), 9);
+    prefixes_ = draws_.Some(remote ? RemotePrefixes() : Prefixes(), 3);
     std::vector<int> partitions;
     for (int i = 0; i < static_cast<int>(StreamPartitions().size()); ++i) partitions.push_back(i);
     partitions_ = draws_.Some(std::move(partitions), 4);
@@ -52,6 +65,8 @@ class Drawer {
   }
 
  private:
+  const std::vector<std::string>& AllKeys() const { return remote_ ? RemoteKeys() : Keys(); }
+
   StreamCall Next(int id) {
     StreamCall call;
     call.id = id;
@@ -100,7 +115,7 @@ class Drawer {
     call.to = Key();
     if (call.to < call.key && !draws_.OneIn(4)) std::swap(call.key, call.to);
     if (draws_.OneIn(5)) call.key = FirstStreamKey();
-    if (draws_.OneIn(5)) call.to = EndOfStreamKeys();
+    if (draws_.OneIn(5)) call.to = EndOfStreamKeys(remote_);
     if (Spoil(40)) call.to = draws_.Of(BadKeys());
   }
 
@@ -110,7 +125,7 @@ class Drawer {
     for (int i = 0; i < count; ++i) {
       StreamPart part;
       part.partition = draws_.Of(partitions_);
-      part.key = draws_.OneIn(3) ? draws_.Of(Keys()) : Key();
+      part.key = draws_.OneIn(3) ? draws_.Of(AllKeys()) : Key();
       part.comparison = draws_.Of(std::vector<KeyComparison>{KeyComparison::kEqual, KeyComparison::kFloor,
                                                              KeyComparison::kCeiling, KeyComparison::kHigher});
       if (Spoil(40)) part.key = draws_.Of(BadKeys());
@@ -136,6 +151,10 @@ class Drawer {
       part.key = draws_.Of(prefixes_);
       part.first_delta = draws_.Of(std::vector<std::int64_t>{1, 1, 1, 3, 1000, kMaxInt / 2 + 1, kMaxInt});
       part.second_delta = draws_.Of(std::vector<std::int64_t>{0, 1, 7, 7, kMaxInt});
+      if (remote_) {
+        part.first_delta = std::min<std::int64_t>(part.first_delta, 1000);
+        part.second_delta = std::min<std::int64_t>(part.second_delta, 1000);
+      }
       if (draws_.OneIn(6)) part.guard = draws_.Number(kStreamSessions);
       part.refused = part.guard < 0 && draws_.OneIn(8);
       if (part.guard < 0 && !part.refused) {
@@ -171,6 +190,7 @@ class Drawer {
   std::size_t ValueBytes() { return draws_.Of(std::vector<std::size_t>{0, 1, 5, 5, 5, 5, 100, 1989, 2000, 5000}); }
 
   Draws draws_;
+  bool remote_;
   std::vector<std::string> keys_;
   std::vector<std::string> prefixes_;
   std::vector<int> partitions_;
@@ -229,9 +249,11 @@ const std::vector<std::string>& StreamPartitions() {
 }
 
 std::string FirstStreamKey() { return std::string(1, '\0'); }
-std::string EndOfStreamKeys() { return std::string(kMaxMetadataKeyBytes - 1, '\xff') + "/"; }
+std::string EndOfStreamKeys(bool remote) {
+  return remote ? "\xf4\x8f\xbf\xbf" : std::string(kMaxMetadataKeyBytes - 1, '\xff') + "/";
+}
 
-std::vector<StreamCall> DrawStream(std::uint64_t seed) { return Drawer(seed).All(); }
+std::vector<StreamCall> DrawStream(std::uint64_t seed, bool remote) { return Drawer(seed, remote).All(); }
 
 std::string ToText(const StreamCall& call) {
   std::string text = "#" + std::to_string(call.id) + " " + std::string(NameOf(call.op));

@@ -63,10 +63,10 @@ inline constexpr int kStreamSessions = 3;
 const std::vector<std::string>& StreamPartitions();
 /// Bounds of a range that holds every key of a stream.
 std::string FirstStreamKey();
-std::string EndOfStreamKeys();
+std::string EndOfStreamKeys(bool remote);
 
 /// The stream of a seed. Calls with two faults at once are not drawn: which one is answered is open.
-std::vector<StreamCall> DrawStream(std::uint64_t seed);
+std::vector<StreamCall> DrawStream(std::uint64_t seed, bool remote);
 
 /// The call as one line.
 std::string ToText(const StreamCall& call);

@@ -334,12 +334,12 @@ std::string StreamSide::Reopen() {
   return text;
 }
 
-std::string StreamSide::Everything(StreamTruth& truth) {
+std::string StreamSide::Everything(StreamTruth& truth, bool remote) {
   std::string text;
   StreamCall call;
   call.op = StreamOp::kScan;
   call.key = FirstStreamKey();
-  call.to = EndOfStreamKeys();
+  call.to = EndOfStreamKeys(remote);
   for (int i = 0; i < static_cast<int>(partitions_.size()); ++i) {
     if (ShardOfPartition(i) != i) continue;
     call.partition = i;

@@ -36,7 +36,7 @@ class StreamSide {
 
   std::string Do(const StreamCall& call, StreamTruth& truth);
   /// Every record of every partition of the stream.
-  std::string Everything(StreamTruth& truth);
+  std::string Everything(StreamTruth& truth, bool remote);
 
  private:
   struct Session {

@@ -1,0 +1,121 @@
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "meta/oxia/shard_directory.h"
+#include "runtime/event.h"
+
+namespace lakestream::oxia {
+
+struct WriteOp {
+  WriteKind kind = WriteKind::kNoop;
+  std::string encoded;
+  /// Points into the caller's frame. It is not used once `result` is set.
+  const std::function<Status()>* admit = nullptr;
+  bool sent = false;
+  std::optional<Result<WriteResult>> result;
+};
+
+/// The writes of one call to one shard, which are sent in order. Guarded by the client's mutex until `done` is set.
+struct WriteGroup {
+  explicit WriteGroup(Executor& executor) : done(executor) {}
+
+  /// Ignored if the write has its result already.
+  void Complete(std::size_t index, Result<WriteResult> result);
+  /// Fails the writes that were not sent with `why`, and makes the others indeterminate.
+  void Abandon(const Status& why);
+
+  std::vector<WriteOp> ops;
+  std::size_t completed = 0;
+  Event done;
+};
+
+/// The write stream of one shard. It batches and pipelines writes, and never sends one twice.
+///
+/// A stream begins with an empty write. Its commit confirms the server as the leader, so real writes wait through an
+/// election instead of becoming indeterminate. docs/adr/0016-oxia-client.md explains when a lost write is settled.
+///
+/// Thread safety: requires the client's mutex.
+class ShardWriter {
+ public:
+  ShardWriter(Runtime& runtime, GrpcTransport& transport, ShardDirectory& directory, const OxiaOptions& options,
+              ShardId shard);
+
+  void Submit(const std::shared_ptr<WriteGroup>& group);
+  /// Commits a write soon, an empty one if there is no other. From then on the stream is kept open.
+  void Ping();
+  /// The directory reports another leader. Reads wait until a write has confirmed one.
+  void OnLeaderChange();
+  void Tick();
+  /// Fails every write, for a shard that was split or a client that stops.
+  void Close(const Status& why);
+  /// Takes over the unsettled writes of the shard that this one was split from.
+  void InheritDoubts(const ShardWriter& parent);
+
+  /// The server to read from, or empty. After the first write or leader change, it is always a confirmed leader, so
+  /// that no read goes back to a deposed one.
+  const std::string& ReadLeader() const;
+  /// When the latest committed write of the open stream was sent. ReadLeader() was the leader at or after that time.
+  std::optional<BootTime> confirmed_at() const { return confirmed_at_; }
+  /// Whether a write on an earlier stream could still be applied after a write that commits now.
+  bool HasDoubts() const { return !doubts_.empty(); }
+  /// Why there is no confirmed leader.
+  const Status& last_error() const { return last_error_; }
+
+ private:
+  struct Entry {
+    std::shared_ptr<WriteGroup> group;
+    std::size_t index = 0;
+    WriteOp& op() const { return group->ops[index]; }
+  };
+  struct Batch {
+    std::vector<Entry> entries;
+    bool has_writes = false;  ///< other than no-ops
+    MonotonicTime sent_at;
+    BootTime sent_at_boot;
+  };
+
+  void Connect();
+  void Pump();
+  Batch TakeBatch(std::string& request);
+  void MarkSent(Batch batch);
+  void OnResponse(std::string_view message);
+  void OnEnd(const GrpcStatus& status);
+  /// `head_consumed`: the server has processed the oldest unanswered request.
+  void DropStream(const Status& why, bool head_consumed);
+  void FailQueued(const Status& why);
+  void Supervise(MonotonicTime now);
+
+  Runtime& runtime_;
+  GrpcTransport& transport_;
+  ShardDirectory& directory_;
+  const OxiaOptions& options_;
+  const ShardId shard_;
+
+  std::deque<Entry> queue_;
+  bool active_ = false;
+  bool ping_ = false;
+  bool leader_changed_ = false;
+
+  Call stream_;
+  std::string server_;  ///< of the stream
+  std::deque<Batch> in_flight_;
+  bool sending_ = false;
+  std::optional<BootTime> confirmed_at_;  ///< set while the stream is confirmed
+  std::string confirmed_leader_;          ///< outlasts the stream
+
+  MonotonicTime down_since_;
+  MonotonicTime retry_at_;
+  int failures_ = 0;
+  Status last_error_;
+  /// By server: when a stream to it was lost with writes that it may not have processed yet.
+  std::map<std::string, MonotonicTime> doubts_;
+};
+
+}  // namespace lakestream::oxia
