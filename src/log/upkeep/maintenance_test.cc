@@ -201,6 +201,19 @@ TEST_F(MaintenanceTest, ProcessesDivideTheLogsAndTakeOver) {
   EXPECT_EQ(CountCompacted(logs), logs.size());
 }
 
+TEST_F(MaintenanceTest, AMemberRecordOfAnotherReleaseTakesAShare) {
+  Create("s", 100);
+  const auto session = sim.Run(meta.OpenSession(OpContext(), 15s));
+  const std::string value = "42 10000 60000";
+  ASSERT_TRUE(sim.Run(meta.CreateEphemeral(OpContext(), Partition::Named("/lakestream/maintenance/"),
+                                           "/lakestream/maintenance/42-00000000000000000001",
+                                           Buffer::CopyOf(value + " a-later-field"), *session))
+                  .ok());
+  Process& process = Start();
+  Wait(30s);
+  EXPECT_LT(process.owned(), 70);
+}
+
 TEST_F(MaintenanceTest, AProcessWithAnotherIntervalTakesNoShare) {
   Create("s", 100);
   UpkeepOptions slow;
