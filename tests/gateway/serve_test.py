@@ -1,0 +1,146 @@
+"""Starting, stopping and clustering `lakestream serve`."""
+
+import socket
+import subprocess
+import unittest
+import urllib.error
+
+import wire
+from harness import LAKESTREAM, Gateway, GatewayTest, kcat, wait_until
+
+
+def brokers(gateway):
+    with wire.Connection(gateway.address) as connection:
+        response = connection.call("Metadata", 12, topics=[])
+    return {broker.node_id: f"{broker.host}:{broker.port}" for broker in response.brokers}
+
+
+class Serve(GatewayTest):
+    def refused(self, *arguments):
+        command = [LAKESTREAM, "serve", "--deployment", self.tmp / "data", "--metrics", "0", *arguments]
+        return subprocess.run(command, capture_output=True, text=True, timeout=60)
+
+    def test_records_survive_a_restart_and_a_kill(self):
+        gateway = self.gateway()
+        kcat(gateway, "-P", "-t", "greetings", input="one\n")
+        gateway.stop()
+        kcat(gateway.start(), "-P", "-t", "greetings", input="two\n")
+        gateway.kill()
+        self.assertEqual(kcat(gateway.start(), "-C", "-t", "greetings", "-e").stdout, "one\ntwo\n")
+        self.assertEqual(gateway.run("read", "greetings").stdout, "one\ntwo\n")
+        gateway.run("fsck")
+
+    def test_health_and_metrics(self):
+        gateway = self.gateway()
+        self.assertEqual(gateway.get("/health"), "ok\n")
+        metrics = gateway.metrics()
+        self.assertEqual(metrics["lakestream_gateway_nodes"], 1)
+        self.assertTrue(any('="compaction"' in name for name in metrics), "maintenance has no metrics")
+        with self.assertRaises(urllib.error.HTTPError) as raised:
+            gateway.get("/other")
+        self.assertEqual(raised.exception.code, 404)
+
+    def test_an_idle_gateway_is_small(self):
+        gateway = self.gateway()
+        kcat(gateway, "-L")
+        if "libasan" not in subprocess.run(["ldd", LAKESTREAM], capture_output=True, text=True).stdout:
+            self.assertLess(gateway.memory_mib("RssAnon"), 50)
+
+    def test_advertised_address(self):
+        gateway = self.gateway(arguments=["--advertise", "gateway.invalid:1234"])
+        self.assertEqual(brokers(gateway), {0: "gateway.invalid:1234"})
+
+    def test_a_port_in_use_creates_nothing(self):
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            result = self.refused("--listen", f"127.0.0.1:{taken.getsockname()[1]}")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("cannot listen", result.stderr)
+        self.assertFalse((self.tmp / "data").exists())
+
+    def test_bad_options(self):
+        any_port = ["--listen", "127.0.0.1:0"]
+        for arguments, message in [
+            (["--listen", "9092"], "must be HOST:PORT"),
+            (["--listen", "::1:9092"], "brackets"),
+            (["--listen", "127.0.0.1:65536"], "port from 0 to 65535"),
+            (["--listen", "HTTP://127.0.0.1:1"], "must have the protocol"),
+            ([*any_port, *any_port], "different protocol"),
+            ([*any_port, "--advertise", "0.0.0.0:1"], "clients can connect to"),
+            ([*any_port, "--advertise", "a:1", "--advertise", "b:1"], "one --advertise for each"),
+            ([*any_port, "--set", "num.partitions"], "NAME=VALUE"),
+            ([*any_port, "--set", "num.partition=3"], "unknown gateway setting"),
+            ([*any_port, "--set", "max.connections=many"], "max.connections must be a whole number"),
+            (["--listen", "SSL://127.0.0.1:0"], "ssl.certificate.location"),
+            (["--listen", "0.0.0.0:0"], "--allow-unauthenticated"),
+            (["--listen", "SSL://0.0.0.0:0"], "--allow-unauthenticated"),
+        ]:
+            with self.subTest(arguments):
+                result = self.refused(*arguments)
+                self.assertEqual(result.returncode, 2, result.stderr)
+                self.assertIn(message, result.stderr)
+
+    def test_the_command_line_overrides_the_configuration(self):
+        config = self.tmp / "lake.toml"
+        config.write_text(
+            f'metadata = "lmdb://{self.tmp}/m"\nwal = "file://{self.tmp}/w"\ncompacted = "file://{self.tmp}/c"\n'
+            '[gateway]\nnode.id = 7\n"broker.rack" = "a"\n'
+        )
+        gateway = self.gateway(deployment=config, settings={"broker.rack": "b"})
+        with wire.Connection(gateway.address) as connection:
+            (broker,) = connection.call("Metadata", 12, topics=[]).brokers
+        self.assertEqual((broker.node_id, broker.rack), (7, "b"))
+
+
+class Membership(GatewayTest):
+    def test_gateways_come_and_go(self):
+        first, second, third = (self.gateway() for _ in range(3))
+        everyone = {0: first.address, 1: second.address, 2: third.address}
+        for gateway in (first, second, third):
+            wait_until(lambda gateway=gateway: brokers(gateway) == everyone)
+        second.stop()
+        wait_until(lambda: brokers(first).keys() == {0, 2})
+        first.kill()
+        wait_until(lambda: brokers(third).keys() == {2})
+        self.assertEqual(self.gateway().node_id, 0)
+
+    def test_a_fixed_node_id_is_exclusive(self):
+        first = self.gateway(settings={"node.id": 5})
+        with self.assertRaisesRegex(AssertionError, "another gateway has this node.id"):
+            Gateway(deployment=first.deployment, settings={"node.id": 5}).__enter__()
+        self.assertEqual(brokers(first), {5: first.address})
+
+    def test_a_new_gateway_takes_only_its_share(self):
+        def leaders(gateway):
+            with wire.Connection(gateway.address) as connection:
+                (topic,) = connection.call("Metadata", 12, topics=[{"name": "t"}]).topics
+            return [partition.leader_id for partition in sorted(topic.partitions, key=lambda p: p.partition_index)]
+
+        first = self.gateway(settings={"num.partitions": 1000})
+        self.gateway()
+        wait_until(lambda: len(brokers(first)) == 2)
+        before = wait_until(lambda: leaders(first))
+        third = self.gateway()
+        wait_until(lambda: len(brokers(first)) == 3)
+        after = leaders(first)
+        self.assertEqual(after, leaders(third))
+        self.assertEqual({new for old, new in zip(before, after, strict=True) if old != new}, {2})
+        for node in range(3):
+            self.assertAlmostEqual(after.count(node), 333, delta=80)
+
+    def test_drain_answers_a_long_poll(self):
+        gateway = self.gateway()
+        kcat(gateway, "-P", "-t", "t", input="x\n")
+        with wire.Connection(gateway.address) as connection:
+            partition = {"partition": 0, "fetch_offset": 1, "partition_max_bytes": 1000}
+            topics = [{"topic": "t", "partitions": [partition]}]
+            connection.send("Fetch", 12, max_wait_ms=600_000, min_bytes=1, topics=topics)
+            # The metric counts the request's bytes only while it is being handled.
+            wait_until(lambda: gateway.metrics()["lakestream_gateway_request_memory_bytes"] > 0)
+            gateway.process.terminate()
+            self.assertEqual(connection.receive().error_code, 0)
+            self.assertTrue(connection.is_closed())
+        self.assertEqual(gateway.process.wait(60), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()

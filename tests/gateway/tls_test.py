@@ -1,0 +1,97 @@
+"""TLS, mutual TLS and certificate reload."""
+
+import shutil
+import ssl
+import subprocess
+import unittest
+
+import wire
+from harness import GatewayTest, kcat, wait_until
+
+TOPIC_AUTHORIZATION_FAILED = 29
+
+
+class Tls(GatewayTest):
+    def setUp(self):
+        super().setUp()
+        self.issue("ca", "/CN=ca")
+        self.issue("server", "/CN=server", "ca")
+
+    def issue(self, name, subject, issuer=None):
+        command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
+        command += ["-days", "2", "-subj", subject, "-keyout", f"{name}.key", "-out", f"{name}.pem"]
+        if issuer:
+            command += ["-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key", "-addext", "subjectAltName=IP:127.0.0.1"]
+            command += ["-addext", "basicConstraints=CA:FALSE"]
+        subprocess.run(command, cwd=self.tmp, check=True, capture_output=True)
+
+    def secure_gateway(self, settings=None):
+        files = {"certificate": "server.pem", "key": "server.key", "ca": "ca.pem"}
+        locations = {f"ssl.{what}.location": self.tmp / file for what, file in files.items()}
+        return self.gateway(listeners=["SSL"], settings={**locations, **(settings or {})})
+
+    def connect(self, gateway, identity=None, newest=ssl.TLSVersion.TLSv1_3):
+        context = ssl.create_default_context(cafile=self.tmp / "ca.pem")
+        context.maximum_version = newest
+        if identity:
+            context.load_cert_chain(self.tmp / f"{identity}.pem", self.tmp / f"{identity}.key")
+        return wire.Connection(gateway.address, tls=context)
+
+    def test_kcat_produces_and_consumes(self):
+        gateway = self.secure_gateway()
+        tls = ["-X", "security.protocol=ssl", "-X", f"ssl.ca.location={self.tmp}/ca.pem"]
+        lines = "".join(f"{i:0999}\n" for i in range(20_000))
+        kcat(gateway, *tls, "-P", "-t", "t", input=lines)
+        self.assertTrue(kcat(gateway, *tls, "-C", "-t", "t", "-e").stdout == lines)
+
+    def test_tls_1_2_works_and_plaintext_does_not(self):
+        gateway = self.secure_gateway()
+        with wire.Connection(gateway.address) as plain:
+            plain.send("ApiVersions", 0)
+            self.assertRaises(ConnectionError, plain.receive)
+        with self.connect(gateway, newest=ssl.TLSVersion.TLSv1_2) as connection:
+            self.assertEqual(connection.call("ApiVersions", 0).error_code, 0)
+
+    def test_a_handshake_that_never_starts_times_out(self):
+        gateway = self.secure_gateway({"connections.authentication.timeout.ms": 100})
+        with wire.Connection(gateway.address) as silent:
+            self.assertTrue(silent.is_closed())
+
+    def test_the_certificate_subject_is_the_principal(self):
+        self.issue("admin", "/O=Example/CN=admin", "ca")
+        self.issue("guest", "/O=Example/CN=guest", "ca")
+        self.issue("impostor", "/O=Example/CN=admin")
+        gateway = self.secure_gateway({"ssl.client.auth": "required", "super.users": "User:CN=admin,O=Example"})
+        topics = [{"name": "t", "num_partitions": 1, "replication_factor": 1}]
+        for identity, expected in (("guest", TOPIC_AUTHORIZATION_FAILED), ("admin", 0)):
+            with self.connect(gateway, identity) as connection:
+                self.assertEqual(connection.call("CreateTopics", 7, topics=topics).topics[0].error_code, expected)
+        for identity in (None, "impostor"):
+            with self.assertRaises(OSError), self.connect(gateway, identity) as connection:
+                connection.call("ApiVersions", 0)
+
+    def test_certificates_are_reloaded_and_broken_ones_are_ignored(self):
+        gateway = self.secure_gateway({"ssl.reload.interval.ms": 20})
+
+        def subject():
+            with self.connect(gateway) as connection:
+                return connection.socket.getpeercert()["subject"][0][0][1]
+
+        with self.connect(gateway) as old:
+            self.issue("renewed", "/CN=renewed", "ca")
+            shutil.copy(self.tmp / "renewed.pem", self.tmp / "server.pem")
+            wait_until(lambda: "keeping the previous TLS certificates" in gateway.log())
+            self.assertEqual(subject(), "server")
+            shutil.copy(self.tmp / "renewed.key", self.tmp / "server.key")
+            wait_until(lambda: subject() == "renewed")
+            self.assertEqual(old.call("ApiVersions", 0).error_code, 0)
+        self.assertNotIn((self.tmp / "renewed.key").read_text().splitlines()[1], gateway.log())
+
+    def test_a_missing_file_is_named(self):
+        (self.tmp / "server.key").unlink()
+        with self.assertRaisesRegex(AssertionError, "exited with 2(.|\n)*ssl.key.location.*No such file"):
+            self.secure_gateway()
+
+
+if __name__ == "__main__":
+    unittest.main()
