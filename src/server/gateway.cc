@@ -86,9 +86,9 @@ Gateway::~Gateway() {
   while (!services_.empty()) services_.pop_back();  // each may refer to earlier ones
 }
 
-Status Gateway::Prepare(bool allow_unauthenticated) {
+Status Gateway::Prepare() {
   LS_TRY(context_.settings.Check());
-  return server_.Prepare(allow_unauthenticated);
+  return server_.Prepare();
 }
 
 Task<Status> Gateway::Start() {

@@ -21,7 +21,7 @@ class Gateway {
   ~Gateway();
 
   /// Checks the settings and loads the TLS files. Blocks. Errors: invalid_argument.
-  Status Prepare(bool allow_unauthenticated);
+  Status Prepare();
   /// Joins the cluster and accepts clients.
   Task<Status> Start();
   /// Hands this gateway's partitions and groups to the others, finishes running requests and closes all connections.

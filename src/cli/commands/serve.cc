@@ -19,6 +19,7 @@
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 #include "server/gateway.h"
+#include "server/net/tls.h"
 
 namespace lakestream {
 namespace {
@@ -102,7 +103,7 @@ Status RunGateway(const StreamCatalog& catalog, server::Settings& settings, List
   }
   server::Gateway gateway(catalog, settings, std::move(listeners), advertised);
   const auto serve = [&]() -> Status {
-    LS_TRY(gateway.Prepare(options.allow_unauthenticated));
+    LS_TRY(gateway.Prepare());
     LS_TRY(Wait(gateway.Start()));
     LS_ASSIGN(const std::unique_ptr<StatusServer> status, ServeStatus(catalog, gateway, options.common));
     if (!options.common.quiet) PrintNote(ready + " node=" + std::to_string(gateway.node_id()));
@@ -119,9 +120,11 @@ Status RunGateway(const StreamCatalog& catalog, server::Settings& settings, List
 Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Settings& settings,
                     const ServeOptions& options) {
   const StopSignals signals;
+  const bool mutual_tls = server::TlsContext(settings).requires_client_certificate();
   Listeners listeners;
   for (const server::Endpoint& endpoint : options.listen) {
-    LS_ASSIGN(auto listener, server::Listener::Open(asio, endpoint));
+    const bool authenticates = UsesSasl(endpoint.protocol) || (UsesTls(endpoint.protocol) && mutual_tls);
+    LS_ASSIGN(auto listener, server::Listener::Open(asio, endpoint, authenticates || options.allow_unauthenticated));
     listeners.push_back(std::move(listener));
   }
   LS_ASSIGN(Deployment * deployment, environment.Open(true));

@@ -68,18 +68,7 @@ class Server::Impl {
     environment_.on_closed = [this](std::uint64_t id, CloseReason reason) { Remove(id, reason); };
   }
 
-  Status Prepare(bool allow_unauthenticated) {
-    for (const auto& listener : listeners_) {
-      const SecurityProtocol protocol = listener->endpoint().protocol;
-      const bool authenticates = UsesSasl(protocol) || (UsesTls(protocol) && tls_.requires_client_certificate());
-      if (listener->loopback() || authenticates || allow_unauthenticated) continue;
-      return InvalidArgument(
-                 "anyone who can reach this address could read and change all data; use a SASL_SSL listener or "
-                 "ssl.client.auth=required, or pass --allow-unauthenticated")
-          .With("listen", listener->endpoint().ToString());
-    }
-    return uses_tls_ ? tls_.Load() : OkStatus();
-  }
+  Status Prepare() { return uses_tls_ ? tls_.Load() : OkStatus(); }
 
   void Start() {
     background_.Spawn(EnforceDeadlines());
@@ -237,7 +226,7 @@ Server::Server(Runtime& runtime, Settings& settings, Router& router, std::vector
     : impl_(std::make_unique<Impl>(runtime, settings, router, std::move(listeners))) {}
 Server::~Server() = default;
 
-Status Server::Prepare(bool allow_unauthenticated) { return impl_->Prepare(allow_unauthenticated); }
+Status Server::Prepare() { return impl_->Prepare(); }
 void Server::Start() { impl_->Start(); }
 void Server::StopAccepting() { impl_->StopAccepting(); }
 Task<void> Server::Stop(OpContext context) { return impl_->Stop(std::move(context)); }

@@ -21,9 +21,8 @@ class Server {
   Server(Runtime& runtime, Settings& settings, Router& router, std::vector<std::unique_ptr<Listener>> listeners);
   ~Server();
 
-  /// Loads the TLS files and checks the listeners. Blocks. Errors: invalid_argument, also if a listener beyond loopback
-  /// has no authentication and that is not allowed.
-  Status Prepare(bool allow_unauthenticated);
+  /// Loads the TLS files. Blocks. Errors: invalid_argument.
+  Status Prepare();
   void Start();
   void StopAccepting();
   /// Lets running requests finish and sends their responses, until the context's deadline; then closes all connections

@@ -121,7 +121,6 @@ class AsioListener final : public Listener {
   }
 
   const Endpoint& endpoint() const override { return endpoint_; }
-  bool loopback() const override { return address_.is_loopback(); }
   bool wildcard() const override { return address_.is_unspecified(); }
 
   void Accept(std::function<void(std::unique_ptr<Socket>)> accepted) override {
@@ -144,7 +143,7 @@ class AsioListener final : public Listener {
 
 }  // namespace
 
-Result<std::unique_ptr<Listener>> Listener::Open(AsioRuntime& asio, const Endpoint& endpoint) {
+Result<std::unique_ptr<Listener>> Listener::Open(AsioRuntime& asio, const Endpoint& endpoint, bool beyond_loopback) {
   error_code error;
   tcp::resolver resolver(asio.io());
   const auto addresses = resolver.resolve(endpoint.host, std::to_string(endpoint.port), tcp::resolver::passive, error);
@@ -155,6 +154,12 @@ Result<std::unique_ptr<Listener>> Listener::Open(AsioRuntime& asio, const Endpoi
   tcp::endpoint address = addresses.begin()->endpoint();
   for (const auto& entry : addresses) {
     if (!address.address().is_v4() && entry.endpoint().address().is_v4()) address = entry.endpoint();
+  }
+  if (!beyond_loopback && !Unmapped(address.address()).is_loopback()) {
+    return InvalidArgument(
+               "anyone who can reach this address could read and change all data; use a SASL_SSL listener or "
+               "ssl.client.auth=required, or pass --allow-unauthenticated")
+        .With("listen", endpoint.ToString());
   }
   auto listener = std::make_unique<AsioListener>(asio, endpoint);
   error = listener->Bind(address);

@@ -28,13 +28,13 @@ class Socket {
 /// A listening socket. Clients can connect as soon as it exists; they wait until Accept is called.
 class Listener {
  public:
-  /// Resolves the host, which may block. Errors: unavailable.
-  static Result<std::unique_ptr<Listener>> Open(AsioRuntime& asio, const Endpoint& endpoint);
+  /// Resolves the host, which may block. Errors: unavailable; invalid_argument if the address is not a loopback address
+  /// and `beyond_loopback` is false.
+  static Result<std::unique_ptr<Listener>> Open(AsioRuntime& asio, const Endpoint& endpoint, bool beyond_loopback);
   virtual ~Listener() = default;
 
   /// With the port that was chosen, if port 0 was asked for.
   virtual const Endpoint& endpoint() const = 0;
-  virtual bool loopback() const = 0;
   virtual bool wildcard() const = 0;
   /// Calls `accepted` on the executor for each new connection. Call it once.
   virtual void Accept(std::function<void(std::unique_ptr<Socket>)> accepted) = 0;
