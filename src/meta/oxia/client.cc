@@ -7,6 +7,10 @@ namespace lakestream::oxia {
 namespace {
 
 constexpr Backoff kQueryBackoff{std::chrono::milliseconds(10), std::chrono::milliseconds(200)};
+// Oxia serves reads without checking that it still leads, so they go only to a server that has committed a write this
+// recently. The coordinator needs at least 2 s to give up on a leader that it cannot reach.
+constexpr Duration kReadLease = std::chrono::milliseconds(1500);
+constexpr Duration kReadLeaseRenewal = std::chrono::milliseconds(1200);
 // How often a waiting query checks that its server is still the leader.
 constexpr Duration kLeaderCheckInterval = std::chrono::milliseconds(250);
 // Failures further apart than this belong to different outages.
@@ -91,7 +95,7 @@ void Client::Tick() {
   for (auto& [id, shard] : shards_) {
     ShardWriter& writer = shard.writer;
     writer.Tick();
-    shard.notifications.Tick(writer.ReadLeader());
+    shard.notifications.Tick(writer.leader());
     shard.sessions.remove_if([&writer](ShardSession& session) { return !session.Tick(writer); });
   }
 }
@@ -143,9 +147,15 @@ Status Client::TimedOut(const OpContext& context, const Status& last_error) cons
 Task<Result<Reply>> Client::Run(OpContext context, ShardId shard, Query query) {
   LS_CO_TRY(context.Check(runtime_.Now()));
   const OpContext bounded = context.WithDeadline(runtime_.Now() + options_.request_timeout);
+  const BootTime called_at = runtime_.clock.Boot();
   for (int retry = 0;; ++retry) {
     Attempt attempt(runtime_.executor);
-    LS_CO_TRY(StartAttempt(shard, query, attempt));
+    LS_CO_ASSIGN(const bool started, StartAttempt(shard, query, called_at, attempt));
+    if (!started) {
+      const Status synced = co_await Sync(context, shard);
+      if (!synced.ok() && (!RetrySync(shard, synced) || !bounded.Check(runtime_.Now()).ok())) co_return synced;
+      continue;
+    }
     while (true) {
       const Status waited = co_await attempt.done.WaitFor(bounded.WithDeadline(runtime_.Now() + kLeaderCheckInterval));
       if (waited.ok() || !bounded.Check(runtime_.Now()).ok() || !KeepWaiting(shard, attempt)) break;
@@ -156,15 +166,21 @@ Task<Result<Reply>> Client::Run(OpContext context, ShardId shard, Query query) {
   }
 }
 
-Status Client::StartAttempt(ShardId id, const Query& query, Attempt& attempt) {
+bool Client::RetrySync(ShardId id, const Status& status) {
+  const std::lock_guard lock(mutex_);
+  const Result<Shard*> shard = Find(id);
+  return status.code() == StatusCode::kUnavailable && shard.ok() && !(*shard)->writer.IsDown();
+}
+
+Result<bool> Client::StartAttempt(ShardId id, const Query& query, BootTime called_at, Attempt& attempt) {
   const std::lock_guard lock(mutex_);
   LS_ASSIGN(Shard* const shard, Find(id));
-  attempt.server = shard->writer.ReadLeader();
-  if (attempt.server.empty()) {
-    directory_->Suspect();
-    attempt.Finish(shard->writer.last_error());
-    return OkStatus();
+  const std::optional<BootTime> confirmed_at = shard->writer.confirmed_at();
+  if (!confirmed_at || called_at - *confirmed_at > kReadLease) return false;
+  if (called_at - *confirmed_at > kReadLeaseRenewal && std::exchange(shard->renewed, *confirmed_at) != *confirmed_at) {
+    shard->writer.Ping();
   }
+  attempt.server = shard->writer.leader();
   CallSpec spec;
   spec.address = attempt.server;
   spec.method = query.method;
@@ -184,7 +200,7 @@ Status Client::StartAttempt(ShardId id, const Query& query, Attempt& attempt) {
   };
   attempt.reply.sent_at = runtime_.clock.Boot();
   attempt.call = transport_->Start(std::move(spec));
-  return OkStatus();
+  return true;
 }
 
 bool Client::KeepWaiting(ShardId id, Attempt& attempt) {
@@ -193,7 +209,8 @@ bool Client::KeepWaiting(ShardId id, Attempt& attempt) {
   const Result<Shard*> shard = Find(id);
   if (!shard.ok()) return false;
   directory_->Suspect();
-  const std::string& leader = (*shard)->writer.ReadLeader();
+  const std::string& leader = (*shard)->writer.leader();
+  (*shard)->writer.Ping();
   return !NoteFailure(**shard) && (leader.empty() || leader == attempt.server);
 }
 
@@ -208,6 +225,8 @@ std::optional<Result<Reply>> Client::FinishAttempt(ShardId id, Attempt& attempt)
   }
   if (!shard.ok()) return shard.status();
   if (attempt.status->code() != StatusCode::kUnavailable || NoteFailure(**shard)) return *attempt.status;
+  // If the server no longer leads, this ends its write stream too.
+  (*shard)->writer.Ping();
   return std::nullopt;
 }
 

@@ -46,7 +46,8 @@ class Client {
   std::shared_ptr<const ShardMap> map() const;
   bool WasSplit(ShardId shard);
 
-  /// Retries across leader changes. Errors: unavailable (also if the shard was split), and those of RpcError.
+  /// Runs the query on a recently confirmed leader, and retries across leader changes.
+  /// Errors: unavailable (also if the shard was split), and those of RpcError.
   Task<Result<Reply>> Run(OpContext context, ShardId shard, Query query);
   /// Sets the result of every write. Requires: the group is not empty.
   Task<void> Write(OpContext context, ShardId shard, std::shared_ptr<WriteGroup> group);
@@ -69,6 +70,7 @@ class Client {
     /// The current run of queries that failed or stalled.
     std::optional<MonotonicTime> failing_since;
     MonotonicTime failed_at;
+    BootTime renewed;  ///< the confirmation whose renewal was last requested
   };
   struct Attempt;
 
@@ -79,7 +81,10 @@ class Client {
   /// Notes a failed or stalled query. True if they have been failing for connect_timeout.
   bool NoteFailure(Shard& shard);
 
-  Status StartAttempt(ShardId id, const Query& query, Attempt& attempt);
+  /// False if the leader has to be confirmed first.
+  Result<bool> StartAttempt(ShardId id, const Query& query, BootTime called_at, Attempt& attempt);
+  /// Whether a query should go on after Sync failed with this status.
+  bool RetrySync(ShardId id, const Status& status);
   bool KeepWaiting(ShardId id, Attempt& attempt);
   /// Nothing if the query should be retried.
   std::optional<Result<Reply>> FinishAttempt(ShardId id, Attempt& attempt);

@@ -10,10 +10,10 @@
 namespace lakestream::oxia {
 namespace {
 
-// How long the directory stays with one source.
+// How long the directory stays with a source that does not help.
 constexpr Duration kSourceTimeWhenSuspected = std::chrono::seconds(1);
 constexpr Duration kSourceTimeWhenOpening = std::chrono::seconds(2);
-constexpr Duration kSourceTime = std::chrono::seconds(5);
+
 
 constexpr Backoff kSubscribeBackoff{std::chrono::milliseconds(10), std::chrono::milliseconds(400)};
 constexpr std::size_t kMaxLearnedServers = 64;
@@ -37,8 +37,9 @@ ShardDirectory::ShardDirectory(Runtime& runtime, GrpcTransport& transport, const
 
 void ShardDirectory::Tick() {
   const MonotonicTime now = runtime_.Now();
-  const Duration limit = !map_ ? kSourceTimeWhenOpening : suspected_ ? kSourceTimeWhenSuspected : kSourceTime;
-  if (stream_ ? servers_.size() > 1 && now - subscribed_at_ >= limit : now >= retry_at_) Subscribe();
+  const Duration age = now - subscribed_at_;
+  const bool unhelpful = map_ ? suspected_ && age >= kSourceTimeWhenSuspected : age >= kSourceTimeWhenOpening;
+  if (stream_ ? unhelpful && servers_.size() > 1 : now >= retry_at_) Subscribe();
 }
 
 void ShardDirectory::Subscribe() {

@@ -12,8 +12,8 @@
 namespace lakestream::oxia {
 
 /// Follows the shard assignments of a namespace. They come from one server at a time and carry no version, so a server
-/// that is cut off from its cluster reports stale leaders. The directory therefore changes its source regularly, and
-/// its leaders are only candidates: ShardWriter confirms one by committing a write.
+/// that is cut off from its cluster reports stale leaders. The directory therefore changes its source when a leader
+/// fails, and its leaders are only candidates: ShardWriter confirms one by committing a write.
 ///
 /// Thread safety: requires the client's mutex.
 class ShardDirectory {

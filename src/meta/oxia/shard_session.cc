@@ -48,7 +48,7 @@ bool ShardSession::Tick(ShardWriter& writer) {
   }
   pinged_ = false;
   CallSpec spec;
-  spec.address = writer.ReadLeader();
+  spec.address = writer.leader();
   spec.method = kKeepAliveMethod;
   spec.request = EncodeSessionReference(shard_, id_);
   spec.timeout = timeout_ / 3;

@@ -62,8 +62,7 @@ void ShardWriter::Ping() {
 }
 
 void ShardWriter::OnLeaderChange() {
-  leader_changed_ = true;
-  Ping();
+  if (active_) Ping();
 }
 
 void ShardWriter::Connect() {
@@ -189,10 +188,7 @@ void ShardWriter::Tick() {
   if (!active_) return;
   if (stream_) Supervise(now);
   if (!stream_) Connect();
-  const MonotonicTime waiting_since = !confirmed_at_       ? down_since_
-                                      : in_flight_.empty() ? now
-                                                           : in_flight_.front().sent_at;
-  if (now - waiting_since > options_.connect_timeout) FailQueued(last_error_);
+  if (IsDown()) FailQueued(last_error_);
 }
 
 void ShardWriter::Supervise(MonotonicTime now) {
@@ -220,12 +216,9 @@ void ShardWriter::InheritDoubts(const ShardWriter& parent) {
   if (parent.HasDoubts()) doubts_[""] = runtime_.Now();
 }
 
-const std::string& ShardWriter::ReadLeader() const {
-  static const std::string none;
-  if (confirmed_at_) return confirmed_leader_;
-  const std::string& candidate = directory_.Leader(shard_);
-  const bool undisputed = confirmed_leader_.empty() && !leader_changed_;
-  return undisputed || candidate == confirmed_leader_ ? candidate : none;
+bool ShardWriter::IsDown() const {
+  if (!active_ || (confirmed_at_ && in_flight_.empty())) return false;
+  return runtime_.Now() - (confirmed_at_ ? in_flight_.front().sent_at : down_since_) > options_.connect_timeout;
 }
 
 }  // namespace lakestream::oxia

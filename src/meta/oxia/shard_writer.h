@@ -50,7 +50,7 @@ class ShardWriter {
   void Submit(const std::shared_ptr<WriteGroup>& group);
   /// Commits a write soon, an empty one if there is no other. From then on the stream is kept open.
   void Ping();
-  /// The directory reports another leader. Reads wait until a write has confirmed one.
+  /// The directory reports another leader. Either it is stale or the stream's server is deposed; a write shows which.
   void OnLeaderChange();
   void Tick();
   /// Fails every write, for a shard that was split or a client that stops.
@@ -58,11 +58,12 @@ class ShardWriter {
   /// Takes over the unsettled writes of the shard that this one was split from.
   void InheritDoubts(const ShardWriter& parent);
 
-  /// The server to read from, or empty. After the first write or leader change, it is always a confirmed leader, so
-  /// that no read goes back to a deposed one.
-  const std::string& ReadLeader() const;
-  /// When the latest committed write of the open stream was sent. ReadLeader() was the leader at or after that time.
+  /// The server of the stream if it is confirmed, else the directory's candidate, which may be empty.
+  const std::string& leader() const { return confirmed_at_ ? server_ : directory_.Leader(shard_); }
+  /// When the latest committed write of the open stream was sent. leader() was the leader at or after that time.
   std::optional<BootTime> confirmed_at() const { return confirmed_at_; }
+  /// Whether nothing has committed for connect_timeout, despite attempts. Queued writes then fail without waiting.
+  bool IsDown() const;
   /// Whether a write on an earlier stream could still be applied after a write that commits now.
   bool HasDoubts() const { return !doubts_.empty(); }
   /// Why there is no confirmed leader.
@@ -101,14 +102,14 @@ class ShardWriter {
   std::deque<Entry> queue_;
   bool active_ = false;
   bool ping_ = false;
-  bool leader_changed_ = false;
+  
 
   Call stream_;
   std::string server_;  ///< of the stream
   std::deque<Batch> in_flight_;
   bool sending_ = false;
   std::optional<BootTime> confirmed_at_;  ///< set while the stream is confirmed
-  std::string confirmed_leader_;          ///< outlasts the stream
+  std::string confirmed_leader_;          ///< the last one, for the log
 
   MonotonicTime down_since_;
   MonotonicTime retry_at_;
