@@ -8,6 +8,7 @@
 //                                                                until standard input ends
 //        history_client final DIR --logs N                       what is there when all have ended
 //        history_client look DIR --logs N                        for each line it gets, the pids that hold leases
+// The logs are 1 to N, unless `run` and `final` get --log-ids A,B,...
 
 #include <unistd.h>
 
@@ -20,6 +21,7 @@
 #include <memory>
 #include <mutex>
 #include <set>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -60,6 +62,17 @@ std::int64_t NumberOf(const Options& options, const std::string& name) {
   if (found != options.end()) return std::atoll(found->second.c_str());
   std::fprintf(stderr, "history_client: --%s is missing\n", name.c_str());
   std::exit(2);
+}
+
+std::vector<LogId> LogsOf(const Options& options) {
+  std::vector<LogId> logs;
+  if (const auto listed = options.find("log-ids"); listed != options.end()) {
+    std::istringstream ids(listed->second);
+    for (std::string id; std::getline(ids, id, ',');) logs.emplace_back(std::atoll(id.c_str()));
+    return logs;
+  }
+  for (std::int64_t log = 1; log <= NumberOf(options, "logs"); ++log) logs.emplace_back(log);
+  return logs;
 }
 
 /// Everything that a client draws follows from the seed.
@@ -115,16 +128,14 @@ struct Life {
   Recorder& recorder;
   const Options& options;
   std::string name;
-  std::int64_t logs;
+  std::vector<LogId> logs;
   std::uint64_t seed;
   Duration pause;
   Duration deadline;
   std::atomic<AppendNumber> last_append;
   std::atomic<bool> stopping{false};
 
-  LogId AnyLog(Random& random) const {
-    return LogId(1 + static_cast<std::int64_t>(random.Below(static_cast<std::uint64_t>(logs))));
-  }
+  LogId AnyLog(Random& random) const { return logs[random.Below(logs.size())]; }
   OpContext Soon() const { return OpContext().WithDeadline(runtime.Now() + deadline); }
 };
 
@@ -299,8 +310,9 @@ Task<void> RunTailer(Life& life, int client) {
 Task<void> RunTrimmer(Life& life, int client) {
   SeededRandom random(life.seed + static_cast<std::uint64_t>(client));
   while (!life.stopping) {
-    const LogId log(life.AnyLog(random).value() & ~std::int64_t{1});
-    if (log.value() > 0) {
+    const std::uint64_t place = (1 + random.Below(life.logs.size())) & ~std::uint64_t{1};
+    if (place > 0) {
+      const LogId log = life.logs[place - 1];
       const Result<LogExtent> extent = co_await ExtentOne(life, client, log);
       Operation operation = Started(life, Operation::Kind::kTrim, client, log);
       const std::int64_t first = extent.ok() ? extent->first.value() : 0;
@@ -351,7 +363,7 @@ Task<void> RunClients(Life& life) {
 
 Task<Status> LastWords(Life& life) {
   std::vector<Task<Status>> words;
-  for (std::int64_t log = 1; log <= life.logs; ++log) words.push_back(LastWord(life, LogId(log)));
+  for (const LogId log : life.logs) words.push_back(LastWord(life, log));
   const std::vector<Status> spoken = co_await WhenAll(life.runtime, std::move(words));
   for (const Status& status : spoken) {
     if (!status.ok()) life.recorder.Line(StuckLine("a last word: " + status.ToString()));
@@ -385,7 +397,7 @@ Status Run(const std::string& directory, const Options& options) {
   recorder.Line(ProcessLine(name, count, runtime.Now()));
   LS_ASSIGN(const std::unique_ptr<Deployment> deployment,
             Wait(Deployment::Open(runtime, DeploymentIn(directory))));
-  Life life{runtime, *deployment, recorder, options, name, NumberOf(options, "logs"),
+  Life life{runtime, *deployment, recorder, options, name, LogsOf(options),
             static_cast<std::uint64_t>(NumberOf(options, "seed")), milliseconds(NumberOf(options, "pause-ms")),
             milliseconds(NumberOf(options, "deadline-ms")), {NumberOf(options, "life") * kMostAppends}};
   Gate running(runtime);
@@ -457,9 +469,9 @@ Status Final(const std::string& directory, const Options& options) {
     return Wait(deployment->compacted().Get(OpContext(), name, ByteRange()));
   };
   Recorder recorder(threads.runtime());
-  for (std::int64_t log = 1; log <= NumberOf(options, "logs"); ++log) {
-    LS_ASSIGN(const FinalLog final, ReadFinalLog(*deployment, LogId(log), fetch, fetch_compacted));
-    recorder.Line(FinalLines(LogId(log), final));
+  for (const LogId log : LogsOf(options)) {
+    LS_ASSIGN(const FinalLog final, ReadFinalLog(*deployment, log, fetch, fetch_compacted));
+    recorder.Line(FinalLines(log, final));
   }
   return Wait(deployment->Stop(OpContext()));
 }

@@ -51,6 +51,7 @@ class Life:
                    loop.rng.randrange(1 << 32), "--threads", threads, "--deadline-ms", DEADLINE_MS, "--tail-ms", TAIL_MS]
         for option in ("logs", "appenders", "readers", "tailers", "trimmers", "window", "pause_ms"):
             command += ["--" + option.replace("_", "-"), getattr(loop.options, option)]
+        command += loop.log_arguments
         self.errors = tempfile.TemporaryFile()
         self.process = subprocess.Popen(list(map(str, command)), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         stderr=self.errors, bufsize=0)
@@ -125,6 +126,7 @@ class Loop:
         self.rng = rng
         self.deployment = os.path.join(folder, "deployment")
         self.folder = folder
+        self.log_arguments = []
         self.lives = []      # all there ever were
         self.running = []    # by slot
         self.numbers = {}
@@ -287,7 +289,7 @@ class Loop:
         self.looker.end()
 
     def write_history(self):
-        final = self.run_client("final", self.deployment, "--logs", self.options.logs)
+        final = self.run_client("final", self.deployment, "--logs", self.options.logs, *self.log_arguments)
         if final.returncode != 0:
             raise Failed(f"what is there at the end cannot be read: {final.stderr!r}")
         lines = ["history 1 ."]

@@ -178,6 +178,14 @@ class Oxia:
         self.close()
 
 
+class FakeOxia(Oxia):
+    """A stand-in for the behavior of Oxia 0.17 that the real test server lacks; see oxia/fake.go."""
+
+    def _configure(self) -> None:
+        self.addresses = [self._address()]
+        self._commands[0] = ["fake", "-addr", self.addresses[0], "-internal", self._address()]
+
+
 class OxiaCluster(Oxia):
     """Data servers 0 to `replicas` - 1, each with a replica of every shard, and a coordinator.
 

@@ -14,7 +14,6 @@ namespace {
 constexpr Duration kSourceTimeWhenSuspected = std::chrono::seconds(1);
 constexpr Duration kSourceTimeWhenOpening = std::chrono::seconds(2);
 
-
 constexpr Backoff kSubscribeBackoff{std::chrono::milliseconds(10), std::chrono::milliseconds(400)};
 constexpr std::size_t kMaxLearnedServers = 64;
 

@@ -102,7 +102,6 @@ class ShardWriter {
   std::deque<Entry> queue_;
   bool active_ = false;
   bool ping_ = false;
-  
 
   Call stream_;
   std::string server_;  ///< of the stream

@@ -1,0 +1,220 @@
+"""Processes append, read, tail, trim and compact on three Oxia replicas and MinIO, while servers and clients fail.
+
+The history is judged as in tests/crash/history_loop.py, by the simulator's properties. The seed repeats the choices,
+not the machine's timing.
+"""
+
+import argparse
+import json
+import os
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+TESTS = Path(__file__).resolve().parent.parent
+sys.path[:0] = [str(TESTS / "servers"), str(TESTS / "crash")]
+import breaches
+import history_loop
+from history_loop import Failed
+from oxia_server import COORDINATOR, OxiaCluster
+from s3_server import Minio
+
+FAULTS = ("kill_leader", "pause_leader", "cut_off_leader", "kill_coordinator", "lose_quorum")
+SHARDS = 3
+SESSION_SECONDS = 4
+PATIENCE_SECONDS = 150
+
+
+class FaultLoop(history_loop.Loop):
+    def __init__(self, options, folder, cluster, minio):
+        super().__init__(options, folder, random.Random(options.seed))
+        self.cluster = cluster
+        self.config = Path(self.deployment) / "deployment.toml"
+        self.config.parent.mkdir()
+        self.config.write_text(
+            f'metadata = "{cluster.url}"\nwal = "{minio.url("wal")}"\ncompacted = "{minio.url("compacted")}"\n'
+            '[times]\npublish_deadline = "3s"\nindex_deadline = "3s"\n'
+            f'[writer]\nsession_timeout = "{SESSION_SECONDS}s"\nsettle_time = "4s"\nput_budget_per_second = 20\n'
+        )
+        self.done = threading.Event()
+        self.compactions = self.killed_compactors = 0
+        self.compactor_errors = []
+
+    def command(self, *arguments):
+        return [self.options.command, *map(str, arguments), "--deployment", str(self.config)]
+
+    def run_command(self, *arguments):
+        result = subprocess.run(self.command(*arguments), capture_output=True, text=True, check=False, timeout=600)
+        if result.returncode != 0:
+            raise Failed(f"{arguments} exited with {result.returncode}: {result.stderr}{result.stdout}")
+        return result.stdout
+
+    def make(self):
+        self.run_command("stream", "create", "s", "--partitions", self.options.logs, "--binding", "raw")
+        partitions = json.loads(self.run_command("stream", "describe", "s", "--json"))["partitions"]
+        self.log_ids = [str(partition["log_id"]) for partition in partitions]
+        self.log_arguments = ["--log-ids", ",".join(self.log_ids)]
+        self.running = [self.start(slot) for slot in range(self.options.processes)]
+
+    def compact(self):
+        """Runs compactions, and kills every other one within the time that the previous one took."""
+        rng = random.Random(self.options.seed)
+        lifetime = None
+        while not self.done.wait(1):
+            started = time.monotonic()
+            with subprocess.Popen(self.command("compact", "--now"), stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+                try:
+                    _, errors = process.communicate(timeout=lifetime or 15)
+                except subprocess.TimeoutExpired:
+                    process.kill()
+                    self.killed_compactors += 1
+                    lifetime = None
+                    continue
+            self.compactions += process.returncode == 0
+            # 1 and 3 are failures that an outage explains.
+            if process.returncode not in (0, 1, 3):
+                self.compactor_errors.append(f"compact exited with {process.returncode}: {errors.decode()}")
+            lifetime = rng.uniform(0.3, 1) * min(time.monotonic() - started, 1)
+
+    def await_progress(self):
+        """Waits until each log has acknowledged an append that began after this call."""
+        since = time.monotonic_ns()
+        waiting = set(self.log_ids)
+        while waiting:
+            if time.monotonic_ns() - since > PATIENCE_SECONDS * 1e9:
+                raise Failed(f"logs {sorted(waiting)} accept no appends\n{self.cluster.logs()}")
+            time.sleep(0.2)
+            for life in self.running:
+                if life.process.poll() is not None:
+                    raise Failed(f"{life.name} exited by itself: {life.complaints()}")
+                began = {}
+                for words in map(str.split, b"".join(life.chunks[-500:]).decode().splitlines()[1:-1]):
+                    if words[0] == "began" and words[2] == "append" and int(words[words.index("at") + 1]) > since:
+                        began[words[1]] = words[words.index("log") + 1]
+                    elif words[0] == "ended" and words[4] == "ok":
+                        waiting.discard(began.get(words[1]))
+
+    def kill_leader(self, shard, leader):
+        self.cluster.kill(leader)
+        self.await_progress()
+        self.cluster.restart(leader)
+
+    def pause_leader(self, shard, leader):
+        self.cluster.pause(leader)
+        self.await_progress()
+        self.cluster.resume(leader)
+
+    def cut_off_leader(self, shard, leader):
+        self.cluster.cut_off(leader)
+        self.await_progress()
+        self.cluster.heal()
+
+    def kill_coordinator(self, shard, leader):
+        self.cluster.kill(COORDINATOR)
+        self.await_progress()
+        self.cluster.restart(COORDINATOR)
+
+    def lose_quorum(self, shard, leader):
+        followers = [node for node in range(3) if node != leader]
+        for node in followers:
+            self.cluster.kill(node)
+        time.sleep(self.rng.uniform(1, 2 * SESSION_SECONDS))
+        for node in followers:
+            self.cluster.restart(node)
+
+    def trouble(self):
+        for fault in self.options.faults * self.options.rounds:
+            self.await_progress()
+            started = time.monotonic()
+            shard = self.rng.randrange(SHARDS)
+            getattr(self, fault)(shard, self.cluster.wait_for_leader(shard))
+            self.await_progress()
+            victim = self.rng.choice(self.running)
+            victim.kill()
+            self.kills += 1
+            self.replace(victim)
+            print(f"{fault}: {time.monotonic() - started:.1f} s", flush=True)
+            if self.options.rounds > 1 or fault != self.options.faults[-1]:
+                # A second failure before the first server has rejoined would be a loss of the quorum.
+                self.cluster.wait_until_ready()
+        self.await_progress()
+
+    def finish(self):
+        for life in self.running:
+            life.process.stdin.close()
+        for life in self.running:
+            if life.end() != 0:
+                raise Failed(f"{life.name} failed: {life.complaints()}")
+
+    def final_history(self):
+        """Waits for the leases of killed processes to expire."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            history = self.write_history()
+            released = all(line.endswith(" leases 0 .") for line in history if line.startswith("final "))
+            if released or time.monotonic() > deadline:
+                return history
+            time.sleep(0.5)
+
+    def run(self):
+        self.make()
+        compactor = threading.Thread(target=self.compact)
+        compactor.start()
+        try:
+            self.trouble()
+        finally:
+            self.done.set()
+            compactor.join()
+        self.finish()
+        history = self.final_history()
+        verdict = breaches.Judge(self.options.judge, os.path.join(self.folder, "history")).judge(history)
+        acknowledged = sum(" ok entry " in line for line in history)
+        indeterminate = sum(" indeterminate " in line for line in history)
+        print(f"{acknowledged} acknowledged, {indeterminate} indeterminate, {self.kills} writers killed, ", end="")
+        print(f"{self.compactions} compactions, {self.killed_compactors} compactors killed")
+        print(verdict.output, end="")
+        if verdict.code != 0 or "durable_acknowledgement" not in verdict.judged:
+            raise Failed("a property does not hold")
+        if self.compactor_errors:
+            raise Failed(self.compactor_errors[0])
+        print(self.run_command("fsck", "--deep").splitlines()[-1])
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("command", help="lakestream")
+    parser.add_argument("client", help="history_client")
+    parser.add_argument("judge", help="lakestream-sim")
+    parser.add_argument("--faults", nargs="+", choices=FAULTS, default=list(FAULTS))
+    parser.add_argument("--rounds", type=int, default=1)
+    parser.add_argument("--processes", type=int, default=3)
+    parser.add_argument("--logs", type=int, default=6)
+    parser.add_argument("--pause-ms", type=int, default=40, help="between the calls of one client, at most")
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
+    parser.set_defaults(appenders=2, readers=1, tailers=1, trimmers=1, window=16)
+    options = parser.parse_args()
+    print(f"seed {options.seed}", flush=True)
+    with OxiaCluster(SHARDS, partitionable="cut_off_leader" in options.faults) as cluster, Minio() as minio:
+        environment = minio.environment()
+        os.environ.clear()
+        os.environ.update(environment)
+        folder = tempfile.mkdtemp(prefix="lakestream-oxia-history-")
+        loop = FaultLoop(options, folder, cluster, minio)
+        try:
+            loop.run()
+        except Failed as failure:
+            print(f"FAILED: {failure}\nkept: {folder}")
+            return 1
+        finally:
+            loop.abandon()
+    shutil.rmtree(folder)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
