@@ -243,7 +243,7 @@ class GroupScale(GroupTestCase):
         self.assertEqual(self.metric("groups_active"), 0)
         self.assertEqual({r.error_code for r in self.c.call("DeleteGroups", 2, groups_names=names).results}, {0})
         wait_until(lambda: self.metric("groups_active") == 0)
-        keys = self.g.run("inspect", "meta", "--prefix", "/lakestream/gateway/").stdout
+        keys = self.g.run("inspect", "meta", "--keys", "/lakestream/gateway/").stdout
         self.assertIn("gateway/coordinators/", keys)
         self.assertNotRegex(keys, "gateway/(groups|offsets)/")
 
