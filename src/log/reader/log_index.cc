@@ -180,34 +180,48 @@ Task<Result<FoundRecord>> LogIndex::Find(OpContext context, LogId log, Offset fr
   co_return Unavailable("the trim marker keeps changing; try again").With("log", log.value());
 }
 
-Task<Result<std::vector<IndexRecordPtr>>> LogIndex::Scan(OpContext context, LogId log, Offset at, int limit) {
-  KeyRange range;
-  range.partition = Partition::OfLog(log);
-  range.from = IndexKeyCeilingOf(log, at);
-  range.to = LastIndexKey(log);
+Task<Result<std::vector<MetadataRecord>>> LogIndex::ScanStored(OpContext context, LogId log, Offset at, int limit,
+                                                               IndexRecordPtr sample) {
+  std::vector<MetadataRecord> records;
+  if (sample != nullptr) {
+    const std::int64_t offsets = std::int64_t{2} * limit * sample->index.message_count;
+    KeyRange range;
+    range.partition = Partition::OfLog(log);
+    range.from = IndexKeyCeilingOf(log, at);
+    range.to = IndexKeyCeilingOf(log, at + std::min(offsets, kMaxIndexKeyNumber - at.value()));
+    // A page may be empty although more follow.
+    for (std::optional<std::string> cursor = ""; cursor && records.empty();) {
+      LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, limit));
+      records = std::move(page.records);
+      std::erase_if(records, [log](const MetadataRecord& stored) { return !IsIndexKeyOf(stored.key, log); });
+      cursor = std::move(page.next);
+    }
+  }
+  if (!records.empty()) co_return records;
+  // The next record may end beyond the range.
+  LS_CO_ASSIGN(ReadAnswer next, co_await Probe(std::move(context), log, at));
+  if (next) records.push_back(*std::move(next));
+  co_return records;
+}
+
+Task<Result<std::vector<IndexRecordPtr>>> LogIndex::Scan(OpContext context, LogId log, Offset at, int limit,
+                                                         IndexRecordPtr sample) {
+  LS_CO_ASSIGN(const std::vector<MetadataRecord> page,
+               co_await ScanStored(std::move(context), log, at, limit, std::move(sample)));
   std::vector<IndexRecordPtr> records;
   std::vector<IndexRecordPtr> following;
-  std::string cursor;
-  while (true) {
-    LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, cursor, limit));
-    for (const MetadataRecord& stored : page.records) {
-      if (!IsIndexKeyOf(stored.key, log)) continue;
-      const Result<IndexRecordPtr> record = Decode(stored);
-      if (!record.ok()) {
-        // Only the read that needs a damaged record fails.
-        if (following.empty()) co_return record.status();
-        Keep(log, Offset(0), records);
-        co_return following;
-      }
-      if (model::JudgeCover((*record)->span, at) == model::Cover::kCovers) {
-        at = (*record)->span.end;
-        following.push_back(*record);
-      }
-      records.push_back(*record);
+  for (const MetadataRecord& stored : page) {
+    const Result<IndexRecordPtr> record = Decode(stored);
+    if (!record.ok()) {
+      // Only the read that needs a damaged record fails.
+      if (following.empty()) co_return record.status();
+      break;
     }
-    // A page may be empty although more follow.
-    if (!records.empty() || !page.next) break;
-    cursor = *page.next;
+    if (model::JudgeCover((*record)->span, at) == model::Cover::kCovers) {
+      at = (*record)->span.end;
+      following.push_back(*record);
+    }
+    records.push_back(*record);
   }
   Keep(log, Offset(0), records);
   co_return following;
@@ -255,7 +269,7 @@ Task<Result<std::vector<IndexRecordPtr>>> LogIndex::Range(OpContext context, Log
     const std::size_t room = std::min<std::size_t>(limit - records.size(), kMaxRangePage);
     if (at >= until || room == 0) break;
     const auto size = static_cast<int>(std::min(static_cast<std::int64_t>(room), until - at));
-    LS_CO_ASSIGN(page, co_await Scan(context, log, at, size));
+    LS_CO_ASSIGN(page, co_await Scan(context, log, at, size, records.back()));
   }
   co_return records;
 }

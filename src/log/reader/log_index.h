@@ -61,8 +61,11 @@ class LogIndex {
   /// Kept records that follow each other from `at`, in order, until they fill the bounds.
   std::vector<IndexRecordPtr> Kept(LogId log, Offset at, ReadBounds bounds);
   /// Reads up to `limit` records that end above `at` from the store and keeps them. Those that follow each
-  /// other from `at` are returned; none at the end of the log, and before a gap.
-  Task<Result<std::vector<IndexRecordPtr>>> Scan(OpContext context, LogId log, Offset at, int limit);
+  /// other from `at` are returned; none at the end of the log, and before a gap. A remote store sends
+  /// much more of a key range than a limit asks for, so the range ends where `limit` records of twice the size of `sample`
+  /// would. Without a sample, one record is read.
+  Task<Result<std::vector<IndexRecordPtr>>> Scan(OpContext context, LogId log, Offset at, int limit,
+                                                 IndexRecordPtr sample);
 
   /// Drops what is kept of a log from `at` on.
   void Forget(LogId log, Offset at);
@@ -90,6 +93,8 @@ class LogIndex {
     Offset end;
   };
 
+  Task<Result<std::vector<MetadataRecord>>> ScanStored(OpContext context, LogId log, Offset at, int limit,
+                                                       IndexRecordPtr sample);
   Offset KnownMarker(LogId log);
   IndexRecordPtr KeptCover(LogId log, Offset wanted);
   /// From the answers for the marker, the first and the last record. Nothing if the lookup must be repeated with the

@@ -81,7 +81,7 @@ struct LogReader::Parts {
         objects(r, wal, o, budget, background.get()),
         files(r, compacted, homes, budget, background.get()),
         caches{r, index, objects, files},
-        watch(r, m, index, o.tail_poll),
+        watch(r, m, index, *background, o.tail_poll),
         read_ahead(caches, *background, o.read_ahead_bytes) {}
   Parts(const Parts&) = delete;
   Parts& operator=(const Parts&) = delete;
@@ -240,9 +240,7 @@ Task<Result<LogRead>> LogReader::ReadOrAwait(OpContext context, LogId log, Offse
 Task<Result<std::vector<TargetRead>>> LogReader::ReadMany(OpContext context, std::vector<ReadTarget> targets,
                                                           std::int64_t max_bytes) {
   LS_CO_TRY(CheckTargets(targets, max_bytes));
-  std::vector<LogId> logs(targets.size());
-  std::ranges::transform(targets, logs.begin(), &ReadTarget::log);
-  LS_CO_ASSIGN(const std::vector<Result<LogEnds>> ends, co_await parts_->watch.LookUp(context, std::move(logs)));
+  LS_CO_ASSIGN(const std::vector<Result<LogEnds>> ends, co_await parts_->watch.LookUp(context, &targets));
 
   std::vector<TargetRead> results;
   std::vector<std::optional<LogScan>> scans(targets.size());
@@ -251,7 +249,7 @@ Task<Result<std::vector<TargetRead>>> LogReader::ReadMany(OpContext context, std
   for (std::size_t i = 0; i < targets.size(); ++i) {
     const Result<LogExtent> extent = ExtentOf(ends[i]);
     results.push_back(Unread(targets[i], extent));
-    if (!extent.ok() || !LogWatch::Ready(targets[i], extent)) continue;
+    if (!extent.ok() || ends[i]->last == nullptr || !LogWatch::Ready(targets[i], extent)) continue;
     if (targets[i].bounds.include_trimmed) {
       again.push_back(i);
       continue;
@@ -328,7 +326,8 @@ ReaderStats LogReader::stats() const {
 
 Task<Result<Offset>> LogReader::FindTime(OpContext context, LogId log, std::int64_t timestamp_ms) {
   LS_CO_TRY(CheckLogId(log));
-  TimeSeek seek(parts_->index, parts_->files, log, timestamp_ms, parts_->options.max_clock_skew);
+  const Duration skew = std::max(parts_->options.max_clock_skew, parts_->meta.capabilities().max_clock_skew);
+  TimeSeek seek(parts_->index, parts_->files, log, timestamp_ms, skew);
   Task<Result<Offset>> finding = seek.Find(std::move(context));
   co_return co_await finding;
 }

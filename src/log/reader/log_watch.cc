@@ -1,6 +1,7 @@
 #include "log/reader/log_watch.h"
 
 #include <algorithm>
+#include <numeric>
 #include <stop_token>
 #include <utility>
 
@@ -12,6 +13,13 @@ namespace {
 
 /// Beyond the interval at which a waiting tail looks up its log.
 constexpr Duration kInterestTime = std::chrono::seconds(60);
+/// How long a silent shard is waited for if the last known extents of its logs will do, and if they will not.
+constexpr Duration kShortPatience = std::chrono::milliseconds(500);
+constexpr Duration kLongPatience = std::chrono::seconds(5);
+
+Status SilentShard(LogId log) {
+  return Unavailable("the log's metadata shard is not responding").With("log", log.value());
+}
 
 Task<Status> AwaitThenStopOthers(MetadataStore& meta, OpContext context, LogId log, std::uint64_t hint,
                                  std::stop_source others) {
@@ -49,26 +57,130 @@ bool LogWatch::HasAnyInterest() {
   return !logs_.empty();
 }
 
-Task<Result<std::vector<Result<LogEnds>>>> LogWatch::LookUpInto(OpContext context, std::vector<LogId> logs,
-                                                                std::vector<Known>* known) {
-  const MonotonicTime now = runtime_.Now();
-  known->resize(logs.size());
-  for (std::size_t i = 0; i < logs.size(); ++i) (*known)[i].hint = meta_.ChangeHint(Partition::OfLog(logs[i]));
-  LS_CO_ASSIGN(std::vector<Result<LogEnds>> ends, co_await index_.Ends(std::move(context), logs, true));
-  const std::lock_guard lock(mutex_);
-  ExpireLocked(now);
-  for (std::size_t i = 0; i < logs.size(); ++i) {
-    Known& one = (*known)[i];
-    one.at = now;
-    one.extent = ends[i].ok() ? Result<LogExtent>(ends[i]->extent) : Result<LogExtent>(ends[i].status());
-    logs_.Touch(logs[i], now) = one;
-  }
-  co_return ends;
+bool LogWatch::SpansShards(const std::vector<ReadTarget>& targets) const {
+  const auto shard_of = [this](const ReadTarget& target) { return meta_.ShardIdOf(Partition::OfLog(target.log)); };
+  return std::ranges::adjacent_find(targets, std::not_equal_to<>(), shard_of) != targets.end();
 }
 
-Task<Result<std::vector<Result<LogEnds>>>> LogWatch::LookUp(OpContext context, std::vector<LogId> logs) {
-  std::vector<Known> known;
-  co_return co_await LookUpInto(std::move(context), std::move(logs), &known);
+Result<LogExtent> LogWatch::LastKnown(LogId log) {
+  const std::lock_guard lock(mutex_);
+  const Known* const known = logs_.Find(log);
+  if (known == nullptr || known->at == MonotonicTime::min()) return SilentShard(log);
+  return known->extent;
+}
+
+Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, Future<Looked> result,
+                                 std::optional<std::pair<ShardId, MonotonicTime>> shard) {
+  const MonotonicTime now = runtime_.Now();
+  Looked looked;
+  looked.known.resize(logs.size());
+  looked.last.resize(logs.size());
+  for (std::size_t i = 0; i < logs.size(); ++i) looked.known[i].hint = meta_.ChangeHint(Partition::OfLog(logs[i]));
+  const Result<std::vector<Result<LogEnds>>> ends = co_await index_.Ends(std::move(context), logs, true);
+  looked.status = ends.status();
+  {
+    const std::lock_guard lock(mutex_);
+    ExpireLocked(now);
+    for (std::size_t i = 0; i < logs.size(); ++i) {
+      Known& one = looked.known[i];
+      one.at = now;
+      if (const Status status = ends.ok() ? (*ends)[i].status() : ends.status(); !status.ok()) {
+        one.extent = status;
+      } else {
+        one.extent = (*ends)[i]->extent;
+        looked.last[i] = (*ends)[i]->last;
+      }
+      if (ends.ok()) logs_.Touch(logs[i], now) = one;
+    }
+    if (shard) {
+      std::multiset<MonotonicTime>& running = in_flight_[shard->first];
+      running.erase(running.find(shard->second));
+    }
+  }
+  result.Set(std::move(looked));
+  co_return OkStatus();
+}
+
+Task<std::vector<LogWatch::ShardLookup>> LogWatch::StartLookups(OpContext context,
+                                                                const std::vector<ReadTarget>* targets,
+                                                                std::vector<std::size_t> positions, bool split) {
+  std::map<ShardId, std::vector<std::size_t>> by_shard;
+  for (const std::size_t i : positions) {
+    by_shard[split ? meta_.ShardIdOf(Partition::OfLog((*targets)[i].log)) : 0].push_back(i);
+  }
+  const MonotonicTime now = runtime_.Now();
+  FetchLauncher launcher(runtime_, split ? &background_ : nullptr, context);
+  std::vector<ShardLookup> lookups;
+  for (auto& [shard, own] : by_shard) {
+    std::vector<LogId> logs;
+    for (const std::size_t i : own) logs.push_back((*targets)[i].log);
+    ShardLookup& lookup = lookups.emplace_back(ShardLookup{std::move(own), Future<Looked>(runtime_.executor), now});
+    if (!split) {
+      co_await RunLookup(context, std::move(logs), lookup.result, std::nullopt);
+      break;
+    }
+    {
+      const std::lock_guard lock(mutex_);
+      std::multiset<MonotonicTime>& running = in_flight_[shard];
+      if (!running.empty()) lookup.silent_since = *running.begin();
+      // Nobody would wait for this lookup. Those in flight show when the shard is back.
+      if (lookup.silent_since + kLongPatience <= now) continue;
+      running.insert(now);
+    }
+    OpContext own_context = launcher.context();
+    // A lookup that was lost must not keep a recovered shard silent for long.
+    if (background_.running()) own_context = own_context.WithDeadline(now + 2 * kLongPatience);
+    launcher.Add(RunLookup(std::move(own_context), std::move(logs), lookup.result, std::pair(shard, now)));
+  }
+  co_await launcher.Run();
+  co_return lookups;
+}
+
+Task<Status> LogWatch::AwaitLookups(OpContext context, const std::vector<ShardLookup>* lookups, Duration patience,
+                                    bool whole) {
+  bool all_failed = whole;
+  for (const ShardLookup& lookup : *lookups) {
+    const Status ready = co_await lookup.result.Ready(context.WithDeadline(lookup.silent_since + patience));
+    const bool failed = ready.ok() && !lookup.result.value().status.ok();
+    if (!ready.ok() || failed) LS_CO_TRY(context.Check(runtime_.Now()));
+    all_failed = all_failed && failed;
+  }
+  co_return all_failed ? lookups->front().result.value().status : OkStatus();
+}
+
+Task<Result<std::vector<Result<LogEnds>>>> LogWatch::LookUp(OpContext context, const std::vector<ReadTarget>* targets) {
+  std::vector<std::size_t> positions(targets->size());
+  std::iota(positions.begin(), positions.end(), 0);
+  const std::vector<ShardLookup> lookups =
+      co_await StartLookups(context, targets, std::move(positions), SpansShards(*targets));
+  std::vector<Result<LogEnds>> ends(targets->size(), LogEnds());
+  for (const Duration patience : {kShortPatience, kLongPatience}) {
+    LS_CO_TRY(co_await AwaitLookups(context, &lookups, patience, true));
+    bool readable = false;
+    bool unknown = false;
+    std::vector<std::size_t> silent;
+    for (const ShardLookup& lookup : lookups) {
+      if (!lookup.result.IsSet()) {
+        silent.insert(silent.end(), lookup.positions.begin(), lookup.positions.end());
+        continue;
+      }
+      const Looked& looked = lookup.result.value();
+      for (std::size_t k = 0; k < lookup.positions.size(); ++k) {
+        const std::size_t i = lookup.positions[k];
+        const Result<LogExtent>& extent = looked.known[k].extent;
+        ends[i] = extent.ok() ? Result<LogEnds>(LogEnds{*extent, looked.last[k]}) : Result<LogEnds>(extent.status());
+        readable = readable || (extent.ok() && Ready((*targets)[i], extent));
+      }
+    }
+    for (const std::size_t i : silent) {
+      const Result<LogExtent> extent = LastKnown((*targets)[i].log);
+      const bool deferred = readable && extent.ok() && Ready((*targets)[i], extent);
+      ends[i] = deferred ? Result<LogEnds>(LogEnds{*extent, nullptr}) : Result<LogEnds>(SilentShard((*targets)[i].log));
+      unknown = unknown || !deferred;
+    }
+    if (!unknown) break;
+  }
+  co_return ends;
 }
 
 Task<Status> LogWatch::Refresh(OpContext context, const std::vector<ReadTarget>* targets, std::vector<Known>* known,
@@ -87,7 +199,7 @@ Task<Status> LogWatch::Refresh(OpContext context, const std::vector<ReadTarget>*
   // Logs that are due soon join the poll, so that all are polled in one or two batches per interval.
   const MonotonicTime due = now - (poll ? max_age_ / 2 : max_age_);
   std::vector<std::size_t> stale;
-  std::vector<LogId> logs;
+  bool unknown = false;
   for (std::size_t i = 0; i < count; ++i) {
     const ReadTarget& target = (*targets)[i];
     const Known& one = (*known)[i];
@@ -95,13 +207,28 @@ Task<Status> LogWatch::Refresh(OpContext context, const std::vector<ReadTarget>*
     const bool doubtful = first && (!one.extent.ok() || target.from > one.extent->end);
     if (!doubtful && one.at > due && one.hint == meta_.ChangeHint(Partition::OfLog(target.log))) continue;
     stale.push_back(i);
-    logs.push_back(target.log);
+    unknown = unknown || doubtful || one.at == MonotonicTime::min();
   }
   if (stale.empty()) co_return OkStatus();
-  std::vector<Known> fresh;
-  const Result<std::vector<Result<LogEnds>>> looked = co_await LookUpInto(std::move(context), std::move(logs), &fresh);
-  LS_CO_TRY(looked.status());
-  for (std::size_t k = 0; k < stale.size(); ++k) (*known)[stale[k]] = std::move(fresh[k]);
+  const bool split = SpansShards(*targets);
+  const bool whole = !split || stale.size() == count;
+  const std::vector<ShardLookup> lookups = co_await StartLookups(context, targets, std::move(stale), split);
+  LS_CO_TRY(co_await AwaitLookups(context, &lookups, unknown ? kLongPatience : kShortPatience, whole));
+  for (const ShardLookup& lookup : lookups) {
+    const bool answered = lookup.result.IsSet();
+    for (std::size_t k = 0; k < lookup.positions.size(); ++k) {
+      const ReadTarget& target = (*targets)[lookup.positions[k]];
+      Known& one = (*known)[lookup.positions[k]];
+      if (answered) {
+        one = lookup.result.value().known[k];
+        continue;
+      }
+      // Keeps the last known extent until the next poll.
+      if (one.at == MonotonicTime::min()) one.extent = SilentShard(target.log);
+      one.at = runtime_.Now();
+      one.hint = meta_.ChangeHint(Partition::OfLog(target.log));
+    }
+  }
   co_return OkStatus();
 }
 

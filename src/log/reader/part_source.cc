@@ -41,7 +41,7 @@ Task<Result<bool>> PartSource::Refill(OpContext context, Offset at, ReadBounds b
   std::vector<IndexRecordPtr> records = caches_.index.Kept(log_, at, bounds);
   if (records.empty()) {
     Task<Result<std::vector<IndexRecordPtr>>> scan =
-        caches_.index.Scan(std::move(context), log_, at, PageFor(at, bounds));
+        caches_.index.Scan(std::move(context), log_, at, PageFor(at, bounds), sample_);
     LS_CO_ASSIGN(records, co_await scan);
   }
   records_.assign(records.begin(), records.end());

@@ -220,5 +220,95 @@ TEST_F(LongPollTest, ATailInTheWritingProcessNeedsNoGet) {
   EXPECT_EQ(world_.objects.gets.size(), 0u);
 }
 
+/// Reads of one shard hang or fail.
+class OneBadShard final : public ForwardingMetadataStore {
+ public:
+  OneBadShard(MetadataStore& store, Runtime& runtime) : ForwardingMetadataStore(store), runtime_(runtime) {}
+  Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
+    const bool hit = std::ranges::any_of(requests, [this](const auto& one) { return ShardIdOf(one.partition) == bad; });
+    if (!hit) co_return co_await inner().Read(std::move(context), std::move(requests));
+    if (hangs) (void)co_await SleepFor(runtime_, std::move(context), seconds(30));
+    co_return Unavailable("the shard has no leader");
+  }
+  Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) override {
+    scanned_to.push_back(IndexKey::Decode(range.to)->end.value());
+    return inner().Scan(std::move(context), std::move(range), std::move(cursor), limit);
+  }
+
+  std::optional<ShardId> bad;
+  bool hangs = true;
+  std::vector<std::int64_t> scanned_to;
+
+ private:
+  Runtime& runtime_;
+};
+
+class ShardFailureTest : public testing::Test {
+ protected:
+  ShardFailureTest() {
+    while (ShardOf(targets_[1].log) == ShardOf(targets_[0].log)) targets_[1].log = LogId(targets_[1].log.value() + 1);
+    world_.Append(targets_[0].log, "a", {{1, "a"}});
+    world_.Append(targets_[1].log, "b", {{1, "b"}});
+    reader_.Start();
+  }
+  ~ShardFailureTest() override { world_.sim.RunUntilDone(Stop()); }
+  Task<bool> Stop() {
+    co_await reader_.Stop();
+    co_return true;
+  }
+  ShardId ShardOf(LogId log) const { return meta_.ShardIdOf(Partition::OfLog(log)); }
+  Strings Read() { return Texts(world_.sim.Run(reader_.ReadMany(OpContext(), targets_, 1000))); }
+
+  ReaderWorld world_{1, ReaderOptions(), 4};
+  OneBadShard meta_{world_.meta, world_.sim.runtime()};
+  LogReader reader_{world_.sim.runtime(), meta_, world_.objects, world_.compacted, world_.homes, ReaderOptions()};
+  std::vector<ReadTarget> targets_ = Targets(2);
+};
+
+TEST_F(ShardFailureTest, AFailedShardFailsOnlyItsOwnLogs) {
+  meta_.bad = ShardOf(targets_[1].log);
+  meta_.hangs = false;
+  EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "unavailable"}));
+}
+
+TEST_F(ShardFailureTest, ASilentShardDelaysOtherLogsOnlyOnce) {
+  EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "0:b ->1 [0,1)"}));
+  meta_.bad = ShardOf(targets_[1].log);
+  const MonotonicTime start = world_.sim.Now();
+  for (int i = 0; i < 10; ++i) EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "->0 [0,1)"}));
+  EXPECT_LT(world_.sim.Now() - start, milliseconds(600));
+  // The last known end must not pass for the present one.
+  targets_[1].from = Offset(1);
+  EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "unavailable"}));
+  meta_.bad.reset();
+  ASSERT_TRUE(world_.sim.RunFor(seconds(11)).ok());
+  EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "->1 [0,1)"}));
+}
+
+TEST_F(ShardFailureTest, ALongPollSeesOtherLogsWhileAShardIsSilent) {
+  for (ReadTarget& target : targets_) target.from = Offset(1);
+  const auto poll = [this] {
+    return Texts(world_.sim.Run(reader_.ReadManyOrAwait(OpContext(), targets_, 1000, world_.sim.Now() + seconds(3))));
+  };
+  EXPECT_EQ(poll(), Strings(2, "->1 [0,1)"));
+  meta_.bad = ShardOf(targets_[1].log);
+  EXPECT_EQ(poll(), Strings(2, "->1 [0,1)"));
+  world_.Append(targets_[0].log, "c", {{1, "c"}});
+  const MonotonicTime start = world_.sim.Now();
+  EXPECT_EQ(poll(), (Strings{"1:c ->2 [0,2)", "->1 [0,1)"}));
+  EXPECT_LT(world_.sim.Now() - start, milliseconds(100));
+}
+
+TEST_F(ShardFailureTest, IndexScansAreBoundedByKey) {
+  for (int i = 1; i < 300; ++i) world_.Append(LogId(0), std::to_string(i), {{i == 40 ? 5000 : 1, "x"}});
+  ReadBounds bounds;
+  bounds.max_records = 4;
+  EXPECT_EQ(world_.sim.Run(reader_.Read(OpContext(), LogId(0), Offset(1), bounds))->next, Offset(5));
+  ASSERT_EQ(meta_.scanned_to.size(), 1u);
+  EXPECT_LT(meta_.scanned_to[0], 40);
+  // A record that ends beyond the bound is still found.
+  EXPECT_EQ(world_.sim.Run(reader_.Read(OpContext(), LogId(0), Offset(1), ReadBounds()))->entries.size(), 299u);
+}
+
 }  // namespace
 }  // namespace lakestream::read_many_test

@@ -83,7 +83,7 @@ Task<TimeSeek::Found> TimeSeek::WalkFrom(OpContext context, FoundRecord* reached
       if (hit) co_return hit;
       reached->wanted = record->span.end;
     }
-    Task<Result<std::vector<IndexRecordPtr>>> scan = index_.Scan(context, log_, reached->wanted, page);
+    Task<Result<std::vector<IndexRecordPtr>>> scan = index_.Scan(context, log_, reached->wanted, page, reached->record);
     LS_CO_ASSIGN(records, co_await scan);
   }
   co_return std::optional<Offset>();

@@ -15,6 +15,7 @@
 #include "log/retention/reclaimable.h"
 #include "log/retention/retention_walk.h"
 #include "log/trim/hard_trim.h"
+#include "log/trim/log_start.h"
 #include "log/trim/soft_trim.h"
 #include "runtime/when_all.h"
 
@@ -117,6 +118,7 @@ struct Retainer::Impl {
   Task<Result<RetentionLook>> Look(OpContext context, RetainedLog log, std::int64_t now_ms);
   Task<Result<RetentionLook>> LookByTheStore(OpContext context, RetainedLog log, RetentionLook look,
                                              std::int64_t* now_ms);
+  Task<Result<RetentionLook>> FollowLogStart(OpContext context, RetainedLog log, RetentionLook look, std::int64_t now_ms);
   Task<Status> Trim(OpContext context, const RetentionLook& look, RetentionOutcome* outcome);
   Task<Status> Reclaim(OpContext context, const RetentionLook& look, std::int64_t now_ms, RetentionOutcome* outcome);
 };
@@ -134,13 +136,24 @@ Task<Result<RetentionLook>> Retainer::Impl::Look(OpContext context, RetainedLog 
 /// while, let nothing go early. Only what is about to be trimmed needs to ask the store.
 Task<Result<RetentionLook>> Retainer::Impl::LookByTheStore(OpContext context, RetainedLog log, RetentionLook look,
                                                            std::int64_t* now_ms) {
-  if (!log.rules.ms || look.keep_from == look.marker) co_return look;
+  if (!log.rules.ms || (look.keep_from == look.marker && !look.log_start)) co_return look;
   LS_CO_ASSIGN(const LeaseUse lease, co_await parts.leases.Acquire(context, log.log));
   const std::int64_t store_ms = lease.StoreMillis(parts.runtime.Now());
   if (store_ms >= *now_ms) co_return look;
   *now_ms = store_ms;
   Task<Result<RetentionLook>> again = Look(std::move(context), log, store_ms);
   co_return co_await again;
+}
+
+/// Moves the trim marker up to Kafka's log start offset, as far as later appends now allow.
+Task<Result<RetentionLook>> Retainer::Impl::FollowLogStart(OpContext context, RetainedLog log, RetentionLook look,
+                                                           std::int64_t now_ms) {
+  const Offset start = std::min(look.stored_log_start, look.last_start.value_or(Offset(0)));
+  if (options.dry_run || look.fenced || start <= look.marker) co_return look;
+  const Result<SoftTrimOutcome> trimmed =
+      co_await SoftTrim(parts.runtime, parts.meta, parts.leases, context, log.log, start - 1);
+  LS_CO_TRY(trimmed.status());
+  co_return co_await Look(std::move(context), log, now_ms);
 }
 
 Task<Status> Retainer::Impl::Trim(OpContext context, const RetentionLook& look, RetentionOutcome* outcome) {
@@ -193,6 +206,7 @@ Task<Status> Retainer::Impl::One(OpContext context, RetainedLog log, RetentionOu
   std::int64_t now_ms = ToMillis(parts.runtime.clock.Wall());
   Task<Result<RetentionLook>> first = Look(context, log, now_ms);
   LS_CO_ASSIGN(RetentionLook look, co_await first);
+  LS_CO_ASSIGN(look, co_await FollowLogStart(context, log, look, now_ms));
   if (look.fenced) co_return Fenced("the log is being deleted");
   outcome->before = outcome->after = look.marker;
   if (options.dry_run) {
@@ -206,12 +220,17 @@ Task<Status> Retainer::Impl::One(OpContext context, RetainedLog log, RetentionOu
     if (look.fenced) co_return Fenced("the log is being deleted");
   }
   outcome->capped = look.capped;
+  outcome->expires_ms = look.expires_ms;
   outcome->obstacle = TrimObstacle(look, log.rules);
   outcome->kept_records = look.kept_records;
   outcome->kept_bytes = look.kept_bytes;
   if (!options.dry_run) {
     Task<Status> trim = Trim(context, look, outcome);
     LS_CO_TRY(co_await trim);
+    if (look.log_start) {
+      const Result<Offset> raised = co_await RaiseLogStart(parts.runtime, parts.meta, context, log.log, *look.log_start);
+      LS_CO_TRY(raised.status());
+    }
   }
   Task<Status> reclaim = Reclaim(std::move(context), look, now_ms, outcome);
   LS_CO_TRY(co_await reclaim);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "format/gateway_keys.h"
 #include "log/holds/holds.h"
 #include "log/retention/testing/retainer_world.h"
 #include "runtime/gate.h"
@@ -88,6 +89,27 @@ TEST_F(RetainerTest, ByTime) {
   EXPECT_EQ(outcome.after, Offset(6));
   EXPECT_EQ(outcome.reason, RetentionReason::kTime);
   EXPECT_EQ(world_.Index(kLog), "R9 R12 R15 R18");
+}
+
+TEST_F(RetainerTest, KafkasLogStartEntersAndPassesTheLastRecord) {
+  const auto topic = [](RetentionRules rules) {
+    rules.kafka_topic = true;
+    return rules;
+  };
+  Fill();
+  world_.Compact(kLog, 0, 18, {5, 8});
+  const RetentionOutcome outcome = Retain(topic(Age(13min + 30s)));
+  EXPECT_EQ(outcome.after, Offset(0)) << outcome.status.ToString();
+  EXPECT_EQ(world_.Value(kLog, LogStartKey(kLog)), "9");
+  EXPECT_TRUE(outcome.expires_ms.has_value());
+  Retain(topic(Records(4)));
+  EXPECT_EQ(world_.Value(kLog, LogStartKey(kLog)), "14");
+  Retain(topic(Age(1min)));
+  EXPECT_EQ(world_.Value(kLog, LogStartKey(kLog)), "18");
+  // Without any rule, the trim marker follows once an append allows it.
+  world_.Append(kLog, "later", {{1, "x"}});
+  EXPECT_EQ(Retain(topic(RetentionRules())).after, Offset(18));
+  EXPECT_EQ(world_.Index(kLog), "R19");
 }
 
 TEST_F(RetainerTest, WithinCompactedRecordsToTheEntry) {

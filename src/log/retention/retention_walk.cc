@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "base/try.h"
+#include "format/gateway_keys.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/trim/log_start.h"
 
 namespace lakestream {
 
@@ -65,7 +67,11 @@ Task<Status> RetentionWalk::ReadState(OpContext context) {
   requests.push_back(ReadRequest{partition, TrimMarkerKey(log_), KeyComparison::kEqual});
   requests.push_back(ReadRequest{partition, LastIndexKey(log_), KeyComparison::kFloor});
   requests.push_back(ReadRequest{partition, WriteFenceKey(log_), KeyComparison::kEqual});
+  if (rules_.kafka_topic) requests.push_back(ReadRequest{partition, LogStartKey(log_), KeyComparison::kEqual});
   LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
+  if (rules_.kafka_topic) {
+    LS_CO_ASSIGN(look_.stored_log_start, DecodeLogStart(answers[3]));
+  }
   look_.fenced = answers[2].has_value();
   if (answers[0]) {
     LS_CO_ASSIGN(look_.marker, DecodeTrimMarker(answers[0]->value.text(), answers[0]->key));
@@ -84,8 +90,9 @@ Task<Status> RetentionWalk::ReadState(OpContext context) {
 Task<Status> RetentionWalk::Walk(OpContext context, model::RetentionCut& cut) {
   Offset at = look_.marker;
   bool first = true;
+  IndexRecordPtr sample = last_;
   for (int limit = kFirstPage; at < look_.end; limit = std::min(limit * 8, kMostPage)) {
-    Task<Result<std::vector<IndexRecordPtr>>> scan = index_.Scan(context, log_, at, limit);
+    Task<Result<std::vector<IndexRecordPtr>>> scan = index_.Scan(context, log_, at, limit, sample);
     LS_CO_ASSIGN(const std::vector<IndexRecordPtr> records, co_await scan);
     // Somebody may have trimmed since the marker was read.
     if (records.empty()) co_return NotFound("the log's index has a gap");
@@ -100,15 +107,30 @@ Task<Status> RetentionWalk::Walk(OpContext context, model::RetentionCut& cut) {
       if (record->span.start >= *look_.last_start) {
         model::RetentionCut last = cut;
         look_.capped = last.TakeRecord(record->span, record->created_ms);
-        co_return OkStatus();
+        if (!rules_.kafka_topic || !rules_.any()) co_return OkStatus();
+        co_return co_await WalkLastRecord(std::move(context), record);
       }
       Task<Result<bool>> take = TakeRecord(context, record, cut);
       LS_CO_ASSIGN(const bool goes, co_await take);
       if (!goes) co_return OkStatus();
       at = record->span.end;
+      sample = record;
     }
   }
   co_return OkStatus();
+}
+
+Task<Status> RetentionWalk::WalkLastRecord(OpContext context, IndexRecordPtr record) {
+  const Offset from = std::max({record->span.start, look_.marker, look_.stored_log_start});
+  // An append or a compaction since ReadState leaves this to the next pass.
+  if (from >= look_.end || record->span.end != look_.end) co_return OkStatus();
+  model::RetentionCut cut(rules_, from, look_.end, last_->span.cumulative_size, now_ms_);
+  const std::int64_t size_at_marker = size_at_marker_;
+  const Result<bool> taken = co_await TakeRecord(std::move(context), std::move(record), cut);
+  size_at_marker_ = size_at_marker;
+  if (cut.keep_from() > from) look_.log_start = cut.keep_from();
+  look_.expires_ms = cut.expires_ms();
+  co_return taken.status();
 }
 
 Task<Result<bool>> RetentionWalk::TakeRecord(OpContext context, IndexRecordPtr record, model::RetentionCut& cut) {
@@ -161,6 +183,7 @@ bool RetentionWalk::TakeEntry(const LogEntryHeader& entry, model::RetentionCut& 
 void RetentionWalk::Count(const model::RetentionCut& cut) {
   look_.keep_from = cut.keep_from();
   look_.reason = cut.reason();
+  if (!look_.expires_ms) look_.expires_ms = cut.expires_ms();
   const Offset kept = std::max(first_, look_.keep_from);
   const std::int64_t size_at_cut = cut.size_before().value_or(size_at_marker_);
   look_.records = kept - first_;

@@ -30,6 +30,10 @@ struct RetentionLook {
   std::int64_t kept_bytes = 0;  ///< the same about the record that `keep_from` lies in
   /// Not ok: damage, or something missing, at `keep_from`. What is behind it stays, though perhaps it should go.
   Status flaw;
+  std::optional<std::int64_t> expires_ms;  ///< when time alone next moves `keep_from` or `log_start`
+  // Only for Kafka topics (log/trim/log_start.h).
+  Offset stored_log_start;
+  std::optional<Offset> log_start;  ///< what it should be raised to, because entries of the last record have expired
 };
 
 /// Looks at one log. Memory: a page of index records and one companion. For one call; all but the rules outlive it.
@@ -50,6 +54,8 @@ class RetentionWalk {
   Task<Status> ReadState(OpContext context);
   /// The records from the marker on, until the cut. Errors: what is a flaw too.
   Task<Status> Walk(OpContext context, model::RetentionCut& cut);
+  /// Finds Kafka's log start offset within the last record, which the trim marker cannot enter.
+  Task<Status> WalkLastRecord(OpContext context, IndexRecordPtr record);
   /// Whether the record goes as a whole; the cut is within it otherwise.
   Task<Result<bool>> TakeRecord(OpContext context, IndexRecordPtr record, model::RetentionCut& cut);
   Task<Result<bool>> TakeRawEntries(OpContext context, IndexRecordPtr record, model::RetentionCut& cut);
