@@ -12,12 +12,31 @@ std::int64_t AdmissionQueue::CostOf(const Section& section) const {
 
 bool AdmissionQueue::MustHold(const PendingAppend& append) const {
   const LogId log = append.request.log;
-  return queue_.IsBlocked(log) && (held_.contains(log) || queue_.blocked_cost() + CostOf(append) > budget_ / 4);
+  if (held_.contains(log)) return true;
+  if (queue_.IsBlocked(log) && queue_.blocked_cost() + CostOf(append) > budget_ / 4) return true;
+  // One append always passes: only a success shows that the shard is back.
+  return is_suspect_ && rationed_ > 0 && rationed_ + CostOf(append) > budget_ / 4 && is_suspect_(log);
 }
 
-bool AdmissionQueue::TryAdmit(const PendingAppend& append) {
-  if (!waiting_.empty() || CostOf(append) > budget_ - used_ || MustHold(append)) return false;
+void AdmissionQueue::Admit(PendingAppend& append) {
   Charge(CostOf(append));
+  append.rationed = is_suspect_ && is_suspect_(append.request.log);
+  if (append.rationed) rationed_ += CostOf(append);
+}
+
+void AdmissionQueue::SetSuspects(std::function<bool(LogId)> is_suspect) {
+  is_suspect_ = std::move(is_suspect);
+  recheck_held_ = true;
+}
+
+void AdmissionQueue::ReturnRation(const PendingAppend& append) {
+  rationed_ -= CostOf(append);
+  recheck_held_ = true;
+}
+
+bool AdmissionQueue::TryAdmit(PendingAppend& append) {
+  if (!waiting_.empty() || CostOf(append) > budget_ - used_ || MustHold(append)) return false;
+  Admit(append);
   return true;
 }
 
@@ -29,6 +48,9 @@ void AdmissionQueue::Defer(PendingAppendPtr append) {
 }
 
 PendingAppendPtr AdmissionQueue::AdmitNext() {
+  if (std::exchange(recheck_held_, false)) {
+    while (!held_.empty()) Resume(held_.begin()->first);
+  }
   while (!waiting_.empty()) {
     const PendingAppendPtr& first = waiting_.begin()->second;
     if (MustHold(*first)) {
@@ -39,7 +61,7 @@ PendingAppendPtr AdmissionQueue::AdmitNext() {
     if (CostOf(*first) > budget_ - used_) break;
     PendingAppendPtr append = first;
     Remove(*append);
-    Charge(CostOf(*append));
+    Admit(*append);
     return append;
   }
   return nullptr;

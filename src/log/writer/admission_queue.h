@@ -13,7 +13,8 @@ namespace lakestream {
 
 /// The writer's memory budget, and the backlog of appends that do not fit into it yet. Appends are admitted in call
 /// order, except that blocked logs together get only a quarter of the budget: their further appends are held aside, so
-/// that one unresolved index put does not stop the other logs. Guarded by the writer's mutex.
+/// that one unresolved index put does not stop the other logs. Logs on suspect shards share a ration of the same size,
+/// which also counts their appends in flight. Guarded by the writer's mutex.
 class AdmissionQueue {
  public:
   /// `queue` receives what is admitted, and outlives this.
@@ -26,13 +27,17 @@ class AdmissionQueue {
   void Release(std::int64_t cost) { used_ -= cost; }
 
   /// Charges a new append if nothing is ahead of it and it fits.
-  bool TryAdmit(const PendingAppend& append);
+  bool TryAdmit(PendingAppend& append);
   /// Adds it to the backlog.
   void Defer(PendingAppendPtr append);
   /// Charges and returns the next append of the backlog, or null if there is none that fits.
   PendingAppendPtr AdmitNext();
   /// The log is no longer blocked: its appends return to their places in the backlog.
   void Resume(LogId log);
+  /// Replaces the test for logs on suspect shards; null if there are none.
+  void SetSuspects(std::function<bool(LogId)> is_suspect);
+  /// The append has an outcome. Requires: append.rationed.
+  void ReturnRation(const PendingAppend& append);
 
   /// Requires: append.backlogged.
   void Remove(PendingAppend& append);
@@ -50,11 +55,15 @@ class AdmissionQueue {
   using ByTurn = std::map<std::uint64_t, PendingAppendPtr>;
 
   bool MustHold(const PendingAppend& append) const;
+  void Admit(PendingAppend& append);
 
   const std::int64_t budget_;
   const AppendQueue& queue_;
   std::int64_t used_ = 0;
   std::int64_t backlog_ = 0;
+  std::function<bool(LogId)> is_suspect_;
+  std::int64_t rationed_ = 0;
+  bool recheck_held_ = false;
   ByTurn waiting_;
   std::map<LogId, ByTurn> held_;
 };

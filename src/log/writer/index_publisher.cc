@@ -130,6 +130,7 @@ void LogWriter::Parts::AcknowledgeLocked(const SectionPtr& section, const Commit
   header.timestamp_ms = record.created_ms;
   header.cumulative_size = record.cumulative_size - section->bytes;
   ++stats.index_puts;
+  ShardServedLocked(section->shard);
   stats.entries += static_cast<std::int64_t>(section->entries.size());
   stats.bytes += section->bytes;
   const MonotonicTime now = runtime.Now();
@@ -235,6 +236,7 @@ void LogWriter::Parts::IssueReadyLocked(const std::vector<LogId>& candidates) {
       ApplyLocked(section, SectionEvent::kIssue, OkStatus());
       section->end_before = std::max(logs[log].known_end, section->lease.known_end().value_or(Offset()));
       if (!section->first_issued_at) section->first_issued_at = runtime.Now();
+      health.OnRequest(section->shard, runtime.Now());
       Batch& batch = batches[section->shard];
       batch.requests.push_back(IndexPutLocked(section));
       batch.sections.push_back(section);
@@ -369,6 +371,11 @@ Task<void> LogWriter::Parts::SettleUnknown(SectionPtr section) {
     }
     const Result<PutLookup> lookup = co_await LookUpPut(meta, attempt(), put, settled);
     if (!lookup.ok()) LogMessage(LogLevel::kWarning, "lookup of an in-doubt index put failed", lookup.status());
+    if (lookup.ok()) {
+      const std::lock_guard lock(mutex);
+      ShardServedLocked(section->shard);
+      AdmitLocked();
+    }
     const Outcome outcome = lookup.ok() ? lookup->outcome : Outcome::kOpen;
     if (outcome == Outcome::kCommitted) co_return co_await TakeCommitted(section, lookup->record);
     if (outcome == Outcome::kOpen) {

@@ -12,8 +12,6 @@
 namespace lakestream {
 namespace {
 
-/// A log whose index put has taken this long is kept out of further flushes.
-constexpr Duration kStallTime = std::chrono::milliseconds(500);
 /// How long after its deadline a put that the server has received may still be applied (docs/adr/0014).
 constexpr Duration kLatePutMargin = std::chrono::seconds(1);
 
@@ -86,6 +84,16 @@ void LogWriter::Parts::UpdateBlockedLocked(LogId log) {
   KickFlusherLocked();
 }
 
+void LogWriter::Parts::UpdateSuspectsLocked() {
+  // With one shard there are no other logs to protect.
+  if (health.suspects().empty() || meta.ShardPartitions().size() == 1) return admission.SetSuspects(nullptr);
+  admission.SetSuspects([this](LogId log) { return health.suspects().contains(meta.ShardIdOf(Partition::OfLog(log))); });
+}
+
+void LogWriter::Parts::ShardServedLocked(ShardId shard) {
+  if (health.OnSuccess(shard)) UpdateSuspectsLocked();
+}
+
 void LogWriter::Parts::AdmitLocked() {
   while (PendingAppendPtr append = admission.AdmitNext()) EnqueueLocked(std::move(append));
   if (progress != nullptr) std::exchange(progress, nullptr)->Set();
@@ -117,6 +125,7 @@ void LogWriter::Parts::EnqueueLocked(PendingAppendPtr append) {
 }
 
 void LogWriter::Parts::EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer) {
+  if (append->rationed) admission.ReturnRation(*append);
   // The payload lives until its callback runs, so lagging callbacks must slow the callers down.
   if (!append->abandoned && append->callback != nullptr) append->unreleased = admission.CostOf(*append);
   if (append->abandoned || append->callback == nullptr) admission.Release(admission.CostOf(*append));
@@ -161,6 +170,9 @@ void LogWriter::Parts::StartFlushLocked(const model::FlushDecision& decision) {
       head.stalled = true;
       UpdateBlockedLocked(section->log);
     }
+  }
+  for (const auto& [shard, count] : puts) {
+    if (health.Check(shard, times.started)) UpdateSuspectsLocked();
   }
   pacer.StartFlush(decision, sections.size(), busiest, times.started);
   if (admission.backlog() > 0) AdmitLocked();

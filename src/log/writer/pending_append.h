@@ -34,6 +34,7 @@ class PendingAppend {
   /// Its caller has been told that nothing is known, and waits no more; what becomes of it concerns nobody.
   bool abandoned = false;
   bool backlogged = false;  ///< in the AdmissionQueue; under the writer's mutex
+  bool rationed = false;    ///< admitted while its shard was suspect; under the writer's mutex
   MonotonicTime queued_at{};
   /// Only for Submit: called by Wake instead of resuming a coroutine.
   std::shared_ptr<AppendCallback> callback;

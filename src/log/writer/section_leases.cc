@@ -84,8 +84,12 @@ Task<Status> LogWriter::Parts::LeaseSections(std::vector<SectionPtr> sections) {
       if (!sections[i]->ended && !taken[i].ok()) ApplyLocked(sections[i], model::SectionEvent::kObjectFailed, taken[i]);
     }
   }
-  co_await LearnLogEnds(std::move(sections));
-  co_return std::ranges::all_of(taken, IsShardFailure) ? taken.front() : OkStatus();
+  co_await LearnLogEnds(sections);
+  if (std::ranges::all_of(taken, IsShardFailure)) co_return taken.front();
+  const std::lock_guard lock(mutex);
+  ShardServedLocked(sections.front()->shard);
+  AdmitLocked();
+  co_return OkStatus();
 }
 
 Task<void> LogWriter::Parts::LeaseShard(std::shared_ptr<LeaseGroup> group, FlushTimes times) {
@@ -134,6 +138,7 @@ Task<void> LogWriter::Parts::WriteFlush(std::vector<SectionPtr> sections, FlushT
     }
     for (auto& [shard, of_shard] : unleased) {
       groups.push_back(std::make_shared<LeaseGroup>(runtime.executor, std::move(of_shard)));
+      health.OnRequest(shard, runtime.Now());
       if (!slow_shards.contains(shard)) awaited.push_back(groups.back());
       gate.Spawn(LeaseShard(groups.back(), times));
     }

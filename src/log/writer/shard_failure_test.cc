@@ -76,6 +76,25 @@ TEST_F(ShardFailureTest, AHungIndexPutNeitherDelaysOtherShardsNorTakesTheirMemor
   }
 }
 
+TEST_F(ShardFailureTest, ManyQuietLogsOnAFailedShardDoNotTakeAllMemory) {
+  WriterOptions options;
+  options.max_queued_bytes = 100'000;
+  Open(options);
+  std::vector<SubmittedPtr> hung;
+  for (std::int64_t log = 1; hung.size() < 100; ++log) {
+    if (meta_.ShardIdOf(PartitionOf(log)) != meta_.ShardIdOf(PartitionOf(1))) continue;
+    if (hung.size() < 20) {
+      meta_faults_.OnNext(MetadataOp::kCreateEphemeral, WriteLeaseKey(LogId(log), ""), MetadataFault::Delay(9s));
+    }
+    hung.push_back(Submit(log, Bytes(2000)));
+    RunFor(80ms);
+  }
+  EXPECT_LT(writer_->stats().queued_bytes, options.max_queued_bytes / 2);
+  EXPECT_FALSE(Submit(LogOnAnotherShard(), Bytes(2000))->ticket.backlogged);
+  RunFor(30s);
+  for (const SubmittedPtr& append : hung) EXPECT_EQ(append->code(), StatusCode::kOk);
+}
+
 TEST_F(ShardFailureTest, ALostPutIsSentAgainSoonAfterABarrierSucceeds) {
   Open(WriterOptions());
   meta_faults_.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::ApplyLate(20s));

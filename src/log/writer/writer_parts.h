@@ -15,6 +15,7 @@
 #include "log/writer/in_doubt_put.h"
 #include "log/writer/log_writer.h"
 #include "log/writer/section.h"
+#include "log/writer/shard_health.h"
 #include "log/writer/wal_uploader.h"
 #include "runtime/gate.h"
 
@@ -58,6 +59,7 @@ struct LogWriter::Parts {
   AdmissionQueue admission;
   FlushPacer pacer;
   std::map<LogId, LogState> logs;
+  ShardHealth health;
   std::multiset<ShardId> slow_shards;  ///< once for each late LeaseGroup
   /// Logs with an index put that was given up and that Settle has not proved since, with the turn of the latest one.
   std::map<LogId, std::uint64_t> in_doubt_logs;
@@ -98,6 +100,9 @@ struct LogWriter::Parts {
   void KickFlusherLocked();
   /// Keeps the log out of flushes while it is parked or has a stalled section. AdmitLocked must follow.
   void UpdateBlockedLocked(LogId log);
+  /// AdmitLocked must follow each of these two.
+  void UpdateSuspectsLocked();
+  void ShardServedLocked(ShardId shard);
   /// Gives its memory back, unless it waits for a callback; AdmitLocked must follow.
   void EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer);
   void AnswerLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer);
