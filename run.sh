@@ -4,7 +4,9 @@
 #   ./run.sh                          with 5,000 rows of flight data
 #   ./run.sh FILE                     with a file of yours; each line becomes one record
 #   ./run.sh --s3                     on a temporary MinIO server on loopback
+#   ./run.sh --cluster                on three Oxia replicas and MinIO on loopback, after killing the leader under load
 #   ./run.sh --deployment FILE.toml   on your own deployment, for example in a bucket (docs/s3.md)
+#   ./run.sh serve [ARGS]             only builds the command, then runs "lakestream serve ARGS": the Kafka gateway
 # By default streams are kept in ./data of the project; every run makes new ones, so runs never disturb each other.
 # Environment: LAKESTREAM_DATA=DIR        another folder for the deployment
 #              LAKESTREAM_SKIP_BUILD=1    use the command as it is; LAKESTREAM_BINARY=PATH names another one
@@ -20,11 +22,17 @@ fail() { printf 'run.sh: %s\n' "$*" >&2; exit 1; }
 # --- arguments --------------------------------------------------------------------------------------------------------
 
 usage='usage: ./run.sh [FILE]'
-on_minio='' config='' files=()
+on_minio='' on_cluster='' serve='' config='' files=() serve_arguments=()
+if [ "${1:-}" = serve ]; then
+  serve=1
+  serve_arguments=("${@:2}")
+  set --
+fi
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) sed -n '2,/^set /{ /^set /d; s/^# \{0,1\}//p }' "$0"; exit 0 ;;
     --s3) on_minio=1 ;;
+    --cluster) on_cluster=1 ;;
     --deployment=*) set -- --deployment "${1#*=}" "${@:2}"; continue ;;
     --deployment)
       [[ ${2:-} == *.[Tt][Oo][Mm][Ll] ]] || fail '--deployment needs a configuration file whose name ends in .toml'
@@ -42,6 +50,7 @@ done
 set -- "${files[@]}"
 [ $# -le 1 ] || fail "more than one argument; $usage"
 [ -z "$on_minio" ] || [ -z "$config" ] || fail '--s3 and --deployment exclude each other'
+[ -z "$on_cluster" ] || [ -z "$on_minio$config" ] || fail '--cluster excludes --s3 and --deployment'
 if [ $# -eq 1 ]; then
   file=$1
   prefix=own
@@ -58,12 +67,19 @@ file=$(realpath -- "$file")
 # --- MinIO ------------------------------------------------------------------------------------------------------------
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/lakestream
-if [ -n "$on_minio" ] && [ ! -x "${LAKESTREAM_MINIO:-$cache/minio/bin/minio}" ] && ! command -v minio >/dev/null; then
-  command -v micromamba >/dev/null || fail "--s3 needs MinIO. Put minio on the PATH, or install micromamba
+if [ -n "$on_minio$on_cluster" ] && [ ! -x "${LAKESTREAM_MINIO:-$cache/minio/bin/minio}" ] && ! command -v minio >/dev/null; then
+  command -v micromamba >/dev/null || fail "--${on_minio:+s3}${on_cluster:+cluster} needs MinIO. Put minio on the PATH, or install micromamba
 (https://mamba.readthedocs.io) and run this again, which then runs:
    micromamba create -y -p $cache/minio -c conda-forge minio-server"
   echo "Installing MinIO from conda-forge into $cache/minio"
   micromamba create -q -y -p "$cache/minio" -c conda-forge minio-server || fail 'MinIO could not be installed'
+fi
+
+if [ -n "$on_cluster" ]; then
+  [ -x "$cache/oxia/bin/oxia" ] || echo 'Oxia is built from source once, which takes a few minutes'
+  [ -n "${LAKESTREAM_SKIP_BUILD:-}" ] || "$root/tools/setup.sh" cluster
+  [ -x "${LAKESTREAM_OXIA:-$cache/oxia/bin/oxia}" ] ||
+    fail '--cluster needs Oxia. Install Go 1.26 or micromamba (https://mamba.readthedocs.io), and run this again.'
 fi
 
 # --- packages and build -----------------------------------------------------------------------------------------------
@@ -78,9 +94,21 @@ if [ -z "${LAKESTREAM_SKIP_BUILD:-}" ]; then
   said=$(cmake --preset release "${options[@]}" 2>&1) || fail "cmake failed:
 $said"
   echo 'Building build/release/bin/lakestream'
-  NINJA_STATUS='[%f/%t, %e s] ' cmake --build build/release -j2 --target bin/lakestream bin/lakestream-bench
+  targets=(bin/lakestream)
+  [ -n "$serve" ] || targets+=(bin/lakestream-bench)
+  NINJA_STATUS='[%f/%t, %e s] ' cmake --build build/release -j2 --target "${targets[@]}"
+  cd "$OLDPWD"
 fi
 [ -x "$binary" ] || fail "the command is not built: $binary"
+
+[ -z "$serve" ] || exec "$binary" serve "${serve_arguments[@]}"
+
+# The launcher runs this script again with --deployment, and stops the servers afterwards.
+if [ -n "$on_cluster" ]; then
+  again=("$root/run.sh")
+  [ "$prefix" = flights ] || again+=("$file")
+  LAKESTREAM_SKIP_BUILD=1 exec python3 -B "$root/tools/cluster_demo.py" "$binary" "$file" "${again[@]}"
+fi
 
 # This script runs again under a launcher, which starts the server, sets the AWS variables and stops the server afterwards.
 if [ -n "$on_minio" ] && [ -z "${LAKESTREAM_RUN_ON_MINIO:-}" ]; then
@@ -283,6 +311,10 @@ echo '5. Compact: what was appended becomes Parquet, and reads as before'
 for p in 0 1 2; do start "raw$p" "$binary" read "$stream" --partition "$p" "${where[@]}"; done
 finish 'reading before the compaction'
 records_before=$(index_records)
+if [ -n "${LAKESTREAM_CLUSTER_SETTLE_SECONDS:-}" ]; then
+  echo "   waiting $LAKESTREAM_CLUSTER_SETTLE_SECONDS s, because on Oxia records younger than settle_time are not compacted"
+  sleep "$LAKESTREAM_CLUSTER_SETTLE_SECONDS"
+fi
 began=$(now_us)
 start compact "$binary" compact --stream "$stream" --now "${where[@]}"
 finish compacting
@@ -357,6 +389,7 @@ if [ -n "$on_minio" ]; then
   echo 'The server and its data are removed now. To use a bucket of your own, see docs/s3.md.'
   exit 0
 fi
+[ -z "${LAKESTREAM_CLUSTER_SETTLE_SECONDS:-}" ] || exit 0
 shown=$(realpath --relative-to="$PWD" -- "$binary")
 cat <<END
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the Debian 12 packages, wheels, jars and test servers that are missing, and nothing else.
-#   tools/setup.sh [--check] SET...     sets: run, test, deep, long, data (each includes the ones it needs)
+#   tools/setup.sh [--check] SET...     sets: run, cluster, test, deep, long, data (each includes the ones it needs)
 # With everything in place it neither calls apt nor needs the network. --check only names what is missing.
 # Each wheel has a virtual environment of its own, ~/.cache/lakestream/NAME-VERSION (or below $XDG_CACHE_HOME), and jars a
 # folder there. Servers need micromamba or Go; where that is missing, their tests are skipped.
@@ -81,8 +81,8 @@ test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
 
 # set  program    installer   package; the program becomes ~/.cache/lakestream/PROGRAM/bin/PROGRAM
 servers='
-test   minio      micromamba  minio-server=2025.01.20.14.49.07
-test   oxia       go-build    tests/servers/oxia
+cluster minio     micromamba  minio-server=2025.01.20.14.49.07
+cluster oxia      go-build    tests/servers/oxia
 long   versitygw  go          github.com/versity/versitygw/cmd/versitygw@v1.8.0
 '
 
@@ -95,14 +95,15 @@ for arg in "$@"; do
   case $arg in
     --check) check_only=1 ;;
     run) sets+=' run ' ;;
-    test) sets+=' run test ' ;;
-    deep | ci) sets+=' run test deep ' ;;
-    long) sets+=' run test long ' ;;
+    cluster) sets+=' run cluster ' ;;
+    test) sets+=' run cluster test ' ;;
+    deep | ci) sets+=' run cluster test deep ' ;;
+    long) sets+=' run cluster test long ' ;;
     data) sets+=' data ' ;;
-    *) fail "unknown argument \"$arg\"; expected --check, run, test, deep, long or data" ;;
+    *) fail "unknown argument \"$arg\"; expected --check, run, cluster, test, deep, long or data" ;;
   esac
 done
-[ -n "$sets" ] || fail 'name at least one set: run, test, deep, long or data'
+[ -n "$sets" ] || fail 'name at least one set: run, cluster, test, deep, long or data'
 
 if ! command -v dpkg-query >/dev/null; then
   say 'this is not Debian; going on with the tools and libraries that are here'
