@@ -66,7 +66,9 @@ class Appender:
 
     def verify(self, command: list[str]) -> None:
         read = [*command, "read", STREAM, "--partition", str(self.partition)]
-        stored = subprocess.run(read, stdout=subprocess.PIPE, check=True, timeout=TIMEOUT_SECONDS).stdout.split(b"\n")[:-1]
+        stored = subprocess.run(read, stdout=subprocess.PIPE, check=True, timeout=TIMEOUT_SECONDS).stdout.split(b"\n")[
+            :-1
+        ]
         offsets = [(index, offset) for index, offset, _ in self.acknowledged]
         if stored != self.sent or sorted(offsets) != [(i, i) for i in range(len(self.sent))]:
             sys.exit(f"run.sh: partition {self.partition} differs from what was acknowledged")

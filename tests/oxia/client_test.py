@@ -1,4 +1,4 @@
-"""The Oxia client against failing, secured and misconfigured servers. usage: client_test.py OXIA_DRIVER [TEST...]"""
+"""The Oxia client against failing, secured and misconfigured servers. usage: client_test.py OXIA_DRIVER"""
 
 import base64
 import http.server
@@ -11,6 +11,7 @@ import tempfile
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "servers"))
@@ -146,7 +147,9 @@ class Security(Case):
 
     def test_client_certificate(self):
         with Oxia(tls=True, client_certificates=True) as server:
-            client = self.connect(server.url, ca_file=server.certificate, cert_file=server.certificate, key_file=server.key)
+            client = self.connect(
+                server.url, ca_file=server.certificate, cert_file=server.certificate, key_file=server.key
+            )
             self.assertEqual(client("put 1 k"), "ok")
             self.connect(server.url, "^(permission_denied|unavailable)", ca_file=server.certificate, connect_ms=500)
             self.connect(server.url, "^invalid_argument: .*key_file", cert_file=server.certificate)
@@ -241,7 +244,9 @@ class Faults(Case):
             self.assertRegex(client("put 1 queued 50"), "^deadline_exceeded")
             self.assertRegex(client("barrier 1 - 50"), "^deadline_exceeded")
             server.resume()
-            self.assertEqual([client("barrier 1"), client("get 1 sent"), client("get 1 queued")], ["ok", "ok v", "ok none"])
+            self.assertEqual(
+                [client("barrier 1"), client("get 1 sent"), client("get 1 queued")], ["ok", "ok v", "ok none"]
+            )
 
     def test_a_dead_server_gives_an_error_until_it_is_back(self):
         with Oxia() as server:
@@ -263,7 +268,9 @@ class Faults(Case):
             self.assertRegex(client("put 1 doubtful 200"), "^indeterminate")
             cluster.kill(old)
             self.eventually(client, "barrier 1", "ok")
-            self.assertEqual([client("get 1 doubtful"), client("alive"), client("get 1 /e")], ["ok none", "ok yes", "ok e"])
+            self.assertEqual(
+                [client("get 1 doubtful"), client("alive"), client("get 1 /e")], ["ok none", "ok yes", "ok e"]
+            )
             self.assertEqual([client("close"), client("get 1 /e")], ["ok", "ok none"])
 
     def test_a_leader_that_is_cut_off_serves_no_stale_read(self):
@@ -282,6 +289,15 @@ class Faults(Case):
 
 
 if __name__ == "__main__":
-    DRIVER = sys.argv.pop(1)
+    DRIVER = sys.argv[1]
     Oxia.require()
-    unittest.main()
+    cases = [case for suite in unittest.defaultTestLoader.loadTestsFromModule(sys.modules[__name__]) for case in suite]
+    # Most of the time is spent waiting for timeouts, and each case has its own servers.
+    with ThreadPoolExecutor(4) as pool:
+        problems = [
+            problem for result in pool.map(unittest.TestCase.run, cases) for problem in result.errors + result.failures
+        ]
+    for case, trace in problems:
+        print(f"FAILED: {case}\n{trace}")
+    print(f"{len(cases)} cases, {len(problems)} failures")
+    sys.exit(1 if problems or not cases else 0)

@@ -67,7 +67,9 @@ class FaultLoop(history_loop.Loop):
         lifetime = None
         while not self.done.wait(1):
             started = time.monotonic()
-            with subprocess.Popen(self.command("compact", "--now"), stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+            with subprocess.Popen(
+                self.command("compact", "--now"), stdout=subprocess.PIPE, stderr=subprocess.PIPE
+            ) as process:
                 try:
                     _, errors = process.communicate(timeout=lifetime or 15)
                 except subprocess.TimeoutExpired:

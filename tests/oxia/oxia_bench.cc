@@ -30,7 +30,8 @@ std::int64_t MedianMicros(Latencies latencies) {
 
 Task<Result<SequencedPutAnswer>> PutOne(MetadataStore& store, Partition partition, std::string prefix, Buffer value) {
   std::vector<SequencedPutRequest> requests;
-  requests.push_back(SequencedPutRequest{std::move(partition), std::move(prefix), 1, 100, value, WriteGuard(), nullptr});
+  requests.push_back(
+      SequencedPutRequest{std::move(partition), std::move(prefix), 1, 100, value, WriteGuard(), nullptr});
   std::vector<Result<SequencedPutAnswer>> answers = co_await store.SequencedPut(OpContext(), std::move(requests));
   co_return std::move(answers.front());
 }
@@ -96,7 +97,8 @@ Status MeasureAppends(Runtime& runtime, const std::string& config, LogId log, in
     LS_TRY(Timed(runtime, puts, PutObject(deployment->wal(), key, payload)).status());
     const std::int64_t raw = kFirstLog - 1;
     LS_TRY(Timed(runtime, index_puts,
-                 PutOne(deployment->metadata(), Partition::OfLog(LogId(raw)), fmt::format("{:020}", raw), payload.Slice(0, 100)))
+                 PutOne(deployment->metadata(), Partition::OfLog(LogId(raw)), fmt::format("{:020}", raw),
+                        payload.Slice(0, 100)))
                .status());
     LS_ASSIGN(const Buffer read, Timed(runtime, gets, deployment->wal().Get(OpContext(), key, ByteRange())));
     if (read != payload) return Corrupt("an object differs").With("key", key);

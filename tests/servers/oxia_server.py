@@ -154,6 +154,7 @@ class Oxia:
 
     def pause(self, node: int = 0) -> None:
         self._processes[node].send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self._processes[node].pid, os.WSTOPPED)
 
     def resume(self, node: int = 0) -> None:
         self._processes[node].send_signal(signal.SIGCONT)

@@ -5,6 +5,7 @@
 #include <grpc/grpc.h>
 #include <grpc/grpc_security.h>
 #include <grpc/support/log.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -41,6 +42,7 @@ struct GrpcLibrary {
 #define LS_DECLARE(name) decltype(&::name) name = nullptr;
   LS_GRPC_FUNCTIONS(LS_DECLARE)
 #undef LS_DECLARE
+  pid_t process = getpid();
 };
 
 Result<GrpcLibrary> LoadGrpc() {
@@ -263,6 +265,8 @@ class CoreTransport final : public GrpcTransport {
     LS_ASSIGN(key_, ReadPemFile(options_.key_file, "key_file"));
     LS_ASSIGN(authorization_, ReadAuthorization(options_));
     LS_TRY(LoadedGrpc().status());
+    // A child would share gRPC's epoll descriptor with its parent, and lack its threads.
+    if (Grpc().process != getpid()) return Unimplemented("Oxia cannot be opened after fork if the parent has used it");
     queue_ = Grpc().grpc_completion_queue_create_for_next(nullptr);
     thread_ = std::thread([this] { Poll(); });
     return OkStatus();

@@ -18,7 +18,7 @@ constexpr std::size_t kMinPipelinedWrites = 32;
 constexpr Duration kStallTime = std::chrono::seconds(1);
 // An admitted write must not wait in gRPC's buffers for longer. With TCP_USER_TIMEOUT, it arrives within 5 s or never.
 constexpr Duration kMaxSendTime = std::chrono::seconds(2);
-// Longer than the engine waits for an in-doubt write, so the expiry never settles one.
+// A running server is assumed to process what it has received within this time. It is twice the default settle_time.
 constexpr Duration kDoubtTime = std::chrono::minutes(2);
 constexpr Backoff kConnectBackoff{std::chrono::milliseconds(10), std::chrono::milliseconds(200)};
 
@@ -143,6 +143,7 @@ void ShardWriter::OnResponse(std::string_view message) {
     confirmed_leader_ = server_;
     failures_ = 0;
     std::erase_if(doubts_, [this](const auto& doubt) { return !doubt.first.empty() && doubt.first != server_; });
+    for (auto& [server, until] : doubts_) until = std::min(until, runtime_.Now() + kDoubtTime);
   }
   confirmed_at_ = batch.sent_at_boot;
   std::size_t next[4] = {};
@@ -170,7 +171,7 @@ void ShardWriter::DropStream(const Status& why, bool head_consumed) {
   bool lost_writes = false;
   for (const Batch& batch : std::exchange(in_flight_, {})) {
     const bool consumed = std::exchange(head_consumed, false);
-    if (batch.has_writes && !consumed) doubts_[server_] = now;
+    if (batch.has_writes && !consumed) doubts_[server_] = MonotonicTime::max();
     lost_writes = lost_writes || batch.has_writes;
     for (const Entry& entry : batch.entries) entry.group->Complete(entry.index, UnknownOutcome(last_error_));
   }
@@ -184,7 +185,7 @@ void ShardWriter::FailQueued(const Status& why) {
 
 void ShardWriter::Tick() {
   const MonotonicTime now = runtime_.Now();
-  std::erase_if(doubts_, [now](const auto& doubt) { return now - doubt.second > kDoubtTime; });
+  std::erase_if(doubts_, [now](const auto& doubt) { return now > doubt.second; });
   if (!active_) return;
   if (stream_) Supervise(now);
   if (!stream_) Connect();
@@ -213,7 +214,7 @@ void ShardWriter::Close(const Status& why) {
 
 void ShardWriter::InheritDoubts(const ShardWriter& parent) {
   // No change of this shard's leader settles them, hence the empty name.
-  if (parent.HasDoubts()) doubts_[""] = runtime_.Now();
+  if (parent.HasDoubts()) doubts_[""] = runtime_.Now() + kDoubtTime;
 }
 
 bool ShardWriter::IsDown() const {

@@ -114,7 +114,8 @@ class ShardWriter {
   MonotonicTime retry_at_;
   int failures_ = 0;
   Status last_error_;
-  /// By server: when a stream to it was lost with writes that it may not have processed yet.
+  /// The servers that may not have processed the writes of a lost stream yet, each with the time at which it is assumed
+  /// to have. That time is set only when the server commits again, since it may be paused until then.
   std::map<std::string, MonotonicTime> doubts_;
 };
 
