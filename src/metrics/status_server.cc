@@ -28,7 +28,6 @@ FamilyList::Labels ToPrometheusLabels(const SampleWriter::Labels& labels) {
 }
 
 Task<HttpReply> ReplyTo(Runtime& runtime, const StatusSources& sources, std::string path) {
-  co_await Yield(runtime);  // the HTTP threads have small stacks; this also shows that the executor is alive
   if (path == "/health") {
     const Status health = sources.health();
     if (health.ok()) co_return HttpReply{kHttpOk, "ok\n"};
@@ -41,6 +40,13 @@ Task<HttpReply> ReplyTo(Runtime& runtime, const StatusSources& sources, std::str
   SampleWriter writer(families);
   sources.more_metrics(writer);
   co_return HttpReply{kHttpOk, prometheus::TextSerializer().Serialize(families.Take())};
+}
+
+/// The HTTP threads have 100 KiB of stack, less than `reply` reserves on entry. The hop also shows that the executor is
+/// alive.
+Task<HttpReply> OnExecutor(Runtime& runtime, Task<HttpReply> reply) {
+  co_await Yield(runtime);
+  co_return co_await reply;
 }
 
 }  // namespace
@@ -61,8 +67,8 @@ struct StatusServer::Parts {
   static int Serve(mg_connection* connection) {
     const mg_request_info* request = mg_get_request_info(connection);
     const Parts& parts = *static_cast<const Parts*>(request->user_data);
-    const HttpReply reply =
-        Wait(ReplyTo(parts.runtime, parts.sources, request->local_uri == nullptr ? "" : request->local_uri));
+    const char* const path = request->local_uri == nullptr ? "" : request->local_uri;
+    const HttpReply reply = Wait(OnExecutor(parts.runtime, ReplyTo(parts.runtime, parts.sources, path)));
     mg_printf(connection,
               "HTTP/1.1 %d %s\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: %zu\r\n"
               "Connection: close\r\n\r\n",

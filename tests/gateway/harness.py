@@ -83,6 +83,7 @@ class Gateway:
             line = wait_until(ready, 60)
         except AssertionError:
             self.kill()
+            self.process = None
             raise
         self.addresses = dict(re.findall(r"listen=(\w+)://(\S+)", line[1]))
         self.node_id = int(line[2])

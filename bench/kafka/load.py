@@ -1,0 +1,147 @@
+"""Load for any Kafka broker, and what it costs the broker's process."""
+
+import base64
+import itertools
+import os
+import random
+import re
+import selectors
+import subprocess
+import sys
+import time
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[1:1] = [str(ROOT / "tests" / folder) for folder in ("gateway", "compat", "servers")]
+import apache_kafka  # noqa: E402
+import wire  # noqa: E402
+
+RECORD_BYTES = 1024
+DEFAULT_CLIENT = ""
+TUNED_CLIENT = "batch.size=262144 linger.ms=5 buffer.memory=134217728"
+_topic_numbers = itertools.count()
+
+
+@dataclass
+class Broker:
+    """`server` has `address` and `process`."""
+
+    name: str
+    server: Any
+    topic_configs: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def address(self) -> str:
+        return str(self.server.address)
+
+    def cpu_seconds(self) -> float:
+        fields = Path(f"/proc/{self.server.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def memory_mib(self, kind: str = "VmRSS") -> float:
+        status = Path(f"/proc/{self.server.process.pid}/status").read_text()
+        return number(rf"{kind}:\s*(\d+)", status) / 1024
+
+    def new_topic(self, partitions: int = 4) -> str:
+        name = f"load-{next(_topic_numbers)}"
+        configs = [{"name": key, "value": value} for key, value in self.topic_configs.items()]
+        topic = {"name": name, "num_partitions": partitions, "replication_factor": 1, "configs": configs}
+        with wire.Connection(self.address, timeout=300) as connection:
+            (created,) = connection.call("CreateTopics", 7, topics=[topic], timeout_ms=300_000).topics
+            if created.error_code:
+                raise RuntimeError(f"cannot create a topic: {created}")
+            ends = [{"name": name, "partitions": [{"partition_index": partitions - 1, "timestamp": -1}]}]
+            while connection.call("ListOffsets", 7, replica_id=-1, topics=ends).topics[0].partitions[0].error_code:
+                time.sleep(0.05)
+        return name
+
+    def delete_topic(self, name: str) -> None:
+        with wire.Connection(self.address, timeout=300) as connection:
+            connection.call("DeleteTopics", 5, topic_names=[name], timeout_ms=300_000)
+
+
+def number(pattern: str, text: str) -> float:
+    found = re.findall(pattern, text, re.MULTILINE)
+    if not found:
+        raise RuntimeError(f"no {pattern!r} in:\n{text}")
+    return float(found[-1])
+
+
+class Driver:
+    """One warm JVM that runs Kafka's load tools."""
+
+    def __init__(self, folder: Path) -> None:
+        # Random text. The file is larger than a row group, so that repeated lines do not flatter compaction.
+        self.payloads = folder / "payloads"
+        chance = random.Random(1)
+        lines = (base64.b64encode(chance.randbytes(RECORD_BYTES * 3 // 4)) for _ in range(16384))
+        self.payloads.write_bytes(b"\n".join(lines))
+        source = str(Path(__file__).with_name("Driver.java"))
+        command = apache_kafka.java_command(source, jvm=("-Xms1g", "-Xmx1g", "-XX:+UseParallelGC"), level="ERROR")
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def run(self, *commands: str) -> str:
+        assert self.process.stdin and self.process.stdout
+        print(" & ".join(command.strip() for command in commands), file=self.process.stdin, flush=True)
+        output = ""
+        for line in self.process.stdout:
+            if line == "done\n" and "Exception" not in output:
+                return output
+            if line in ("done\n", "failed\n"):
+                break
+            output += line
+        raise RuntimeError(f"{commands} failed:\n{output}")
+
+    def produce(self, broker: Broker, topic: str, records: int, client: str, rate: int = -1) -> str:
+        return (
+            f"ProducerPerformance --bootstrap-server {broker.address} --topic {topic} --num-records {records} "
+            f"--payload-file {self.payloads} --throughput {rate} --reporting-interval 3600000 "
+            f"--command-property acks=all enable.idempotence=true {client}"
+        )
+
+    def consume(self, broker: Broker, topic: str, records: int) -> str:
+        return (
+            f"ConsumerPerformance --bootstrap-server {broker.address} --topic {topic} --num-records {records} "
+            f"--timeout 60000 --group group-{next(_topic_numbers)} --hide-header"
+        )
+
+    def verify(self, broker: Broker, topic: str, records: int) -> None:
+        self.run(f"verify {broker.address} {topic} {records} {self.payloads}")
+
+
+def produced_mib_per_second(output: str) -> float:
+    return number(r"\(([\d.]+) MB/sec\)", output)
+
+
+def consumed_mib_per_second(output: str) -> float:
+    """The column fetch.MB.sec, which leaves out joining the group."""
+    return number(r"^\d{4}-(?:[^,]+, ){8}([\d.]+),", output)
+
+
+def poll_idly(broker: Broker, topic: str, consumers: int, seconds: float) -> int:
+    """Long-polls an empty topic like this many default consumers. Returns the number of polls."""
+    polls = 0
+    with selectors.DefaultSelector() as selector:
+        for i in range(consumers):
+            topics = [{"topic": topic, "partitions": [{"partition": i % 4, "partition_max_bytes": 1 << 20}]}]
+            body = wire.encode("FetchRequest", 12, {"max_wait_ms": 500, "min_bytes": 1, "topics": topics})
+            request = wire.frame(wire.request_header("Fetch", 12) + body)
+            connection = wire.Connection(broker.address)
+            connection.send_raw(request)
+            selector.register(connection.socket, selectors.EVENT_READ, (connection, request))
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            for key, _ in selector.select(0.1):
+                connection, request = key.data
+                connection.receive_frame()
+                connection.send_raw(request)
+                polls += 1
+        for key in list(selector.get_map().values()):
+            key.data[0].close()
+    return polls
