@@ -14,6 +14,7 @@ namespace {
 
 /// A marker that moves at every look is a marker that someone moves by hand.
 constexpr int kMaxLooks = 16;
+constexpr std::int64_t kTailAgeMs = 2000;
 constexpr std::size_t kMaxKeptRecords = 65'536;
 
 Result<Offset> MarkerOf(const ReadAnswer& answer) {
@@ -188,7 +189,9 @@ Task<Result<std::vector<MetadataRecord>>> LogIndex::ScanStored(OpContext context
     KeyRange range;
     range.partition = Partition::OfLog(log);
     range.from = IndexKeyCeilingOf(log, at);
-    range.to = IndexKeyCeilingOf(log, at + std::min(offsets, kMaxIndexKeyNumber - at.value()));
+    // Few records follow a recent one. Scanning them all saves a tail the second call.
+    const bool tail = sample->span.end <= at && ToMillis(runtime_.clock.Wall()) - sample->created_ms < kTailAgeMs;
+    range.to = tail ? LastIndexKey(log) : IndexKeyCeilingOf(log, at + std::min(offsets, kMaxIndexKeyNumber - at.value()));
     // A page may be empty although more follow.
     for (std::optional<std::string> cursor = ""; cursor && records.empty();) {
       LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, limit));
@@ -196,8 +199,8 @@ Task<Result<std::vector<MetadataRecord>>> LogIndex::ScanStored(OpContext context
       std::erase_if(records, [log](const MetadataRecord& stored) { return !IsIndexKeyOf(stored.key, log); });
       cursor = std::move(page.next);
     }
+    if (tail || !records.empty()) co_return records;
   }
-  if (!records.empty()) co_return records;
   // The next record may end beyond the range.
   LS_CO_ASSIGN(ReadAnswer next, co_await Probe(std::move(context), log, at));
   if (next) records.push_back(*std::move(next));

@@ -301,6 +301,7 @@ TEST_F(ShardFailureTest, ALongPollSeesOtherLogsWhileAShardIsSilent) {
 
 TEST_F(ShardFailureTest, IndexScansAreBoundedByKey) {
   for (int i = 1; i < 300; ++i) world_.Append(LogId(0), std::to_string(i), {{i == 40 ? 5000 : 1, "x"}});
+  ASSERT_TRUE(world_.sim.RunFor(seconds(5)).ok());
   ReadBounds bounds;
   bounds.max_records = 4;
   EXPECT_EQ(world_.sim.Run(reader_.Read(OpContext(), LogId(0), Offset(1), bounds))->next, Offset(5));
