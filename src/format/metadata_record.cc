@@ -12,7 +12,6 @@
 #include "format/legacy_format.h"
 #include "format/log_isolation.h"
 #include "format/log_records.h"
-#include "format/security_keys.h"
 #include "format/topic_record.h"
 
 namespace lakestream {
@@ -189,7 +188,6 @@ KnownKey ClassifyKey(std::string_view key) {
 }
 
 Description DescribeRecord(std::string_view key, ByteSpan bytes) {
-  if (key.starts_with(kUserKeyPrefix)) return DescribeBytes("value", "(redacted)");
   const std::string_view value = AsText(bytes);
   switch (ClassifyKey(key).kind) {
     case RecordKind::kIndexRecord:

@@ -6,4 +6,6 @@ lakestream_library(server_security
   DEPS base codec format kafka_protocol meta runtime server_core
   PRIVATE_DEPS OpenSSL::Crypto)
 
+lakestream_test(server_security SOURCES stored_security_test.cc DEPS server_security meta_memory runtime_sim)
+
 lakestream_fuzz(security DEPS server_security ALONE acl.cc network.cc scram.cc ALONE_DEPS base codec format OpenSSL::Crypto)

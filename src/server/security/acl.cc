@@ -2,7 +2,6 @@
 
 #include "base/try.h"
 #include "format/json.h"
-#include "format/security_keys.h"
 #include "server/security/network.h"
 
 namespace lakestream::server {

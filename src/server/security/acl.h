@@ -19,6 +19,8 @@ enum class Permission : std::int8_t { kAny = 1, kDeny = 2, kAllow = 3 };
 
 /// Matches every resource name (as a literal) and every host.
 inline constexpr std::string_view kAclWildcard = "*";
+/// The record that holds all ACLs (docs/format/gateway-security.md).
+inline constexpr std::string_view kAclKey = "/lakestream/gateway/acls";
 /// Limit on all ACLs together, as stored.
 inline constexpr std::size_t kMaxAclBytes = std::size_t{2} << 20;
 

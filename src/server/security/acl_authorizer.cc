@@ -4,7 +4,6 @@
 
 #include "base/logging.h"
 #include "base/try.h"
-#include "format/security_keys.h"
 #include "server/core/metric_sink.h"
 #include "server/core/request_context.h"
 #include "server/core/settings.h"

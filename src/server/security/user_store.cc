@@ -7,12 +7,12 @@
 #include "codec/utf8.h"
 #include "format/json.h"
 #include "format/key_bounds.h"
-#include "format/security_keys.h"
 #include "server/security/record_update.h"
 
 namespace lakestream::server {
 namespace {
 
+constexpr std::string_view kUserKeyPrefix = "/lakestream/gateway/users/";
 constexpr int kUserFormat = 1;
 constexpr std::size_t kMaxUserNameBytes = 1024;
 constexpr int kUsersPerPage = 1000;
