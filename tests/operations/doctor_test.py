@@ -75,7 +75,7 @@ class Doctor(ClusterTestCase):
         self.create()
         proxy = self.enterContext(S3Proxy(self.s3.endpoint))
         self.configure(self.oxia.url, wal=self.s3.url(f"{self.prefix}/wal", proxy.endpoint))
-        proxy.add_fault("replace", method="PUT", count=-1, status=200, body="")
+        proxy.add_fault("replace", method="PUT", count=-1, status=200, headers={"ETag": '"0"'})
         self.assertEqual(problems(self.doctor(1)), {"wal.conditional_write"})
 
     def test_a_wrong_clock_a_plain_text_token_and_no_notifications(self):

@@ -136,6 +136,15 @@ Task<Status> DeploymentStores::Load() {
       co_return Corrupt("the metadata file is empty; recover it from a backup with \"lakestream restore\"")
           .With("file", urls_.metadata.path + "/data.mdb");
     }
+    if (record_.deployment_id.empty() && urls_.metadata.kind == StoreUrl::Kind::kOxia &&
+        free.code() == StatusCode::kCorrupt) {
+      co_return PreconditionFailed(
+          "the roots hold objects, but this Oxia namespace has no index for them; check the metadata URL (Ursa's "
+          "oxiaStorageUrl), or choose empty roots for a new deployment")
+          .With("metadata", options_.metadata_url)
+          .With("wal", urls_.wal.Location())
+          .With("compacted", urls_.compacted.Location());
+    }
     const bool matters = options_.create || free.code() != StatusCode::kPreconditionFailed;
     if (record_.deployment_id.empty() && matters) LS_CO_TRY(free.With("metadata", options_.metadata_url));
   }

@@ -248,7 +248,8 @@ class Doctor {
     limits.timeout = timeout();
     limits.grace = stores_ ? std::chrono::milliseconds(stores_->record().grace_ms) : options_.times.grace;
     MetadataStore* const meta = stores_ ? &stores_->unrestricted_metadata() : oxia_.get();
-    if (meta != nullptr) co_await ProbeMetadata(runtime_, *meta, limits, metadata_);
+    MetadataStore* const observer = stores_ ? oxia_.get() : nullptr;
+    if (meta != nullptr) co_await ProbeMetadata(runtime_, *meta, observer, limits, metadata_);
     for (std::size_t i = 0; i < roots_.size(); ++i) {
       if (roots_[i]) co_await ProbeObjects(runtime_, *roots_[i], limits, root_lists_[i]);
     }

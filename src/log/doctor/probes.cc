@@ -122,8 +122,8 @@ class ObjectProbe {
 
 class MetadataProbe {
  public:
-  MetadataProbe(Runtime& runtime, MetadataStore& meta, ProbeLimits limits, Checklist& list)
-      : runtime_(runtime), meta_(meta), limits_(limits), list_(list) {}
+  MetadataProbe(Runtime& runtime, MetadataStore& meta, MetadataStore* observer, ProbeLimits limits, Checklist& list)
+      : runtime_(runtime), meta_(meta), observer_(observer), limits_(limits), list_(list) {}
 
   Task<void> Run() {
     const Status probed = co_await InSession();
@@ -137,7 +137,7 @@ class MetadataProbe {
     ReportClock(list_, offset_, limits_.grace);
     if (notified_) {
       list_.Add("notifications", Health::kOk, "changes are announced");
-    } else {
+    } else if (observer_ != nullptr) {
       list_.Add("notifications", Health::kWarning, "a change was not announced, so readers fall back to polling",
                 "set notificationsEnabled for the Oxia namespace");
     }
@@ -157,7 +157,7 @@ class MetadataProbe {
     for (const Partition& shard : meta_.ShardPartitions()) {
       if (status.ok()) status = co_await ProbeShard(shard);
     }
-    if (status.ok()) status = co_await AwaitNotification();
+    if (status.ok() && observer_ != nullptr) status = co_await AwaitNotification();
     const Status closed = co_await session_->Close(Context());
     co_return status.ok() ? closed : status;
   }
@@ -194,10 +194,10 @@ class MetadataProbe {
     const Partition shard = meta_.ShardPartitions().front();
     int changes = 0;
     while (changes < kChangesWanted && runtime_.Now() < deadline) {
-      const std::uint64_t before = meta_.PrefixHint(kProbeKeys);
+      const std::uint64_t before = observer_->PrefixHint(kProbeKeys);
       LS_CO_TRY((co_await Create(shard, NewKey())).status());
-      if (meta_.PrefixHint(kProbeKeys) == before) LS_CO_TRY(co_await SleepFor(runtime_, Context(), kNotificationPoll));
-      changes = meta_.PrefixHint(kProbeKeys) == before ? 0 : changes + 1;
+      LS_CO_TRY(co_await SleepFor(runtime_, Context(), kNotificationPoll));
+      changes = observer_->PrefixHint(kProbeKeys) == before ? 0 : changes + 1;
     }
     notified_ = changes == kChangesWanted;
     co_return OkStatus();
@@ -205,6 +205,7 @@ class MetadataProbe {
 
   Runtime& runtime_;
   MetadataStore& meta_;
+  MetadataStore* const observer_;
   const ProbeLimits limits_;
   Checklist& list_;
   std::shared_ptr<MetadataSession> session_;
@@ -228,8 +229,9 @@ Task<void> ProbeObjects(Runtime& runtime, Root& root, ProbeLimits limits, Checkl
   co_await probe.Run();
 }
 
-Task<void> ProbeMetadata(Runtime& runtime, MetadataStore& meta, ProbeLimits limits, Checklist& list) {
-  MetadataProbe probe(runtime, meta, limits, list);
+Task<void> ProbeMetadata(Runtime& runtime, MetadataStore& meta, MetadataStore* observer, ProbeLimits limits,
+                         Checklist& list) {
+  MetadataProbe probe(runtime, meta, observer, limits, list);
   co_await probe.Run();
 }
 

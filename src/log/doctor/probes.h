@@ -33,7 +33,9 @@ struct ProbeLimits {
 /// Checks permissions, create-only writes, the clock and latency with objects that it then deletes.
 Task<void> ProbeObjects(Runtime& runtime, Root& root, ProbeLimits limits, Checklist& list);
 
-/// Checks sessions, conditional writes, the clock and latency of every shard with ephemeral records.
-Task<void> ProbeMetadata(Runtime& runtime, MetadataStore& meta, ProbeLimits limits, Checklist& list);
+/// Checks sessions, conditional writes, the clock and latency of every shard with ephemeral records. With an
+/// `observer`, which is another client of the same store, it checks notifications too.
+Task<void> ProbeMetadata(Runtime& runtime, MetadataStore& meta, MetadataStore* observer, ProbeLimits limits,
+                         Checklist& list);
 
 }  // namespace lakestream

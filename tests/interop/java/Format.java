@@ -377,8 +377,8 @@ final class Format {
             }
         }
         TreeMap<Long, Integer> map = new TreeMap<>();
-        JSON.readTree(in.readNBytes(in.readInt())).fields()
-            .forEachRemaining(f -> map.put(Long.parseLong(f.getKey()), f.getValue().intValue()));
+        JSON.readTree(in.readNBytes(in.readInt())).properties()
+            .forEach(f -> map.put(Long.parseLong(f.getKey()), f.getValue().intValue()));
         if (in.read() != -1) {
             throw new IllegalArgumentException("bytes after the offset map");
         }
