@@ -1,4 +1,4 @@
-"""Apache Kafka's tools, and a single-node broker on loopback to compare the gateway with."""
+"""Apache Kafka's tools, and its broker on loopback to compare the gateway with."""
 
 import shutil
 import socket
@@ -47,17 +47,31 @@ def free_ports(count):
 
 
 class ApacheKafka:
-    """`users` maps names to passwords and adds a SASL_PLAINTEXT listener. `settings` are broker properties."""
+    """`users` maps names to passwords and adds a SASL_PLAINTEXT listener. `settings` are broker properties.
 
-    def __init__(self, settings=None, users=None, jvm=QUICK_JVM):
+    `advertised` is the address of a proxy for clients. With `joins`, this is a further broker of that one's cluster.
+    """
+
+    def __init__(self, settings=None, users=None, jvm=QUICK_JVM, advertised=None, joins=None):
         self._folder = Path(tempfile.mkdtemp(prefix="lakestream-kafka-"))
         self._users = users or {}
         self._jvm = jvm
-        plain, sasl, controller = (f"127.0.0.1:{port}" for port in free_ports(3))
+        plain, sasl, controller, internal = (f"127.0.0.1:{port}" for port in free_ports(4))
         self.address = plain
         self.addresses = {"PLAINTEXT": plain, **({"SASL_PLAINTEXT": sasl} if users else {})}
         self.settings = {**self._properties(controller), **(settings or {})}
         self.process = None
+        if joins:
+            quorum = "controller.quorum.bootstrap.servers"
+            self.settings |= {"process.roles": "broker", quorum: joins.settings[quorum]}
+            for name in ("listeners", "advertised.listeners"):
+                self.settings[name] = self.settings[name].rpartition(",CONTROLLER")[0]
+        if advertised:
+            self.settings["advertised.listeners"] = self.settings["advertised.listeners"].replace(plain, advertised)
+            self.settings["listeners"] += f",INTERNAL://{internal}"
+            self.settings["advertised.listeners"] += f",INTERNAL://{internal}"
+            self.settings["listener.security.protocol.map"] += ",INTERNAL:PLAINTEXT"
+            self.settings["inter.broker.listener.name"] = "INTERNAL"
 
     def _properties(self, controller):
         listeners = ",".join(f"{protocol}://{address}" for protocol, address in self.addresses.items())
@@ -89,7 +103,9 @@ class ApacheKafka:
     def start(self):
         file = self._folder / "server.properties"
         file.write_text("".join(f"{name}={value}\n" for name, value in self.settings.items()))
-        storage = ["format", "--cluster-id", "AAAAAAAAAAAAAAAAAAAAAQ", "--config", file, "--standalone"]
+        storage = ["format", "--cluster-id", "AAAAAAAAAAAAAAAAAAAAAQ", "--config", file, "--ignore-formatted"]
+        if "controller" in self.settings["process.roles"]:
+            storage.append("--standalone")
         for name, password in self._users.items():
             for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
                 storage += ["--add-scram", f"{mechanism}=[name={name},password={password}]"]
@@ -101,6 +117,10 @@ class ApacheKafka:
         if self.process.poll() is not None:
             raise AssertionError(f"Apache Kafka did not start:\n{self.log()[-4000:]}")
         return self
+
+    def stop(self):
+        self.process.terminate()
+        self.process.wait(120)
 
     def log(self):
         return (self._folder / "log").read_text(errors="replace")
