@@ -19,6 +19,11 @@ PartitionList WithTopicIds(const PartitionsByName& partitions, const TopicLookup
   return PartitionList(result.begin(), result.end());
 }
 
+// The user data of these, where a client sends any, only helps them to be sticky.
+bool IsStandardAssignor(std::string_view name) {
+  return name == "range" || name == "roundrobin" || name == "sticky" || name == "cooperative-sticky";
+}
+
 std::int16_t EmbeddedVersion(const ConsumerMember& member) {
   const std::optional<Subscription> subscription = ParseSubscription(member.classic_protocols);
   return subscription ? subscription->version : std::int16_t{0};
@@ -34,10 +39,9 @@ std::optional<ConsumerState> ConsumerGroup::Upgrade(const ClassicState& classic,
   for (const auto& [id, old] : classic.members) {
     const std::optional<Subscription> subscription = ParseSubscription(old.protocols);
     const std::optional<ClassicAssignment> assignment = ParseAssignment(old.assignment);
-    // User data belongs to a custom assignor, which the coordinator cannot stand in for.
-    if (classic.protocol_type != kConsumerProtocolType || !subscription || !assignment || assignment->has_user_data) {
-      return std::nullopt;
-    }
+    if (classic.protocol_type != kConsumerProtocolType || !subscription || !assignment) return std::nullopt;
+    // A custom assignor may need its user data, which the coordinator cannot produce.
+    if (assignment->has_user_data && !IsStandardAssignor(classic.protocol_name.value_or(""))) return std::nullopt;
     ConsumerMember& member = state.members[id];
     member.client = old.client;
     member.rack = subscription->rack;
