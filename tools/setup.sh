@@ -68,6 +68,8 @@ test   crc32c==2.9.post0    fast checksums for kafka-python
 test   lz4==4.4.5           compression for kafka-python
 test   python-snappy==0.7.3 likewise
 test   zstandard==0.26.0    likewise
+long   pytest==9.2.0        runs the tests of kafka-python
+long   pytest-timeout==2.4.0  likewise
 test   ruff==0.17.8         lint
 '
 
@@ -76,6 +78,7 @@ jars='
 test   parquet-avro==1.16.0  tests/parquet/java/pom.xml
 test   oxia-client==0.9.4    tests/interop/java/pom.xml
 test   kafka==4.4.0          tests/compat/kafka/pom.xml
+long   kafka-apps==4.4.0     tests/compat/apps/pom.xml
 test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
 '
 
