@@ -18,6 +18,8 @@ struct BenchOptions {
   std::string command;
   /// How much of the full work is done, above 0 and at most 1. Budgets are judged at 1 only.
   double scale = 1;
+  /// Of comparisons with a peer; 0: kRounds.
+  int rounds = 0;
   /// Lose or damage one entry on the way: the check of what was written or read must then fail.
   bool damage = false;
   /// Of `gc`: so many objects and index records, whatever the scale; 0: as many as it usually takes.

@@ -44,7 +44,7 @@ void ConfigureAllocator() {
 void PrintUsage() {
   std::string text =
       "Usage: lakestream-bench NAME [--json] [--break] [--scale SHARE] [--objects N] [--records N] [--dir DIR]\n"
-      "                             [--deployment DIR|CONFIG]\n"
+      "                             [--deployment DIR|CONFIG] [--rounds N]\n"
       "\"lakestream help bench\" describes the options. NAME is \"all\" or one of:\n";
   for (const Benchmark& benchmark : Benchmarks()) text += fmt::format("  {:20}{}\n", benchmark.name, benchmark.what);
   std::fputs(text.c_str(), stdout);
@@ -60,9 +60,10 @@ Status ParsePositive(std::string_view option, std::string_view text, T max, T* v
 
 /// Leaves `name` empty for --help.
 Result<RunOptions> ParseOptions(int argc, char** argv) {
-  static constexpr std::array<option, 10> kOptions = {{{"json", no_argument, nullptr, 'j'},
+  static constexpr std::array<option, 11> kOptions = {{{"json", no_argument, nullptr, 'j'},
                                                        {"break", no_argument, nullptr, 'b'},
                                                        {"scale", required_argument, nullptr, 's'},
+                                                       {"rounds", required_argument, nullptr, 'R'},
                                                        {"objects", required_argument, nullptr, 'o'},
                                                        {"records", required_argument, nullptr, 'r'},
                                                        {"dir", required_argument, nullptr, 'd'},
@@ -78,6 +79,7 @@ Result<RunOptions> ParseOptions(int argc, char** argv) {
       case 'j': options.json = true; break;
       case 'b': options.damage = true; break;
       case 's': LS_TRY(ParsePositive("--scale", optarg, 1.0, &options.scale)); break;
+      case 'R': LS_TRY(ParsePositive("--rounds", optarg, 100, &options.rounds)); break;
       case 'o': LS_TRY(ParsePositive<std::int64_t>("--objects", optarg, 100'000'000, &options.objects)); break;
       case 'r': LS_TRY(ParsePositive<std::int64_t>("--records", optarg, 10'000'000'000, &options.records)); break;
       case 'd': options.directory = optarg; break;

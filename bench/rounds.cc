@@ -18,7 +18,7 @@ double QuantileOf(std::vector<double> values, double fraction) {
 Result<Compared> Compare(const BenchOptions& options, const Side& ours, const Side& peer) {
   std::vector<double> of_ours;
   std::vector<double> of_peer;
-  for (int round = 0; round < kRounds; ++round) {
+  for (int round = 0; round < (options.rounds > 0 ? options.rounds : kRounds); ++round) {
     LS_TRY(CheckStopped(options));
     LS_ASSIGN(const double one, ours());
     of_ours.push_back(one);

@@ -107,6 +107,7 @@ class BenchRun {
     BenchOptions options;
     options.directory = directory;
     options.scale = options_.scale;
+    options.rounds = options_.rounds;
     options.damage = options_.damage;
     options.objects = options_.objects;
     options.records = options_.records;

@@ -15,6 +15,7 @@ struct RunOptions {
   std::string lakestream;    ///< Path of the command, for benchmarks with several processes.
   std::string command_line;  ///< Shown in the report.
   double scale = 1;          ///< In (0, 1]. Budgets are judged only at 1.
+  int rounds = 0;            ///< As BenchOptions::rounds.
   std::int64_t objects = 0;  ///< For `gc`; 0 selects the default.
   std::int64_t records = 0;  ///< For `gc`; 0 selects the default.
   bool damage = false;       ///< Lose or damage one entry, which the checks must detect.
