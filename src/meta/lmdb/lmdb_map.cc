@@ -102,6 +102,8 @@ LmdbMap::ReadScope::~ReadScope() {
     const std::lock_guard lock(map_.mutex_);
     map_.idle_readers_.push_back(txn_);
   }
+  mdb_filehandle_t data_file = -1;
+  if (mdb_env_get_fd(map_.env_, &data_file) == 0) map_.page_limiter_.AfterRead(data_file);
   map_.gate_.unlock_shared();
 }
 

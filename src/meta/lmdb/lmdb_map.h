@@ -13,6 +13,7 @@
 
 #include "lakestream/status.h"
 #include "meta/lmdb/lmdb_txn.h"
+#include "meta/lmdb/mapped_pages.h"
 
 namespace lakestream {
 
@@ -84,6 +85,7 @@ class LmdbMap {
   MDB_env* env_;
   const std::string data_file_;
   int lock_file_ = -1;
+  MappedPageLimiter page_limiter_;
 
   // Readers pass the turnstile and hold the gate shared; one who changes the map stands in the turnstile, so that
   // it is not starved, and holds the gate alone.
