@@ -227,11 +227,11 @@ Task<Status> Compactor::Impl::PassOver(OpContext context, std::vector<LogId> log
       bytes += job->bytes();
       records += job->index_records();
       group.push_back(std::move(job));
+      if (bytes < shared.options.group_bytes && records < shared.options.group_records) continue;
+      Task<Status> work = WorkOn(context, std::exchange(group, std::vector<JobPtr>()), run);
+      LS_CO_TRY(co_await work);
+      bytes = records = 0;
     }
-    if (bytes < shared.options.group_bytes && records < shared.options.group_records) continue;
-    Task<Status> work = WorkOn(context, std::exchange(group, std::vector<JobPtr>()), run);
-    LS_CO_TRY(co_await work);
-    bytes = records = 0;
   }
   Task<Status> work = WorkOn(std::move(context), std::move(group), run);
   LS_CO_TRY(co_await work);

@@ -1,6 +1,7 @@
 #include "log/compactor/file_uploads.h"
 
 #include <algorithm>
+#include <stop_token>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,11 @@ namespace {
 
 /// A store that buffers uploads keeps about this many parts of each in flight after Append has returned.
 constexpr std::int64_t kPartsBufferedByStore = 4;
+
+/// Earlier, a slow PUT costs nothing because others proceed. With so few files left, it delays the whole group.
+constexpr int kHedgedLastFiles = 4;
+constexpr Duration kSlowPut = std::chrono::milliseconds(300);
+constexpr Duration kSlowPutPerMiB = std::chrono::milliseconds(25);
 
 std::int64_t SizeOf(const Buffer& buffer) { return static_cast<std::int64_t>(buffer.size()); }
 
@@ -46,6 +52,59 @@ void FileUploads::Release(std::int64_t bytes, int files, int tasks) {
   files_ -= files;
   tasks_ -= tasks;
   if (released_ != nullptr) std::exchange(released_, nullptr)->Set();
+  if (closing_ && tasks_ <= kHedgedLastFiles) last_few_.Set();
+}
+
+Task<void> FileUploads::Close() {
+  {
+    const std::lock_guard lock(mutex_);
+    closing_ = true;
+  }
+  Release(0, 0, 0);
+  return gate_.Close();
+}
+
+struct FileUploads::HedgedPut {
+  OpContext context;  ///< cancelled by `stored`
+  std::string key;
+  Buffer bytes;
+  std::stop_source stored;
+  std::stop_source first_ended;
+};
+
+Task<Status> FileUploads::PutFirst(HedgedPut* put) {
+  const Status status = co_await store_.Put(put->context, put->key, BufferChain(put->bytes), PutMode::kCreate);
+  put->first_ended.request_stop();
+  if (status.ok()) put->stored.request_stop();
+  co_return status;
+}
+
+Task<Status> FileUploads::PutAgainIfSlow(HedgedPut* put, MonotonicTime slow_at) {
+  const OpContext waiting = put->context.WithCancel(put->first_ended.get_token());
+  LS_CO_TRY(co_await last_few_.WaitFor(waiting));
+  LS_CO_TRY(co_await SleepUntil(runtime_, waiting, slow_at));
+  const Status status = co_await store_.Put(put->context, put->key, BufferChain(put->bytes), PutMode::kCreate);
+  if (status.ok()) put->stored.request_stop();
+  co_return status;
+}
+
+/// Both requests create the same bytes under a name that nobody else uses, so it does not matter which one succeeds.
+Task<Status> FileUploads::Put(OpContext context, std::string key, Buffer bytes) {
+  const bool remote = store_.capabilities().buffers_uploads;
+  if (!remote)
+    co_return co_await store_.Put(std::move(context), std::move(key), BufferChain(std::move(bytes)), PutMode::kCreate);
+  const MonotonicTime slow_at = runtime_.Now() + kSlowPut + kSlowPutPerMiB * (SizeOf(bytes) >> 20);
+  HedgedPut put;
+  put.context = context.WithCancel(put.stored.get_token());
+  put.key = std::move(key);
+  put.bytes = std::move(bytes);
+  const auto cancel = [&put] { put.stored.request_stop(); };
+  const std::stop_callback by_caller(context.cancel, cancel);
+  std::vector<Task<Status>> attempts;
+  attempts.push_back(PutFirst(&put));
+  attempts.push_back(PutAgainIfSlow(&put, slow_at));
+  const std::vector<Status> ended = co_await WhenAll(runtime_, std::move(attempts));
+  co_return ended[1].ok() ? ended[1] : ended[0];
 }
 
 Task<Status> FileUploads::AppendPart(OpContext context, FilePtr file, std::optional<Future<Status>> previous,
@@ -80,10 +139,7 @@ Task<Status> FileUploads::SendPart(OpContext context, FilePtr file, Buffer part)
 }
 
 Task<Status> FileUploads::CompleteFile(OpContext context, FilePtr file, Buffer rest) {
-  if (!file->last_part) {
-    BufferChain whole(std::move(rest));
-    co_return co_await store_.Put(std::move(context), file->key, std::move(whole), PutMode::kCreate);
-  }
+  if (!file->last_part) co_return co_await Put(std::move(context), file->key, std::move(rest));
   LS_CO_TRY(co_await AppendPart(context, file, file->last_part, std::move(rest)));
   LS_CO_TRY(co_await file->multipart->Complete(std::move(context)));
   file->multipart = nullptr;
@@ -95,7 +151,7 @@ Task<void> FileUploads::RunFinish(OpContext context, FilePtr file, Buffer rest, 
   // Nothing references either object before both are durable, so their order does not matter.
   std::vector<Task<Status>> writes;
   writes.push_back(CompleteFile(context, file, std::move(rest)));
-  writes.push_back(store_.Put(context, file->companion_key, BufferChain(std::move(companion)), PutMode::kCreate));
+  writes.push_back(Put(context, file->companion_key, std::move(companion)));
   const std::vector<Status> written = co_await WhenAll(runtime_, std::move(writes));
   co_await Abandon(std::move(context), file);
   Release(size, 1, 1);

@@ -34,7 +34,7 @@ class FileUploads {
 
   /// The store outlives this.
   FileUploads(Runtime& runtime, ObjectStore& store, Limits limits)
-      : runtime_(runtime), store_(store), limits_(limits), gate_(runtime) {}
+      : runtime_(runtime), store_(store), limits_(limits), last_few_(runtime.executor), gate_(runtime) {}
 
   /// Queues the file's next part. Errors: of an earlier part, cancelled, deadline_exceeded; Abandon must follow.
   Task<Status> SendPart(OpContext context, FilePtr file, Buffer part);
@@ -43,7 +43,7 @@ class FileUploads {
   /// Removes the parts of an unfinished file. What remains is left to the garbage collector.
   Task<void> Abandon(OpContext context, FilePtr file);
   /// Waits for all uploads. Call it before destroying this.
-  Task<void> Close() { return gate_.Close(); }
+  Task<void> Close();
 
  private:
   Task<Status> Reserve(OpContext context, std::int64_t bytes, int files);
@@ -51,6 +51,10 @@ class FileUploads {
   Task<Status> AppendPart(OpContext context, FilePtr file, std::optional<Future<Status>> previous, Buffer part);
   Task<void> RunPart(OpContext context, FilePtr file, std::optional<Future<Status>> previous, Buffer part,
                      Future<Status> done);
+  struct HedgedPut;
+  Task<Status> Put(OpContext context, std::string key, Buffer bytes);
+  Task<Status> PutFirst(HedgedPut* put);
+  Task<Status> PutAgainIfSlow(HedgedPut* put, MonotonicTime slow_at);
   Task<Status> CompleteFile(OpContext context, FilePtr file, Buffer rest);
   Task<void> RunFinish(OpContext context, FilePtr file, Buffer rest, Buffer companion, Future<Status> done);
 
@@ -58,11 +62,14 @@ class FileUploads {
   ObjectStore& store_;
   const Limits limits_;
 
-  std::mutex mutex_;  ///< guards the four members below
+  std::mutex mutex_;  ///< guards the five members below
   std::int64_t bytes_ = 0;
   int files_ = 0;
   int tasks_ = 0;
+  bool closing_ = false;
   std::shared_ptr<Event> released_;
+
+  Event last_few_;  ///< set once Close waits for only a few files
 
   Gate gate_;  ///< last: its tasks use everything above
 };

@@ -18,6 +18,8 @@ using model::InstallAction;
 using How = model::InstallEvent;
 using Step = model::InstallStep;
 
+constexpr Duration kCursorPutTimeout = std::chrono::seconds(5);
+
 /// Steps in a row that have to be repeated before somebody else should look; the pauses between double.
 constexpr int kMostRetries = 12;
 constexpr Backoff kInstallBackoff{std::chrono::milliseconds(10), std::chrono::seconds(2)};
@@ -180,6 +182,10 @@ Task<How> Installer::DeleteRange(OpContext context) {
   // For Ursa's collector, which goes by it; nothing here does.
   const std::string cursor_key = CompactionCursorKey(log_);
   const Buffer cursor(EncodeCompactionCursor(installing_.range.end + 1));
+  // The cursor can be on another shard, whose failure must not hold up this log.
+  if (meta_.ShardIdOf(Partition::OfKey(cursor_key)) != meta_.ShardIdOf(partition_)) {
+    context = context.WithDeadline(runtime_.Now() + kCursorPutTimeout);
+  }
   const Result<WriteAnswer> put =
       co_await meta_.Put(std::move(context), Partition::OfKey(cursor_key), cursor_key, cursor, guard);
   if (!put.ok()) (void)EventUnderLease(put.status());

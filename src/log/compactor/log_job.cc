@@ -22,6 +22,10 @@ constexpr int kMostTurns = 40;
 constexpr int kMostPauses = 10;
 constexpr Backoff kTurnBackoff{std::chrono::milliseconds(10), std::chrono::seconds(5)};
 
+/// A log's ranges are written one after another, and on a remote store each ends with a wait for its last uploads. A
+/// backlog is therefore compacted in ranges of up to this many target sizes.
+constexpr std::int64_t kBacklogRangeFactor = 4;
+
 CompactionRange RangeOf(const CompactionRecord& record) {
   if (const auto* working = std::get_if<CompactionWorking>(&record.state)) return working->range;
   return std::get<CompactionInstalling>(record.state).range;
@@ -147,9 +151,25 @@ Task<Status> LogJob::Claim(OpContext context, CompactionLook look) {
     Task<Status> claim = EnsureClaim(std::move(context));
     co_return co_await claim;
   }
+  if (plan.decision.reason == model::PlanReason::kTargetSize && shared_.parts.compacted.capabilities().buffers_uploads) {
+    model::CompactionOptions longer = shared_.options.plan;
+    longer.target_bytes *= kBacklogRangeFactor;
+    // Whatever has settled is taken, without waiting for more.
+    longer.small_range_cost = 0;
+    LS_CO_ASSIGN(LogPlan extended, co_await PlanLog(shared_.parts.meta, context, log_, look, longer, now_ms));
+    const bool backlog = extended.decision.bytes() >= plan.decision.bytes() + shared_.options.plan.target_bytes / 2;
+    if (backlog && extended.decision.kind == model::CompactionDecision::Kind::kCompact) {
+      plan = std::move(extended);
+      decision_ = plan.decision;
+      outcome_.decision = plan.decision;
+    }
+  }
   // Files of work that was given up stay where they are: no record names them any more.
   ForgetFiles();
-  Task<Result<LogHome>> find = shared_.parts.homes.Find(context, log_);
+  // The catalog records can be on another shard, which the pass does not watch for this log.
+  const Duration timeout = shared_.options.shard_timeout;
+  const OpContext lookup = timeout > Duration::zero() ? context.WithDeadline(shared_.parts.runtime.Now() + timeout) : context;
+  Task<Result<LogHome>> find = shared_.parts.homes.Find(lookup, log_);
   LS_CO_ASSIGN(work_.home, co_await find);
   work_.log = log_;
   work_.range = plan.decision.range;
@@ -193,7 +213,8 @@ Task<Status> LogJob::EnsureClaim(OpContext context) {
 
 Task<Status> LogJob::TrimFirst(OpContext context) {
   const CompactorParts& parts = shared_.parts;
-  Task<Result<HardTrimOutcome>> trim = HardTrim(parts.runtime, parts.meta, parts.compacted, parts.leases, parts.homes,
+  MetadataStore& meta = shared_.options.shard_timeout > Duration::zero() ? shared_.fail_fast : parts.meta;
+  Task<Result<HardTrimOutcome>> trim = HardTrim(parts.runtime, meta, parts.compacted, parts.leases, parts.homes,
                                                 std::move(context), log_, decision_.trim_to);
   const Result<HardTrimOutcome> trimmed = co_await trim;
   if (trimmed.status().code() == StatusCode::kFenced) {

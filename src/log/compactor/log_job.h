@@ -14,6 +14,7 @@
 #include "log/compactor/claim_keeper.h"
 #include "log/compactor/compaction_look.h"
 #include "log/compactor/compactor.h"
+#include "log/compactor/fail_fast_store.h"
 #include "log/compactor/plan_cache.h"
 #include "log/compactor/range_work.h"
 
@@ -72,6 +73,7 @@ struct CompactorShared {
   const CompactorParts parts;
   const CompactorOptions options;
   ShardClaims claims;
+  FailFastStore fail_fast{parts.runtime, parts.meta};
   CellCounter cells;
   PlanCache plans;
   UnchangedTimes unchanged;

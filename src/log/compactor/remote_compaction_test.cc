@@ -65,7 +65,9 @@ class RemoteCompaction : public ::testing::Test {
   FaultPlan faults_{rt()};
   FaultObjectStore faulty_wal_{rt(), world_.memory_objects, faults_};
   DelayedObjectStore wal_{rt(), faulty_wal_};
-  DelayedObjectStore compacted_{rt(), world_.compacted};
+  FaultPlan upload_faults_{rt()};
+  FaultObjectStore faulty_compacted_{rt(), world_.compacted, upload_faults_};
+  DelayedObjectStore compacted_{rt(), faulty_compacted_};
   LeaseKeeper leases_{rt(), world_.meta, WriterOptions()};
   MemoryScratchSpace scratch_;
   std::optional<Compactor> compactor_;
@@ -84,6 +86,26 @@ TEST_F(RemoteCompaction, ManySmallFilesAreOnePutEachAndInFlightTogether) {
   EXPECT_EQ(compacted_.uploads, 0);
   EXPECT_EQ(compacted_.writes, 2 * 256);
   EXPECT_EQ(compacted_.max_puts_in_flight, 2 * options_.upload_files);
+}
+
+TEST_F(RemoteCompaction, ASlowPutAtTheEndOfAGroupIsHedged) {
+  const std::vector<LogId> logs = Fill(20, 2, 1000);
+  const std::vector<std::string> before = world_.Entries(logs[0]);
+  upload_faults_.OnNext(ObjectOp::kPut, "", Fault::Delay(1min));
+  const MonotonicTime start = rt().Now();
+  EXPECT_EQ(Pass(logs)->compacted, 20);
+  EXPECT_LT(rt().Now() - start, 1s);
+  EXPECT_EQ(compacted_.writes, 2 * 20 + 1);
+  EXPECT_EQ(world_.Entries(logs[0]), before);
+}
+
+TEST_F(RemoteCompaction, ABacklogIsCompactedInLongerRanges) {
+  options_.plan.target_bytes = 2000;
+  const std::vector<LogId> logs = Fill(1, 10, 1000);
+  const std::vector<std::string> before = world_.Entries(logs[0]);
+  for (int pass = 0; pass < 2; ++pass) EXPECT_EQ(Pass(logs)->compacted, 1);
+  EXPECT_EQ(world_.Index(logs[0]), "P8 P10 R11");
+  EXPECT_EQ(world_.Entries(logs[0]), before);
 }
 
 TEST_F(RemoteCompaction, SmallObjectsAreFetchedManyAtATime) {

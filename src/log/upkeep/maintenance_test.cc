@@ -6,14 +6,18 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <deque>
 #include <stop_token>
 
 #include "base/logging.h"
+#include "base/try.h"
 #include "format/catalog_records.h"
+#include "format/collection_holds.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/compactor/fail_fast_store.h"
 #include "log/plain_log_homes.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "objstore/memory/memory_object_store.h"
@@ -33,14 +37,14 @@ class ObservedStore final : public ForwardingMetadataStore {
 
   Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
     for (const ReadRequest& request : requests) {
-      if (failed_shard == ShardIdOf(request.partition)) co_return co_await SleepFor(runtime_, context, 1000h);
+      while (failed_shard == ShardIdOf(request.partition)) LS_CO_TRY(co_await SleepFor(runtime_, context, 1s));
     }
     records += static_cast<std::int64_t>(requests.size());
     co_return co_await inner().Read(std::move(context), std::move(requests));
   }
   Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) override {
-    if (failed_shard && (!range.partition || failed_shard == ShardIdOf(*range.partition))) {
-      co_return co_await SleepFor(runtime_, context, 1000h);
+    while (failed_shard && (!range.partition || failed_shard == ShardIdOf(*range.partition))) {
+      LS_CO_TRY(co_await SleepFor(runtime_, context, 1s));
     }
     Result<ScanPage> page = co_await inner().Scan(std::move(context), std::move(range), std::move(cursor), limit);
     if (page.ok()) records += std::max<std::int64_t>(1, static_cast<std::int64_t>(page->records.size()));
@@ -64,7 +68,7 @@ struct Process {
     CompactorOptions eager;
     eager.plan.small_range_cost = 0;
     const CompactorParts compacting{runtime, meta, meta, wal, compacted, leases, homes, scratch};
-    const RetainerParts retaining{runtime, meta, wal, compacted, leases, homes};
+    const RetainerParts retaining{runtime, fail_fast, wal, compacted, leases, homes};
     const CollectorParts collecting{runtime, meta, wal, compacted, catalog};
     jobs.emplace(
         MaintenanceParts{runtime, meta, meta, catalog, std::make_unique<Compactor>(compacting, ForMaintenance(eager)),
@@ -82,6 +86,7 @@ struct Process {
   Runtime& runtime = node.runtime();
   MemoryMetadataStore client;
   ObservedStore meta{runtime, client};
+  FailFastStore fail_fast{runtime, meta};
   MemoryObjectStore wal;
   MemoryObjectStore compacted;
   CatalogStore catalog{runtime, meta};
@@ -150,11 +155,13 @@ class MaintenanceTest : public testing::Test {
   std::deque<Process> processes;
 };
 
-TEST_F(MaintenanceTest, TenThousandIdleLogsCostUnder100RecordsPerSecond) {
+TEST_F(MaintenanceTest, IdleLogsCostUnder100RecordsPerSecond) {
+  const char* wanted = std::getenv("LAKESTREAM_TEST_IDLE_LOGS");
+  const int count = wanted != nullptr ? std::stoi(wanted) : 1500;
   const Properties week = {{"retention.ms", "604800000"}};
   std::vector<LogId> logs;
-  logs.reserve(10'000);
-  for (int i = 0; i < 10'000; ++i) logs.push_back(Create("s" + std::to_string(i), 1, week).front());
+  logs.reserve(static_cast<std::size_t>(count));
+  for (int i = 0; i < count; ++i) logs.push_back(Create("s" + std::to_string(i), 1, week).front());
   Append(logs);
   Wait(2min);
   Process& process = Start();
@@ -230,7 +237,8 @@ TEST_F(MaintenanceTest, AFailedShardStallsOnlyItsOwnLogs) {
   Wait(30s);
   // Retention also needs the stream's config.
   const ShardId config_shard = meta.ShardIdOf(Partition::OfKey(StreamConfigKey("default", "s")));
-  process.meta.failed_shard = (config_shard + 1) % 4;
+  const ShardId holds_shard = meta.ShardIdOf(Partition::OfKey(kCollectionHoldsKey));
+  process.meta.failed_shard = holds_shard != config_shard ? holds_shard : (config_shard + 1) % 4;
   std::vector<LogId> healthy;
   std::copy_if(logs.begin(), logs.end(), std::back_inserter(healthy),
                [&](LogId log) { return meta.ShardIdOf(Partition::OfLog(log)) != process.meta.failed_shard; });

@@ -4,14 +4,18 @@
 #include <utility>
 
 #include "base/logging.h"
+#include "log/catalog/catalog_homes.h"
+#include "log/compactor/fail_fast_store.h"
 #include "log/upkeep/maintenance.h"
 
 namespace lakestream {
 
 struct Upkeep::Impl {
-  explicit Impl(Runtime& r) : runtime(r) {}
+  Impl(Runtime& r, MetadataStore& meta) : runtime(r), retention_meta(r, meta), retention_homes(retention_meta) {}
 
   Runtime& runtime;
+  FailFastStore retention_meta;
+  CatalogHomes retention_homes;
   std::optional<Maintenance> jobs;  ///< none while maintenance is turned off
 };
 
@@ -19,7 +23,7 @@ Duration UsualCollectionPause(Duration grace) {
   return std::clamp<Duration>(grace / 10, std::chrono::milliseconds(200), std::chrono::minutes(10));
 }
 
-Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) : impl_(std::make_unique<Impl>(runtime)) {
+Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) : impl_(std::make_unique<Impl>(runtime, deployment.metadata())) {
   const Status allowed = deployment.CheckMaintenanceAllowed();
   if (!allowed.ok()) {
     LogMessage(LogLevel::kWarning, "this process runs no maintenance", allowed);
@@ -27,12 +31,14 @@ Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) 
   }
   Result<std::unique_ptr<Compactor>> compactor = deployment.MakeCompactor(ForMaintenance(deployment.DefaultCompactorOptions()));
   if (!compactor.ok()) LogMessage(LogLevel::kWarning, "this process does not compact", compactor.status());
+  const RetainerParts retaining{runtime, impl_->retention_meta, deployment.wal(), deployment.compacted(), deployment.leases(),
+                                impl_->retention_homes};
   MaintenanceParts parts{runtime,
                          deployment.metadata(),
                          deployment.sessions(),
                          deployment.catalog(),
                          compactor.ok() ? std::move(*compactor) : nullptr,
-                         deployment.MakeRetainer(deployment.DefaultRetainerOptions()),
+                         std::make_unique<Retainer>(retaining, deployment.DefaultRetainerOptions()),
                          deployment.MakeCollector(ForMaintenance(deployment.DefaultCollectorOptions(), options)),
                          deployment.options().times.grace};
   impl_->jobs.emplace(std::move(parts), options);
