@@ -12,6 +12,7 @@ import unittest
 import wire
 from accounts import ANY_ACL, OPERATIONS, PASSWORD, acl, count_acls, credential, error_codes, login, must
 from harness import LAKESTREAM, GatewayTest, kcat, wait_until
+from oxia_server import Oxia
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 
@@ -404,6 +405,21 @@ class Acls(AclRulesTestCase):
         with login(gateways[0], "alice") as alice:
             self.assertTrue(may_describe(alice, "t3-9"))
 
+    def test_revocation_applies_to_an_open_fetch_session(self):
+        gateway = self.secure_gateway()
+        admin = self.connect(gateway)
+        must(admin, "CreateTopics", 7, topics=[{"name": "t", "num_partitions": 1, "replication_factor": 1}])
+        must(admin, "AlterUserScramCredentials", 0, upsertions=[credential("alice")])
+        must(admin, "CreateAcls", 3, creations=[acl("alice", "Read Topic:t")])
+        with login(gateway, "alice") as alice:
+            topics = [{"topic": "t", "partitions": [{"partition_max_bytes": 1000}]}]
+            session = must(alice, "Fetch", 12, session_epoch=0, topics=topics).session_id
+            must(admin, "DeleteAcls", 3, filters=[ANY_ACL])
+            kcat(gateway, "-P", "-t", "t", input="private")
+            response = alice.call("Fetch", 12, session_id=session, session_epoch=1)
+        self.assertEqual(error_codes(response), {29})
+        self.assertNotIn("private", repr(response))
+
     def test_limits(self):
         admin = self.connect(self.secure_gateway())
         many = [acl(f"user-{i}", f"Read Topic:topic-{i}") for i in range(10_001)]
@@ -412,6 +428,32 @@ class Acls(AclRulesTestCase):
         large = [acl("u", f"Read Topic:{i}{'x' * 30_000}") for i in range(60)]
         self.assertEqual(error_codes(admin.call("CreateAcls", 3, creations=large)), {44})
         self.assertEqual(count_acls(admin), 10_000)
+
+
+class SecurityOnOxia(SecureTestCase):
+    def test_changes_propagate_and_an_outage_rejects_no_password(self):
+        oxia = self.enterContext(Oxia(4))
+        config = self.tmp / "lake.toml"
+        config.write_text(
+            f'metadata = "{oxia.url}"\nwal = "file://{self.tmp}/wal"\ncompacted = "file://{self.tmp}/c"\n'
+        )
+        first, second = (self.secure_gateway(deployment=config) for _ in range(2))
+        admin, names = self.connect(first), [f"user{i}" for i in range(8)]
+        must(admin, "AlterUserScramCredentials", 0, upsertions=[credential(name) for name in names])
+        second.run("user", "delete", names.pop())
+        self.assertEqual([r.user for r in must(admin, "DescribeUserScramCredentials", 0).results], names)
+        client = self.enterContext(login(second, "user0"))
+        must(admin, "CreateTopics", 7, topics=[{"name": "t", "num_partitions": 1, "replication_factor": 1}])
+        must(admin, "CreateAcls", 3, creations=[acl("user0", "Read Topic:t")])
+        wait_until(lambda: may_describe(client, "t"))
+
+        oxia.kill()
+        self.assertRaises(ConnectionError, login, second, "user0")
+        self.assertEqual([may_describe(client, topic) for topic in ("t", "other")], [True, False])
+        oxia.restart()
+        wait_until(lambda: not error_codes(admin.call("DeleteAcls", 3, filters=[ANY_ACL])))
+        wait_until(lambda: not may_describe(client, "t"))
+        login(second, "user0").close()
 
 
 class UserCommand(SecureTestCase):

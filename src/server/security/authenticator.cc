@@ -15,7 +15,7 @@ namespace {
 namespace protocol = kafka::protocol;
 
 constexpr std::size_t kMaxSaslTokenBytes = std::size_t{16} << 10;
-constexpr Duration kLoginStepTimeout = std::chrono::seconds(10);
+constexpr Duration kLoginStepTimeout = std::chrono::seconds(5);
 // The blocking pool also serves the stores, which a burst of logins must not starve.
 constexpr std::int64_t kMaxConcurrentHashes = 1;
 
