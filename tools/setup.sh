@@ -89,6 +89,16 @@ cluster oxia      go-build    tests/servers/oxia
 long   versitygw  go          github.com/versity/versitygw/cmd/versitygw@v1.8.0
 '
 
+# set  suite or client              needs; tests/compat/install.sh fetches it
+suites='
+test   kafkajs==2.2.4               npm
+test   platformatic-kafka==1.35.0   npm
+long   kafka-python-tests==3.0.12   python3
+long   franz-go==1.22.3             go
+long   sarama==1.61.1               go
+long   toxiproxy==2.12.0            go
+'
+
 say() { printf 'setup: %s\n' "$*"; }
 fail() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 
@@ -148,7 +158,14 @@ while read -r set name installer package; do
   fi
 done <<<"$servers"
 
-all=("${missing[@]}" "${missing_wheels[@]}" "${missing_jars[@]}" "${missing_servers[@]}")
+missing_suites=()
+while read -r set name needs; do
+  if [[ -n $set && $sets == *" $set "* && ! -d $cache/${name/==/-} ]] && command -v "$needs" >/dev/null; then
+    missing_suites+=("$name")
+  fi
+done <<<"$suites"
+
+all=("${missing_suites[@]}" "${missing[@]}" "${missing_wheels[@]}" "${missing_jars[@]}" "${missing_servers[@]}")
 if [ ${#all[@]} -eq 0 ]; then
   exit 0
 fi
@@ -219,6 +236,20 @@ install_servers() {
   done
 }
 
+install_suites() {
+  local name made
+  for name in "${missing_suites[@]}"; do
+    say "installing $name"
+    made=$cache/${name/==/-}.part$$
+    if "$root/tests/compat/install.sh" "${name%==*}" "${name#*==}" "$made" >"$work/log" 2>&1 </dev/null; then
+      keep "$made"
+    else
+      tail -n 20 "$work/log" >&2
+      say "could not install $name (its last lines are above); the tests that need it will be skipped"
+    fi
+  done
+}
+
 # Gives a folder its name, now that it is whole. Another setup may have been faster.
 keep() {
   mv -T "$1" "${1%.part*}" 2>/dev/null || [ -d "${1%.part*}" ] || fail "cannot write ${1%.part*}"
@@ -228,6 +259,7 @@ install_fetched() {
   install_wheels
   install_jars
   install_servers
+  install_suites
   say 'done'
 }
 

@@ -27,26 +27,26 @@ FamilyList::Labels ToPrometheusLabels(const SampleWriter::Labels& labels) {
   return converted;
 }
 
-Task<HttpReply> ReplyTo(Runtime& runtime, const StatusSources& sources, std::string path) {
+/// Not inlined: its locals exceed the 100 KiB stack of the HTTP thread that enters ReplyOnExecutor.
+[[gnu::noinline]] HttpReply ReplyTo(Runtime& runtime, const StatusSources& sources, const std::string& path) {
   if (path == "/health") {
     const Status health = sources.health();
-    if (health.ok()) co_return HttpReply{kHttpOk, "ok\n"};
-    co_return HttpReply{kHttpUnavailable, std::string(health.message()) + "\n"};
+    if (health.ok()) return HttpReply{kHttpOk, "ok\n"};
+    return HttpReply{kHttpUnavailable, std::string(health.message()) + "\n"};
   }
-  if (path != "/metrics") co_return HttpReply{kHttpNotFound, "not found; try /metrics or /health\n"};
+  if (path != "/metrics") return HttpReply{kHttpNotFound, "not found; try /metrics or /health\n"};
   FamilyList families;
   AddDeployment(sources.deployment.stats(), &families);
   if (sources.upkeep != nullptr) AddUpkeep(sources.upkeep->stats(), runtime.Now(), &families);
   SampleWriter writer(families);
   sources.more_metrics(writer);
-  co_return HttpReply{kHttpOk, prometheus::TextSerializer().Serialize(families.Take())};
+  return HttpReply{kHttpOk, prometheus::TextSerializer().Serialize(families.Take())};
 }
 
-/// The HTTP threads have 100 KiB of stack, less than `reply` reserves on entry. The hop also shows that the executor is
-/// alive.
-Task<HttpReply> OnExecutor(Runtime& runtime, Task<HttpReply> reply) {
+/// The hop also shows that the executor is alive.
+Task<HttpReply> ReplyOnExecutor(Runtime& runtime, const StatusSources& sources, std::string path) {
   co_await Yield(runtime);
-  co_return co_await reply;
+  co_return ReplyTo(runtime, sources, path);
 }
 
 }  // namespace
@@ -68,7 +68,7 @@ struct StatusServer::Parts {
     const mg_request_info* request = mg_get_request_info(connection);
     const Parts& parts = *static_cast<const Parts*>(request->user_data);
     const char* const path = request->local_uri == nullptr ? "" : request->local_uri;
-    const HttpReply reply = Wait(OnExecutor(parts.runtime, ReplyTo(parts.runtime, parts.sources, path)));
+    const HttpReply reply = Wait(ReplyOnExecutor(parts.runtime, parts.sources, path));
     mg_printf(connection,
               "HTTP/1.1 %d %s\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: %zu\r\n"
               "Connection: close\r\n\r\n",

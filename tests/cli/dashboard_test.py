@@ -165,6 +165,27 @@ class DashboardData(harness.TestCase):
         self.addCleanup(thread.join)
         self.addCleanup(over.set)
 
+    def busy_gateway(self):
+        """Starts a gateway with a steady producer, and returns its metrics address."""
+        gateway = self.start("serve", "--listen", "127.0.0.1:0", "--metrics", "0", "--no-maintenance")
+        lines = (re.search(rb"metrics are served at http://(127\.0\.0\.1:\d+)/", line) for line in gateway.stderr)
+        metrics = next(filter(None, lines)).group(1).decode()
+        address = self.told(gateway, rb"listen=PLAINTEXT://(\S+)")
+        producer = subprocess.Popen(["kcat", "-b", address, "-P", "-t", "topic"], stdin=subprocess.PIPE)
+        self.addCleanup(self._end, producer)
+        over = threading.Event()
+
+        def work():
+            while not over.wait(0.1):
+                producer.stdin.write(b"0123456789\n" * 200)  # kcat reads in blocks
+                producer.stdin.flush()
+
+        thread = threading.Thread(target=work)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(over.set)
+        return metrics
+
     def test_every_expression_has_data(self):
         self.ok("stream", "create", "s", "--binding", "raw")
         self.ok("stream", "set", "s", "lakestream.retention.records=1000")
@@ -173,7 +194,7 @@ class DashboardData(harness.TestCase):
         append, writer = self.serve("append", "s", "--offsets")
         _, reader = self.serve("read", "s", "--follow", stdout=subprocess.DEVNULL)
         self.keep_appending(append)
-        targets = [jobs, writer, reader]
+        targets = [jobs, writer, reader, self.busy_gateway()]
         self.start_prometheus(targets)
         board = dashboard()
         values = {"__rate_interval": RATE_INTERVAL}

@@ -19,7 +19,7 @@ SAMPLE = re.compile(r'^(\w+)(?:\{(.*)\})? (\S+)$')
 
 def documented():
     with open(DOCS, encoding="utf-8") as file:
-        rows = ROW.findall(file.read())
+        rows = ROW.findall(file.read().split("\n## Gateway\n")[0])  # tests/gateway checks the rest
     return {name: (kind, set(re.findall(r"`(\w+)`", labels))) for name, kind, labels in rows}
 
 

@@ -1,12 +1,13 @@
 """TLS, mutual TLS and certificate reload."""
 
+import re
 import shutil
 import ssl
 import subprocess
 import unittest
 
 import wire
-from harness import GatewayTest, kcat, wait_until
+from harness import ROOT, GatewayTest, kcat, wait_until
 
 TOPIC_AUTHORIZATION_FAILED = 29
 
@@ -86,6 +87,15 @@ class Tls(GatewayTest):
             wait_until(lambda: subject() == "renewed")
             self.assertEqual(old.call("ApiVersions", 0).error_code, 0)
         self.assertNotIn((self.tmp / "renewed.key").read_text().splitlines()[1], gateway.log())
+
+    def test_every_metric_is_documented(self):
+        # With mutual TLS, because some metrics exist only with TLS or authorization.
+        served = self.secure_gateway({"ssl.client.auth": "required"}).get("/metrics")
+        page = (ROOT / "docs/metrics.md").read_text()
+        self.assertEqual(
+            sorted(re.findall(r"^# TYPE (lakestream_gateway_\w+) (\w+)$", served, re.MULTILINE)),
+            sorted(re.findall(r"^\| `(lakestream_gateway_\w+)` \| (\w+) \|", page, re.MULTILINE)),
+        )
 
     def test_a_missing_file_is_named(self):
         (self.tmp / "server.key").unlink()

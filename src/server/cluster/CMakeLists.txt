@@ -1,3 +1,5 @@
 lakestream_library(server_cluster
   SOURCES cluster_view.cc node_record.cc membership.cc
   DEPS base meta runtime server_core)
+
+lakestream_test(server_cluster SOURCES node_record_test.cc DEPS server_cluster)

@@ -152,8 +152,9 @@ void Router::Collect(MetricSink& sink) const {
   for (const auto& [key, route] : routes_) {
     const HistogramSnapshot seen = route->durations.Snapshot();
     if (seen.count() == 0 && route->key != ApiKey::kApiVersions) continue;
-    sink.Durations("lakestream_gateway_request_seconds", "Time from a request to its response, long polls included.",
-                   seen, {{"api", std::string(ApiName(route->key))}});
+    sink.Durations("lakestream_gateway_request_duration_seconds",
+                   "Time from a request to its response, long polls included.", seen,
+                   {{"api", std::string(ApiName(route->key))}});
   }
   sink.Counter("lakestream_gateway_refused_requests_total",
                "Malformed, unsupported and unauthenticated requests; each closed its connection.",

@@ -1,0 +1,47 @@
+#include "server/cluster/node_record.h"
+
+#include <gtest/gtest.h>
+
+namespace lakestream::server {
+namespace {
+
+constexpr std::string_view kGolden = R"(instance=1d1f6b0e-5f0c-4c1e-9d53-0a8c1f6f2b77
+zone=a
+endpoint=SASL_SSL://gateway1.example:9093
+)";
+
+std::optional<NodeRecord> Decode(const std::string& id, std::string_view value) {
+  return DecodeNodeRecord({.key = "/lakestream/gateway/nodes/" + id, .value = Buffer::CopyOf(value)});
+}
+
+TEST(GatewayNodeRecord, MatchesTheDocumentedBytes) {
+  const Node node{7, "a", {{SecurityProtocol::kSaslSsl, "gateway1.example", 9093}}};
+  EXPECT_EQ(EncodeNodeRecord({node, "1d1f6b0e-5f0c-4c1e-9d53-0a8c1f6f2b77"}).text(), kGolden);
+  const std::optional<NodeRecord> decoded = Decode("7", std::string(kGolden) + "added=later\n");
+  EXPECT_TRUE(decoded && decoded->node == node);
+}
+
+TEST(GatewayNodeRecord, MalformedOnesAreIgnored) {
+  for (const char* id : {"", "-1", "07", "7x", "99999999999"}) EXPECT_FALSE(Decode(id, kGolden)) << id;
+  for (const char* value : {"", "instance=x", "endpoint=a:1", "instance=x\nendpoint=a"}) {
+    EXPECT_FALSE(Decode("7", value)) << value;
+  }
+}
+
+// Gateways of different releases must agree. The values were computed separately from the documented formula.
+TEST(GatewayPlacement, IsFixed) {
+  const ClusterView view{.nodes = {{0, "a", {}}, {1, "b", {}}, {2, "b", {}}}};
+  std::string leaders;
+  std::string coordinators;
+  for (int i = 0; i < 16; ++i) {
+    leaders += std::to_string(view.LeaderOf(LogId(i))->id);
+    coordinators += std::to_string(view.CoordinatorOf(i)->id);
+    EXPECT_EQ(view.ReplicaOf(LogId(i), view.LeaderOf(LogId(i))->zone), view.LeaderOf(LogId(i)));
+  }
+  EXPECT_EQ(leaders, "0210200220110122");
+  EXPECT_EQ(coordinators, "1121011121001202");
+  EXPECT_EQ(view.ReplicaOf(LogId(1), "c"), nullptr);
+}
+
+}  // namespace
+}  // namespace lakestream::server
