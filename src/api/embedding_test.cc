@@ -45,7 +45,7 @@ TEST_F(EmbeddingApi, AnOwnedLogStopsWhenOwnershipIsLost) {
   EXPECT_CODE(log.Append("c"), kUnavailable);
   EXPECT_OK(log.Settle());
   EXPECT_EQ(ReadAll(log), Texts{"a"});
-  EXPECT_EQ(catalog().takeover_delay(), milliseconds(OxiaUrl() ? 5000 : 0));
+  EXPECT_EQ(catalog().takeover_delay(), milliseconds(OxiaUrl() ? 6000 : 0));
 }
 
 TEST_F(EmbeddingApi, ListsStreamsInPages) {

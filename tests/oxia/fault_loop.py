@@ -101,27 +101,35 @@ class FaultLoop(history_loop.Loop):
                     elif words[0] == "ended" and words[4] == "ok":
                         waiting.discard(began.get(words[1]))
 
-    def kill_leader(self, shard, leader):
-        self.cluster.kill(leader)
+    def await_failover(self, failed):
+        started = time.monotonic()
+        for shard in range(SHARDS):
+            self.cluster.wait_for_leader(shard, other_than=failed)
+        elected = time.monotonic()
         self.await_progress()
+        print(f"  elected after {elected - started:.1f} s, appends {time.monotonic() - elected:.1f} s later", flush=True)
+
+    def kill_leader(self, leader):
+        self.cluster.kill(leader)
+        self.await_failover(leader)
         self.cluster.restart(leader)
 
-    def pause_leader(self, shard, leader):
+    def pause_leader(self, leader):
         self.cluster.pause(leader)
-        self.await_progress()
+        self.await_failover(leader)
         self.cluster.resume(leader)
 
-    def cut_off_leader(self, shard, leader):
+    def cut_off_leader(self, leader):
         self.cluster.cut_off(leader)
-        self.await_progress()
+        self.await_failover(leader)
         self.cluster.heal()
 
-    def kill_coordinator(self, shard, leader):
+    def kill_coordinator(self, leader):
         self.cluster.kill(COORDINATOR)
         self.await_progress()
         self.cluster.restart(COORDINATOR)
 
-    def lose_quorum(self, shard, leader):
+    def lose_quorum(self, leader):
         followers = [node for node in range(3) if node != leader]
         for node in followers:
             self.cluster.kill(node)
@@ -131,10 +139,12 @@ class FaultLoop(history_loop.Loop):
 
     def trouble(self):
         for fault in self.options.faults * self.options.rounds:
+            # Opening a deployment during an outage may fail, which would tell nothing here.
+            for life in self.running:
+                life.answered.wait(PATIENCE_SECONDS)
             self.await_progress()
             started = time.monotonic()
-            shard = self.rng.randrange(SHARDS)
-            getattr(self, fault)(shard, self.cluster.wait_for_leader(shard))
+            getattr(self, fault)(self.cluster.wait_for_leader(self.rng.randrange(SHARDS)))
             self.await_progress()
             victim = self.rng.choice(self.running)
             victim.kill()
