@@ -78,7 +78,8 @@ def fail_over(command: list[str], cluster: OxiaCluster, file: str) -> None:
     print(f"\n0. Kill the Oxia leader while {APPENDERS} processes append", flush=True)
     with open(file, "rb") as source:
         lines = [line.rstrip(b"\n")[:1000] for line in itertools.islice(source, 5000)]
-    subprocess.run([*command, "stream", "create", STREAM, "--partitions", str(APPENDERS), "--quiet"], check=True)
+    create = [*command, "stream", "create", STREAM, "--partitions", str(APPENDERS)]
+    subprocess.run(create, stdout=subprocess.DEVNULL, check=True)
     appenders = [Appender(command, partition, lines) for partition in range(APPENDERS)]
     with ThreadPoolExecutor(2 * APPENDERS) as pool:
         try:

@@ -465,11 +465,13 @@ Status Final(const std::string& directory, const Options& options) {
     Result<Buffer> object = Wait(deployment->wal().Get(OpContext(), name, ByteRange()));
     return objects.emplace(name, std::move(object)).first->second;
   };
-  const auto fetch_compacted = [&](const std::string& name) -> Result<Buffer> {
-    return Wait(deployment->compacted().Get(OpContext(), name, ByteRange()));
-  };
   Recorder recorder(threads.runtime());
   for (const LogId log : LogsOf(options)) {
+    // ReadFinalRecord assumes the simulator's directory; the catalog has the real one.
+    const auto fetch_compacted = [&](const std::string& name) -> Result<Buffer> {
+      LS_ASSIGN(const LogHome home, Wait(deployment->homes().Find(OpContext(), log)));
+      return Wait(deployment->compacted().Get(OpContext(), home.directory + name.substr(name.rfind('/')), ByteRange()));
+    };
     LS_ASSIGN(const FinalLog final, ReadFinalLog(*deployment, log, fetch, fetch_compacted));
     recorder.Line(FinalLines(log, final));
   }
