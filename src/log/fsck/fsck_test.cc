@@ -348,7 +348,7 @@ std::vector<Case> UpkeepCases() {
        w.Install(w.Draft(w.a, 0, 6, {}, 3));
        w.SetMarker(w.a, 2);
      },
-     "log=A from=0 to=3 why=\"a compacted file begins behind"},
+     "log=A from=0 to=3 why=\"a compacted file omits an entry"},
     {FindingKind::kSectionMismatch, "SizesThatDoNotGoOnInTheNextFile",
      [](W& w) {
        CompactedDraft draft = w.Draft(w.a, 0, 6, {3});
