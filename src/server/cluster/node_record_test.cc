@@ -5,10 +5,8 @@
 namespace lakestream::server {
 namespace {
 
-constexpr std::string_view kGolden = R"(instance=1d1f6b0e-5f0c-4c1e-9d53-0a8c1f6f2b77
-zone=a
-endpoint=SASL_SSL://gateway1.example:9093
-)";
+constexpr const char* kEndpointLine = "endpoint=SASL_SSL://gateway1.example:9093";
+const std::string kGolden = "instance=1d1f6b0e-5f0c-4c1e-9d53-0a8c1f6f2b77\nzone=a\n" + std::string(kEndpointLine) + "\n";
 
 std::optional<NodeRecord> Decode(const std::string& id, std::string_view value) {
   return DecodeNodeRecord({.key = "/lakestream/gateway/nodes/" + id, .value = Buffer::CopyOf(value)});
@@ -17,7 +15,7 @@ std::optional<NodeRecord> Decode(const std::string& id, std::string_view value) 
 TEST(GatewayNodeRecord, MatchesTheDocumentedBytes) {
   const Node node{7, "a", {{SecurityProtocol::kSaslSsl, "gateway1.example", 9093}}};
   EXPECT_EQ(EncodeNodeRecord({node, "1d1f6b0e-5f0c-4c1e-9d53-0a8c1f6f2b77"}).text(), kGolden);
-  const std::optional<NodeRecord> decoded = Decode("7", std::string(kGolden) + "added=later\n");
+  const std::optional<NodeRecord> decoded = Decode("7", kGolden + "added=later\n");
   EXPECT_TRUE(decoded && decoded->node == node);
 }
 
