@@ -1,12 +1,17 @@
 #include "metrics/status_server.h"
 
 #include <civetweb.h>
+#include <netdb.h>
 #include <prometheus/text_serializer.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <array>
+#include <stop_token>
 #include <string_view>
 
 #include "metrics/engine_families.h"
+#include "runtime/gate.h"
 #include "runtime/wait.h"
 
 namespace lakestream {
@@ -47,6 +52,29 @@ FamilyList::Labels ToPrometheusLabels(const SampleWriter::Labels& labels) {
 Task<HttpReply> ReplyOnExecutor(Runtime& runtime, const StatusSources& sources, std::string path) {
   co_await Yield(runtime);
   co_return ReplyTo(runtime, sources, path);
+}
+
+void Knock(const ListenAddress& address) {
+  addrinfo hints{};
+  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* target = nullptr;
+  if (getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &target) != 0) return;
+  const int fd = socket(target->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd >= 0) {
+    [[maybe_unused]] const int started = connect(fd, target->ai_addr, target->ai_addrlen);
+    close(fd);
+  }
+  freeaddrinfo(target);
+}
+
+/// CivetWeb notices that it should stop only every two seconds, or when a connection arrives.
+Task<void> KnockUntilCancelled(Runtime& runtime, OpContext context, ListenAddress address) {
+  while (true) {
+    const Status slept = co_await SleepFor(runtime, context, std::chrono::milliseconds(5));
+    if (!slept.ok()) co_return;
+    Knock(address);
+  }
 }
 
 }  // namespace
@@ -99,7 +127,15 @@ Result<std::unique_ptr<StatusServer>> StatusServer::Start(Runtime& runtime, cons
 }
 
 StatusServer::StatusServer(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
-StatusServer::~StatusServer() = default;
+
+StatusServer::~StatusServer() {
+  std::stop_source stopped;
+  Gate knocking(parts_->runtime);
+  knocking.Spawn(KnockUntilCancelled(parts_->runtime, OpContext().WithCancel(stopped.get_token()), parts_->address));
+  parts_->http.reset();
+  stopped.request_stop();
+  Wait(knocking.Close());
+}
 
 const ListenAddress& StatusServer::address() const { return parts_->address; }
 

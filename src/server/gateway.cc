@@ -96,21 +96,21 @@ Task<Status> Gateway::Start() {
   for (const auto& service : services_) LS_CO_TRY(co_await service->Start(context));
   LS_CO_TRY(co_await membership_.Join(context, advertised_));
   server_.Start();
-  started_ = true;
   co_return OkStatus();
+}
+
+Task<void> Gateway::Drain() {
+  server_.StopAccepting();
+  const OpContext context = OpContext().WithDeadline(context_.runtime.Now() + kDrainTimeout);
+  co_await membership_.Leave(context);
+  std::vector<Task<bool>> drains;
+  drains.reserve(services_.size());
+  for (const auto& service : services_) drains.push_back(DrainService(*service, context));
+  co_await WhenAll(context_.runtime, std::move(drains));
 }
 
 Task<void> Gateway::Stop() {
   Runtime& runtime = context_.runtime;
-  server_.StopAccepting();
-  if (started_) {
-    const OpContext draining = OpContext().WithDeadline(runtime.Now() + kDrainTimeout);
-    co_await membership_.Leave(draining);
-    std::vector<Task<bool>> drains;
-    drains.reserve(services_.size());
-    for (const auto& service : services_) drains.push_back(DrainService(*service, draining));
-    co_await WhenAll(runtime, std::move(drains));
-  }
   co_await server_.Stop(OpContext().WithDeadline(runtime.Now() + kCloseTimeout));
   const OpContext stopping = OpContext().WithDeadline(runtime.Now() + kStopTimeout);
   for (std::size_t i = services_.size(); i-- > 0;) co_await services_[i]->Stop(stopping);

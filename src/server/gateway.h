@@ -24,7 +24,9 @@ class Gateway {
   Status Prepare();
   /// Joins the cluster and accepts clients.
   Task<Status> Start();
-  /// Hands this gateway's partitions and groups to the others, finishes running requests and closes all connections.
+  /// Leaves the cluster and hands this gateway's partitions and groups to the others. Requires: Start succeeded.
+  Task<void> Drain();
+  /// Finishes running requests and closes all connections.
   /// Required before destruction, even if Start failed or was not called.
   Task<void> Stop();
 
@@ -43,7 +45,6 @@ class Gateway {
   Router router_;
   std::vector<std::unique_ptr<Service>> services_;
   Server server_;
-  bool started_ = false;
 };
 
 }  // namespace lakestream::server

@@ -110,6 +110,7 @@ Status RunGateway(const StreamCatalog& catalog, server::Settings& settings, List
     pollfd stop{signals.fd(), POLLIN, 0};
     while (signals.received() == 0) poll(&stop, 1, -1);
     LogMessage(LogLevel::kInfo, "draining signal=" + std::to_string(signals.received()));
+    Wait(gateway.Drain());
     return OkStatus();
   };
   Status outcome = serve();

@@ -6,7 +6,8 @@ namespace lakestream::server {
 namespace {
 
 constexpr const char* kEndpointLine = "endpoint=SASL_SSL://gateway1.example:9093";
-const std::string kGolden = "instance=1d1f6b0e-5f0c-4c1e-9d53-0a8c1f6f2b77\nzone=a\n" + std::string(kEndpointLine) + "\n";
+const std::string kGolden =
+    "instance=1d1f6b0e-5f0c-4c1e-9d53-0a8c1f6f2b77\nzone=a\n" + std::string(kEndpointLine) + "\n";
 
 std::optional<NodeRecord> Decode(const std::string& id, std::string_view value) {
   return DecodeNodeRecord({.key = "/lakestream/gateway/nodes/" + id, .value = Buffer::CopyOf(value)});
