@@ -78,7 +78,7 @@ jars='
 test   parquet-avro==1.16.0  tests/parquet/java/pom.xml
 test   oxia-client==0.9.4    tests/interop/java/pom.xml
 test   kafka==4.4.0          tests/compat/kafka/pom.xml
-long   kafka-apps==4.4.0     tests/compat/apps/pom.xml
+long   kafka-apps==4.3.1     tests/compat/apps/pom.xml
 test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
 '
 
