@@ -285,7 +285,7 @@ TEST(GroupWork, GroupsAreCut) {
   const auto totals = process.Pass(logs);
   ASSERT_TRUE(totals && totals->ok()) << totals->status().ToString();
   ExpectAllCompacted(world, process, logs, before);
-  EXPECT_EQ((*totals)->gets, 6) << "two objects, for each of three groups";
+  EXPECT_EQ((*totals)->gets, 8) << "two objects, for each of four groups of ten logs";
 }
 
 }  // namespace
