@@ -6,13 +6,14 @@ namespace lakestream {
 namespace {
 
 TEST(StoreUrl, Parses) {
+  EXPECT_EQ(StoreUrl::Parse("oxia://a,b:1")->Location(), "oxia://a:6648,b:1/default");
   EXPECT_EQ(StoreUrl::Parse("memory:")->kind, StoreUrl::Kind::kMemory);
   EXPECT_EQ(StoreUrl::Parse("lmdb:///a/b")->kind, StoreUrl::Kind::kLmdb);
   EXPECT_EQ(StoreUrl::Parse("lmdb:///a/b")->path, "/a/b");
   EXPECT_EQ(StoreUrl::Parse("file:///a//b/./c/../d/")->path, "/a/b/d");
   EXPECT_EQ(StoreUrl::Parse("file:///with space%20")->path, "/with space%20");
   for (const std::string bad : {"", "memory", "memory:x", "/a/b", "file://a/b", "file://", "file:///", "lmdb:/a",
-                                "oxia://host:1/x", "FILE:///a"}) {
+                                "oxia://host:0/x", "FILE:///a"}) {
     EXPECT_EQ(StoreUrl::Parse(bad).status().code(), StatusCode::kInvalidArgument) << bad;
   }
 }

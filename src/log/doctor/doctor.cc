@@ -240,7 +240,9 @@ class Doctor {
   }
 
   Task<void> Probe() {
-    if (options_.read_only || (stores_ && stores_->foreign())) {
+    const bool frozen = stores_ && (stores_->foreign() || stores_->record().moving ||
+                                    stores_->record().format_version != kFormatVersion);
+    if (options_.read_only || frozen) {
       co_return deployment_.Add("probes", Health::kSkipped,
                                 "read-only, so writes, clocks and latency were not checked");
     }
