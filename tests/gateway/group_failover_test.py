@@ -9,6 +9,8 @@ import wire
 from group_members import GroupTestCase, commit, committed
 from harness import wait_until
 
+from oxia_server import Oxia  # isort: skip
+
 
 class FailoverTestCase(GroupTestCase):
     def coordinator_of(self, group, gateways):
@@ -120,6 +122,53 @@ class GroupFailover(FailoverTestCase):
         wait_until(lambda: all(self.metric("nodes", gateway) == 3 for gateway in gateways))
         listed = [name for gateway in gateways for name in self.listed(self.connect(gateway))]
         self.assertEqual(sorted(listed), sorted(acknowledged))
+
+
+class GroupsOnOxia(FailoverTestCase):
+    settings = {"broker.session.timeout.ms": 3000}
+
+    def make_deployment(self):
+        self.oxia = self.enterContext(Oxia(2))
+        config = self.tmp / "lake.toml"
+        roots = "".join(f'{root} = "file://{self.tmp}/{root}"\n' for root in ("wal", "compacted"))
+        config.write_text(f'metadata = "{self.oxia.url}"\n{roots}')
+        return config
+
+    def test_paused_coordinator_cannot_overwrite_its_successor(self):
+        stale = []
+
+        def pause(gateway):
+            stale.append(self.connect(gateway))
+            committed(stale[0], "g")
+            gateway.pause()
+
+        first, second, (member, _) = self.check_members_survive(pause)
+        self.assertEqual(member.commit({("t", 0): 9}), [0])
+        # Both requests are waiting when the old coordinator wakes up with offset 5 in its memory.
+        stale[0].send("OffsetFetch", 7, group_id="g", topics=None)
+        stale[0].send("OffsetCommit", 8, **gm.commit_fields("g", {("t", 1): 1}, member.id, member.generation))
+        first.resume()
+        fetched = stale[0].receive()
+        if fetched.error_code not in gm.RETRIABLE:
+            self.assertEqual([p.committed_offset for t in fetched.topics for p in t.partitions], [9])
+        stale[0].receive()
+        wait_until(lambda: self.metric("group_slots", first) > 0, 60)
+        member.connection = self.connect(self.coordinator_of("g", [first, second]))
+        self.assertEqual((member.heartbeat(), committed(member.connection, "g")["t", 0]), (0, 9))
+
+    def test_outage_gives_retriable_errors_and_keeps_the_members(self):
+        (member,) = self.stable(self.member())
+        self.oxia.kill()
+        self.assertIn(member.commit({("t", 0): 1})[0], gm.RETRIABLE)
+        self.oxia.restart()
+
+        def accepted():
+            (error,) = member.commit({("t", 0): 2})
+            self.assertIn(error, (0, *gm.RETRIABLE))
+            return error == 0
+
+        wait_until(accepted, 90)
+        self.assertEqual(self.cli("describe", "g")["offsets"][0]["offset"], 2)
 
 
 if __name__ == "__main__":

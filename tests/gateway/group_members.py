@@ -147,14 +147,18 @@ class GroupTestCase(GatewayTest):
 
     settings = {}
 
+    def make_deployment(self):
+        return self.tmp / "data"
+
     def setUp(self):
         super().setUp()
+        self.deployment = self.make_deployment()
         self.g = self.start()
         self.c = self.connect()
         self.topic_id = self.create("t", 6)
 
     def start(self):
-        return self.gateway(settings=SETTINGS | self.settings)
+        return self.gateway(settings=SETTINGS | self.settings, deployment=self.deployment)
 
     def connect(self, gateway=None):
         return self.enterContext(wire.Connection((gateway or self.g).address))

@@ -464,7 +464,8 @@ TEST(AssignorTest, RangeCoPartitionsTopics) {
 TEST(GroupRecordsTest, Version1RecordsDecodeAndEveryTruncationIsCorrupt) {
   using namespace std::string_literals;
   const std::string topic = "\2\1"s + std::string(15, '\0');
-  const std::string page = "\1\0\x0e\4"s + topic + "\0\x54\1\xd0\x0f\1\2m"s + "\0\2\0\6\0\1\0"s;
+  const std::string page =
+      "\1\0\x0e\4"s + "\2\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"s + "\0\x54\1\xd0\x0f\1\2m"s + "\0\2\0\6\0\1\0"s;
   const std::string classic = "\1\0\2g\xd0\x0f\0"s + "\6\x0a\2c\2\2p\2a\2"s + "\2a\2\2i\2k\2h\x14\x28\2\2p\2x\2y"s;
   const std::string consumer = "\1\0\2g\xd0\x0f\2"s + "\6\6\2"s + "\2a\0\2k\2h\0\6\4\x28\2\2t\0\0"s + "\2"s + topic +
                                "\2"s + "\2\0\2\4\0\0\0"s + "\2\2t\0\4\0"s;
