@@ -20,6 +20,7 @@ STALLED_WRITER = '[writer]\nput_budget_per_second = 0.001\nlinger_max = "1000s"\
 class SequencerTest(GatewayTest):
     def start(self, partitions=1, **options):
         self.g = self.gateway(**options)
+        self.addCleanup(self.g.kill)  # quicker than a drain
         self.c = self.connect(self.g)
         p.create_topic(self.c, "t", partitions)
 
@@ -79,6 +80,20 @@ class SequencerTest(GatewayTest):
         self.assertEqual(p.produce(self.connect(self.g), "t", wire.batch([bytes(100_000)])).base_offset, 6)
         for connection in (self.c, retrying):
             self.assertEqual([p.first(connection.receive()).base_offset for _ in range(5)], [1, 2, 3, 4, 5])
+
+    def test_a_full_buffer_holds_requests_back(self):
+        self.start(deployment=self.configuration(STALLED_WRITER + "max_queued_bytes = 1000000\n"))
+        self.assertEqual(self.send(1, 0), 0)
+        # Kafka ignores a trailing fragment, but it stays in memory with its batch.
+        padding = bytes(8) + b"\x7f\0\0\0" + bytes(200_000)
+        for sequence in (1, 2):
+            self.c.send("Produce", 9, **p.request("t", {0: p.numbered(1, sequence) + padding}, timeout_ms=0))
+        wait_until(lambda: p.metric(self.g, "produce_buffered_bytes") > 400_000)
+        self.c.send("Produce", 9, **p.request("t", {0: p.numbered(1, 3) + padding}, timeout_ms=0))
+        results = [p.first(self.c.receive()) for _ in range(3)]
+        self.assertEqual([result.error_code for result in results], [p.REQUEST_TIMED_OUT] * 3)
+        self.assertIn("buffer is full", results[2].error_message)
+        self.assertLess(p.metric(self.g, "produce_buffered_bytes"), 500_000)
 
     def test_state_survives_restarts(self):
         self.start()
@@ -163,12 +178,17 @@ class SequencerTest(GatewayTest):
         self.c = self.connect(second)
         self.assertEqual([self.send(1, 0, partition=i) for i in range(32)], [0] * 32)
         self.assertEqual(self.send(1, 1, partition=moved[0]), 2)
+        self.addCleanup(second.kill)
         self.assertEqual(p.metric(second, "sequencer_replays_total"), 0)
 
-    def test_kill_loop(self):
-        partitions, kills = 8, 8
-        self.start(partitions)
-        gateways = [self.g, self.gateway(deployment=self.g.deployment)]
+
+class KillLoopTestCase(GatewayTest):
+    def kill_in_turn(self, kills, partitions):
+        gateways = [self.gateway(), self.gateway()]
+        for gateway in gateways:
+            self.addCleanup(gateway.kill)
+        with wire.Connection(gateways[0].address) as connection:
+            p.create_topic(connection, "t", partitions)
         p.await_cluster(gateways)
         load = Load(",".join(g.address for g in gateways), partitions)
         self.addCleanup(load.finish)
@@ -185,11 +205,21 @@ class SequencerTest(GatewayTest):
         print(f"{load.sent} records, {busy_kills} of {kills} kills in flight, failover in", *(f"{s:.2f}" for s in stalls), "s")
         self.assertGreaterEqual(busy_kills, kills * 3 // 4)
         self.assertEqual(load.errors, [])
-        reader = self.connect(gateways[0])
+        reader = self.enterContext(wire.Connection(gateways[0].address))
         for partition in range(partitions):
             expected = list(enumerate(b"%d" % i for i in range(partition, load.sent, partitions)))
             self.assertEqual([(r.offset, r.value) for r in p.read_all(reader, "t", partition)], expected)
             self.assertEqual(load.acknowledged[partition], expected)
+
+
+class KillLoop(KillLoopTestCase):
+    def test_kills(self):
+        self.kill_in_turn(kills=4, partitions=8)
+
+
+class KillLoopDeep(KillLoopTestCase):
+    def test_kills(self):
+        self.kill_in_turn(kills=60, partitions=40)
 
 
 class Load:

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -49,6 +50,8 @@ class RequestContext {
   std::int16_t version() const { return version_; }
   /// Chosen by the client; empty if it sent none.
   const std::string& client_id() const { return client_id_; }
+  /// The size of the frame, which any Buffer of the decoded request keeps in memory.
+  std::size_t request_bytes() const { return request_bytes_; }
   ClientSession& session() const { return session_; }
   /// Cancelled when the client disconnects or the gateway shuts down. It has no deadline. Use it for waits and reads,
   /// not for writes that must finish: a client with acks=0 may disconnect right after its last request.
@@ -87,6 +90,7 @@ class RequestContext {
   std::function<void()> proceed_;
   std::int16_t version_ = 0;
   std::string client_id_;
+  std::size_t request_bytes_ = 0;
   bool respond_ = true;
   bool close_ = false;
   std::shared_ptr<void> held_;

@@ -115,6 +115,7 @@ Task<Status> Router::Dispatch(RequestContext& context, Buffer frame, Encoder& ou
   LS_CO_ASSIGN(RequestHeader header, ParseRequestHeader(frame.span(), flexible));
   if (flexible && route.key != ApiKey::kApiVersions) out.UnsignedVarint(0);
   context.version_ = prefix.version;
+  context.request_bytes_ = frame.size();
   context.client_id_ = std::move(header.client_id);
   Task<Status> call = route.invoke(context, frame.Slice(header.size, frame.size() - header.size), out);
   frame = Buffer();

@@ -42,6 +42,10 @@ class BatchOutcomes {
  public:
   explicit BatchOutcomes(Executor& executor) : complete_(executor) {}
 
+  /// `release` is called when the last batch has its outcome. Only the handler calls these two, before Seal.
+  void HoldMemory(std::function<void()> release) { release_ = std::move(release); }
+  bool has_memory() const { return release_ != nullptr; }
+
   std::size_t Add() {
     const std::lock_guard lock(mutex_);
     outcomes_.push_back(kProduceTimedOut);
@@ -51,12 +55,12 @@ class BatchOutcomes {
   void Set(std::size_t slot, const AppendOutcome& outcome) {
     const std::lock_guard lock(mutex_);
     outcomes_[slot] = outcome;
-    if (--pending_ == 0) complete_.Set();
+    CountDownLocked();
   }
   /// No more are added.
   void Seal() {
     const std::lock_guard lock(mutex_);
-    if (--pending_ == 0) complete_.Set();
+    CountDownLocked();
   }
   Event& complete() { return complete_; }
   std::vector<AppendOutcome> Get() {
@@ -65,7 +69,14 @@ class BatchOutcomes {
   }
 
  private:
+  void CountDownLocked() {
+    if (--pending_ > 0) return;
+    if (release_) release_();
+    complete_.Set();
+  }
+
   Event complete_;
+  std::function<void()> release_;
   std::mutex mutex_;  ///< guards the members below
   std::vector<AppendOutcome> outcomes_;
   std::size_t pending_ = 1;
@@ -97,6 +108,7 @@ struct ProduceHandler::Call {
   RequestContext& request;
   OpContext op;
   std::shared_ptr<BatchOutcomes> outcomes;
+  std::int64_t memory;  ///< its share of the write buffer
   std::vector<Submitted> submitted = {};  ///< by slot of `outcomes`
   std::vector<AsyncResult<LogEntryHeader>> plain_appends = {};
   std::optional<Status> refreshed = std::nullopt;
@@ -122,8 +134,11 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
       std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), kMinProduceTimeout, kMaxProduceTimeout);
   // With acks=0, a client may disconnect right after its last request.
   const OpContext op = request.acks == 0 ? OpContext() : request_context.op();
+  // Each batch keeps the whole request in memory.
+  auto memory = static_cast<std::int64_t>(request_context.request_bytes());
+  for (const auto& topic : request.topic_data) memory += kBatchOverheadBytes * std::ssize(topic.partition_data);
   Call call{request_context, op.WithDeadline(context_.runtime.Now() + timeout),
-            std::make_shared<BatchOutcomes>(context_.runtime.executor)};
+            std::make_shared<BatchOutcomes>(context_.runtime.executor), std::min(memory, buffer_bytes_)};
   const std::int16_t version = request_context.version();
 
   ProduceResponse response;
@@ -247,22 +262,23 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
     co_return;
   }
 
-  const std::int64_t cost = std::min(std::ssize(verdict.batch.bytes) + kBatchOverheadBytes, buffer_bytes_);
-  if (!buffer_.TryAcquire(cost)) {
-    const Status admitted = co_await buffer_.Acquire(call.op, cost);
+  if (!call.outcomes->has_memory()) {
+    Status admitted;
+    if (!buffer_.TryAcquire(call.memory)) admitted = co_await buffer_.Acquire(call.op, call.memory);
     if (!admitted.ok()) {
       ++context_.stats.failed;
       response.error_code = ErrorCode::kRequestTimedOut;
       response.error_message = "the gateway's write buffer is full";
       co_return;
     }
+    context_.stats.buffered_bytes += call.memory;
+    call.outcomes->HoldMemory([this, bytes = call.memory] {
+      context_.stats.buffered_bytes -= bytes;
+      buffer_.Release(bytes);
+    });
   }
-  context_.stats.buffered_bytes += cost;
   call.submitted.push_back(Call::Submitted{&response, topic->config.log_append_time});
-  PartitionWriter::Done done = [this, cost, outcomes = call.outcomes,
-                                slot = call.outcomes->Add()](const AppendOutcome& outcome) {
-    context_.stats.buffered_bytes -= cost;
-    buffer_.Release(cost);
+  PartitionWriter::Done done = [outcomes = call.outcomes, slot = call.outcomes->Add()](const AppendOutcome& outcome) {
     outcomes->Set(slot, outcome);
   };
   if (verdict.batch.info.idempotent()) {

@@ -29,7 +29,7 @@ class ProduceHandler {
   PartitionWriters& writers_;
   const std::uint64_t max_uncompressed_bytes_;
   const std::int64_t buffer_bytes_;
-  AsyncSemaphore buffer_;      ///< bytes of batches that are not yet acknowledged
+  AsyncSemaphore buffer_;      ///< bytes of requests whose batches are not yet stored
   AsyncSemaphore validators_;  ///< batches being validated on the blocking pool
 };
 
