@@ -24,6 +24,8 @@ using namespace std::chrono_literals;
 constexpr Duration kPollInterval = 500ms;
 constexpr Duration kMinRefreshInterval = 50ms;
 constexpr Duration kRefreshTimeout = 3s;
+constexpr Duration kCrashPatience = 200ms;
+constexpr Duration kCrashPoll = 2ms;
 constexpr Duration kUnhealthyAfter = 10s;
 constexpr int kNodesPerPage = 1000;
 
@@ -58,6 +60,17 @@ class Membership::Impl {
     std::stop_source wait = wait_;
     lock.unlock();
     wait.request_stop();
+  }
+
+  Task<void> NoticeCrashes(OpContext context) {
+    const std::shared_ptr<const ClusterView> before = view();
+    if (!metadata_.capabilities().guarded_writes || before->self_id < 0 || before->nodes.size() < 2) co_return;
+    const OpContext brief = context.WithDeadline(runtime_.Now() + kCrashPatience);
+    const Result<std::vector<NodeRecord>> nodes = co_await ReadNodes(brief);
+    if (!nodes.ok() || nodes->size() >= before->nodes.size()) co_return;
+    RequestRefresh();
+    Status slept;
+    while (slept.ok() && view() == before) slept = co_await SleepFor(runtime_, brief, kCrashPoll);
   }
 
   Status Health() const {
@@ -246,6 +259,7 @@ Membership::~Membership() = default;
 std::shared_ptr<const ClusterView> Membership::view() const { return impl_->view(); }
 void Membership::OnChange(std::function<void()> callback) { impl_->callbacks.push_back(std::move(callback)); }
 void Membership::RequestRefresh() { impl_->RequestRefresh(); }
+Task<void> Membership::NoticeCrashes(OpContext context) { return impl_->NoticeCrashes(std::move(context)); }
 Duration Membership::session_timeout() const { return impl_->session_timeout; }
 Status Membership::Health() const { return impl_->Health(); }
 

@@ -27,6 +27,9 @@ class Membership {
   void OnChange(std::function<void()> callback);
   /// Reads the view now, for a caller that has reason to think that it is out of date. Rate-limited.
   void RequestRefresh();
+  /// On an embedded store, waits briefly until the view has no gateway that has crashed. A client asks for a leader as
+  /// soon as it loses its connection, and backs off for a second if it is given the same one.
+  Task<void> NoticeCrashes(OpContext context);
 
   /// A live session for ephemeral records in `partition`. There is one per shard, shared by all services: do not close
   /// it. If it is lost, the next call opens another. All are closed by Stop, after the services have stopped.

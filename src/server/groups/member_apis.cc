@@ -55,6 +55,7 @@ Task<wire::FindCoordinatorResponse> FindCoordinator(Coordinator& coordinator, Re
   Membership& membership = coordinator.gateway().membership;
   // A client that asks may have lost its coordinator.
   membership.RequestRefresh();
+  co_await membership.NoticeCrashes(context.op());
   const std::shared_ptr<const ClusterView> view = membership.view();
   wire::FindCoordinatorResponse response;
   for (const std::string& key : request.coordinator_keys) {

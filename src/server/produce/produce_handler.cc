@@ -108,7 +108,7 @@ struct ProduceHandler::Call {
   RequestContext& request;
   OpContext op;
   std::shared_ptr<BatchOutcomes> outcomes;
-  std::int64_t memory;  ///< its share of the write buffer
+  std::int64_t memory;                    ///< its share of the write buffer
   std::vector<Submitted> submitted = {};  ///< by slot of `outcomes`
   std::vector<AsyncResult<LogEntryHeader>> plain_appends = {};
   std::optional<Status> refreshed = std::nullopt;

@@ -166,6 +166,7 @@ Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, RequestContext& context
     co_await AutoCreate(admin, context, &items);
   }
 
+  co_await admin.gateway.membership.NoticeCrashes(context.op());
   const ClientView view(admin, context);
   MetadataResponse response;
   response.cluster_id = admin.gateway.cluster_id;
