@@ -260,6 +260,7 @@ Plan MakePlan(const Scenario& scenario, Random& random, unsigned troubles) {
   if (plan.compactors > 0 || plan.collects) SwarmCompaction(plan, random, troubles);
   plan.retries = OneIn(random, 2) || plan.retries;
   if (plan.barrier_percent == 0 && OneIn(random, 3)) plan.barrier_percent = OneIn(random, 2) ? 20 : 100;
+  if (plan.nasty && OneIn(random, 4)) plan.writer.free_object_bytes = Spread(random, 1, 500);
   return plan;
 }
 

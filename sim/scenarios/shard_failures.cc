@@ -18,6 +18,9 @@ void FillOutages(Plan& plan, Random& random) {
   plan.operations = 900;
   plan.pause = milliseconds(800);
   plan.writer.max_queued_bytes = 22'000;
+  // Without saved tokens, logs of different shards share objects.
+  plan.writer.put_budget_per_second = 20;
+  plan.writer.put_budget_burst_seconds = 0.05;
   if (random.Below(2) == 0) plan.writer.lease_idle = seconds(1);
 }
 

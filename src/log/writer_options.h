@@ -44,6 +44,9 @@ struct WriterOptions {
   Duration owned_put_deadline = std::chrono::seconds(5);
   /// How long a flush waits for a new lease before it goes on without that log.
   Duration lease_wait = std::chrono::milliseconds(250);
+  /// An object of at least this size needs no PUT token if it can start while no other PUT is in flight. For local
+  /// disks and clients that keep little in flight. 0: only full objects need no token.
+  std::int64_t free_object_bytes = 0;
 };
 
 /// The defaults for a store such as S3, where a PUT is billed and takes about 100 ms.

@@ -36,12 +36,16 @@ FlushDecision DecideFlush(const FlushRules& rules, const FlushSituation& s) {
   }
 
   MonotonicTime start = s.now;
+  if (rules.free_object_bytes > 0 && s.queued_bytes >= rules.free_object_bytes && !s.stopping) {
+    if (s.puts_in_flight == 0 && !s.index_behind && indexable <= s.now) return FlushDecision{Kind::kStart, s.now, false};
+    start = std::max(start, s.oldest_queued + Seconds(1 / rules.put_budget_per_second));
+  }
   if (s.puts_in_flight > 0 && !s.stopping) {
     const Duration per_budget = Seconds(1 / rules.put_budget_per_second);
     const Duration spacing = std::max(per_budget, s.put_time / rules.slots);
     const MonotonicTime spread = std::max(s.last_start + spacing, s.oldest_queued + rules.linger_behind_put);
     const MonotonicTime patience = std::max(s.oldest_queued + rules.linger_max, s.last_start + per_budget);
-    start = std::min(spread, patience);
+    start = std::max(start, std::min(spread, patience));
   }
   if (!s.stopping) start = std::max(start, indexable);
   start = std::max(start, s.token_ready);

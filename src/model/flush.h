@@ -33,6 +33,7 @@ struct FlushRules {
   Duration linger_max;
   Duration linger_max_busy;
   Duration linger_behind_put;
+  std::int64_t free_object_bytes = 0;
 };
 
 struct FlushSituation {
@@ -46,6 +47,7 @@ struct FlushSituation {
   MonotonicTime token_ready;    ///< when a token of the PUT budget is there
   MonotonicTime index_ready;    ///< when the index budget covers the logs of the next object
   bool memory_short = false;    ///< a full object must not wait for the index budget
+  bool index_behind = false;    ///< the oldest queued log has a section that waits for an earlier index put
   bool stopping = false;        ///< write out what there is, without lingering
 };
 
@@ -64,7 +66,8 @@ struct FlushDecision {
 /// Whether to start a flush now. A start needs a slot, and a token unless the queue fills an object. With
 /// nothing in flight it starts at once; behind a PUT it waits so that starts are spread over the slots.
 /// While the index budget is short, even a full object waits, so that each log's section grows. No linger
-/// overrides the PUT budget.
+/// overrides the PUT budget. A queue of `free_object_bytes` needs no token while no PUT is in flight and the index
+/// keeps up: a log commits one section at a time, so more objects would only split its appends over more commits.
 FlushDecision DecideFlush(const FlushRules& rules, const FlushSituation& situation);
 
 }  // namespace lakestream::model

@@ -69,6 +69,23 @@ TEST(Flush, AFullObjectWaitsForTheIndexBudgetUnlessMemoryIsShort) {
   EXPECT_EQ(DecideFlush(Rules(), s).kind, Kind::kStart);
 }
 
+TEST(Flush, AFreeObjectNeedsNoTokenWhileThePipelineHasRoom) {
+  FlushRules rules = Rules();
+  rules.free_object_bytes = 500;
+  FlushSituation s = OneEntry();
+  s.token_ready = kNow + 1s;
+  s.queued_bytes = 499;
+  EXPECT_EQ(DecideFlush(rules, s).at, kNow + 1s);
+  s.queued_bytes = 500;
+  EXPECT_EQ(DecideFlush(rules, s).kind, Kind::kStart);
+  EXPECT_FALSE(DecideFlush(rules, s).costs_token);
+  s.index_behind = true;
+  EXPECT_EQ(DecideFlush(rules, s).at, kNow + 1s);
+  s.index_behind = false;
+  s.puts_in_flight = 1;
+  EXPECT_EQ(DecideFlush(rules, s).at, kNow + 1s);
+}
+
 TEST(TokenBucket, DebtCanBeBounded) {
   TokenBucket bucket(10, 5, kNow, 9);
   bucket.Take(1000, kNow);

@@ -126,6 +126,7 @@ Status FillWriter(const Reader& reader, const toml::table& table, WriterOptions&
   return reader.Fill(table, "writer.",
                      {{"max_entry_bytes", &writer.max_entry_bytes},
                       {"target_object_bytes", &writer.target_object_bytes},
+                      {"free_object_bytes", &writer.free_object_bytes},
                       {"max_queued_bytes", &writer.max_queued_bytes},
                       {"max_puts_in_flight", &writer.max_puts_in_flight},
                       {"put_budget_per_second", &writer.put_budget_per_second},

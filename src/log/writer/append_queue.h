@@ -33,6 +33,8 @@ class AppendQueue {
   std::int64_t ready_logs() const { return static_cast<std::int64_t>(ready_logs_.size()); }
   /// When the append that the next object would start with was queued.
   MonotonicTime oldest_ready() const;
+  /// Requires: ready_logs() > 0.
+  LogId oldest_ready_log() const { return ready_logs_.begin()->second; }
   bool empty() const { return logs_.empty(); }
   /// Whether an append to `log` with a turn of at most `turn` is queued.
   bool HasUpTo(LogId log, std::uint64_t turn) const;

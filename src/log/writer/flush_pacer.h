@@ -13,8 +13,8 @@ namespace lakestream {
 class FlushPacer {
  public:
   FlushPacer(const WriterOptions& o, MonotonicTime now)
-      : rules_{o.target_object_bytes, o.max_puts_in_flight, o.put_budget_per_second,
-               o.linger_max,          o.linger_max_busy,    o.linger_behind_put},
+      : rules_{o.target_object_bytes, o.max_puts_in_flight, o.put_budget_per_second, o.linger_max,
+               o.linger_max_busy,     o.linger_behind_put,  o.free_object_bytes},
         last_start_(now - std::chrono::hours(1)),
         put_tokens_(o.put_budget_per_second, std::max(1.0, o.put_budget_per_second * o.put_budget_burst_seconds), now),
         // At most a second of debt: a burst that memory forced out must not slow the appends that follow for long.

@@ -39,6 +39,7 @@ Status CheckOptions(const WriterOptions& o) {
     return refuse("put_hedge_fraction must be between 0 and 1");
   }
   if (o.put_attempt_timeout < Duration::zero()) return refuse("put_attempt_timeout must be non-negative");
+  if (o.free_object_bytes < 0) return refuse("free_object_bytes must be non-negative");
   if (o.owned_put_deadline <= Duration::zero()) return refuse("owned_put_deadline must be positive");
   return OkStatus();
 }
@@ -121,7 +122,8 @@ void LogWriter::Parts::EnqueueLocked(PendingAppendPtr append) {
   const bool full = queue.ready_bytes() >= options.target_object_bytes;
   const bool filled = full && bytes_before < options.target_object_bytes;
   const bool urgent = full && admission.under_pressure() && pacer.puts_in_flight() < options.max_puts_in_flight;
-  if (entries_before == 0 || filled || urgent) KickFlusherLocked();
+  const bool now_free = bytes_before < options.free_object_bytes && queue.ready_bytes() >= options.free_object_bytes;
+  if (entries_before == 0 || filled || urgent || now_free) KickFlusherLocked();
 }
 
 void LogWriter::Parts::EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer) {
@@ -194,6 +196,8 @@ Task<void> LogWriter::Parts::Flusher() {
       situation.put_time = uploader.stats().put_time;
       situation.memory_short = admission.under_pressure();
       situation.stopping = stopping;
+      const auto oldest = queue.ready_logs() > 0 ? logs.find(queue.oldest_ready_log()) : logs.end();
+      situation.index_behind = oldest != logs.end() && oldest->second.order.size() > 1;
       decision = pacer.Decide(queue, situation);
       if (decision.kind == Kind::kStart) StartFlushLocked(decision);
     }
