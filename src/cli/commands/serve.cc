@@ -58,6 +58,15 @@ int DefaultNetworkThreads() {
   return sched_getaffinity(0, sizeof(cores), &cores) == 0 ? std::clamp(CPU_COUNT(&cores) / 2, 1, 8) : 1;
 }
 
+/// A default Kafka producer has at most five batches of 16 KiB in flight, so the PUT budget would cap its throughput.
+/// On a disk the budget only has to keep tiny files from using up the inodes.
+void SuitKafkaClients(DeploymentOptions& options) {
+  const bool default_budget = options.writer.put_budget_per_second == WriterOptions().put_budget_per_second;
+  if (options.wal_url.starts_with("file:") && default_budget && options.writer.free_object_bytes == 0) {
+    options.writer.free_object_bytes = 8 << 10;
+  }
+}
+
 std::vector<server::Endpoint> AdvertisedEndpoints(const ServeOptions& options, const Listeners& listeners) {
   std::array<char, 256> host_name{};
   gethostname(host_name.data(), host_name.size() - 1);
@@ -128,6 +137,7 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
     LS_ASSIGN(auto listener, server::Listener::Open(asio, endpoint, authenticates || options.allow_unauthenticated));
     listeners.push_back(std::move(listener));
   }
+  environment.AdjustOptions(SuitKafkaClients);
   LS_ASSIGN(Deployment * deployment, environment.Open(true));
   OpenOptions open;
   open.read_only = deployment->options().read_only;
