@@ -174,7 +174,8 @@ class CodecTest(unittest.TestCase):
             ("MetadataRequest", 1, count(1_000_001) + bytes(2_000_002), "more than 1,000,000"),
             ("OffsetFetchRequest", 8, b"\x65" + bytes(100), "too long for the size"),
             ("DeleteGroupsRequest", 2, b"\x02\x81\x80\x02" + b"g" * 32768 + b"\0", "longer than 32,767"),
-            ("ApiVersionsRequest", 3, b"\x01\x01\xff\xff\xff\xff\x0f", "varint"),
+            ("ApiVersionsRequest", 3, b"\x01\x01\xff\xff\xff\xff\x0f", "1,000,000 tagged fields"),
+            ("ApiVersionsRequest", 3, b"\x01\x01\x7f", "varint"),
             ("ApiVersionsRequest", 3, b"\x01\x01\x01\x05\x7f", "truncated"),
         ]:
             self.assertIn(error, self.decode(message, version, data).get("error", ""), (message, data[:8]))

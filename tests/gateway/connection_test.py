@@ -22,6 +22,12 @@ def produce(connection, value, acks=-1):
     connection.send("Produce", 9, acks=acks, timeout_ms=30000, topic_data=data)
 
 
+def endless_fetch(padding=0):
+    topics = [{"topic": "t", "partitions": [{"partition": 0, "partition_max_bytes": 1000}]}]
+    body = wire.encode("FetchRequest", 12, {"max_wait_ms": 2**31 - 1, "min_bytes": 1, "topics": topics})
+    return wire.frame(wire.request_header("Fetch", 12) + body + bytes(padding))
+
+
 class ConnectionTestCase(GatewayTest):
     def connect(self, gateway, **options):
         return self.enterContext(wire.Connection(gateway.address, **options))
@@ -83,6 +89,23 @@ class Framing(ConnectionTestCase):
                 produce(connection, b"%d" % i, acks=0)
         self.assertEqual(kcat(gateway, "-C", "-t", "t", "-c", 500).stdout.split(), [str(i) for i in range(500)])
 
+    def test_a_drain_acknowledges_exactly_what_it_stores(self):
+        gateway = self.gateway()
+        kcat(gateway, "-L", "-t", "t")
+        connection, errors = self.connect(gateway), []
+        for _ in range(200):
+            produce(connection, b"x")
+        with contextlib.suppress(ConnectionError):
+            while True:
+                errors.append(connection.receive().responses[0].partition_responses[0].error_code)
+                if len(errors) == 100:
+                    gateway.process.terminate()
+                produce(connection, b"x")
+        connection.close()
+        self.assertEqual(gateway.process.wait(60), 0)
+        self.assertEqual(set(errors), {0})
+        self.assertEqual(len(kcat(gateway.start(), "-C", "-t", "t", "-e").stdout.split()), len(errors))
+
     def test_garbage_closes_only_its_connection(self):
         gateway = self.gateway()
         bystander = self.connect(gateway)
@@ -95,6 +118,7 @@ class Framing(ConnectionTestCase):
             "short header": wire.frame(b"\x00\x12\x00"),
             "long client ID": wire.frame(struct.pack(">hhih", 18, 0, 0, 100)),
             "endless tags": wire.frame(struct.pack(">hhih", 18, 3, 0, -1) + b"\xff\xff\xff\xff\x0f"),
+            "many tags": wire.frame(struct.pack(">hhih", 18, 3, 0, -1) + b"\xe9\x07" + bytes(2002) + b"\2a\2a\0"),
             "unknown API": wire.frame(struct.pack(">hhih", 9999, 0, 0, -1)),
             "negative API": wire.frame(struct.pack(">hhih", -1, 0, 0, -1)),
             "old version": wire.frame(struct.pack(">hhih", 0, 0, 0, -1)),
@@ -135,6 +159,36 @@ class ConnectionLimits(ConnectionTestCase):
         self.assertEqual(closed_because(gateway, "timeout"), 1)
         self.assertLess(gateway.metrics()["lakestream_gateway_sent_bytes_total"], 64 << 20)
         self.assertLess(gateway.memory_mib("RssAnon") - before, 500)  # generous, for sanitizers
+
+    def test_a_long_poll_ends_with_its_client_although_input_is_pending(self):
+        gateway = self.gateway()
+        kcat(gateway, "-L", "-t", "t")
+        connections = [self.connect(gateway) for _ in range(2)]
+        for connection, pending in zip(connections, (API_VERSIONS, b"\xff\xff\xff\xff")):
+            connection.send_raw(endless_fetch() + pending)
+        wait_until(lambda: gateway.metrics()["lakestream_gateway_fetch_waiting"] == 2)
+        for connection in connections:
+            connection.close()
+        wait_until(lambda: gateway.metrics()["lakestream_gateway_connections"] == 0)
+
+    def test_a_long_poll_cannot_keep_the_request_memory(self):
+        gateway = self.gateway(settings={"queued.max.request.bytes": 1 << 20, "socket.request.timeout.ms": 1000})
+        kcat(gateway, "-L", "-t", "t")
+        small, large, other = (self.connect(gateway) for _ in range(3))
+        small.send_raw(endless_fetch())
+        large.send_raw(endless_fetch(1 << 20))
+        self.assertTrue(large.is_closed())
+        self.assertEqual(closed_because(gateway, "limit"), 1)
+        produce(other, bytes(100_000))
+        self.assertEqual(other.receive().responses[0].partition_responses[0].error_code, 0)
+        self.assertTrue(small.receive_frame())
+
+    def test_unread_responses_are_bounded(self):
+        gateway = self.gateway(settings={"queued.max.response.bytes": 1 << 20, "socket.response.timeout.ms": 600_000})
+        bystander, unread = self.connect(gateway), self.connect(gateway)
+        unread.send("FindCoordinator", 4, coordinator_keys=["g" * 32_000] * 1000)
+        wait_until(lambda: closed_because(gateway, "limit") == 1)
+        self.assert_serving(bystander)
 
     def test_announced_sizes_use_no_memory(self):
         gateway = self.gateway()

@@ -71,6 +71,14 @@ class Tls(GatewayTest):
             with self.assertRaises(OSError), self.connect(gateway, identity) as connection:
                 connection.call("ApiVersions", 0)
 
+    def test_a_certificate_without_a_subject_is_not_anonymous(self):
+        self.issue("nameless", "/", "ca")
+        gateway = self.secure_gateway({"ssl.client.auth": "requested", "super.users": "User:ANONYMOUS"})
+        topics = [{"name": "t", "num_partitions": 1, "replication_factor": 1}]
+        for identity, expected in (("nameless", TOPIC_AUTHORIZATION_FAILED), (None, 0)):
+            with self.connect(gateway, identity) as connection:
+                self.assertEqual(connection.call("CreateTopics", 7, topics=topics).topics[0].error_code, expected)
+
     def test_certificates_are_reloaded_and_broken_ones_are_ignored(self):
         gateway = self.secure_gateway({"ssl.reload.interval.ms": 20})
 

@@ -51,6 +51,8 @@ class MessageReader {
   bool ReadTaggedFields(FieldList fields, void* object) {
     std::uint64_t count = 0;
     if (!ReadVarint(count)) return false;
+    if (count > tags_left_) return Fail("message has more than 1,000,000 tagged fields");
+    tags_left_ -= count;
     for (; count > 0; --count) {
       std::uint64_t tag = 0;
       std::uint64_t size = 0;
@@ -184,6 +186,7 @@ class MessageReader {
   std::size_t position_ = 0;
   std::size_t end_;
   std::size_t elements_left_ = kMaxArrayElements;
+  std::size_t tags_left_ = kMaxArrayElements;
   std::size_t memory_left_;
   std::int16_t version_;
   bool flexible_;

@@ -10,6 +10,8 @@ namespace lakestream::server {
 namespace {
 
 constexpr std::size_t kPrefixBytes = 8;
+// Kafka defines none. Skipping millions of them would hold up the executor.
+constexpr std::uint64_t kMaxHeaderTags = 1000;
 
 std::int16_t Int16At(ByteSpan bytes, std::size_t at) {
   return static_cast<std::int16_t>(bytes[at] << 8 | bytes[at + 1]);
@@ -28,6 +30,7 @@ std::string AsValidUtf8(std::string_view text) {
 
 Status SkipTaggedFields(ByteReader& reader) {
   LS_ASSIGN(std::uint64_t count, reader.ReadVarint64("tagged_fields"));
+  if (count > kMaxHeaderTags) return InvalidArgument("too many tagged fields");
   for (; count > 0; --count) {
     LS_TRY(reader.ReadVarint64("tag").status());
     LS_ASSIGN(const std::uint64_t size, reader.ReadVarint64("tag_size"));

@@ -1,7 +1,9 @@
 #include "server/net/connection.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 
@@ -17,11 +19,19 @@ constexpr std::size_t kMaxPipelinedRequests = 1024;
 constexpr std::size_t kMaxUnsentBytes = 256 << 10;
 /// An idle connection may read a request of this size whatever the budget, so heartbeats get through under load.
 constexpr std::size_t kSmallRequestBytes = 16 << 10;
-constexpr Duration kThrottleDelay = 5ms;
+constexpr Duration kMinThrottleDelay = 5ms;
+constexpr Duration kMaxThrottleDelay = 80ms;
+/// After this long without progress, a connection counts as stalled.
+constexpr Duration kStallTimeout = 1s;
 constexpr Duration kLingerTimeout = 1s;
 
 std::uint16_t ApiKeyOf(const Buffer& frame) {
   return frame.size() < 2 ? 0 : static_cast<std::uint16_t>(frame.data()[0] << 8 | frame.data()[1]);
+}
+
+bool PeerHasLeft(int fd) {
+  pollfd socket{fd, POLLRDHUP, 0};
+  return poll(&socket, 1, 0) > 0;
 }
 
 }  // namespace
@@ -58,10 +68,7 @@ void Connection::Start() {
 }
 
 void Connection::Drain() {
-  Update([this] {
-    cancelled_ = true;
-    Finish(CloseReason::kShutdown);
-  });
+  Update([this] { Finish(CloseReason::kShutdown); });
 }
 
 void Connection::Abort(CloseReason reason) {
@@ -71,6 +78,9 @@ void Connection::Abort(CloseReason reason) {
 void Connection::CheckDeadlines(MonotonicTime now) {
   Update([&] {
     if (const std::optional<CloseReason> reason = Expired(now)) Close(*reason);
+    // While the socket is not being read, nothing else notices a disconnect, and a long poll can last for weeks.
+    const bool unwatched = !replies_.empty() && read_blocked_ == Direction::kNone;
+    if (unwatched && !cancelled_ && now - active_ > kStallTimeout) cancelled_ = PeerHasLeft(socket_->fd());
   });
 }
 
@@ -84,7 +94,17 @@ std::optional<CloseReason> Connection::Expired(MonotonicTime now) const {
     return CloseReason::kTimeout;
   }
   if (replies_.empty() && now - active_ > limits.idle_timeout) return CloseReason::kIdle;
+  if (HoldsScarceMemory(now)) return CloseReason::kLimit;
   return std::nullopt;
+}
+
+bool Connection::HoldsScarceMemory(MonotonicTime now) const {
+  const ConnectionLimits& limits = environment_.limits;
+  if (!output_.empty() && now - output_.oldest() > kStallTimeout && environment_.unsent_bytes > limits.unsent_bytes) {
+    return true;
+  }
+  return !replies_.empty() && now - active_ > limits.request_timeout && environment_.budget.exhausted() &&
+         std::cmp_greater(running_bytes_ + waiting_bytes_ + incomplete_bytes_, kSmallRequestBytes);
 }
 
 void Connection::Pump() {
@@ -112,8 +132,8 @@ void Connection::Handshake() {
   read_blocked_ = result.blocked;
   if (result.closed) return Finish(CloseReason::kTls);  // lingers, so that the client receives the alert
   if (result.blocked != Direction::kNone) return;
-  const std::string subject = transport_->PeerSubject();
-  if (!subject.empty() && !UsesSasl(session_.protocol)) session_.principal = "User:" + subject;
+  const std::optional<std::string> subject = transport_->PeerSubject();
+  if (subject && !UsesSasl(session_.protocol)) session_.principal = "User:" + *subject;
   authenticated_ = session_.authenticated = !UsesSasl(session_.protocol);
   state_ = State::kOpen;
 }
@@ -141,6 +161,7 @@ bool Connection::ReadRequest() {
   if (*frame) {
     next_request_ = std::move(*frame);
     request_began_.reset();
+    throttle_delay_ = Duration::zero();
     environment_.budget.EndOverdraft(overdraft_);
     return true;
   }
@@ -164,7 +185,9 @@ bool Connection::MayRead() {
   Runtime& runtime = environment_.runtime;
   request_began_.reset();  // this delay is not the client's fault
   if (!std::exchange(throttled_, true)) {
-    runtime.executor.AddTimer(runtime.Now() + kThrottleDelay, [weak = weak_from_this()] {
+    // Backs off, so that thousands of waiting connections do not keep the executor busy.
+    throttle_delay_ = std::clamp(2 * throttle_delay_, kMinThrottleDelay, kMaxThrottleDelay);
+    runtime.executor.AddTimer(runtime.Now() + throttle_delay_, [weak = weak_from_this()] {
       if (const std::shared_ptr<Connection> self = weak.lock()) self->Update([&] { self->throttled_ = false; });
     });
   }
@@ -179,13 +202,17 @@ void Connection::Account() {
   if (waiting != waiting_bytes_) environment_.budget.AddComplete(waiting - waiting_bytes_);
   incomplete_bytes_ = incomplete;
   waiting_bytes_ = waiting;
+  const auto unsent = static_cast<std::int64_t>(output_.bytes());
+  if (unsent != unsent_bytes_) environment_.unsent_bytes += unsent - std::exchange(unsent_bytes_, unsent);
 }
 
 bool Connection::StartRequest() {
   if (!next_request_ || blocker_ || output_.bytes() > kMaxUnsentBytes) return false;
   const std::uint16_t api = ApiKeyOf(*next_request_);
   if (!replies_.empty() && (api != running_api_ || replies_.size() >= kMaxPipelinedRequests)) return false;
+  if (replies_.empty()) active_ = environment_.runtime.Now();
   running_api_ = api;
+  running_bytes_ += static_cast<std::int64_t>(next_request_->size());
   blocker_ = first_sequence_ + replies_.size();
   replies_.emplace_back();
   environment_.budget.AddComplete(static_cast<std::int64_t>(next_request_->size()));
@@ -204,6 +231,7 @@ Task<void> Connection::Handle(std::shared_ptr<Connection> self, std::uint64_t se
 }
 
 void Connection::Complete(std::uint64_t sequence, Reply& reply, std::size_t request_bytes) {
+  running_bytes_ -= static_cast<std::int64_t>(request_bytes);
   environment_.budget.AddComplete(-static_cast<std::int64_t>(request_bytes));
   if (state_ == State::kClosed) return;
   if (blocker_ == sequence) {
@@ -260,6 +288,7 @@ void Connection::Close(CloseReason reason) {
   state_ = State::kClosed;
   cancelled_ = true;
   output_.Clear(released_);
+  Account();
   for (std::optional<Reply>& reply : replies_) {
     if (reply && reply->held) released_.push_back(std::move(reply->held));
   }

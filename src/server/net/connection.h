@@ -21,14 +21,25 @@ namespace lakestream::server {
 struct ConnectionLimits {
   std::size_t request_bytes = 0;
   std::size_t unauthenticated_request_bytes = 0;
+  std::int64_t unsent_bytes = 0;  ///< of all connections together
   Duration authentication_timeout{};
   Duration request_timeout{};
   Duration response_timeout{};
   Duration idle_timeout{};
 };
 
-enum class CloseReason : std::uint8_t { kClient, kRequest, kTooLarge, kTimeout, kIdle, kTls, kLimit, kShutdown };
-inline constexpr std::size_t kCloseReasons = 8;
+enum class CloseReason : std::uint8_t {
+  kClient,
+  kRequest,
+  kTooLarge,
+  kTimeout,
+  kIdle,
+  kTls,
+  kLimit,
+  kRevoked,
+  kShutdown
+};
+inline constexpr std::size_t kCloseReasons = 9;
 
 /// What all connections of a server share. A connection does not use it after `on_closed` and its last handler.
 struct ConnectionEnvironment {
@@ -42,6 +53,7 @@ struct ConnectionEnvironment {
   std::function<void(std::uint64_t id, CloseReason)> on_closed = nullptr;
   std::atomic<std::int64_t> received_bytes = 0;
   std::atomic<std::int64_t> sent_bytes = 0;
+  std::atomic<std::int64_t> unsent_bytes = 0;
 };
 
 /// One client: reads requests, starts their handlers in order, and writes the responses in the same order. It reads at
@@ -52,10 +64,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
              std::unique_ptr<Socket> socket, std::unique_ptr<Transport> transport);
 
   void Start();
-  /// Starts no more requests, cancels long polls, and closes after the last response.
+  /// Starts no more requests, and closes after the last response. Running requests are not cancelled: a cancelled
+  /// Produce would report a timeout for a batch that is then stored, and its client would send it again.
   void Drain();
   void Abort(CloseReason reason);
-  /// Closes the connection if one of its time limits has passed.
+  /// Closes the connection if one of its time limits has passed, and cancels its requests if the client has left.
   void CheckDeadlines(MonotonicTime now);
 
  private:
@@ -82,6 +95,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Finish(CloseReason reason);
   void Close(CloseReason reason);
   std::optional<CloseReason> Expired(MonotonicTime now) const;
+  bool HoldsScarceMemory(MonotonicTime now) const;
 
   static Task<void> Handle(std::shared_ptr<Connection> self, std::uint64_t sequence, Buffer frame);
   void Complete(std::uint64_t sequence, Reply& reply, std::size_t request_bytes);
@@ -103,8 +117,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::optional<Buffer> next_request_;
   std::int64_t incomplete_bytes_ = 0;  ///< as charged to the budget
   std::int64_t waiting_bytes_ = 0;     ///< likewise, of next_request_
+  std::int64_t running_bytes_ = 0;     ///< likewise, of the started requests
+  std::int64_t unsent_bytes_ = 0;      ///< as added to the environment's
   bool overdraft_ = false;
   bool throttled_ = false;
+  Duration throttle_delay_{};
 
   std::deque<std::optional<Reply>> replies_;  ///< one for each started request that is not yet in output_
   std::uint64_t first_sequence_ = 0;          ///< of replies_.front()
@@ -120,7 +137,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool awaiting_write_ = false;
 
   const MonotonicTime accepted_;
-  MonotonicTime active_;
+  MonotonicTime active_;  ///< when a request last completed, or started on an idle connection
   std::optional<MonotonicTime> request_began_;
 };
 

@@ -14,7 +14,7 @@ class RequestBudget {
   /// Whether a connection may read on. Incomplete requests could fill the budget and never finish, so one connection at
   /// a time may overdraw it until its request is complete; `overdraft` says whether the caller is that one.
   bool MayRead(bool& overdraft) {
-    if (overdraft || used() < limit_) return true;
+    if (overdraft || !exhausted()) return true;
     overdraft = complete_ < limit_ && !overdrawn_.exchange(true);
     return overdraft;
   }
@@ -26,6 +26,7 @@ class RequestBudget {
   void AddIncomplete(std::int64_t bytes) { incomplete_ += bytes; }
   void AddComplete(std::int64_t bytes) { complete_ += bytes; }
   std::int64_t used() const { return incomplete_ + complete_; }
+  bool exhausted() const { return used() >= limit_; }
 
  private:
   const std::int64_t limit_;

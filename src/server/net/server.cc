@@ -20,8 +20,8 @@
 namespace lakestream::server {
 namespace {
 
-constexpr std::array<const char*, kCloseReasons> kCloseReasonNames = {"client", "request", "too_large", "timeout",
-                                                                      "idle",   "tls",     "limit",     "shutdown"};
+constexpr std::array<const char*, kCloseReasons> kCloseReasonNames = {
+    "client", "request", "too_large", "timeout", "idle", "tls", "limit", "revoked", "shutdown"};
 
 /// Leaves a quarter of the file descriptors, up to 1,024, to the engine.
 std::int64_t DefaultMaxConnections() {
@@ -37,6 +37,7 @@ ConnectionLimits ReadConnectionLimits(Settings& settings) {
   };
   return {.request_bytes = bytes("socket.request.max.bytes", 100 << 20),
           .unauthenticated_request_bytes = bytes("sasl.server.max.receive.size", 64 << 10),
+          .unsent_bytes = settings.Int("queued.max.response.bytes", 512 << 20, 1024, INT64_MAX),
           .authentication_timeout = settings.Millis("connections.authentication.timeout.ms", 10'000, 10),
           .request_timeout = settings.Millis("socket.request.timeout.ms", 30'000, 10),
           .response_timeout = settings.Millis("socket.response.timeout.ms", 60'000, 10),
@@ -90,9 +91,9 @@ class Server::Impl {
       stopping_ = true;
       if (connections_.empty()) all_closed_.Set();
     }
-    for (const auto& connection : Connections()) connection->Drain();
+    for (const auto& connection : AllConnections()) connection->Drain();
     (void)co_await all_closed_.WaitFor(context);
-    for (const auto& connection : Connections()) connection->Abort(CloseReason::kShutdown);
+    for (const auto& connection : AllConnections()) connection->Abort(CloseReason::kShutdown);
     co_await all_closed_.Wait();
     stop_.request_stop();
     co_await background_.Close();
@@ -117,6 +118,13 @@ class Server::Impl {
     if (!uses_tls_) return;
     sink.Gauge("lakestream_gateway_certificate_expiry_timestamp_seconds", "When the TLS certificate in use expires.",
                number(ToMillis(tls_.not_after())) / 1000);
+  }
+
+  /// Null if it is closed.
+  std::shared_ptr<Connection> Find(std::uint64_t id) const {
+    const std::lock_guard lock(mutex_);
+    const auto client = connections_.find(id);
+    return client == connections_.end() ? nullptr : client->second.connection;
   }
 
  private:
@@ -167,7 +175,7 @@ class Server::Impl {
     if (stopping_ && connections_.empty()) all_closed_.Set();
   }
 
-  std::vector<std::shared_ptr<Connection>> Connections() const {
+  std::vector<std::shared_ptr<Connection>> AllConnections() const {
     const std::lock_guard lock(mutex_);
     std::vector<std::shared_ptr<Connection>> all;
     all.reserve(connections_.size());
@@ -180,7 +188,7 @@ class Server::Impl {
     while (!stop_.stop_requested()) {
       (void)co_await SleepFor(runtime_, context, std::chrono::milliseconds(500));
       const MonotonicTime now = runtime_.Now();
-      for (const auto& connection : Connections()) connection->CheckDeadlines(now);
+      for (const auto& connection : AllConnections()) connection->CheckDeadlines(now);
     }
   }
 
@@ -231,5 +239,10 @@ void Server::Start() { impl_->Start(); }
 void Server::StopAccepting() { impl_->StopAccepting(); }
 Task<void> Server::Stop(OpContext context) { return impl_->Stop(std::move(context)); }
 void Server::Collect(MetricSink& sink) const { impl_->Collect(sink); }
+bool Server::IsOpen(std::uint64_t id) const { return impl_->Find(id) != nullptr; }
+
+void Server::Revoke(std::uint64_t id) {
+  if (const std::shared_ptr<Connection> connection = impl_->Find(id)) connection->Abort(CloseReason::kRevoked);
+}
 
 }  // namespace lakestream::server

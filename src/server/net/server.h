@@ -6,6 +6,7 @@
 #include "lakestream/status.h"
 #include "lakestream/task.h"
 #include "runtime/runtime.h"
+#include "server/core/connections.h"
 #include "server/net/socket.h"
 
 namespace lakestream::server {
@@ -15,11 +16,11 @@ class Router;
 class Settings;
 
 /// Accepts connections on the gateway's listeners and keeps them within their limits.
-class Server {
+class Server final : public Connections {
  public:
   /// `router` outlives this.
   Server(Runtime& runtime, Settings& settings, Router& router, std::vector<std::unique_ptr<Listener>> listeners);
-  ~Server();
+  ~Server() override;
 
   /// Loads the TLS files. Blocks. Errors: invalid_argument.
   Status Prepare();
@@ -29,6 +30,9 @@ class Server {
   /// and waits for the handlers. Required before destruction.
   Task<void> Stop(OpContext context);
   void Collect(MetricSink& sink) const;
+
+  bool IsOpen(std::uint64_t id) const override;
+  void Revoke(std::uint64_t id) override;
 
  private:
   class Impl;

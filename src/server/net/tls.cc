@@ -59,10 +59,11 @@ class TlsTransport final : public Transport {
     return result == 1 ? IoResult() : Failure(result);
   }
 
-  std::string PeerSubject() const override {
+  std::optional<std::string> PeerSubject() const override {
     const X509* certificate = SSL_get0_peer_certificate(ssl_.get());
     const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new(BIO_s_mem()), BIO_free);
-    if (certificate == nullptr || !text) return "";
+    if (certificate == nullptr) return std::nullopt;
+    if (!text) return "";
     // Like Java's X500Principal, which leaves non-ASCII characters as they are.
     X509_NAME_print_ex(text.get(), X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
     char* data = nullptr;

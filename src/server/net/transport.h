@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -23,8 +24,8 @@ class Transport {
   virtual ~Transport() = default;
   /// Complete once it returns neither `blocked` nor `closed`. Required before the other calls.
   virtual IoResult Handshake() { return {}; }
-  /// The subject of the client's certificate, or empty.
-  virtual std::string PeerSubject() const { return ""; }
+  /// The subject of the client's certificate, if it sent one. A subject can be empty.
+  virtual std::optional<std::string> PeerSubject() const { return std::nullopt; }
   /// Requires, as does Write: the first buffer is not empty.
   virtual IoResult Read(std::span<iovec> buffers) = 0;
   /// A call that follows a blocked one must begin with the same bytes.
