@@ -75,7 +75,7 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
       context_(MakeContext(catalog, membership_, settings, listeners)),
       router_(context_.runtime),
       server_(context_.runtime, settings, router_, std::move(listeners)) {
-  Add<SecurityService>();
+  Add<SecurityService>(server_);
   TopicsService& topics = Add<TopicsService>();
   Add<ProduceService>(topics);
   Add<FetchService>(topics);

@@ -21,6 +21,7 @@ class SecureTestCase(GatewayTest):
     def secure_gateway(self, settings=None, **options):
         """Clients of the PLAINTEXT listener are super users."""
         defaults = {"super.users": "User:ANONYMOUS", "connection.failed.authentication.delay.ms": 0}
+        defaults["sasl.user.check.interval.ms"] = 600_000
         listeners = ("PLAINTEXT", "SASL_PLAINTEXT")
         return self.gateway(settings={**defaults, **(settings or {})}, listeners=listeners, **options)
 
@@ -171,6 +172,23 @@ class Sasl(SecureTestCase):
         self.assertTrue(changed.is_closed())
         self.g.run("user", "delete", "bob")
         self.assertRaises(wire.AuthenticationError, renewed.authenticate, "SCRAM-SHA-256", "bob", PASSWORD)
+
+    def test_deleting_a_user_closes_its_connections(self):
+        settings = {"sasl.user.check.interval.ms": 20, "authorizer.enable": False, "connections.max.reauth.ms": 600_000}
+        gateway = self.secure_gateway(settings)
+        admin, names = self.connect(gateway), ("deleted", "recreated", "rotated")
+        must(admin, "AlterUserScramCredentials", 0, upsertions=[credential(name) for name in names])
+        deleted, recreated, rotated = (self.enterContext(login(gateway, name)) for name in names)
+        must(deleted, "SaslHandshake", 1, mechanism="PLAIN")  # a login that is never finished
+        must(admin, "AlterUserScramCredentials", 0, upsertions=[credential("rotated", "new")])
+        must(admin, "AlterUserScramCredentials", 0, deletions=[{"name": "deleted", "mechanism": 1}])
+        self.assertTrue(deleted.is_closed())
+
+        admin.send("AlterUserScramCredentials", 0, deletions=[{"name": "recreated", "mechanism": 1}])
+        admin.send("AlterUserScramCredentials", 0, upsertions=[credential("recreated")])
+        self.assertTrue(recreated.is_closed())
+        self.assertTrue(may_describe(rotated, "t"))
+        self.assertEqual(gateway.metrics()['lakestream_gateway_closed_connections_total{reason="revoked"}'], 2)
 
     def test_secrets_stay_out_of_logs_metrics_and_inspect(self):
         self.g = self.secure_gateway(arguments=["--log-level", "debug"])
@@ -437,7 +455,7 @@ class SecurityOnOxia(SecureTestCase):
         config.write_text(
             f'metadata = "{oxia.url}"\nwal = "file://{self.tmp}/wal"\ncompacted = "file://{self.tmp}/c"\n'
         )
-        first, second = (self.secure_gateway(deployment=config) for _ in range(2))
+        first, second = (self.secure_gateway({"sasl.user.check.interval.ms": 100}, deployment=config) for _ in range(2))
         admin, names = self.connect(first), [f"user{i}" for i in range(8)]
         must(admin, "AlterUserScramCredentials", 0, upsertions=[credential(name) for name in names])
         second.run("user", "delete", names.pop())
@@ -454,6 +472,8 @@ class SecurityOnOxia(SecureTestCase):
         wait_until(lambda: not error_codes(admin.call("DeleteAcls", 3, filters=[ANY_ACL])))
         wait_until(lambda: not may_describe(client, "t"))
         login(second, "user0").close()
+        first.run("user", "delete", "user0")
+        self.assertTrue(client.is_closed())
 
 
 class UserCommand(SecureTestCase):
@@ -482,6 +502,39 @@ class UserCommand(SecureTestCase):
         self.assertEqual(listed, [{"name": "bob", "mechanisms": ["SCRAM-SHA-256"]}])
         self.assertEqual(self.lakestream("delete", "admin").returncode, 4)
         self.assertEqual(self.lakestream("password", "admin", input="third").returncode, 4)
+
+    def damage(self, text):
+        """Adds the CRC-32C polynomial to each stored copy of `text`, which the store's checksum cannot detect."""
+        changed = bytes(a ^ b for a, b in zip(text, b"\xf1\x76\xec\x05\x01" + bytes(len(text))))
+        files = [file for file in (self.tmp / "data").rglob("*") if file.is_file() and text in file.read_bytes()]
+        self.assertTrue(files)
+        for file in files:
+            file.write_bytes(file.read_bytes().replace(text, changed))
+
+    def test_damaged_acls_can_be_replaced(self):
+        for name in ("admin", "other"):
+            self.lakestream("create", name, "--admin", input=PASSWORD)
+        self.assertEqual(self.lakestream("reset-acls", "admin").returncode, 1)
+        self.damage(b'"acls":[')
+        with self.assertRaisesRegex(AssertionError, "exited with 5(.|\n)*user reset-acls"):
+            self.secure_gateway()
+        self.assertEqual(self.lakestream("delete", "other").returncode, 5)
+        reset = self.lakestream("reset-acls", "admin")
+        self.assertEqual(reset.returncode, 0, reset.stderr)
+        self.assertIn("User:other", reset.stdout)
+        gateway = self.secure_gateway({"allow.everyone.if.no.acl.found": True})
+        with login(gateway, "admin") as admin, login(gateway, "other") as other:
+            self.assertEqual([may_describe(admin, "t"), may_describe(other, "t")], [True, False])
+
+    def test_a_damaged_user_can_be_deleted_or_get_a_new_password(self):
+        for name in ("a", "b"):
+            self.lakestream("create", name, input=PASSWORD)
+        self.damage(b'"credentials":[')
+        self.assertEqual(self.lakestream("list").returncode, 5)
+        self.assertEqual(self.lakestream("create", "a", input="new").returncode, 1)
+        self.assertEqual(self.lakestream("password", "a", input="new").returncode, 0)
+        self.assertEqual(self.lakestream("delete", "b").returncode, 0)
+        self.assertEqual(self.lakestream("list").stdout, "a\tSCRAM-SHA-256,SCRAM-SHA-512\n")
 
     def test_invalid_input_creates_nothing(self):
         cases = [("a", ""), ("a", "\n"), ("a", "x" * 1025), ("a", "x\0y"), ("*", "x"), ("a\nb", "x"), ("", "x")]

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "cli/command.h"
 #include "cli/environment.h"
+#include "codec/utf8.h"
 #include "format/json.h"
 #include "runtime/wait.h"
 #include "server/security/acl_authorizer.h"
@@ -72,15 +73,19 @@ Result<std::string> ReadNewPassword() {
 
 Status UserNotFound(const std::string& name) { return NotFound("the user does not exist").With("user", name); }
 
-Status GrantAllOperations(Environment& environment, Deployment& deployment, const std::string& name) {
+server::AclSet AdministratorAcls(const std::string& name) {
   using enum server::ResourceType;
-  const auto grant = [&name](server::AclSet& acls) {
-    for (const server::ResourceType type : {kTopic, kGroup, kCluster, kTransactionalId}) {
-      const std::string resource(type == kCluster ? server::kClusterResource : server::kAclWildcard);
-      acls.insert({type, resource, server::PatternType::kLiteral, "User:" + name, std::string(server::kAclWildcard),
-                   server::AclOperation::kAll, server::Permission::kAllow});
-    }
-  };
+  server::AclSet acls;
+  for (const server::ResourceType type : {kTopic, kGroup, kCluster, kTransactionalId}) {
+    const std::string resource(type == kCluster ? server::kClusterResource : server::kAclWildcard);
+    acls.insert({type, resource, server::PatternType::kLiteral, "User:" + name, std::string(server::kAclWildcard),
+                 server::AclOperation::kAll, server::Permission::kAllow});
+  }
+  return acls;
+}
+
+Status GrantAllOperations(Environment& environment, Deployment& deployment, const std::string& name) {
+  const auto grant = [&name](server::AclSet& acls) { acls.merge(AdministratorAcls(name)); };
   return Wait(server::UpdateAcls(environment.runtime(), deployment.metadata(), OpContext(), grant));
 }
 
@@ -88,10 +93,11 @@ Status StorePassword(Environment& environment, const UserOptions& options, bool 
   LS_ASSIGN(const std::string password, ReadNewPassword());
   LS_ASSIGN(Deployment * deployment, environment.Open(create));
   const auto edit = [&](server::User& user) {
-    if (create && !user.credentials.empty()) {
+    const bool exists = user.damaged || !user.credentials.empty();
+    if (create && exists) {
       return AlreadyExists("the user already exists; use \"lakestream user password\"").With("user", user.name);
     }
-    if (!create && user.credentials.empty()) return UserNotFound(user.name);
+    if (!create && !exists) return UserNotFound(user.name);
     for (const server::ScramMechanism mechanism : server::kScramMechanisms) {
       user.credentials[mechanism] = server::ScramCredential::FromPassword(
           mechanism, options.iterations, server::SecureRandomBytes(server::kScramSaltBytes), password);
@@ -108,22 +114,42 @@ Status StorePassword(Environment& environment, const UserOptions& options, bool 
 
 Status DeleteUser(Environment& environment, const UserOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
-  const auto edit = [](server::User& user) {
-    if (user.credentials.empty()) return UserNotFound(user.name);
-    user.credentials.clear();
-    return OkStatus();
-  };
-  LS_TRY(
-      Wait(server::UserStore(environment.runtime(), deployment->metadata()).Update(OpContext(), options.name, edit)));
-  environment.NoteChanged("the user was deleted");
-  // Otherwise a later user of the same name would inherit the permissions. Denials are harmless, and are kept.
+  const server::UserStore users(environment.runtime(), deployment->metadata());
+  const Result<server::User> found = Wait(users.Get(OpContext(), options.name));
+  if (!found.ok() && found.status().code() != StatusCode::kCorrupt) return found.status();
+  if (found.ok() && found->credentials.empty()) return UserNotFound(options.name);
+  // Otherwise a later user of the same name would inherit the permissions. Denials are harmless, and are kept. This
+  // step comes first so that an interrupted command can be repeated.
   const auto revoke = [principal = "User:" + options.name](server::AclSet& acls) {
     std::erase_if(acls, [&](const server::Acl& acl) {
       return acl.principal == principal && acl.permission == server::Permission::kAllow;
     });
   };
   LS_TRY(Wait(server::UpdateAcls(environment.runtime(), deployment->metadata(), OpContext(), revoke)));
+  environment.NoteChanged("the user's ACLs were deleted");
+  const auto remove = [](server::User& user) {
+    user.credentials.clear();
+    return OkStatus();
+  };
+  LS_TRY(Wait(users.Update(OpContext(), options.name, remove)));
+  environment.NoteChanged("the user was deleted");
   if (!environment.quiet()) PrintNote("deleted user " + options.name);
+  return OkStatus();
+}
+
+// No entry is salvaged, because a lost denial would widen those that remain. An empty set would open everything under
+// allow.everyone.if.no.acl.found; the administrator's wildcards prevent that.
+Status ResetAcls(Environment& environment, const UserOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  const auto print = [&out = environment.out()](std::string_view damaged) {
+    out.Write(Printable(damaged) + "\n");
+    out.Flush();
+    return out.status();
+  };
+  LS_TRY(Wait(server::ReplaceDamagedAcls(environment.runtime(), deployment->metadata(), OpContext(),
+                                         AdministratorAcls(options.name), print)));
+  environment.NoteChanged("the ACLs were replaced");
+  if (!environment.quiet()) PrintNote("replaced the damaged ACLs; they now allow only " + options.name);
   return OkStatus();
 }
 
@@ -157,6 +183,9 @@ int RunUserPassword(Environment& environment, const UserOptions& options) {
 }
 int RunUserDelete(Environment& environment, const UserOptions& options) {
   return Ended(DeleteUser(environment, options));
+}
+int RunUserResetAcls(Environment& environment, const UserOptions& options) {
+  return Ended(ResetAcls(environment, options));
 }
 int RunUserList(Environment& environment, const UserOptions& options) { return Ended(ListUsers(environment, options)); }
 
@@ -204,6 +233,13 @@ void DefineUser(Command& root) {
   remove.Examples("  lakestream user delete alice\n");
   UserNameArgument(remove, remove.Runs(RunUserDelete));
   remove.CommonFlags();
+
+  Command& reset = user.Subcommand("reset-acls", "Replace damaged ACLs with ones that allow only an administrator");
+  reset.Details(
+      "Prints the damaged record first, so that its ACLs can be added again. Intact ACLs are never replaced.");
+  reset.Examples("  lakestream user reset-acls admin > damaged-acls.txt\n");
+  UserNameArgument(reset, reset.Runs(RunUserResetAcls));
+  reset.CommonFlags();
 }
 
 }  // namespace lakestream

@@ -31,8 +31,14 @@ std::set<std::string> ReadSuperUsers(Settings& settings) {
   return users;
 }
 
+Result<AclSet> DecodeStoredAcls(std::string_view value) {
+  Result<AclSet> acls = DecodeAcls(value);
+  if (acls.status().code() != StatusCode::kCorrupt) return acls;
+  return acls.status().With("repair", "lakestream user reset-acls");
+}
+
 Result<std::shared_ptr<const AclIndex>> BuildAclIndex(std::string_view value) {
-  LS_ASSIGN(AclSet acls, DecodeAcls(value));
+  LS_ASSIGN(AclSet acls, DecodeStoredAcls(value));
   return std::make_shared<const AclIndex>(std::move(acls));
 }
 
@@ -40,8 +46,21 @@ Result<std::shared_ptr<const AclIndex>> BuildAclIndex(std::string_view value) {
 
 Task<Status> UpdateAcls(Runtime& runtime, MetadataStore& metadata, OpContext op, std::function<void(AclSet&)> edit) {
   RecordEdit rewrite = [edit = std::move(edit)](std::string_view current) -> Result<std::string> {
-    LS_ASSIGN(AclSet acls, DecodeAcls(current));
+    LS_ASSIGN(AclSet acls, DecodeStoredAcls(current));
     edit(acls);
+    return EncodeAcls(acls);
+  };
+  return UpdateRecord(runtime, metadata, std::move(op), std::string(kAclKey), std::move(rewrite));
+}
+
+Task<Status> ReplaceDamagedAcls(Runtime& runtime, MetadataStore& metadata, OpContext op, AclSet replacement,
+                                std::function<Status(std::string_view)> save) {
+  RecordEdit rewrite = [acls = std::move(replacement),
+                        save = std::move(save)](std::string_view current) -> Result<std::string> {
+    const Status decoded = DecodeAcls(current).status();
+    if (decoded.ok()) return PreconditionFailed("the ACLs are not damaged; change them with kafka-acls");
+    if (decoded.code() != StatusCode::kCorrupt) return decoded;
+    LS_TRY(save(current));
     return EncodeAcls(acls);
   };
   return UpdateRecord(runtime, metadata, std::move(op), std::string(kAclKey), std::move(rewrite));

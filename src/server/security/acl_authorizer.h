@@ -22,6 +22,11 @@ class Settings;
 /// Changes the stored ACLs in one atomic step. `edit` runs on the blocking pool, and again after a conflict.
 Task<Status> UpdateAcls(Runtime& runtime, MetadataStore& metadata, OpContext op, std::function<void(AclSet&)> edit);
 
+/// Replaces stored ACLs that cannot be decoded. `save` is first given the damaged value, on the blocking pool; if it
+/// fails, nothing changes. Errors: kPreconditionFailed if the ACLs are intact; kUnimplemented for a newer format.
+Task<Status> ReplaceDamagedAcls(Runtime& runtime, MetadataStore& metadata, OpContext op, AclSet replacement,
+                                std::function<Status(std::string_view)> save);
+
 /// Authorizes from a copy of the stored ACLs. While the store is unreachable, the last copy applies. If the stored ACLs
 /// cannot be decoded, only super users are allowed. Thread safety: any thread.
 class AclAuthorizer final : public Authorizer {

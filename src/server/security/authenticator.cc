@@ -43,11 +43,13 @@ struct Authenticator::Login {
   std::string user;        // set only if the account exists: a mistyped name may be a password, and is not logged
   bool unchecked = false;  // the login failed without a verdict on the credentials
   bool complete = false;
+  std::int64_t user_created_ms = 0;
 };
 
-Authenticator::Authenticator(GatewayContext& gateway, const UserStore& users)
+Authenticator::Authenticator(GatewayContext& gateway, const UserStore& users, LoginWatcher& logins)
     : runtime_(gateway.runtime),
       users_(users),
+      logins_(logins),
       decoy_seed_(gateway.deployment_id),
       mechanisms_(ReadMechanisms(gateway.settings)),
       failure_delay_(gateway.settings.Millis("connection.failed.authentication.delay.ms", 100)),
@@ -137,6 +139,7 @@ Task<Result<std::string>> Authenticator::Step(RequestContext& context, Login& lo
     session.principal = principal;
     session.authenticated = true;
     if (session_lifetime_ > Duration::zero()) session.expires_at = runtime_.Now() + session_lifetime_;
+    logins_.Add(session.connection_id, login.user, login.user_created_ms);
     ++successes_;
     co_return reply;
   }
@@ -191,6 +194,7 @@ Task<Result<ScramCredential>> Authenticator::FindCredential(OpContext op, Login&
   login.unchecked = !user.ok();
   LS_CO_TRY(user.status());
   if (!user->credentials.empty()) login.user = name;
+  login.user_created_ms = user->created_ms;
   const std::optional<ScramMechanism> wanted = ParseScramName(login.mechanism);
   const auto found = wanted ? user->credentials.find(*wanted) : user->credentials.begin();
   if (found != user->credentials.end()) co_return found->second;

@@ -11,6 +11,7 @@
 #include "runtime/semaphore.h"
 #include "server/core/request_context.h"
 #include "server/core/service.h"
+#include "server/security/login_watcher.h"
 #include "server/security/user_store.h"
 
 namespace lakestream::server {
@@ -18,7 +19,7 @@ namespace lakestream::server {
 /// SASL PLAIN and SCRAM, both against the users' SCRAM credentials. Thread safety: any thread.
 class Authenticator {
  public:
-  Authenticator(GatewayContext& gateway, const UserStore& users);
+  Authenticator(GatewayContext& gateway, const UserStore& users, LoginWatcher& logins);
 
   void Register(Router& router);
   void Collect(MetricSink& sink) const;
@@ -39,6 +40,7 @@ class Authenticator {
 
   Runtime& runtime_;
   const UserStore& users_;
+  LoginWatcher& logins_;
   const std::string decoy_seed_;
   const std::vector<std::string> mechanisms_;
   const Duration failure_delay_;

@@ -24,24 +24,27 @@ bool AuthenticatesClients(GatewayContext& gateway) {
 }  // namespace
 
 struct SecurityService::Impl {
-  explicit Impl(GatewayContext& gateway)
+  Impl(GatewayContext& gateway, Connections& connections)
       : runtime(gateway.runtime),
         acls_enabled(gateway.settings.Bool("authorizer.enable", AuthenticatesClients(gateway))),
         users(gateway.runtime, gateway.metadata),
-        authenticator(gateway, users),
+        logins(gateway, users, connections),
+        authenticator(gateway, users, logins),
         authorizer(gateway.runtime, gateway.metadata, gateway.settings),
         gate(gateway.runtime) {}
 
   Runtime& runtime;
   const bool acls_enabled;
   UserStore users;
+  LoginWatcher logins;
   Authenticator authenticator;
   AclAuthorizer authorizer;
   std::stop_source stop;
   Gate gate;
 };
 
-SecurityService::SecurityService(GatewayContext& gateway) : impl_(std::make_unique<Impl>(gateway)) {}
+SecurityService::SecurityService(GatewayContext& gateway, Connections& connections)
+    : impl_(std::make_unique<Impl>(gateway, connections)) {}
 
 SecurityService::~SecurityService() = default;
 
@@ -54,10 +57,12 @@ void SecurityService::Register(Router& router) {
 }
 
 Task<Status> SecurityService::Start(OpContext context) {
+  const OpContext until_stopped = OpContext().WithCancel(impl_->stop.get_token());
+  impl_->gate.Spawn(impl_->logins.Watch(until_stopped));
   if (!impl_->acls_enabled) co_return OkStatus();
   const Result<std::shared_ptr<const AclIndex>> loaded = co_await impl_->authorizer.Refresh(context);
   LS_CO_TRY(loaded.status());
-  impl_->gate.Spawn(impl_->authorizer.Watch(OpContext().WithCancel(impl_->stop.get_token())));
+  impl_->gate.Spawn(impl_->authorizer.Watch(until_stopped));
   co_return OkStatus();
 }
 

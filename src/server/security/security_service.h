@@ -6,10 +6,12 @@
 
 namespace lakestream::server {
 
+class Connections;
+
 /// SASL authentication, ACLs, and the APIs that manage users and ACLs (docs/security.md).
 class SecurityService final : public Service {
  public:
-  explicit SecurityService(GatewayContext& gateway);
+  SecurityService(GatewayContext& gateway, Connections& connections);
   ~SecurityService() override;
 
   void Register(Router& router) override;

@@ -97,7 +97,9 @@ Result<User> DecodeUser(std::string_view value, std::string_view key) {
 Task<Result<User>> UserStore::Get(OpContext op, std::string name) const {
   const std::string key = UserKey(name);
   LS_CO_ASSIGN(const ReadAnswer record, co_await metadata_.Get(op, Partition::OfKey(key), key));
-  co_return DecodeOrAbsent(record ? record->value.text() : std::string_view(), name);
+  LS_CO_ASSIGN(User user, DecodeOrAbsent(record ? record->value.text() : std::string_view(), name));
+  if (record) user.created_ms = record->created_ms;
+  co_return user;
 }
 
 Task<Result<std::vector<User>>> UserStore::List(OpContext op) const {
@@ -119,7 +121,9 @@ Task<Result<std::vector<User>>> UserStore::List(OpContext op) const {
 
 Task<Status> UserStore::Update(OpContext op, const std::string& name, std::function<Status(User&)> edit) const {
   RecordEdit rewrite = [name, edit = std::move(edit)](std::string_view current) -> Result<std::string> {
-    LS_ASSIGN(User user, DecodeOrAbsent(current, name));
+    Result<User> decoded = DecodeOrAbsent(current, name);
+    if (decoded.status().code() == StatusCode::kCorrupt) decoded = User{name, {}, 0, true};
+    LS_ASSIGN(User user, std::move(decoded));
     LS_TRY(edit(user));
     return user.credentials.empty() ? std::string() : EncodeUser(user);
   };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
@@ -16,6 +17,10 @@ namespace lakestream::server {
 struct User {
   std::string name;
   std::map<ScramMechanism, ScramCredential> credentials;
+  /// Set by Get. It tells a user from an earlier one of the same name.
+  std::int64_t created_ms = 0;
+  /// Set by Update if the stored record cannot be decoded. The user then has no credentials.
+  bool damaged = false;
 };
 
 /// Errors: kInvalidArgument unless the name is 1 to 1,024 bytes of UTF-8 without control characters.
@@ -36,7 +41,7 @@ class UserStore {
   /// Sorted by name.
   Task<Result<std::vector<User>>> List(OpContext op) const;
   /// Changes a user's credentials in one atomic step. `edit` runs on the blocking pool, and again after a conflict.
-  /// If it fails, nothing changes.
+  /// If it fails, nothing changes. Otherwise a damaged record is replaced.
   Task<Status> Update(OpContext op, const std::string& name, std::function<Status(User&)> edit) const;
 
  private:
