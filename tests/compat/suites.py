@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Runs a Kafka client suite against the gateway ($LAKESTREAM) or against Apache Kafka.
 
-Every test must pass unless expected/SUITE.txt lists it, and a listed test must end as it says there.
+Every test must pass unless expected/SUITE.txt lists it, and a listed test must end as it says there. Its
+columns are the broker (gateway, kafka or both), the outcomes (passed, failed, skipped, joined by "|"), a pattern for the
+test and the reason. A Go test that would hang is "excluded" instead, and is not run.
 """
 
 import argparse
@@ -28,11 +30,12 @@ import brokers
 import clients
 import wheels
 
-PASSED, FAILED, SKIPPED = "passed", "failed", "skipped"
+PASSED, FAILED, SKIPPED, EXCLUDED = "passed", "failed", "skipped", "excluded"
 
 
 @dataclass
 class Run:
+    suite: str
     kind: str  # gateway or kafka
     select: re.Pattern
     log: Path
@@ -118,7 +121,7 @@ def go_tests(run, folder, environment, prefix="Test"):
     options = {"cwd": folder, "env": os.environ | environment}
     listed = logged(run, ["./tests", f"-test.list=^{prefix}"], **options)
     tests = [test for test in re.findall(r"^Test\w+$", listed, re.MULTILINE) if run.select.search(test)]
-    results = {}
+    results = {test: EXCLUDED for test in tests if EXCLUDED in expectation(run.suite, run.kind, test)[0]}
     deadline = time.monotonic() + run.timeout
     while (left := [test for test in tests if test not in results]) and time.monotonic() < deadline:
         # The tests mostly wait, so more run in parallel than there are cores.
@@ -220,7 +223,7 @@ def main():
         log = (arguments.logs or Path(folder)).resolve() / f"{arguments.suite}-{arguments.broker}.log"
         log.parent.mkdir(parents=True, exist_ok=True)
         log.write_text("")
-        run = Run(arguments.broker, arguments.select, log, Path(folder), arguments.timeout)
+        run = Run(arguments.suite, arguments.broker, arguments.select, log, Path(folder), arguments.timeout)
         if report(arguments.suite, arguments.broker, SUITES[arguments.suite](run)):
             return 0
         print(f"The output is in {log}" if arguments.logs else log.read_text(errors="replace")[-30_000:])

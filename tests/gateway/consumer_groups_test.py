@@ -94,7 +94,7 @@ class ConsumerGroup(GroupTestCase):
             ({"member_epoch": 5}, gm.GROUP_NOT_FOUND),
             ({"server_assignor": "sticky"}, gm.UNSUPPORTED_ASSIGNOR),
             ({"subscribed_topic_regex": "["}, gm.INVALID_REGEX),
-            ({"subscribed_topic_regex": r"\pL{1000}" * 100}, gm.INVALID_REGEX),
+            ({"subscribed_topic_regex": "[a-z]{1000}" * 6}, gm.INVALID_REGEX),
         ]:
             self.assertEqual(Member(self.c, "a", **fields).first.error_code, error, fields)
         self.assertEqual(Member(self.c, "").first.error_code, gm.INVALID_REQUEST)

@@ -5,6 +5,9 @@
 namespace lakestream::server::groups {
 namespace {
 
+// Matching can cost this much per character, and it runs on the executor.
+constexpr int kMaxRegexInstructions = 5000;
+
 RE2::Options RegexOptions() {
   RE2::Options options(RE2::Quiet);
   options.set_max_mem(std::int64_t{1} << 20U);
@@ -24,8 +27,8 @@ std::vector<std::string> CachedTopics::Match(const std::string& regex) const {
   const RE2 pattern(regex, RegexOptions());
   std::vector<std::string> names;
   for (const TopicPtr& topic : cache_.List()) {
-    if (RE2::FullMatch(topic->name, pattern) &&
-        request_.Allowed(AclOperation::kDescribe, ResourceType::kTopic, topic->name)) {
+    if (request_.Allowed(AclOperation::kDescribe, ResourceType::kTopic, topic->name) &&
+        RE2::FullMatch(topic->name, pattern)) {
       names.push_back(topic->name);
     }
   }
@@ -34,8 +37,9 @@ std::vector<std::string> CachedTopics::Match(const std::string& regex) const {
 
 std::optional<std::string> RegexError(const std::string& regex) {
   const RE2 pattern(regex, RegexOptions());
-  if (pattern.ok()) return std::nullopt;
-  return pattern.error();
+  if (!pattern.ok()) return pattern.error();
+  if (pattern.ProgramSize() > kMaxRegexInstructions) return "it is too complex";
+  return std::nullopt;
 }
 
 }  // namespace lakestream::server::groups

@@ -17,6 +17,7 @@ constexpr std::int8_t kTransactionKeyType = 1;
 constexpr std::size_t kMaxProtocols = 100;
 constexpr std::size_t kMaxMemberBytes = std::size_t{4} << 20U;
 constexpr std::size_t kMaxMemberIdPrefix = 200;
+constexpr std::size_t kMaxUnknownLeavers = 1000;  // each costs a search of the group
 
 wire::FindCoordinatorResponse::Coordinator Locate(const ClusterView& view, const RequestContext& context,
                                                   std::int8_t key_type, const std::string& key) {
@@ -164,20 +165,22 @@ Task<wire::LeaveGroupResponse> LeaveGroup(Coordinator& coordinator, RequestConte
                                           wire::LeaveGroupRequest request) {
   wire::LeaveGroupResponse response;
   response.error_code = CheckMemberAccess(context, request.group_id);
-  if (request.members.size() > coordinator.shared().config.max_size + GroupConfig().max_size) {
-    response.error_code = ErrorCode::kInvalidRequest;
-  }
   if (response.error_code != ErrorCode::kNone) co_return response;
   if (context.version() < 3) request.members.emplace_back().member_id = request.member_id;
   GroupOperation operation;
   operation.apply = [&](Group& group, Step& step) {
+    if (request.members.size() > group.size() + kMaxUnknownLeavers) {
+      response.error_code = ErrorCode::kInvalidRequest;
+      return;
+    }
     for (const auto& member : request.members) {
-      const ErrorCode error = group.Leave(step, {member.member_id, member.group_instance_id});
-      response.members.push_back({member.member_id, member.group_instance_id, error});
+      const ErrorCode left = group.Leave(step, {member.member_id, member.group_instance_id});
+      response.members.push_back({member.member_id, member.group_instance_id, left});
     }
   };
-  response.error_code = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
-  if (response.error_code != ErrorCode::kNone) {
+  const ErrorCode error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+  if (error != ErrorCode::kNone) {
+    response.error_code = error;
     response.members.clear();
   } else if (context.version() < 3) {
     response.error_code = response.members.front().error_code;
