@@ -5,6 +5,7 @@ The Java side is ours, written from the specification on the libraries that Ursa
 
 import json
 import pathlib
+import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -149,6 +150,38 @@ class Interop(ClusterTestCase):
         self.expect_same([*self.values[0], "ours"][4:], start=4)
         self.ok("adopt", "--maintenance", "off")
         self.assertIn("--maintenance on", self.refused(1, "stream", "drop", "orders"))
+
+    def test_a_running_process_obeys_the_switch_and_ursas_compactor(self):
+        self.ursa_deployment(separate_catalog=True)
+        self.use_ursa()
+        self.ok("adopt", "--maintenance", "on")
+        intervals = ("--compact-every", "1h", "--retain-every", "100ms", "--gc-every", "1h")
+        process = self.start("run", *intervals, env=self.environment)
+
+        def await_line(text):
+            self.assertTrue(any(text in line for line in process.stderr), text)
+
+        await_line(b"background jobs run")
+        self.ok("adopt", "--maintenance", "off")
+        self.ok("stream", "set", "orders", "retention.ms=1")
+        before = self.objects()
+        await_line(b"--maintenance on")
+        self.expect_same(self.values[0])
+
+        process.send_signal(signal.SIGSTOP)
+        self.ok("adopt", "--maintenance", "on")
+        leader = {"address": self.catalog.addresses[0], "key": "/compact/leader"}
+        self.java("put", **leader, value="compactor-0", ephemeral=True)
+        process.send_signal(signal.SIGCONT)
+        await_line(b"compactor-0")
+        self.expect_same(self.values[0])
+        self.assertEqual(self.objects(), before)
+
+        self.java("delete", **leader)
+        deadline = time.monotonic() + 100
+        while self.json_lines("read", "orders", "--partition", 0, "--format", "json")[0]["offset"] == 0:
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.1)
 
     def test_gc_spares_the_objects_of_an_index_that_it_cannot_see(self):
         self.ursa_deployment(separate_catalog=False)

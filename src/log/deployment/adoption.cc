@@ -21,7 +21,6 @@ namespace {
 constexpr int kLogsSampled = 1000;
 constexpr int kObjectsListed = 1000;
 constexpr int kMaxEvidence = 32;
-constexpr std::string_view kUrsaLeaderKey = "/compact/leader";
 
 /// Whether two stores belong together. One match settles it: object names contain UUIDs, and a few mismatches are
 /// normal after trims and crashes.
@@ -173,7 +172,7 @@ class Adoption {
     const bool enable = maintenance.value_or(false);
     if (stores_.foreign()) LS_CO_TRY(co_await CheckRootsAreUnowned());
     if (stores_.foreign() || enable) LS_CO_TRY(co_await CheckStoresMatch(stores_, context_));
-    if (enable) LS_CO_TRY(co_await CheckUrsaCompactorStopped());
+    if (enable) LS_CO_TRY(co_await CheckUrsaCompactorStopped(meta_, context_));
     const Status changed = co_await Change(maintenance);
     if (!changed.ok()) co_return report_.newly_adopted ? HalfDone(changed) : changed;
     co_return report_;
@@ -202,14 +201,6 @@ class Adoption {
       co_return co_await root->Blame(context_, taken, markers.front());
     }
     co_return OkStatus();
-  }
-
-  Task<Status> CheckUrsaCompactorStopped() {
-    const std::string key(kUrsaLeaderKey);
-    LS_CO_ASSIGN(const ReadAnswer leader, co_await meta_.Get(context_, Partition::OfKey(key), key));
-    if (!leader) co_return OkStatus();
-    co_return PreconditionFailed("Ursa's compaction service is running; stop it before you turn maintenance on")
-        .With("host", leader->value.text());
   }
 
   Task<Status> WriteRecord() {

@@ -1,49 +1,50 @@
 #pragma once
 
+#include <functional>
 #include <string>
 #include <utility>
 
+#include "base/try.h"
 #include "format/metadata_record.h"
 #include "meta/metadata_store.h"
 
 namespace lakestream {
 
-/// Fails with `refusal` every write that compacts, trims or deletes a log, or that commits to doing so later. Appends
-/// and catalog additions pass. Thread safety: any thread.
+/// Asks `permit` before every write that compacts, trims or deletes a log, or that commits to doing so later, and fails
+/// the write with any error that it returns. Appends and catalog additions pass. Thread safety: any thread.
 class AppendOnlyMetadataStore final : public ForwardingMetadataStore {
  public:
-  AppendOnlyMetadataStore(MetadataStore& inner, Status refusal)
-      : ForwardingMetadataStore(inner), refusal_(std::move(refusal)) {}
+  using Permit = std::function<Task<Status>(OpContext)>;
+
+  AppendOnlyMetadataStore(MetadataStore& inner, Permit permit)
+      : ForwardingMetadataStore(inner), permit_(std::move(permit)) {}
 
   Task<Result<WriteAnswer>> Put(OpContext context, Partition partition, std::string key, Buffer value,
                                 WriteGuard guard) override {
-    if (IsProtected(key)) return Refuse<Result<WriteAnswer>>();
-    return inner().Put(std::move(context), std::move(partition), std::move(key), std::move(value), std::move(guard));
+    if (IsProtected(key)) LS_CO_TRY(co_await permit_(context));
+    co_return co_await inner().Put(context, partition, key, value, guard);
   }
   Task<Result<WriteAnswer>> CreateIfAbsent(OpContext context, Partition partition, std::string key, Buffer value,
                                            WriteGuard guard) override {
-    if (IsProtected(key)) return Refuse<Result<WriteAnswer>>();
-    return inner().CreateIfAbsent(std::move(context), std::move(partition), std::move(key), std::move(value),
-                                  std::move(guard));
+    if (IsProtected(key)) LS_CO_TRY(co_await permit_(context));
+    co_return co_await inner().CreateIfAbsent(context, partition, key, value, guard);
   }
   Task<Result<WriteAnswer>> CompareAndSet(OpContext context, Partition partition, std::string key, Buffer value,
                                           std::int64_t version, WriteGuard guard) override {
-    if (IsProtected(key)) return Refuse<Result<WriteAnswer>>();
-    return inner().CompareAndSet(std::move(context), std::move(partition), std::move(key), std::move(value), version,
-                                 std::move(guard));
+    if (IsProtected(key)) LS_CO_TRY(co_await permit_(context));
+    co_return co_await inner().CompareAndSet(context, partition, key, value, version, guard);
   }
   Task<Status> Delete(OpContext context, Partition partition, std::string key, WriteGuard guard) override {
     const RecordKind kind = ClassifyKey(key).kind;
     const bool catalog = kind == RecordKind::kStreamConfig || kind == RecordKind::kPartition ||
                          kind == RecordKind::kLogRegistration || kind == RecordKind::kNamespace;
-    if (catalog || IsProtected(key)) return Refuse<Status>();
-    return inner().Delete(std::move(context), std::move(partition), std::move(key), std::move(guard));
+    if (catalog || IsProtected(key)) LS_CO_TRY(co_await permit_(context));
+    co_return co_await inner().Delete(context, partition, key, guard);
   }
   Task<Status> DeleteRange(OpContext context, Partition partition, std::string from, std::string to,
                            WriteGuard guard) override {
-    if (!from.starts_with("/lakestream/")) return Refuse<Status>();
-    return inner().DeleteRange(std::move(context), std::move(partition), std::move(from), std::move(to),
-                               std::move(guard));
+    if (!from.starts_with("/lakestream/")) LS_CO_TRY(co_await permit_(context));
+    co_return co_await inner().DeleteRange(context, partition, from, to, guard);
   }
 
  private:
@@ -57,16 +58,13 @@ class AppendOnlyMetadataStore final : public ForwardingMetadataStore {
       case RecordKind::kCompactionCursor:
       case RecordKind::kCollectionMark:
       case RecordKind::kCollectionPass: return true;
+      // Kafka's log start offset (LogStartKey) hides entries as a trim marker does.
+      case RecordKind::kGateway: return key.starts_with("/lakestream/gateway/logs/") && key.ends_with("/start");
       default: return false;
     }
   }
 
-  template <class R>
-  Task<R> Refuse() const {
-    co_return refusal_;
-  }
-
-  const Status refusal_;
+  const Permit permit_;
 };
 
 }  // namespace lakestream

@@ -157,15 +157,19 @@ Task<Status> DeploymentStores::Load() {
   }
 
   write_refusal_ = WriteRefusal();
+  const bool switchable = record_.adopted || !record_.maintenance;
+  const AppendOnlyMetadataStore::Permit permit = [this](OpContext context) {
+    return PermitMaintenance(std::move(context));
+  };
   if (!write_refusal_.ok()) {
     restricted_meta_ = std::make_unique<ReadOnlyMetadataStore>(*meta_, write_refusal_);
-  } else if (!record_.maintenance) {
-    restricted_meta_ = std::make_unique<AppendOnlyMetadataStore>(*meta_, CheckMaintenance(record_));
+  } else if (switchable) {
+    restricted_meta_ = std::make_unique<AppendOnlyMetadataStore>(*meta_, permit);
   }
   const OwnedObjectStore::MarkerSource own_marker = [this](OpContext context) { return OwnMarker(std::move(context)); };
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     stacks_[i].emplace(runtime_, *roots_[i], own_marker, metadata(), roots_, options_.s3);
-    stacks_[i]->guard.RefuseDeletions(CheckMaintenance(record_));
+    if (switchable) stacks_[i]->guard.GuardDeletions(permit);
   }
 
   if (record_.root_state == RootState::kUnmarked && write_refusal_.ok() && options_.check_metadata) {
@@ -189,6 +193,14 @@ Status DeploymentStores::WriteRefusal() const {
     return PermissionDenied("a deployment created by Ursa is read-only until you run \"lakestream adopt\"");
   }
   return options_.read_only ? PermissionDenied("the deployment was opened read-only") : OkStatus();
+}
+
+Task<Status> DeploymentStores::PermitMaintenance(OpContext context) {
+  LS_CO_TRY(CheckMaintenance(record_));
+  // Nothing is cached, so that turning maintenance off stops running processes at their next step.
+  LS_CO_ASSIGN(const VersionedRecord current, co_await RereadDeploymentRecord(*meta_, context));
+  LS_CO_TRY(CheckMaintenance(current.record));
+  co_return co_await CheckUrsaCompactorStopped(*meta_, context);
 }
 
 Task<Status> DeploymentStores::DetectForeign() {

@@ -78,6 +78,8 @@ class DeploymentStores {
   Task<Status> FindRecord();
   Task<Status> Create();
   Task<Result<std::string>> OwnMarker(OpContext context);
+  /// Whether this process may compact, trim or delete now.
+  Task<Status> PermitMaintenance(OpContext context);
 
   Runtime& runtime_;
   const DeploymentOptions options_;

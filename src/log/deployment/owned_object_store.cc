@@ -72,7 +72,7 @@ Task<Status> OwnedObjectStore::CheckOwner(OpContext context) {
 
 Task<Status> OwnedObjectStore::CheckSoleOwner(OpContext context) {
   LS_CO_ASSIGN(const std::string own_key, co_await own_marker_(context));
-  LS_CO_TRY(deletion_refusal_);
+  if (permit_deletion_) LS_CO_TRY(co_await permit_deletion_(context));
   LS_CO_ASSIGN(const std::vector<std::string> others, co_await ListOtherMarkers(context, own_key));
   if (others.empty()) co_return co_await CheckNoNesting(context, own_key);
   const Status shared = PreconditionFailed(

@@ -25,8 +25,8 @@ class OwnedObjectStore final : public ForwardingObjectStore {
   /// `inner` is a view of `root`. Both outlive this.
   OwnedObjectStore(Runtime& runtime, ObjectStore& inner, Root& root, MarkerSource own_marker);
 
-  /// Makes every deletion fail with `refusal`, unless that is ok. Call it before the store is used.
-  void RefuseDeletions(Status refusal) { deletion_refusal_ = std::move(refusal); }
+  /// Makes every deletion ask `permit` first, and fail with any error that it returns. Call it before the store is used.
+  void GuardDeletions(std::function<Task<Status>(OpContext)> permit) { permit_deletion_ = std::move(permit); }
 
   Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) override;
   Task<Result<ObjectTail>> GetTail(OpContext context, std::string key, std::uint64_t length) override {
@@ -50,7 +50,7 @@ class OwnedObjectStore final : public ForwardingObjectStore {
   Runtime& runtime_;
   Root& root_;
   const MarkerSource own_marker_;
-  Status deletion_refusal_;
+  std::function<Task<Status>(OpContext)> permit_deletion_;
   AsyncMutex write_check_;  ///< lets concurrent writes share one lookup
 
   mutable std::mutex mutex_;

@@ -40,6 +40,15 @@ Task<Result<bool>> SwapDeploymentRecord(MetadataStore& meta, OpContext context, 
   co_return written;
 }
 
+Task<Status> CheckUrsaCompactorStopped(MetadataStore& meta, OpContext context) {
+  const std::string key = "/compact/leader";
+  LS_CO_ASSIGN(const ReadAnswer leader, co_await meta.Get(std::move(context), Partition::OfKey(key), key));
+  if (!leader) co_return OkStatus();
+  // Not precondition_failed, which a conditional write's caller would take for a lost race.
+  co_return PermissionDenied("Ursa's compaction service is running; stop it before Lakestream does maintenance")
+      .With("host", leader->value.text());
+}
+
 Task<Result<std::vector<std::string>>> FirstKeys(MetadataStore& meta, OpContext context, KeyRange range, int limit) {
   std::vector<std::string> keys;
   std::optional<std::string> cursor = "";

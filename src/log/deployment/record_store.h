@@ -30,6 +30,9 @@ Task<Result<bool>> SwapDeploymentRecord(MetadataStore& meta, OpContext context, 
 /// The compactor family of a deployment that Ursa created, until maintenance is turned on.
 inline constexpr std::string_view kUrsaFamily = "ursa";
 
+/// Fails with permission_denied while Ursa's compaction service holds its leader key.
+Task<Status> CheckUrsaCompactorStopped(MetadataStore& meta, OpContext context);
+
 /// Up to `limit` keys of a range; fewer only if it has no more.
 Task<Result<std::vector<std::string>>> FirstKeys(MetadataStore& meta, OpContext context, KeyRange range, int limit);
 
