@@ -16,12 +16,15 @@
 #include "format/metadata_record.h"
 #include "log/fsck/placement.h"
 #include "model/index_check.h"
+#include "runtime/when_all.h"
 
 namespace lakestream {
 
 namespace {
 
 constexpr std::int32_t kPartitionsAtOnce = 1000;
+/// Each record takes several round trips to a remote store.
+constexpr std::size_t kRecordsAtOnce = 64;
 /// Below these there are no keys but known ones.
 constexpr std::array<std::string_view, 11> kFamilies = {
     "/mark-deleted-offsets/", "/stream-write-fences/",      "/stream-write-leases/",
@@ -58,62 +61,15 @@ std::optional<Offset> ReachOf(const CompactionRecord& record) {
   return std::nullopt;
 }
 
-class CatalogPass {
+/// Checks one record. Several run concurrently, so each holds back its results until Publish.
+class RecordCheck {
  public:
-  explicit CatalogPass(FsckJob& job) : job_(job) {}
-
-  Task<Status> Run() {
-    KeyRange range;
-    range.from = std::string("/");
-    range.to = EndOfSubtree("/");
-    std::optional<std::string> cursor = "";
-    while (cursor) {
-      Task<Result<std::vector<MetadataRecord>>> next = job_.NextPage(range, &cursor);
-      LS_CO_ASSIGN(std::vector<MetadataRecord> records, co_await next);
-      // The gateway decides where its records are and whether they are ephemeral.
-      job_.totals.records += std::erase_if(
-          records, [](const MetadataRecord& record) { return ClassifyKey(record.key).kind == RecordKind::kGateway; });
-      Task<Status> places = CheckPlaces(records);
-      LS_CO_TRY(co_await places);
-      for (const MetadataRecord& record : records) {
-        ++job_.totals.records;
-        Task<Status> check = Check(record);
-        LS_CO_TRY(co_await check);
-      }
-    }
-    Task<Status> ids = CheckGenerator();
-    co_return co_await ids;
-  }
-
- private:
-  Task<Status> CheckPlaces(const std::vector<MetadataRecord>& records) {
-    std::vector<ReadRequest> requests;
-    for (const MetadataRecord& record : records) {
-      const KnownKey known = ClassifyKey(record.key);
-      // A mark is in every shard.
-      if (known.kind == RecordKind::kUnknown || known.kind == RecordKind::kCollectionMark) continue;
-      requests.push_back(ReadRequest{Partition::Named(known.partition), record.key, KeyComparison::kEqual});
-    }
-    const std::vector<ReadRequest> asked = requests;
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job_.meta.Read(job_.context, std::move(requests)));
-    for (std::size_t i = 0; i < answers.size(); ++i) {
-      if (answers[i]) continue;
-      Task<Status> misplaced = CheckMisplaced(job_, asked[i].partition, asked[i].key);
-      LS_CO_TRY(co_await misplaced);
-    }
-    co_return OkStatus();
-  }
-
-  /// Tells of a record that cannot be read, if there is something to tell.
-  void ReportUnreadable(const MetadataRecord& record, const Status& why) {
-    if (why.ok()) return;
-    job_.Report(Finding(FindingKind::kUnreadableRecord).With("record", record.key).With("why", why.message()));
-  }
+  explicit RecordCheck(FsckJob& job) : job_(job) {}
 
   Task<Status> Check(const MetadataRecord& record) {
     const RecordKind kind = ClassifyKey(record.key).kind;
     if (record.ephemeral && !GoesWithItsSession(kind) && kind != RecordKind::kUnknown) {
-      job_.Report(
+      Report(
           Finding(FindingKind::kLastingRecordInSession).With("record", record.key).With("session", record.session));
     }
     switch (kind) {
@@ -140,6 +96,21 @@ class CatalogPass {
     }
   }
 
+  void Publish() {
+    if (log_seen_) job_.SeeLogId(log_seen_->first, log_seen_->second);
+    for (const Finding& finding : findings_) job_.Report(finding);
+  }
+
+ private:
+  void Report(const Finding& finding) { findings_.push_back(finding); }
+  void SeeLogId(LogId log, const std::string& key) { log_seen_.emplace(log, key); }
+
+  /// Tells of a record that cannot be read, if there is something to tell.
+  void ReportUnreadable(const MetadataRecord& record, const Status& why) {
+    if (why.ok()) return;
+    Report(Finding(FindingKind::kUnreadableRecord).With("record", record.key).With("why", why.message()));
+  }
+
   /// A record that needs no other one.
   Task<Status> CheckAlone(const MetadataRecord& record, RecordKind kind) {
     if (record.key.starts_with("/lakestream/cursors/")) co_return OkStatus();
@@ -148,20 +119,20 @@ class CatalogPass {
     if (kind == RecordKind::kUnknown) {
       const bool ours = std::any_of(kFamilies.begin(), kFamilies.end(),
                                     [&](std::string_view family) { return record.key.starts_with(family); });
-      job_.Report(Finding(ours ? FindingKind::kMalformedKey : FindingKind::kForeignRecord).With("key", record.key));
+      Report(Finding(ours ? FindingKind::kMalformedKey : FindingKind::kForeignRecord).With("key", record.key));
       co_return OkStatus();
     }
     ReportUnreadable(record, DescribeRecord(record.key, record.value.span()).damage);
     if (kind == RecordKind::kLogIdMapping) {
       const Result<LogMappingRecord> mapping = DecodeLogMapping(record.value.text(), record.key);
-      if (mapping.ok()) job_.SeeLogId(mapping->log, record.key);
+      if (mapping.ok()) SeeLogId(mapping->log, record.key);
     }
     co_return OkStatus();
   }
 
   Task<Status> CheckMarker(const MetadataRecord& record) {
     const LogId log = *LogOfRecordKey(record.key);
-    job_.SeeLogId(log, record.key);
+    SeeLogId(log, record.key);
     const Partition partition = Partition::OfLog(log);
     std::vector<ReadRequest> requests;
     requests.push_back(ReadRequest{partition, record.key, KeyComparison::kEqual});
@@ -191,13 +162,13 @@ class CatalogPass {
     Finding finding(FindingKind::kTrimMarker);
     finding.With("log", log.value()).With("marker", marker->value());
     if (last) finding.With("last_record_from", last->start.value()).With("to", last->end.value());
-    job_.Report(finding);
+    Report(finding);
     co_return OkStatus();
   }
 
   Task<Status> CheckFence(const MetadataRecord& record) {
     const LogId log = *LogOfRecordKey(record.key);
-    job_.SeeLogId(log, record.key);
+    SeeLogId(log, record.key);
     const std::string registration_key = LogRegistrationKey(log);
     Task<Result<ReadAnswer>> get = job_.Get(Partition::OfKey(registration_key), registration_key);
     LS_CO_ASSIGN(const ReadAnswer registration, co_await get);
@@ -222,7 +193,7 @@ class CatalogPass {
     // Deleting a single log through the Log API leaves it fenced and empty.
     LS_CO_ASSIGN(const ReadAnswer last, co_await job_.meta.Floor(job_.context, Partition::OfLog(log), LastIndexKey(log)));
     if (!last || !IsIndexKeyOf(last->key, log)) co_return OkStatus();
-    job_.Report(Finding(FindingKind::kFencedLogOfActiveStream)
+    Report(Finding(FindingKind::kFencedLogOfActiveStream)
                     .With("log", log.value())
                     .With("stream", name->ns + "/" + name->name)
                     .With("partition", name->partition));
@@ -231,7 +202,7 @@ class CatalogPass {
 
   Task<Status> CheckLease(const MetadataRecord& record) {
     const LogId log = *LogOfRecordKey(record.key);
-    job_.SeeLogId(log, record.key);
+    SeeLogId(log, record.key);
     const std::string prefix = WriteLeaseKeys(log).first;
     const bool token = record.key.substr(prefix.size()) == record.value.text();
     if (record.ephemeral && token) co_return OkStatus();
@@ -240,14 +211,14 @@ class CatalogPass {
     if (!stands) co_return OkStatus();
     if (!token) ReportUnreadable(record, Corrupt("lease value does not match its token"));
     if (!record.ephemeral) {
-      job_.Report(Finding(FindingKind::kLeaseWithoutSession).With("record", record.key).With("log", log.value()));
+      Report(Finding(FindingKind::kLeaseWithoutSession).With("record", record.key).With("log", log.value()));
     }
     co_return OkStatus();
   }
 
   Task<Status> CheckCompaction(const MetadataRecord& record) {
     const LogId log = *LogOfCompactionRecordKey(record.key);
-    job_.SeeLogId(log, record.key);
+    SeeLogId(log, record.key);
     const Result<CompactionRecord> compaction = DecodeCompactionRecord(record.value.text(), log);
     ReportUnreadable(record, compaction.status());
     if (!compaction.ok()) co_return OkStatus();
@@ -264,7 +235,7 @@ class CatalogPass {
     Finding finding(FindingKind::kCompactionRecord);
     finding.With("log", log.value()).With("state", CompactionStateName(*compaction));
     if (reach) finding.With("reaches", reach->value()).With("log_ends", last->end.value());
-    job_.Report(finding);
+    Report(finding);
     co_return OkStatus();
   }
 
@@ -280,7 +251,7 @@ class CatalogPass {
       // Only those of the last result have to stay.
       const std::string behind_all = CollectionResultKey(std::numeric_limits<std::int64_t>::max());
       LS_CO_ASSIGN(const ReadAnswer last, co_await job_.meta.Floor(job_.context, home, behind_all));
-      if (last && last->key == record.key) job_.Report(Finding(FindingKind::kLostCandidates).With("record", key));
+      if (last && last->key == record.key) Report(Finding(FindingKind::kLostCandidates).With("record", key));
       break;
     }
     co_return OkStatus();
@@ -288,12 +259,12 @@ class CatalogPass {
 
   Task<Status> CheckClaim(const MetadataRecord& record) {
     const LogId log = *LogOfCompactionClaimKey(record.key);
-    job_.SeeLogId(log, record.key);
+    SeeLogId(log, record.key);
     if (record.ephemeral) co_return OkStatus();
     Task<Result<bool>> look = job_.StillStands(Partition::OfLog(log), record.key, record.version);
     LS_CO_ASSIGN(const bool stands, co_await look);
     if (!stands) co_return OkStatus();
-    job_.Report(Finding(FindingKind::kClaimWithoutSession).With("record", record.key).With("log", log.value()));
+    Report(Finding(FindingKind::kClaimWithoutSession).With("record", record.key).With("log", log.value()));
     co_return OkStatus();
   }
 
@@ -308,13 +279,13 @@ class CatalogPass {
       const DeploymentTimes& times = job_.options.times;
       const std::int64_t age_ms = ToMillis(job_.runtime.clock.Wall()) - record.created_ms;
       if (age_ms < ToMillis(times.publish_deadline + times.index_deadline)) co_return OkStatus();
-      job_.Report(Finding(FindingKind::kUnfinishedCreation).With("stream", ns + "/" + name));
+      Report(Finding(FindingKind::kUnfinishedCreation).With("stream", ns + "/" + name));
     }
     if (config->state != ProvisioningState::kActive) co_return OkStatus();
     const std::string ns_key = NamespaceKey(ns);
     Task<Result<ReadAnswer>> get = job_.Get(Partition::OfKey(ns_key), ns_key);
     LS_CO_ASSIGN(const ReadAnswer space, co_await get);
-    if (!space) job_.Report(Finding(FindingKind::kStreamWithoutNamespace).With("stream", ns + "/" + name));
+    if (!space) Report(Finding(FindingKind::kStreamWithoutNamespace).With("stream", ns + "/" + name));
     for (std::int32_t from = 0; from < config->partitions; from += kPartitionsAtOnce) {
       Task<Status> check = CheckPartitions(record, ns, name, from, std::min(config->partitions, from + kPartitionsAtOnce));
       LS_CO_TRY(co_await check);
@@ -344,7 +315,7 @@ class CatalogPass {
     LS_CO_ASSIGN(const bool stands, co_await look);
     if (!stands) co_return OkStatus();
     for (const std::int32_t partition : lacking) {
-      job_.Report(Finding(FindingKind::kStreamLacksPartition)
+      Report(Finding(FindingKind::kStreamLacksPartition)
                       .With("stream", ns + "/" + name)
                       .With("partition", partition));
     }
@@ -356,7 +327,7 @@ class CatalogPass {
     ReportUnreadable(record, metadata.status());
     if (!metadata.ok() || !metadata->log || metadata->deleted) co_return OkStatus();
     const LogId log = *metadata->log;
-    job_.SeeLogId(log, record.key);
+    SeeLogId(log, record.key);
     const PartitionName name = *ParsePartitionKey(record.key);
     const std::string config_key = StreamConfigKey(name.ns, name.name);
     const std::string tombstone_key = StreamTombstoneKey(name.ns, name.name);
@@ -377,7 +348,7 @@ class CatalogPass {
     LS_CO_ASSIGN(const bool stands, co_await look);
     if (!stands || (!config && tombstone)) co_return OkStatus();
     if (!config) {
-      job_.Report(Finding(FindingKind::kPartitionWithoutStream).With("record", record.key).With("log", log.value()));
+      Report(Finding(FindingKind::kPartitionWithoutStream).With("record", record.key).With("log", log.value()));
       co_return OkStatus();
     }
     const Result<StreamConfigRecord> stream = DecodeStreamConfig(config->value.text(), config_key);
@@ -385,12 +356,12 @@ class CatalogPass {
     std::int32_t partitions = stream->partitions;
     if (stream->pending_expansion) partitions = std::max(partitions, stream->pending_expansion->target_partitions);
     if (name.partition >= partitions) {
-      job_.Report(Finding(FindingKind::kPartitionWithoutStream).With("record", record.key).With("log", log.value()));
+      Report(Finding(FindingKind::kPartitionWithoutStream).With("record", record.key).With("log", log.value()));
       co_return OkStatus();
     }
     const Status bound = CheckBinding(log, mapping_name, ids[0], ids[1]);
     if (bound.ok()) co_return OkStatus();
-    job_.Report(Finding(FindingKind::kLogIdsDisagree)
+    Report(Finding(FindingKind::kLogIdsDisagree)
                     .With("log", log.value())
                     .With("record", record.key)
                     .With("why", bound.message()));
@@ -399,7 +370,7 @@ class CatalogPass {
 
   Task<Status> CheckRegistration(const MetadataRecord& record) {
     const LogId log(*ParseDecimal(std::string_view(record.key).substr(LogRegistrationKeys().first.size())));
-    job_.SeeLogId(log, record.key);
+    SeeLogId(log, record.key);
     const Result<LogRegistrationRecord> registered = DecodeLogRegistration(record.value.text(), record.key);
     ReportUnreadable(record, registered.status());
     if (!registered.ok() || !registered->key) co_return OkStatus();
@@ -416,8 +387,71 @@ class CatalogPass {
     if (!stands) co_return OkStatus();
     Finding finding(FindingKind::kLogIdsDisagree);
     finding.With("log", log.value()).With("record", record.key);
-    job_.Report(bound.ok() ? finding.With("why", "the name is mapped to a different log id").With("bound_to", bound->log.value())
+    Report(bound.ok() ? finding.With("why", "the name is mapped to a different log id").With("bound_to", bound->log.value())
                            : finding.With("why", bound.status().message()));
+    co_return OkStatus();
+  }
+
+  FsckJob& job_;
+  std::vector<Finding> findings_;
+  std::optional<std::pair<LogId, std::string>> log_seen_;
+};
+
+class CatalogPass {
+ public:
+  explicit CatalogPass(FsckJob& job) : job_(job) {}
+
+  Task<Status> Run() {
+    KeyRange range;
+    range.from = std::string("/");
+    range.to = EndOfSubtree("/");
+    std::optional<std::string> cursor = "";
+    while (cursor) {
+      Task<Result<std::vector<MetadataRecord>>> next = job_.NextPage(range, &cursor);
+      LS_CO_ASSIGN(std::vector<MetadataRecord> records, co_await next);
+      // The gateway decides where its records are and whether they are ephemeral.
+      job_.totals.records += std::erase_if(
+          records, [](const MetadataRecord& record) { return ClassifyKey(record.key).kind == RecordKind::kGateway; });
+      Task<Status> places = CheckPlaces(records);
+      LS_CO_TRY(co_await places);
+      for (std::size_t from = 0; from < records.size(); from += kRecordsAtOnce) {
+        Task<Status> check = CheckRecords(records, from, std::min(records.size(), from + kRecordsAtOnce));
+        LS_CO_TRY(co_await check);
+      }
+    }
+    Task<Status> ids = CheckGenerator();
+    co_return co_await ids;
+  }
+
+ private:
+  Task<Status> CheckPlaces(const std::vector<MetadataRecord>& records) {
+    std::vector<ReadRequest> requests;
+    for (const MetadataRecord& record : records) {
+      const KnownKey known = ClassifyKey(record.key);
+      // A mark is in every shard.
+      if (known.kind == RecordKind::kUnknown || known.kind == RecordKind::kCollectionMark) continue;
+      requests.push_back(ReadRequest{Partition::Named(known.partition), record.key, KeyComparison::kEqual});
+    }
+    const std::vector<ReadRequest> asked = requests;
+    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job_.meta.Read(job_.context, std::move(requests)));
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+      if (answers[i]) continue;
+      Task<Status> misplaced = CheckMisplaced(job_, asked[i].partition, asked[i].key);
+      LS_CO_TRY(co_await misplaced);
+    }
+    co_return OkStatus();
+  }
+
+  Task<Status> CheckRecords(const std::vector<MetadataRecord>& records, std::size_t from, std::size_t to) {
+    std::vector<RecordCheck> checks(to - from, RecordCheck(job_));
+    std::vector<Task<Status>> tasks;
+    for (std::size_t i = from; i < to; ++i) tasks.push_back(checks[i - from].Check(records[i]));
+    const std::vector<Status> results = co_await WhenAll(job_.runtime, std::move(tasks));
+    for (std::size_t i = 0; i < checks.size(); ++i) {
+      ++job_.totals.records;
+      checks[i].Publish();
+      LS_CO_TRY(results[i]);
+    }
     co_return OkStatus();
   }
 

@@ -1,6 +1,8 @@
 #include "log/fsck/index_pass.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -22,6 +24,7 @@ namespace lakestream {
 namespace {
 
 constexpr std::size_t kLogDigits = 20;
+constexpr int kReadsPerLog = 4;  ///< by AddLogReads
 
 /// The greatest key that could stand below.
 std::string KeyBelow(const IndexKey& key) {
@@ -87,7 +90,52 @@ class IndexPass {
     std::int64_t flaws = 0;
   };
 
+  static void AddLogReads(LogId id, const std::string& first_key, std::vector<ReadRequest>* requests) {
+    const Partition partition = Partition::OfLog(id);
+    const std::string registration = LogRegistrationKey(id);
+    requests->push_back(ReadRequest{partition, TrimMarkerKey(id), KeyComparison::kEqual});
+    requests->push_back(ReadRequest{partition, WriteFenceKey(id), KeyComparison::kEqual});
+    requests->push_back(ReadRequest{partition, first_key, KeyComparison::kEqual});
+    requests->push_back(ReadRequest{Partition::OfKey(registration), registration, KeyComparison::kEqual});
+  }
+
+  /// Reads what BeginLog and EndLog need for all logs of a page at once, instead of two round trips for each log.
+  Task<Status> ReadAhead(const std::vector<MetadataRecord>& records) {
+    struct Run {
+      LogId log;
+      const std::string* first_key;
+      const std::string* last_key;
+    };
+    std::vector<Run> runs;
+    for (const MetadataRecord& record : records) {
+      const Result<IndexKey> key = IndexKey::Decode(record.key);
+      if (!key.ok()) continue;
+      if (runs.empty() || runs.back().log != key->log) runs.push_back(Run{key->log, &record.key, nullptr});
+      runs.back().last_key = &record.key;
+    }
+    std::vector<ReadRequest> requests;
+    for (const Run& run : runs) {
+      AddLogReads(run.log, *run.first_key, &requests);
+      requests.push_back(ReadRequest{Partition::OfLog(run.log), *run.last_key, KeyComparison::kEqual});
+    }
+    log_reads_.clear();
+    well_placed_.clear();
+    if (runs.empty()) co_return OkStatus();
+    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job_.meta.Read(job_.context, std::move(requests)));
+    auto answer = answers.begin();
+    for (const Run& run : runs) {
+      log_reads_[*run.first_key].assign(answer, answer + kReadsPerLog);
+      answer += kReadsPerLog;
+      if (*answer++) well_placed_.insert(*run.last_key);
+    }
+    co_return OkStatus();
+  }
+
   Task<Status> TakePage(const std::vector<MetadataRecord>& records) {
+    // The loop below may never suspend (docs/adr/0002).
+    co_await Yield(job_.runtime);
+    Task<Status> read = ReadAhead(records);
+    LS_CO_TRY(co_await read);
     for (const MetadataRecord& record : records) {
       // A store that sorts keys bytewise returns the catalog's too.
       if (record.key.starts_with('/')) continue;
@@ -199,13 +247,7 @@ class IndexPass {
     job_.SeeLogId(id, first_key);
     ++job_.totals.logs;
     const Partition partition = Partition::OfLog(id);
-    const std::string registration = LogRegistrationKey(id);
-    std::vector<ReadRequest> requests;
-    requests.push_back(ReadRequest{partition, TrimMarkerKey(id), KeyComparison::kEqual});
-    requests.push_back(ReadRequest{partition, WriteFenceKey(id), KeyComparison::kEqual});
-    requests.push_back(ReadRequest{partition, first_key, KeyComparison::kEqual});
-    requests.push_back(ReadRequest{Partition::OfKey(registration), registration, KeyComparison::kEqual});
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job_.meta.Read(job_.context, std::move(requests)));
+    const std::vector<ReadAnswer>& answers = log_reads_.at(first_key);
     log.marker = MarkerOf(answers[0]);
     log.fenced = answers[1].has_value();
     log.registered = answers[3].has_value();
@@ -220,7 +262,7 @@ class IndexPass {
     const Log log = *std::exchange(log_, std::nullopt);
     const Partition partition = Partition::OfLog(log.id);
     // A scan goes shard by shard: where the first and the last record of a run are in the right one, all are.
-    if (log.last_key != log.first_key) {
+    if (log.last_key != log.first_key && !well_placed_.contains(log.last_key)) {
       Task<Result<ReadAnswer>> get = job_.Get(partition, log.last_key);
       LS_CO_ASSIGN(const ReadAnswer last, co_await get);
       if (!last) {
@@ -340,6 +382,9 @@ class IndexPass {
 
   FsckJob& job_;
   std::optional<Log> log_;
+  // For the current page.
+  std::map<std::string, std::vector<ReadAnswer>> log_reads_;  ///< by the first key of a log
+  std::set<std::string> well_placed_;                         ///< last keys of logs that were found in their partition
 };
 
 }  // namespace
