@@ -1,8 +1,12 @@
 """Each fault that `lakestream doctor` is meant to find, on real servers. Usage: doctor_test.py LAKESTREAM"""
 
+import contextlib
 import os
 import pathlib
 import socket
+import socketserver
+import threading
+import time
 
 from cluster_case import ClusterTestCase, Oxia, harness, main
 from s3_proxy import S3Proxy
@@ -16,6 +20,32 @@ def problems(checks):
     """Leaves out the checks that a busy machine can trip."""
     found = having("warning", checks) | having("failed", checks)
     return {name for name in found if not name.endswith((".latency", ".notifications"))}
+
+
+@contextlib.contextmanager
+def delaying_proxy(address, seconds):
+    """Yields the address of a TCP proxy that delays everything that the server sends."""
+    host, port = address.rsplit(":", 1)
+
+    def relay(source, sink, delay):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                time.sleep(delay)
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_WR)
+
+    def handle(client, *_):
+        with socket.create_connection((host, int(port))) as server:
+            threading.Thread(target=relay, args=(client, server, 0), daemon=True).start()
+            relay(server, client, seconds)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), handle) as proxy:
+        proxy.daemon_threads = True
+        threading.Thread(target=proxy.serve_forever, args=(0.05,), daemon=True).start()
+        try:
+            yield f"127.0.0.1:{proxy.server_address[1]}"
+        finally:
+            proxy.shutdown()
 
 
 class Doctor(ClusterTestCase):
@@ -77,6 +107,16 @@ class Doctor(ClusterTestCase):
         self.configure(self.oxia.url, wal=self.s3.url(f"{self.prefix}/wal", proxy.endpoint))
         proxy.add_fault("replace", method="PUT", count=-1, status=200, headers={"ETag": '"0"'})
         self.assertEqual(problems(self.doctor(1)), {"wal.conditional_write"})
+
+    def test_slow_stores(self):
+        oxia = self.enterContext(Oxia())
+        slow_oxia = self.enterContext(delaying_proxy(oxia.addresses[0], 0.06))
+        proxy = self.enterContext(S3Proxy(self.s3.endpoint))
+        self.configure(f"oxia://{slow_oxia}/default", wal=self.s3.url(f"{self.prefix}/wal", proxy.endpoint))
+        proxy.add_fault("delay", method="PUT", count=3, seconds=0.6)
+        checks = self.doctor(0)
+        self.assertLessEqual({"metadata.latency", "wal.latency"}, having("warning", checks))
+        self.assertIn("region", checks["wal.latency"]["remedy"])
 
     def test_a_wrong_clock_a_plain_text_token_and_no_notifications(self):
         self.create(notifications=False)

@@ -4,8 +4,14 @@ import json
 import pathlib
 import shutil
 import socket
+import sys
 
 from cluster_case import ClusterTestCase, Oxia, harness, main
+from oxia_server import OxiaCluster
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "oxia"))
+
+from client_test import Issuer  # noqa: E402
 
 LINES = b"".join(b"line %d\n" % i for i in range(1000))
 TOKEN = "not-a-real-token"
@@ -131,6 +137,28 @@ class OnOxia(ClusterTestCase):
         self.configure(oxia.url.replace("//", f"//user:{TOKEN}@"))
         shown += self.refused(2, "stream", "list").encode()
         self.assertNotIn(TOKEN.encode(), shown)
+
+    def test_a_token_file_on_a_server_that_requires_tokens(self):
+        issuer = self.enterContext(Issuer(pathlib.Path(self.folder)))
+        good, bad = issuer.token("lakestream"), issuer.token("other")
+        oxia = self.enterContext(OxiaCluster(1, replicas=1, tls=True, oidc=(issuer.url, good)))
+        tls = f'[oxia]\nca_file = "{oxia.certificate}"\n'
+        self.configure(oxia.url, tls)
+        self.assertIn("bearer token", self.refused(1, "stream", "create", "s"))
+
+        # The path is relative to the configuration, and the file takes precedence over the environment.
+        file = pathlib.Path(self.folder, "token")
+        self.configure(oxia.url, tls + 'token_file = "token"\n')
+        self.assertIn("token_file", self.refused(2, "stream", "create", "s"))
+        self.environment["LAKESTREAM_OXIA_TOKEN"] = good
+        file.write_text(bad)
+        self.assertNotIn(bad, self.refused(1, "stream", "create", "s"))
+        self.assertIn("token_file", self.doctor(1)["metadata.access"]["remedy"])
+        self.environment["LAKESTREAM_OXIA_TOKEN"] = bad
+        file.write_text(good + "\n")
+        self.ok("stream", "create", "s")
+        self.ok("append", "s", stdin=b"a\n")
+        self.assertEqual(self.ok("read", "s"), b"a\n")
 
 
 if __name__ == "__main__":

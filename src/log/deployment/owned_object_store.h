@@ -25,7 +25,8 @@ class OwnedObjectStore final : public ForwardingObjectStore {
   /// `inner` is a view of `root`. Both outlive this.
   OwnedObjectStore(Runtime& runtime, ObjectStore& inner, Root& root, MarkerSource own_marker);
 
-  /// Makes every deletion ask `permit` first, and fail with any error that it returns. Call it before the store is used.
+  /// Makes every deletion ask `permit` first, and fail with any error that it returns. Call it before the store is
+  /// used.
   void GuardDeletions(std::function<Task<Status>(OpContext)> permit) { permit_deletion_ = std::move(permit); }
 
   Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) override;
