@@ -4,5 +4,5 @@ lakestream_library(log_fsck
   DEPS base codec format log_reader log_writer meta model objstore runtime)
 
 lakestream_test(log_fsck
-  SOURCES fsck_test.cc many_records_test.cc section_table_test.cc
+  SOURCES fsck_test.cc many_records_test.cc round_trips_test.cc section_table_test.cc
   DEPS log_fsck log_catalog log_reader meta_lmdb meta_memory objstore_memory parquet_writer runtime_sim)

@@ -861,41 +861,6 @@ TEST(FsckTest, AnErrorOfAStoreIsNoDamage) {
   EXPECT_EQ(world.Check(&store), "unavailable: not now");
 }
 
-/// Every read takes a second of simulated time.
-class Distant final : public ForwardingMetadataStore {
- public:
-  Distant(Runtime& runtime, MetadataStore& inner) : ForwardingMetadataStore(inner), runtime_(runtime) {}
-
-  Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
-    const Status slept = co_await SleepFor(runtime_, context, std::chrono::seconds(1));
-    if (!slept.ok()) co_return slept;
-    co_return co_await inner().Read(std::move(context), std::move(requests));
-  }
-
- private:
-  Runtime& runtime_;
-};
-
-TEST(FsckTest, ManyLogsShareTheirRoundTrips) {
-  constexpr int kLogs = 300;
-  FsckWorld world;
-  Runtime& runtime = world.sim.runtime();
-  CatalogStore catalog(runtime, world.memory_meta);
-  const auto made = world.sim.Run(catalog.CreateStream(OpContext(), *StreamIdentifier::Parse("wide"), kLogs, {}));
-  ASSERT_TRUE(made.ok()) << made.status().ToString();
-  int objects = 0;
-  for (const LogId log : made->logs) {
-    for (int i = 0; i < 2; ++i) {
-      world.Append(log, "2026/11/30/11/" + std::to_string(1000 + objects++) + "-" + kUuid, {{1, "x"}});
-    }
-  }
-  Distant store(runtime, world.memory_meta);
-  const MonotonicTime started = runtime.Now();
-  EXPECT_EQ(world.Check(&store), "");
-  EXPECT_EQ(world.totals.logs, std::uint64_t{kLogs + 2});
-  EXPECT_LT(runtime.Now() - started, std::chrono::seconds(kLogs / 2));
-}
-
 TEST(FindingTest, TextAndJson) {
   const Finding finding = Finding(FindingKind::kIndexGap).With("log", 7).With("object", "a b\n");
   EXPECT_EQ(FindingText(finding), "index records leave a gap log=7 object=\"a b\\n\"");
