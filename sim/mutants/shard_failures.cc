@@ -11,7 +11,7 @@ const MutantRegistration kRegistered[] = {
                         {"no_phantom"},
                         100}),
     MutantRegistration({"slow_logs_flushed",
-                        "a log with a slow lease or put keeps taking memory",
+                        "the logs of a failed shard may take all memory",
                         Rule::kSlowLogsAreBlocked,
                         "shard_outages",
                         {"outages_are_confined"},
@@ -33,13 +33,13 @@ const MutantRegistration kRegistered[] = {
                         Rule::kTakeoverWaits,
                         "sequencers",
                         {"sequences_are_exact"},
-                        100}),
+                        500}),
     MutantRegistration({"session_closed_undrained",
                         "a session gives way to a fence under other logs' puts",
                         Rule::kSessionIsDrained,
                         "fence_races",
                         {"sessions_outlive_puts"},
-                        100}),
+                        300}),
 };
 
 }  // namespace

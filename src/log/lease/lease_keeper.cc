@@ -72,6 +72,8 @@ constexpr Duration kFirstIsolationWait = std::chrono::seconds(1);
 constexpr Duration kIsolationBackstop = std::chrono::seconds(60);
 constexpr Duration kStoreCallTime = std::chrono::seconds(10);
 constexpr Backoff kReleaseBackoff{std::chrono::milliseconds(10), std::chrono::seconds(1)};
+constexpr Backoff kInDoubtBackoff{std::chrono::milliseconds(10), std::chrono::seconds(10)};
+constexpr Duration kInDoubtLeaseTime = std::chrono::minutes(2);
 /// A store may hold a finished request, and the use of the lease in it, a moment longer than its caller waits.
 constexpr Backoff kLastUseBackoff{std::chrono::milliseconds(1), std::chrono::milliseconds(100)};
 constexpr int kLastUseRetries = 8;
@@ -162,7 +164,7 @@ struct LeaseKeeper::Parts {
     const Result<WriteAnswer> created = co_await meta.CreateEphemeral(
         context, partition, WriteLeaseKey(log, token), Buffer::CopyOf(token), live);
     if (!created.ok()) {
-      if (created.status().code() == StatusCode::kIndeterminate) Retire(lease);
+      if (created.status().code() == StatusCode::kIndeterminate) gate.Spawn(DeleteInDoubt(lease));
       // Fenced here speaks of the session, not of the log: a retry gets a new session.
       if (created.status().code() == StatusCode::kFenced) sessions.Forget(live);
       if (created.status().code() == StatusCode::kFenced || created.status().code() == StatusCode::kIndeterminate) {
@@ -305,6 +307,22 @@ struct LeaseKeeper::Parts {
     const std::lock_guard lock(mutex);
     leaving.erase(lease);
     if (lease->gone != nullptr) lease->gone->Set();
+  }
+
+  /// The create of this record may still be applied, even after a delete, and would then block the log's deletion. So
+  /// the delete is repeated until one follows a barrier, or the create is too old to be in flight.
+  Task<void> DeleteInDoubt(HeldLeasePtr lease) {
+    const OpContext until_stopped = OpContext().WithCancel(stop.get_token());
+    const Partition partition = Partition::OfLog(lease->log);
+    const MonotonicTime too_old = runtime.Now() + kInDoubtLeaseTime;
+    for (int retry = 0; lease->session->ProvablyAlive(); ++retry) {
+      const Status barrier = co_await meta.Barrier(CallContext(), partition);
+      const bool settled = barrier.ok() || runtime.Now() >= too_old;
+      const Status deleted = co_await meta.Delete(CallContext(), partition, WriteLeaseKey(lease->log, lease->token));
+      if (deleted.ok() && settled) co_return;
+      const Status slept = co_await kInDoubtBackoff.Sleep(runtime, until_stopped, retry);
+      if (!slept.ok()) co_return;
+    }
   }
 
   Task<void> Background() {

@@ -113,6 +113,15 @@ TEST_F(LeaseKeeperTest, ABarrierReleasesALeaseKeptForAnUnknownChange) {
   EXPECT_EQ(Records(), 0u);
 }
 
+TEST_F(LeaseKeeperTest, ALeaseRecordThatIsCreatedLateIsStillDeleted) {
+  faults_.OnNext(MetadataOp::kCreateEphemeral, "", MetadataFault::ApplyLate(30s));
+  EXPECT_EQ(scheduler_.Run(leases_.Acquire(OpContext(), kLog)).status().code(), StatusCode::kUnavailable);
+  ASSERT_TRUE(scheduler_.RunFor(30s + 1ms).ok());
+  EXPECT_EQ(Records(), 1u);
+  ASSERT_TRUE(scheduler_.RunFor(10s).ok());
+  EXPECT_EQ(Records(), 0u);
+}
+
 TEST_F(LeaseKeeperTest, IdleLeasesAreNotPolledAndStillNoticeAFence) {
   for (int log = 100; log < 1100; ++log) ASSERT_TRUE(scheduler_.Run(leases_.Acquire(OpContext(), LogId(log))).ok());
   const LeaseUse use = *scheduler_.Run(leases_.Acquire(OpContext(), kLog));
