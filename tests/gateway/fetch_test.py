@@ -7,7 +7,11 @@ import unittest
 
 import wire
 from harness import kcat, wait_until
-from kafka_calls import ClientTestCase, offsets_of, partitions_of
+from kafka_calls import EARLIEST, LATEST, ClientTestCase, offsets_of, partitions_of
+
+# isort: split
+from kafka.record.legacy_records import LegacyRecordBatchBuilder
+from oxia_server import Oxia
 
 FOREVER = 600_000  # a test that waits this long times out first
 WAITING = "lakestream_gateway_fetch_waiting"
@@ -51,6 +55,22 @@ class FetchTest(ClientTestCase):
         self.server.run("append", "t", self.tmp / "payload", "--payload", "--partition", "0")
         self.assertEqual(offsets_of(self.client.fetch("t", 2)), [2, 3])
         self.assertEqual(offsets_of(self.client.fetch("t", 1, limit=len(batches[0] + batches[1]))), [0, 1, 2])
+
+    def test_old_message_formats_get_their_offsets(self):
+        self.client.produce("t", [b"new"])
+        for magic, codec in ((0, 0), (0, 1), (1, 0), (1, 1)):
+            builder = LegacyRecordBatchBuilder(magic, codec, 1 << 20)
+            for offset in range(2):
+                builder.append(offset, 1000, None, b"old")
+            (self.tmp / "payload").write_bytes(builder.build())
+            self.server.run("append", "t", self.tmp / "payload", "--payload", "--partition", "0")
+        self.assertEqual(offsets_of(self.client.fetch("t", 2)), list(range(2, 9)))
+
+    def test_a_repeated_partition_counts_once_and_an_impossible_name_gets_no_session(self):
+        topics = [{"topic": "t", "partitions": [{"partition": 1}] * 3}] * 2
+        self.assertEqual([len(t.partitions) for t in self.client.call("Fetch", 12, topics=topics).responses], [1])
+        self.client.send_fetch("x" * 250, {0: 0}, session_epoch=0)
+        self.assertEqual(self.client.receive().session_id, 0)
 
     def test_errors(self):
         self.client.produce("t", [b"a"])
@@ -184,6 +204,37 @@ class FetchClusterTest(ClientTestCase):
         self.assertEqual((sent[leader], sent[other] > 0), (0, True))
         for rack in (leader, "elsewhere"):
             self.assertEqual(offsets_of(clients[leader].fetch("t", 0, rack_id=rack)), [0])
+
+
+class FetchOnOxia(ClientTestCase):
+    def test_two_gateways_agree_and_report_an_outage_as_retriable(self):
+        oxia = self.enterContext(Oxia(4))
+        config = self.tmp / "lake.toml"
+        roots = "".join(f'{root} = "file://{self.tmp}/{root}"\n' for root in ("wal", "compacted"))
+        config.write_text(f'metadata = "{oxia.url}"\n{roots}')
+        gateways = [self.gateway(deployment=config) for _ in range(2)]
+        one, other = map(self.connect, gateways)
+        one.create("t", 8)
+        other.send_fetch("t", dict.fromkeys(range(8), 0), max_wait_ms=FOREVER)
+        wait_until(lambda: gateways[1].metrics()[WAITING])
+        one.produce("t", [b"x"], partitions=[5])
+        self.assertEqual(offsets_of(partitions_of(other.receive())[5]), [0])
+        for end in range(1, 30):
+            one.produce("t", [b"x"], timestamps=[end])
+            self.assertEqual(other.fetch("t", end, max_wait_ms=1).error_code, 0)
+        self.assertEqual((other.offset("t", 20).offset, one.delete_records("t", LATEST)), (19, (0, 29)))
+        self.assertEqual(other.offset("t", EARLIEST).offset, 29)
+
+        oxia.pause()
+        try:
+            one.send_fetch("t", {0: 30})
+            self.assertEqual([other.topic(name).error_code for name in ("t", "unknown")], [0, 5])
+            self.assertEqual(partitions_of(one.receive())[0].error_code, 56)
+        finally:
+            oxia.resume()
+        wait_until(lambda: one.fetch("t", 30).error_code == 1, 90)
+        self.assertEqual(one.delete("t"), 0)
+        self.assertEqual(other.topics(), {})
 
 
 if __name__ == "__main__":

@@ -37,7 +37,8 @@ class Client(wire.Connection):
 
     def produce(self, topic, values, partitions=(0,), **batch):
         data = [{"index": partition, "records": wire.batch(values, **batch)} for partition in partitions]
-        response = self.call("Produce", 9, acks=-1, timeout_ms=60000, topic_data=[{"name": topic, "partition_data": data}])
+        topics = [{"name": topic, "partition_data": data}]
+        response = self.call("Produce", 9, acks=-1, timeout_ms=60000, topic_data=topics)
         errors = [partition.error_code for partition in response.responses[0].partition_responses]
         assert not any(errors), errors
 

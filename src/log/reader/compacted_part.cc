@@ -52,7 +52,7 @@ Task<Status> CompactedPart::Open(OpContext context, std::int64_t /*wanted_bytes*
   const std::vector<Status> opened = co_await WhenAll(runtime_, std::move(steps));
   for (const Status& status : opened) LS_CO_TRY(status);
   if (tail_->file.rows() != static_cast<std::int64_t>(rows_->rows())) {
-    co_return Fail("a compacted file and its companion have not as many rows", "num_rows", rows_->start())
+    co_return Fail("compacted file and its companion have different row counts", "num_rows", rows_->start())
         .With("rows", tail_->file.rows())
         .With("expected", rows_->rows());
   }
@@ -63,7 +63,7 @@ Status CompactedPart::Plan(Offset wanted, model::ReadAllowance& allowance) {
   if (wanted < rows_->start()) {
     // What was below the trim marker at compaction may be left out. So the marker has moved since it was read, or an
     // entry is missing.
-    return NotFound("a compacted file begins behind an entry that is not trimmed")
+    return NotFound("compacted file starts after an entry that is not trimmed")
         .With("object", place_.path)
         .With("field", "offset")
         .With("first", rows_->start().value());

@@ -256,9 +256,9 @@ TEST(CompactedRead, EachLieIsCorrupt) {
   ExpectRefused(after([&](auto& d) { shift_sizes(d.files[1], 1000); }, 30), StatusCode::kCorrupt, {"end elsewhere"});
   // Rows.
   ExpectRefused(after([](auto& d) { d.files[1].payloads.pop_back(); }, 30), StatusCode::kCorrupt,
-                {"not as many rows", "object=default/log-7/lks-2.parquet", "rows=5", "expected=6", "offset=30"});
+                {"different row counts", "object=default/log-7/lks-2.parquet", "rows=5", "expected=6", "offset=30"});
   ExpectRefused(after([](auto& d) { d.files[1].payloads.push_back(Buffer()); }, 30), StatusCode::kCorrupt,
-                {"not as many rows", "rows=7"});
+                {"different row counts", "rows=7"});
   ExpectRefused(after([](auto& d) { d.files[1].payloads[3] = Buffer::CopyOf("longer than it was"); }, 36),
                 StatusCode::kCorrupt,
                 {"another size", "object=default/log-7/lks-2.parquet", "field=payload", "offset=36", "size=18"});

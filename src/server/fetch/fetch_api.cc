@@ -18,6 +18,8 @@ using namespace kafka::protocol;
 
 /// Below the request timeouts of clients, so that they see an error instead of a dead connection.
 constexpr Duration kFetchReadTimeout = std::chrono::seconds(15);
+/// The limit for a read while partitions on other shards may be getting records. Its GETs continue into the cache.
+constexpr Duration kSharedReadTimeout = std::chrono::seconds(2);
 /// Clients retry a failed partition at once, so the response is delayed.
 constexpr Duration kFailureDelay = std::chrono::milliseconds(500);
 /// A request that is further behind than this uses the catch-up pool.
@@ -62,6 +64,7 @@ class FetchCall {
   bool Satisfied() const;
   /// Returns whether the size limit of the whole response held back any records.
   Task<bool> Read();
+  Duration ReadTimeout(const std::vector<LogReadRequest>& requests) const;
   std::int64_t TakeRecords(std::size_t k, const Result<ReadResult>& read, std::int64_t sent);
 
   // `k` is an index into positions_.
@@ -220,6 +223,16 @@ std::int64_t FetchCall::TakeRecords(std::size_t k, const Result<ReadResult>& rea
   return static_cast<std::int64_t>(item.records.size());
 }
 
+Duration FetchCall::ReadTimeout(const std::vector<LogReadRequest>& requests) const {
+  const auto shard_of = [this](const auto& one) {
+    return state_.gateway.metadata.ShardIdOf(Partition::OfLog(one.log));
+  };
+  // The reader itself stops waiting for one silent shard among several.
+  const bool one_shard = std::ranges::adjacent_find(requests, std::not_equal_to<>(), shard_of) == requests.end();
+  const bool others = std::ranges::adjacent_find(positions_, std::not_equal_to<>(), shard_of) != positions_.end();
+  return one_shard && others ? kSharedReadTimeout : kFetchReadTimeout;
+}
+
 Task<bool> FetchCall::Read() {
   std::vector<std::size_t> readable;
   std::int64_t lag = 0;
@@ -247,7 +260,7 @@ Task<bool> FetchCall::Read() {
   const std::size_t count = requests.size();
   ReadLimits limits;
   limits.max_bytes = grant_->bytes();
-  const OpContext reading = context_.op().WithDeadline(runtime_.Now() + kFetchReadTimeout);
+  const OpContext reading = context_.op().WithDeadline(runtime_.Now() + ReadTimeout(requests));
   const Result<std::vector<Result<ReadResult>>> reads =
       co_await AwaitOrCancel(runtime_, reading, state_.storage.ReadMany(std::move(requests), limits));
   std::int64_t sent = 0;
@@ -259,6 +272,7 @@ Task<bool> FetchCall::Read() {
     } else {
       Fail(ItemAt(readable[i]), reads.status());
     }
+    if (ItemAt(readable[i]).transient) state_.ranges.Distrust(positions_[readable[i]].log);
   }
   grant_->Resize(sent);
   co_return limited;

@@ -18,7 +18,8 @@ Task<std::shared_ptr<FetchMemory::Grant>> FetchMemory::Acquire(OpContext context
     {
       const std::lock_guard lock(mutex_);
       if (used_ < limit_) {
-        const std::int64_t bytes = std::min(wanted, std::max((limit_ - used_) / 4, kMinGrant));
+        // The last quarter is for responses that fit a socket buffer, which a stalled client therefore does not hold.
+        const std::int64_t bytes = std::min(wanted, std::max((limit_ / 4 * 3 - used_) / 3, kMinGrant));
         used_ += bytes;
         co_return std::make_shared<Grant>(shared_from_this(), bytes);
       }

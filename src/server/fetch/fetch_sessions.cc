@@ -17,7 +17,8 @@ constexpr std::size_t kMaxSessionWeight = 500'000;
 constexpr std::int32_t kNewSessionEpoch = 0;
 constexpr std::int32_t kNoSessionEpoch = -1;
 
-std::size_t TopicWeight(const std::string& name) { return 1 + name.size() / 100; }
+/// No session is kept for a name that no topic can have: every response would repeat it.
+std::size_t TopicWeight(const std::string& name) { return name.size() > 249 ? kMaxSessionWeight + 1 : 2; }
 
 }  // namespace
 
@@ -119,9 +120,15 @@ FetchPlan FetchSessions::Begin(const FetchRequest& request, bool topic_ids, cons
   const bool full = request.session_epoch == kNewSessionEpoch || request.session_epoch == kNoSessionEpoch;
   std::size_t weight = 0;
   if (full) {
+    std::map<FetchTopicKey, std::map<std::int32_t, std::size_t>> slots;
     for (const auto& topic : request.topics) {
       const auto key = std::make_shared<const FetchTopicKey>(FetchTopicKey{topic.topic, topic.topic_id});
-      for (const auto& partition : topic.partitions) plan.slots.push_back(FetchSlot{key, partition});
+      auto& of_topic = slots[*key];
+      for (const auto& partition : topic.partitions) {
+        const auto [slot, added] = of_topic.try_emplace(partition.partition, plan.slots.size());
+        if (added) plan.slots.push_back(FetchSlot{key, partition});
+        plan.slots[slot->second].wanted = partition;
+      }
       weight += topic.partitions.size() + TopicWeight(topic.topic);
     }
     if (request.session_id == 0 && request.session_epoch == kNoSessionEpoch) return plan;

@@ -136,17 +136,19 @@ Task<void> SearchByTime(FetchState& state, OpContext op, const NamedPartition* p
 
 Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& context, ListOffsetsRequest request) {
   const OpContext op = WithRequestTimeout(state, context, request.timeout_ms);
-  std::map<std::pair<std::string_view, std::int32_t>, int> counts;
+  std::map<std::string_view, std::map<std::int32_t, int>> counts;
   for (const auto& topic : request.topics) {
-    for (const auto& partition : topic.partitions) ++counts[{topic.name, partition.partition_index}];
+    auto& of_topic = counts[topic.name];
+    for (const auto& partition : topic.partitions) ++of_topic[partition.partition_index];
   }
   std::vector<NamedPartition> partitions;
   for (const auto& topic : request.topics) {
     const bool allowed = context.Allowed(AclOperation::kDescribe, ResourceType::kTopic, topic.name);
+    auto& of_topic = counts[topic.name];
     for (const auto& wanted : topic.partitions) {
       ErrorCode error = CheckLeaderEpoch(wanted.current_leader_epoch);
       if (!IsSupportedTimestamp(wanted.timestamp, context.version())) error = ErrorCode::kUnsupportedVersion;
-      if (counts[{topic.name, wanted.partition_index}] > 1) error = ErrorCode::kInvalidRequest;
+      if (of_topic[wanted.partition_index] > 1) error = ErrorCode::kInvalidRequest;
       if (!allowed) error = ErrorCode::kTopicAuthorizationFailed;
       partitions.push_back(NamedPartition{&topic.name, wanted.partition_index, error});
     }

@@ -42,6 +42,11 @@ void RangeTracker::QueueLookupLocked(LogId log, Entry& entry, MonotonicTime now)
   queued_.push_back(log);
 }
 
+void RangeTracker::AddWaiter(Entry& entry, const WaiterPtr& waiter) {
+  // A request may name a partition many times.
+  if (entry.waiters.empty() || entry.waiters.back() != waiter) entry.waiters.push_back(waiter);
+}
+
 void RangeTracker::RemoveWaiter(const std::vector<LogId>& logs, const WaiterPtr& waiter) {
   const MonotonicTime now = runtime_.Now();
   const std::lock_guard lock(mutex_);
@@ -87,7 +92,8 @@ Task<std::vector<Result<PartitionRange>>> RangeTracker::Ranges(OpContext context
           awaited.push_back(position.log);
           return false;
         }
-        if (!current && !covers) {
+        // A silent shard's last range will do for an idle partition. Reading from it would hold up the others.
+        if (!current && !(covers && position.offset == entry.range->end)) {
           ranges[i] = Unavailable("the metadata store has not responded").With("log", position.log.value());
         } else if (entry.range && entry.status.ok()) {
           ranges[i] = *entry.range;
@@ -99,7 +105,7 @@ Task<std::vector<Result<PartitionRange>>> RangeTracker::Ranges(OpContext context
       if (pending.empty()) break;
       give_up = GiveUpTimeLocked(*positions, pending);
       waiter = std::make_shared<Waiter>(runtime_.executor, true);
-      for (const LogId log : awaited) entries_.at(log).waiters.push_back(waiter);
+      for (const LogId log : awaited) AddWaiter(entries_.at(log), waiter);
     }
     const Status woken = co_await waiter->event.WaitFor(context.WithDeadline(give_up));
     RemoveWaiter(awaited, waiter);
@@ -122,7 +128,7 @@ Task<void> RangeTracker::AwaitChange(OpContext context, const std::vector<Stream
       const LogId log = (*positions)[i].log;
       Entry& entry = UseLocked(log, now);
       changed = entry.range != *(*seen)[i] || !entry.status.ok();
-      entry.waiters.push_back(waiter);
+      AddWaiter(entry, waiter);
       awaited.push_back(log);
       const std::uint64_t hint = metadata_.ChangeHint(entry.partition);
       if (hint != entry.hint) QueueLookupLocked(log, entry, now);
@@ -131,6 +137,12 @@ Task<void> RangeTracker::AwaitChange(OpContext context, const std::vector<Stream
   }
   if (!changed) (void)co_await waiter->event.WaitFor(std::move(context));
   RemoveWaiter(awaited, waiter);
+}
+
+void RangeTracker::Distrust(LogId log) {
+  const std::lock_guard lock(mutex_);
+  Entry& entry = UseLocked(log, runtime_.Now());
+  entry.hint = ~metadata_.ChangeHint(entry.partition);
 }
 
 void RangeTracker::Interrupt() {

@@ -45,6 +45,8 @@ class RangeTracker {
   Task<void> AwaitChange(OpContext context, const std::vector<StreamPosition>* positions,
                          const std::vector<Result<PartitionRange>>* seen);
 
+  /// Makes the next request look the log up again. For a log whose read failed.
+  void Distrust(LogId log);
   /// Ends all current and future calls of AwaitChange.
   void Interrupt();
   bool interrupted() const { return interrupted_; }
@@ -77,6 +79,7 @@ class RangeTracker {
 
   Entry& UseLocked(LogId log, MonotonicTime now);
   void QueueLookupLocked(LogId log, Entry& entry, MonotonicTime now);
+  static void AddWaiter(Entry& entry, const WaiterPtr& waiter);
   void RemoveWaiter(const std::vector<LogId>& logs, const WaiterPtr& waiter);
   /// When to stop waiting for the `pending` positions: never, unless another shard has answered.
   MonotonicTime GiveUpTimeLocked(const std::vector<StreamPosition>& positions, const std::vector<std::size_t>& pending);

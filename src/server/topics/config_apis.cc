@@ -38,6 +38,7 @@ constexpr std::int8_t kSubtractConfig = 3;
 
 /// A described resource takes a few kilobytes, however small it is in the request.
 constexpr std::size_t kMaxDescribedResources = 20'000;
+constexpr std::size_t kResourcesPerYield = 256;
 
 bool IsKnownResourceType(std::int8_t type) {
   return type == kTopicConfigs || type == kBrokerConfigs || type == kLoggerConfigs || type == kClientMetricsConfigs ||
@@ -138,7 +139,10 @@ Task<DescribeConfigsResponse> HandleDescribeConfigs(TopicAdmin& admin, RequestCo
                                                     DescribeConfigsRequest request) {
   const Status refreshed = co_await admin.cache.Refresh(context.op());
   DescribeConfigsResponse response;
+  std::set<std::pair<std::int8_t, std::string_view>> seen;
   for (const auto& resource : request.resources) {
+    if (!seen.emplace(resource.resource_type, resource.resource_name).second) continue;
+    if (seen.size() % kResourcesPerYield == 0) co_await Yield(admin.gateway.runtime);
     auto& out = response.results.emplace_back();
     const std::int8_t type = out.resource_type = resource.resource_type;
     const std::string& name = out.resource_name = resource.resource_name;
@@ -181,9 +185,15 @@ AdminResult ApplyConfigChange(const TopicConfigs& configs, const ConfigChange& c
       return {ErrorCode::kInvalidConfig, "Cannot append to or subtract from " + change.name + ": it is not a list."};
     }
     std::vector<std::string> items = SplitList(configs.Resolve(*definition, properties).front().value);
-    for (const std::string& item : SplitList(value)) {
-      if (change.config_operation == kSubtractConfig) std::erase(items, item);
-      if (change.config_operation == kAppendConfig && std::ranges::count(items, item) == 0) items.push_back(item);
+    const std::vector<std::string> given = SplitList(value);
+    if (change.config_operation == kAppendConfig) {
+      std::set<std::string> present(items.begin(), items.end());
+      for (const std::string& item : given) {
+        if (present.insert(item).second) items.push_back(item);
+      }
+    } else {
+      const std::set<std::string> removed(given.begin(), given.end());
+      std::erase_if(items, [&removed](const std::string& item) { return removed.contains(item); });
     }
     value = JoinList(items);
   }

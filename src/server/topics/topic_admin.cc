@@ -96,7 +96,9 @@ Task<std::vector<Result<StreamMetadata>>> TopicAdmin::Create(OpContext context, 
     std::ranges::move(created, std::back_inserter(results));
   }
   // If this fails, the next request that misses a topic refreshes the cache.
-  (void)co_await cache.Rescan(std::move(context));
+  (void)co_await cache.Refresh(context);
+  const auto missing = [this](const NewTopic& topic) { return cache.Find(topic.name) == nullptr; };
+  if (std::ranges::any_of(topics, missing)) (void)co_await cache.Rescan(std::move(context));
   co_return results;
 }
 

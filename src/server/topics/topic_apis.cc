@@ -200,6 +200,33 @@ Task<Status> AwaitDeletions(TopicAdmin& admin, OpContext op, const std::vector<D
   co_return announced.status();
 }
 
+/// Deletes a few topics at a time, because each partition that is being dropped takes memory.
+Task<void> DeleteInBatches(TopicAdmin& admin, OpContext op, std::vector<std::pair<std::size_t, TopicPtr>> topics,
+                           DeleteTopicsResponse* response) {
+  constexpr std::int32_t kPartitionsPerBatch = 1024;
+  constexpr std::int32_t kPartitionsPerDrop = 64;  // that one drop works on at a time
+  Runtime& runtime = admin.gateway.runtime;
+  std::vector<Deletion> batch;
+  for (auto next = topics.begin(); next != topics.end();) {
+    const OpContext previous = op.WithDeadline(runtime.Now() + std::chrono::seconds(1));
+    for (const Deletion& deletion : batch) (void)co_await deletion.dropped.Ready(previous);
+    batch.clear();
+    if (const Status alive = op.Check(runtime.Now()); !alive.ok()) {
+      for (; next != topics.end(); ++next) AdminResult::OfStore(alive).CopyTo(response->responses[next->first]);
+      break;
+    }
+    for (std::int32_t partitions = 0; next != topics.end() && partitions < kPartitionsPerBatch; ++next) {
+      partitions += std::min(next->second->partitions(), kPartitionsPerDrop);
+      batch.push_back(Deletion{next->first, next->second, StartDrop(admin, next->second->stream.id.name)});
+    }
+    const Status awaited = co_await AwaitDeletions(admin, op, &batch);
+    for (const Deletion& deletion : batch) {
+      const bool failed = admin.cache.Find(deletion.topic->id) != nullptr && deletion.dropped.IsSet();
+      AdminResult::OfStore(failed ? deletion.dropped.value() : awaited).CopyTo(response->responses[deletion.position]);
+    }
+  }
+}
+
 /// Sets `topic` if it may be deleted.
 AdminResult FindDeletable(TopicAdmin& admin, const RequestContext& context,
                           DeleteTopicsResponse::DeletableTopicResult& out, TopicPtr& topic) {
@@ -239,7 +266,7 @@ Task<DeleteTopicsResponse> HandleDeleteTopics(TopicAdmin& admin, RequestContext&
     out.topic_id = wanted.topic_id;
   }
   const Status refreshed = co_await admin.cache.Refresh(op);
-  std::vector<Deletion> deletions;
+  std::vector<std::pair<std::size_t, TopicPtr>> deletions;
   for (std::size_t i = 0; i < response.responses.size(); ++i) {
     auto& out = response.responses[i];
     AdminResult result = AdminResult::OfStore(refreshed);
@@ -251,15 +278,9 @@ Task<DeleteTopicsResponse> HandleDeleteTopics(TopicAdmin& admin, RequestContext&
     TopicPtr topic;
     if (result.ok()) result = FindDeletable(admin, context, out, topic);
     result.CopyTo(out);
-    if (topic != nullptr) deletions.push_back(Deletion{i, topic, StartDrop(admin, topic->stream.id.name)});
+    if (topic != nullptr) deletions.emplace_back(i, topic);
   }
-  if (deletions.empty()) co_return response;
-  const Status awaited = co_await AwaitDeletions(admin, op, &deletions);
-  for (const Deletion& deletion : deletions) {
-    const bool visible = admin.cache.Find(deletion.topic->id) != nullptr;
-    const Status& status = awaited.ok() && visible ? deletion.dropped.value() : awaited;
-    AdminResult::OfStore(status).CopyTo(response.responses[deletion.position]);
-  }
+  co_await DeleteInBatches(admin, op, std::move(deletions), &response);
   co_return response;
 }
 

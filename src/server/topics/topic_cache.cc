@@ -69,6 +69,7 @@ class TopicCache::Impl {
     std::map<std::string, TopicPtr, std::less<>> by_name;
     std::map<Uuid, TopicPtr> by_id;
     std::multimap<std::string, std::string, std::less<>> unfinished;  ///< topic name to stored name
+    bool complete = true;
   };
 
   Task<Status> Sync(OpContext context, bool rescan);
@@ -91,7 +92,8 @@ class TopicCache::Impl {
     std::int64_t version = -1;
     std::int64_t created_ms = 0;
     bool unfinished = false;
-    TopicPtr topic;  ///< null unless it is a usable topic
+    bool unreadable = false;  ///< its last load failed
+    TopicPtr topic;           ///< null unless it is a usable topic
   };
   using Streams = std::map<std::string, Stream>;
 
@@ -200,6 +202,7 @@ Task<Status> TopicCache::Impl::Scan(OpContext context, Streams* streams, std::ve
       stream.version = record.version;
       stream.created_ms = record.created_ms;
       const Result<StreamConfigRecord> config = DecodeStreamConfig(record.value.text(), record.key);
+      stream.unreadable = !config.ok();
       if (!config.ok()) {
         LogMessage(LogLevel::kWarning, "cannot read the definition of a topic", config.status());
         continue;
@@ -217,6 +220,7 @@ Task<Status> TopicCache::Impl::Scan(OpContext context, Streams* streams, std::ve
 Task<Status> TopicCache::Impl::LoadTopic(OpContext context, std::string stored_name, Stream* stream) {
   Result<StreamMetadata> loaded = co_await AwaitOrCancel(runtime_, context, catalog_.LoadStream(stored_name));
   const StatusCode code = loaded.status().code();
+  stream->unreadable = !loaded.ok() && code != StatusCode::kNotFound;
   if (code == StatusCode::kNotFound) {
     stream->topic = nullptr;
     co_return OkStatus();
@@ -231,6 +235,7 @@ Task<Status> TopicCache::Impl::LoadTopic(OpContext context, std::string stored_n
     co_return loaded.status();
   }
   const Result<Binding> binding = loaded->binding();
+  stream->unreadable = !binding.ok();
   auto topic = std::make_shared<Topic>();
   topic->name = TopicOfStreamName(stored_name);
   if (!binding.ok() || *binding != Binding::kKafka || !CheckTopicName(topic->name).ok()) co_return OkStatus();
@@ -248,6 +253,7 @@ void TopicCache::Impl::Publish() {
   Index next;
   for (const auto& [stored_name, stream] : streams_) {
     if (stream.unfinished) next.unfinished.emplace(TopicOfStreamName(stored_name), stored_name);
+    if (stream.topic == nullptr && stream.unreadable) next.complete = false;
     if (stream.topic == nullptr) continue;
     const Stream*& best = newest[stream.topic->name];
     if (best == nullptr || best->created_ms < stream.created_ms) best = &stream;
@@ -334,6 +340,11 @@ std::vector<std::string> TopicCache::UnfinishedStreams(std::string_view name) co
 std::size_t TopicCache::size() const {
   const std::shared_lock lock(impl_->index_mutex);
   return impl_->index.by_name.size();
+}
+
+bool TopicCache::complete() const {
+  const std::shared_lock lock(impl_->index_mutex);
+  return impl_->index.complete;
 }
 
 std::uint64_t TopicCache::generation() const { return impl_->generation; }

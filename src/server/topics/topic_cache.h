@@ -41,6 +41,8 @@ class TopicCache {
   /// The stored names of the topic's streams whose creation or deletion has not finished.
   std::vector<std::string> UnfinishedStreams(std::string_view name) const;
   std::size_t size() const;
+  /// False while a topic is missing from the cache because it cannot be loaded. Absence then does not prove deletion.
+  bool complete() const;
   /// Increases with every change of the cache.
   std::uint64_t generation() const;
 
