@@ -13,7 +13,7 @@ namespace {
 
 /// A catalog of up to this many records is listed in every pass, and a larger one proportionally less often.
 constexpr std::int64_t kListedRecordsPerPass = 200;
-constexpr std::int64_t kMaxPassesPerListing = 60;
+constexpr Duration kMaxListingInterval = std::chrono::minutes(10);
 constexpr int kConfigsPerPage = 1000;
 constexpr std::size_t kConcurrentStreamLoads = 256;
 constexpr Duration kCatalogPageTimeout = std::chrono::seconds(5);
@@ -138,9 +138,10 @@ Task<Status> StreamCache::Refresh(Listing* listing, DamagedStreamSink damaged) {
 
 Task<Status> StreamCache::RefreshIfDue(OpContext context, Duration every, DamagedStreamSink damaged) {
   LS_CO_ASSIGN(const AsyncMutex::Lock one_at_a_time, co_await refreshing_.Acquire(context));
+  every = std::min(every, kMaxListingInterval);
   // After a failure, streams may be missing, so the next attempt comes sooner.
-  const std::int64_t max_records = kListedRecordsPerPass * (failure_.ok() ? kMaxPassesPerListing : 1);
-  const Duration interval = every / kListedRecordsPerPass * std::min(listed_records_, max_records);
+  const Duration interval =
+      std::min(every / kListedRecordsPerPass * listed_records_, failure_.ok() ? kMaxListingInterval : every);
   if (refreshed_at_ && runtime_.Now() - *refreshed_at_ < interval) co_return failure_;
   Listing listing;
   listing.context = std::move(context);
