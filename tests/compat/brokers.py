@@ -19,6 +19,7 @@ HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 # Authorization is on, so that ACLs can be managed, but it lets the suites do everything.
 _COMMON = {
     "num.partitions": 4,
+    "group.min.session.timeout.ms": 1000,
     "group.initial.rebalance.delay.ms": 0,
     "allow.everyone.if.no.acl.found": "true",
     "super.users": "User:ANONYMOUS",
