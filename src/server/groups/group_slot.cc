@@ -280,7 +280,9 @@ Task<Status> GroupSlot::Sweep(OpContext context, bool expire) {
     operation.apply = [this](Group& group, Step& step) {
       group.Expire(step, [this](const Uuid& id) {
         const TopicPtr topic = context_.topics.Find(id);
-        return topic ? std::optional(topic->name) : std::nullopt;
+        if (topic) return std::optional(topic->name);
+        // A topic that cannot be read may be repaired. Its offsets only expire, like those of any unsubscribed topic.
+        return context_.topics.complete() ? std::nullopt : std::optional<std::string>("");
       });
     };
   }
