@@ -130,6 +130,8 @@ class FaultLoop(history_loop.Loop):
         self.cluster.restart(COORDINATOR)
 
     def lose_quorum(self, leader):
+        # The judge then does not expect these processes' tails to wake in time.
+        self.frozen_lines += [f"frozen {life.name} at {time.monotonic_ns()} ." for life in self.running]
         followers = [node for node in range(3) if node != leader]
         for node in followers:
             self.cluster.kill(node)
@@ -163,6 +165,19 @@ class FaultLoop(history_loop.Loop):
             if life.end() != 0:
                 raise Failed(f"{life.name} failed: {life.complaints()}")
 
+    def finish_installs(self):
+        """A killed compactor can leave its index record beside those that it replaces, until another one takes over."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        for log in self.log_ids:
+            inspect = self.command("inspect", "meta", f"/lakestream/compaction/{log}", "--json")
+            while record := subprocess.run(inspect, capture_output=True, check=False).stdout:
+                if json.loads(record)["value"]["state"] != "installing":
+                    break
+                if time.monotonic() > deadline:
+                    raise Failed(f"the compaction of log {log} is not taken over")
+                self.run_command("compact", "--now")
+                time.sleep(1)
+
     def final_history(self):
         """Waits for the leases of killed processes to expire."""
         deadline = time.monotonic() + PATIENCE_SECONDS
@@ -183,6 +198,7 @@ class FaultLoop(history_loop.Loop):
             self.done.set()
             compactor.join()
         self.finish()
+        self.finish_installs()
         history = self.final_history()
         verdict = breaches.Judge(self.options.judge, os.path.join(self.folder, "history")).judge(history)
         acknowledged = sum(" ok entry " in line for line in history)

@@ -58,6 +58,8 @@ void ChangeHints::Notified(std::span<const std::string_view> keys) {
   const std::lock_guard lock(mutex_);
   for (const std::string_view key : keys) {
     BumpPrefixes(key);
+    // The collector writes its mark to every shard in every pass, and it belongs to no log.
+    if (key.starts_with("lakestream-")) continue;
     if (key.find('/') == key.npos) {
       const std::string_view log = PaddedLogId(key);
       log.empty() ? BumpAll() : Bump(log);

@@ -97,6 +97,7 @@ TEST_P(MetadataStoreConformance, OxiaNotificationsChangeTheHintsOfTheirLogAndPre
   while (store().ChangeHint(log) < store().ShardPartitions().size()) LetTimePass(std::chrono::milliseconds(10));
   const std::uint64_t other_log = store().ChangeHint(Partition::OfLog(LogId(70)));
   const std::uint64_t fences = store().PrefixHint("/stream-write-fences/");
+  ASSERT_TRUE(Run(other().Put(Context(), log, "lakestream-gc-pass", Buffer())).ok());
   for (const std::string& key : {IndexKey(7, 70, 70), std::string("/stream-write-fences/7")}) {
     EXPECT_EQ(store().PrefixHint("/stream-write-fences/"), fences);
     const std::uint64_t seen = store().ChangeHint(log);
