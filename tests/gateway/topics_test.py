@@ -131,6 +131,7 @@ class TopicsTest(ClientTestCase):
 
         broker = client.configs(str(gateway.node_id), BROKER)
         self.assertEqual((broker["message.max.bytes"].value, broker["num.partitions"].value), ("5000", "1"))
+        self.assertEqual(broker["advertised.listeners"].value, f"PLAINTEXT://{gateway.address}")
         listed = client.call("ListConfigResources", 1).config_resources
         self.assertEqual([(r.resource_type, r.resource_name) for r in listed], [(TOPIC, "t"), (BROKER, "0")])
 

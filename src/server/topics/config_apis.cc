@@ -78,14 +78,18 @@ DescribedConfig DescribeSetting(const std::string& name, const Settings::Entry& 
   ConfigType type = ConfigType::kString;
   if (entry.type == Settings::Type::kBool) type = ConfigType::kBool;
   if (entry.type == Settings::Type::kInt) type = entry.value.size() < 10 ? ConfigType::kInt : ConfigType::kLong;
+  std::optional<std::string> documentation;
   for (const ConfigDefinition& definition : TopicConfigs::All()) {
-    if (definition.broker_name == name) type = definition.type;
+    if (definition.broker_name != name) continue;
+    type = definition.type;
+    documentation = definition.documentation;
   }
   std::vector<ConfigValue> values;
   if (entry.given) values.push_back({name, entry.value, ConfigSource::kStaticBroker});
   values.push_back({name, entry.default_value, ConfigSource::kDefault});
   DescribedConfig config = DescribeConfig(name, type, values);
   config.read_only = true;
+  config.documentation = std::move(documentation);
   for (const std::string_view word : {"password", "secret", "jaas", "keystore.key", "token"}) {
     config.is_sensitive |= name.find(word) != std::string::npos;
   }
@@ -98,13 +102,18 @@ DescribedConfig DescribeSetting(const std::string& name, const Settings::Entry& 
 
 AdminResult DescribeBroker(TopicAdmin& admin, const std::string& name, std::vector<DescribedConfig>& configs) {
   if (name.empty()) return {};  // the cluster's dynamic defaults, of which there are none
-  const std::string self = std::to_string(admin.gateway.membership.view()->self_id);
+  const std::shared_ptr<const ClusterView> view = admin.gateway.membership.view();
+  const std::string self = std::to_string(view->self_id);
   if (name != self) return {ErrorCode::kInvalidRequest, "Unexpected broker id, expected " + self + " or empty string."};
   std::map<std::string, Settings::Entry> entries = admin.gateway.settings.entries();
   entries["broker.id"] = entries["node.id"] = Settings::Entry{Settings::Type::kInt, self, "-1", true};
-  std::vector<std::string> listeners;
-  for (const Endpoint& listener : admin.gateway.listeners) listeners.push_back(listener.ToString());
-  entries["listeners"] = Settings::Entry{Settings::Type::kText, JoinList(listeners), "", true};
+  const auto list = [](const std::vector<Endpoint>& endpoints) {
+    std::vector<std::string> items(endpoints.size());
+    std::ranges::transform(endpoints, items.begin(), &Endpoint::ToString);
+    return Settings::Entry{Settings::Type::kText, JoinList(items), "", true};
+  };
+  entries["listeners"] = list(admin.gateway.listeners);
+  if (const Node* const node = view->Find(view->self_id)) entries["advertised.listeners"] = list(node->endpoints);
   for (const auto& [setting, entry] : entries) configs.push_back(DescribeSetting(setting, entry));
   return {};
 }
