@@ -21,9 +21,9 @@ _SASL = {
 }
 
 
-def java_command(main, *arguments, jvm=QUICK_JVM, level="WARN", class_path=()):
-    """`main` without a dot is a class of org.apache.kafka.tools. `class_path` precedes Kafka's jars."""
-    path = ":".join([*map(str, class_path), f"{wheels.installed('kafka')}/*"])
+def java_command(main, *arguments, jvm=QUICK_JVM, level="WARN", class_path=(), jars="kafka"):
+    """`main` without a dot is a class of org.apache.kafka.tools. `jars` is a name in tools/setup.sh."""
+    path = ":".join([f"{wheels.installed(jars)}/*", *map(str, class_path)])
     main = main if "." in main else f"org.apache.kafka.tools.{main}"
     logging = [f"-Dlog4j2.configurationFile={LOG_CONFIGURATION}", f"-Dlog.level={level}"]
     return ["java", *jvm, *logging, "-cp", path, main, *map(str, arguments)]

@@ -12,15 +12,15 @@ from harness import kcat, wait_until
 
 
 @contextlib.contextmanager
-def _running(s, main, jars, properties):
+def _running(s, main, properties):
     """Runs a program with a properties file, and shuts it down cleanly."""
     file = s.folder / "settings.properties"
     file.write_text("".join(f"{k}={v}\n" for k, v in {"bootstrap.servers": s.address, **properties}.items()))
-    command = java_command(main, file, class_path=s.packages[0].glob(jars))
+    command = java_command(main, file, jars="kafka-apps")
     with background(command, stdout=s.log, stderr=subprocess.STDOUT) as process:
 
         def wait_for(condition):
-            wait_until(lambda: process.poll() is not None or condition(), 180)
+            wait_until(lambda: process.poll() is not None or condition(), 120)
             expect(process.poll(), None)
 
         yield wait_for
@@ -42,7 +42,7 @@ def connect_copies_a_file_across_a_restart(s):
     s.create(partitions=1)
     main = "org.apache.kafka.connect.cli.ConnectDistributed"
 
-    with _running(s, main, "connect-file-*.jar", worker) as wait_for:
+    with _running(s, main, worker) as wait_for:
         wait_for(lambda: answers(url + "/health"))
         for name, file, topic in [("Source", source, "topic"), ("Sink", sink, "topics")]:
             config = {"connector.class": f"FileStream{name}", "file": str(file), topic: s.name}
@@ -50,7 +50,7 @@ def connect_copies_a_file_across_a_restart(s):
         wait_for(lambda: sink.stat().st_size >= source.stat().st_size)
     with source.open("a") as more:
         more.write(numbers(10))
-    with _running(s, main, "connect-file-*.jar", worker) as wait_for:
+    with _running(s, main, worker) as wait_for:
         wait_for(lambda: sink.stat().st_size >= source.stat().st_size)
         expect(sorted(http("GET", url + "/connectors")), ["Sink", "Source"])
     expect(sink.read_text(), source.read_text())
@@ -81,6 +81,6 @@ def word_count_restores_its_state(s):
         # Streams does not leave its group on shutdown, so the second run waits for the session to expire.
         properties = {"state.dir": s.folder / f"state{turn}", "commit.interval.ms": 100, "session.timeout.ms": 6000}
         properties |= {"heartbeat.interval.ms": 1000, "repartition.purge.interval.ms": 100}
-        with _running(s, "org.apache.kafka.streams.examples.wordcount.WordCountDemo", "*.jar", properties) as wait_for:
+        with _running(s, "org.apache.kafka.streams.examples.wordcount.WordCountDemo", properties) as wait_for:
             wait_for(lambda total=600 * turn: sum(counts().values()) >= total)
         expect(counts(), expected)
