@@ -110,6 +110,14 @@ class ProduceTest(unittest.TestCase):
         self.assertEqual((result.error_code, [e.batch_index for e in result.record_errors]), (p.INVALID_TIMESTAMP, [1, 2]))
         self.assertEqual(self.values(), [])
 
+    def test_error_messages_are_limited(self):
+        self.create(configs={"cleanup.policy": "compact"})
+        fields = p.request(self.topic, {0: wire.batch([b""] * 1500)})
+        fields["topic_data"][0]["partition_data"] *= 30
+        results = self.c.call("Produce", 9, **fields).responses[0].partition_responses
+        self.assertEqual({result.error_code for result in results}, {p.INVALID_RECORD})
+        self.assertEqual([len(result.record_errors) for result in results], [1000] * 10 + [0] * 20)
+
     def test_a_missing_max_timestamp_is_set(self):
         self.create()
         self.produce(patched(wire.batch([b"a", b"b"], timestamps=[2000, 1000]), MAX_TIMESTAMP, ">q", -1))

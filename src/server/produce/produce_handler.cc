@@ -24,6 +24,11 @@ constexpr std::int16_t kFirstProduceWithTopicId = 13;
 // Kafka applies the client's timeout only to replication, so clients may send one that is shorter than a flush.
 constexpr Duration kMinProduceTimeout = std::chrono::seconds(5);
 constexpr Duration kMaxProduceTimeout = std::chrono::minutes(5);
+// Nothing cancels a request with acks=0, so this also bounds how long one can delay a shutdown.
+constexpr Duration kMaxUnacknowledgedTimeout = std::chrono::seconds(10);
+
+// Beyond this, a response has only error codes.
+constexpr std::size_t kMaxErrorMessages = 10'000;
 
 // Work below these sizes is cheaper than a hop to another thread, and holds up the executor for about a millisecond.
 constexpr std::size_t kInlinePlainBytes = std::size_t{2} << 20;
@@ -112,6 +117,7 @@ struct ProduceHandler::Call {
   std::vector<Submitted> submitted = {};  ///< by slot of `outcomes`
   std::vector<AsyncResult<LogEntryHeader>> plain_appends = {};
   std::optional<Status> refreshed = std::nullopt;
+  std::size_t messages = 0;
   std::size_t work = 0;  ///< bytes processed since the last yield
 
   bool by_id() const { return request.version() >= kFirstProduceWithTopicId; }
@@ -130,8 +136,8 @@ ProduceHandler::ProduceHandler(ProduceContext& context, PartitionWriters& writer
       validators_(context.runtime, context.gateway.settings.Int("num.validation.threads", 2, 1, 16)) {}
 
 Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, ProduceRequest request) {
-  const Duration timeout =
-      std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), kMinProduceTimeout, kMaxProduceTimeout);
+  const Duration timeout = std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), kMinProduceTimeout,
+                                                request.acks == 0 ? kMaxUnacknowledgedTimeout : kMaxProduceTimeout);
   // With acks=0, a client may disconnect right after its last request.
   const OpContext op = request.acks == 0 ? OpContext() : request_context.op();
   // Each batch keeps the whole request in memory.
@@ -256,9 +262,12 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
   if (verdict.error != ErrorCode::kNone) {
     ++context_.stats.invalid;
     response.error_code = verdict.error;
+    if (call.messages >= kMaxErrorMessages) co_return;
+    call.messages += 1 + verdict.record_errors.size();
     response.error_message = std::move(verdict.message);
-    for (RecordError& error : verdict.record_errors)
+    for (RecordError& error : verdict.record_errors) {
       response.record_errors.push_back({error.index, std::move(error.message)});
+    }
     co_return;
   }
 
