@@ -153,7 +153,9 @@ class FaultsTestCase(GatewayTest):
         self.fault("Oxia leader paused", lambda: self.oxia.pause(node), lambda: self.oxia.resume(node))
 
     def kill_oxia_coordinator(self, _):
-        self.fault("Oxia coordinator killed", lambda: self.oxia.kill(COORDINATOR), lambda: self.oxia.restart(COORDINATOR))
+        self.fault(
+            "Oxia coordinator killed", lambda: self.oxia.kill(COORDINATOR), lambda: self.oxia.restart(COORDINATOR)
+        )
 
     def restart_minio(self, _):
         self.fault("MinIO killed and restarted", self.minio.restart)
@@ -188,7 +190,9 @@ class FaultsTestCase(GatewayTest):
             for partition in range(PARTITIONS):
                 records = p.read_all(connection, "t", partition)
                 values = [int(record.value) for record in records]
-                self.assertEqual(values, sorted(set(values)), f"partition {partition} has duplicates or is out of order")
+                self.assertEqual(
+                    values, sorted(set(values)), f"partition {partition} has duplicates or is out of order"
+                )
                 stored |= {(partition, record.offset): int(record.value) for record in records}
         self.assertTrue({(ack.partition, ack.offset): int(ack.value) for ack in self.acks} == stored)
 
@@ -214,7 +218,13 @@ class Faults(FaultsTestCase):
 class FaultsDeep(FaultsTestCase):
     def test_every_fault(self):
         chance = random.Random(int(os.environ.get("LAKESTREAM_SEED", "1")))
-        faults = [self.drain_gateway, self.kill_gateway, self.pause_gateway, self.kill_oxia_leader, self.pause_oxia_leader]
+        faults = [
+            self.drain_gateway,
+            self.kill_gateway,
+            self.pause_gateway,
+            self.kill_oxia_leader,
+            self.pause_oxia_leader,
+        ]
         faults += [self.kill_oxia_coordinator, self.restart_minio, self.stall_minio, self.refuse_uploads]
         for _ in range(int(os.environ.get("LAKESTREAM_FAULT_ROUNDS", "4"))):
             for fault in chance.sample(faults, len(faults)):

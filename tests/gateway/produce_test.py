@@ -59,7 +59,9 @@ class ProduceTest(unittest.TestCase):
                 if codec == "zstd" and version < 7:
                     self.assertEqual(result.error_code, p.UNSUPPORTED_COMPRESSION)
                     continue
-                self.assertEqual((result.error_code, result.base_offset, result.log_append_time_ms), (0, len(expected), -1))
+                self.assertEqual(
+                    (result.error_code, result.base_offset, result.log_append_time_ms), (0, len(expected), -1)
+                )
                 expected += batch
         self.assertEqual(self.values(), expected)
 
@@ -76,7 +78,10 @@ class ProduceTest(unittest.TestCase):
             "magic 3": (patched(good, MAGIC, "b", 3), p.CORRUPT_MESSAGE),
             "base offset": (patched(good, BASE_OFFSET, ">q", 5), p.INVALID_RECORD),
             "count and delta differ": (patched(good, RECORD_COUNT, ">i", 3), p.INVALID_RECORD),
-            "too few records": (patched(patched(good, RECORD_COUNT, ">i", 3), LAST_OFFSET_DELTA, ">i", 2), p.INVALID_RECORD),
+            "too few records": (
+                patched(patched(good, RECORD_COUNT, ">i", 3), LAST_OFFSET_DELTA, ">i", 2),
+                p.INVALID_RECORD,
+            ),
             "trailing bytes": (sealed(good + b"\0"), p.INVALID_RECORD),
             "not gzip": (patched(good, ATTRIBUTES, ">h", 1), p.INVALID_RECORD),
             "unknown codec": (patched(good, ATTRIBUTES, ">h", 7), p.INVALID_RECORD),
@@ -107,7 +112,9 @@ class ProduceTest(unittest.TestCase):
         self.assertEqual((result.error_code, [e.batch_index for e in result.record_errors]), (p.INVALID_RECORD, [0, 2]))
         times = [now_ms(), now_ms() + 7_200_000, 5]
         result = self.produce(wire.batch([b"a"] * 3, keys=[b"k"] * 3, timestamps=times))
-        self.assertEqual((result.error_code, [e.batch_index for e in result.record_errors]), (p.INVALID_TIMESTAMP, [1, 2]))
+        self.assertEqual(
+            (result.error_code, [e.batch_index for e in result.record_errors]), (p.INVALID_TIMESTAMP, [1, 2])
+        )
         self.assertEqual(self.values(), [])
 
     def test_error_messages_are_limited(self):
@@ -128,7 +135,9 @@ class ProduceTest(unittest.TestCase):
 
     def test_log_append_time(self):
         self.create(configs={"message.timestamp.type": "LogAppendTime"})
-        batch = wire.batch([b"a" * 99] * 2, timestamps=[1, 2**50], compression="lz4", producer_id=1, epoch=0, sequence=0)
+        batch = wire.batch(
+            [b"a" * 99] * 2, timestamps=[1, 2**50], compression="lz4", producer_id=1, epoch=0, sequence=0
+        )
         before = now_ms()
         stamp = self.produce(batch).log_append_time_ms
         self.assertTrue(before <= stamp <= now_ms())

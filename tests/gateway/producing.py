@@ -1,6 +1,5 @@
 """Wire-level helpers for the produce tests."""
 
-
 import wire
 from harness import wait_until
 

@@ -38,7 +38,9 @@ class SequencerTest(GatewayTest):
         return -result.error_code or result.base_offset
 
     def producers(self):
-        (result,) = self.c.call("DescribeProducers", 0, topics=[{"name": "t", "partition_indexes": [0]}]).topics[0].partitions
+        (result,) = (
+            self.c.call("DescribeProducers", 0, topics=[{"name": "t", "partition_indexes": [0]}]).topics[0].partitions
+        )
         self.assertEqual(result.error_code, p.NONE)
         return [(state.producer_id, state.producer_epoch, state.last_sequence) for state in result.active_producers]
 
@@ -64,7 +66,9 @@ class SequencerTest(GatewayTest):
     def test_an_unknown_producer_starts_at_its_earliest_batch(self):
         self.start()
         # Batch 0 was lost on its way, and 1 and 2 were pipelined behind it.
-        self.assertEqual([self.send(1, sequence) for sequence in (1, 2, 0, 1, 2)], [-p.NOT_LEADER, -p.NOT_LEADER, 0, 1, 2])
+        self.assertEqual(
+            [self.send(1, sequence) for sequence in (1, 2, 0, 1, 2)], [-p.NOT_LEADER, -p.NOT_LEADER, 0, 1, 2]
+        )
         # This one has written to a deleted topic of the same name, and its sequence is about to wrap.
         last = 2**31 - 1
         self.assertEqual([self.send(2, sequence) for sequence in (last, last, 0)], [-p.NOT_LEADER, 3, 4])
@@ -112,7 +116,9 @@ class SequencerTest(GatewayTest):
         self.start()
         self.assertEqual([self.send(1, 0), self.send(1, 1), self.send(2, 0)], [0, 1, 2])
         wanted = [{"name": "t", "partitions": [{"partition_index": 0, "offset": -1}]}]
-        self.assertEqual(self.c.call("DeleteRecords", 2, topics=wanted, timeout_ms=60000).topics[0].partitions[0].low_watermark, 3)
+        self.assertEqual(
+            self.c.call("DeleteRecords", 2, topics=wanted, timeout_ms=60000).topics[0].partitions[0].low_watermark, 3
+        )
         self.restart(kill=True)
         self.assertEqual(self.send(2, 0), 2)
         # Producer 1 is forgotten if maintenance has removed its batches, and then has to retry once.
@@ -202,7 +208,11 @@ class KillLoopTestCase(GatewayTest):
             stalls.append(load.await_progress())
             victim.start()
         load.finish()
-        print(f"{load.sent} records, {busy_kills} of {kills} kills in flight, failover in", *(f"{s:.2f}" for s in stalls), "s")
+        print(
+            f"{load.sent} records, {busy_kills} of {kills} kills in flight, failover in",
+            *(f"{s:.2f}" for s in stalls),
+            "s",
+        )
         self.assertGreaterEqual(busy_kills, kills * 3 // 4)
         self.assertEqual(load.errors, [])
         reader = self.enterContext(wire.Connection(gateways[0].address))
@@ -243,7 +253,9 @@ class Load:
     def _run(self):
         while not self._stopping.is_set():
             while len(self.producer) < 200:
-                self.producer.produce("t", b"%d" % self.sent, partition=self.sent % self.partitions, on_delivery=self._delivered)
+                self.producer.produce(
+                    "t", b"%d" % self.sent, partition=self.sent % self.partitions, on_delivery=self._delivered
+                )
                 self.sent += 1
             self.producer.poll(0.01)
         if self.producer.flush(120):
