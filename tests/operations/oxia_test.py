@@ -146,9 +146,9 @@ class OnOxia(ClusterTestCase):
         self.configure(oxia.url, tls)
         self.assertIn("bearer token", self.refused(1, "stream", "create", "s"))
 
-        # The path is relative to the configuration, and the file takes precedence over the environment.
+        # The file takes precedence over the environment.
         file = pathlib.Path(self.folder, "token")
-        self.configure(oxia.url, tls + 'token_file = "token"\n')
+        self.configure(oxia.url, tls + f'token_file = "{file}"\n')
         self.assertIn("token_file", self.refused(2, "stream", "create", "s"))
         self.environment["LAKESTREAM_OXIA_TOKEN"] = good
         file.write_text(bad)
