@@ -151,6 +151,16 @@ class Interop(ClusterTestCase):
         self.ok("adopt", "--maintenance", "off")
         self.assertIn("--maintenance on", self.refused(1, "stream", "drop", "orders"))
 
+    def test_a_raw_stream_of_ours_stays_readable_when_ursa_compacts_it(self):
+        self.ursa_deployment(separate_catalog=False)
+        self.use_ursa()
+        self.ok("adopt")
+        self.ok("stream", "create", "plain", "--binding", "raw")
+        (log,) = self.java("logs", stream="plain")
+        self.java("append", entries=[(log, ["a"]), (log, ["b"])])
+        self.java("compact", stream="plain", log=log, offset=0, records=1)
+        self.assertEqual(self.expect_same(["a", "b"], stream="plain", log=log)[0]["type"], "PARQUET")
+
     def test_a_running_process_obeys_the_switch_and_ursas_compactor(self):
         self.ursa_deployment(separate_catalog=True)
         self.use_ursa()

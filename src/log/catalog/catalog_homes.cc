@@ -66,7 +66,8 @@ Task<Result<LogHome>> CatalogHomes::Find(OpContext context, LogId log) {
   const bool ours = stream.properties.contains(std::string(kBindingProperty));
   home.directory = ours ? PortableDirectory(name->ns, name->name) : name->ns + "/" + name->name;
   home.entry_serde_type = EntrySerdeType(binding);
-  if (!ours) home.other_serde_type = EntrySerdeType(Binding::kKafka);
+  // Ursa labels every file as Kafka's, also for a raw stream that Lakestream created in an adopted deployment.
+  home.other_serde_type = EntrySerdeType(Binding::kKafka);
   home.record_name = EntryRecordName(binding);
   const std::lock_guard lock(mutex_);
   if (kept_.size() >= kMostKept) kept_.clear();
