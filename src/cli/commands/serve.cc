@@ -1,5 +1,6 @@
 #include "cli/commands/serve.h"
 
+#include <malloc.h>
 #include <poll.h>
 #include <sched.h>
 #include <sys/resource.h>
@@ -102,6 +103,15 @@ Result<std::unique_ptr<StatusServer>> ServeStatus(const StreamCatalog& catalog, 
   return started;
 }
 
+/// Meanwhile returns free memory to the kernel, which glibc would keep after a burst such as a compaction.
+void AwaitSignal(const StopSignals& signals) {
+  constexpr int kTrimIntervalMs = 30'000;
+  pollfd stop{signals.fd(), POLLIN, 0};
+  while (signals.received() == 0) {
+    if (poll(&stop, 1, kTrimIntervalMs) == 0) malloc_trim(0);
+  }
+}
+
 Status RunGateway(const StreamCatalog& catalog, server::Settings& settings, Listeners listeners,
                   const ServeOptions& options, const StopSignals& signals) {
   const std::vector<server::Endpoint> advertised = AdvertisedEndpoints(options, listeners);
@@ -116,8 +126,7 @@ Status RunGateway(const StreamCatalog& catalog, server::Settings& settings, List
     LS_TRY(Wait(gateway.Start()));
     LS_ASSIGN(const std::unique_ptr<StatusServer> status, ServeStatus(catalog, gateway, options.common));
     if (!options.common.quiet) PrintNote(ready + " node=" + std::to_string(gateway.node_id()));
-    pollfd stop{signals.fd(), POLLIN, 0};
-    while (signals.received() == 0) poll(&stop, 1, -1);
+    AwaitSignal(signals);
     LogMessage(LogLevel::kInfo, "draining signal=" + std::to_string(signals.received()));
     Wait(gateway.Drain());
     return OkStatus();
