@@ -11,13 +11,33 @@ std::string SequencerOwnerKey(const std::string& token) { return "/lakestream/ga
 }  // namespace
 
 Task<Result<std::shared_ptr<const SequencerOwner>>> OwnerRegistry::Current(OpContext context) {
-  LS_CO_ASSIGN(const AsyncMutex::Lock held, co_await mutex_.Acquire(context));
-  if (current_ != nullptr) {
-    if (current_->Alive()) co_return current_;
+  OwnerPtr revoked;
+  std::optional<Future<Result<OwnerPtr>>> replacement;
+  bool first = false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (current_ != nullptr && current_->Alive()) co_return current_;
+    revoked = current_;
+    first = !replacement_;
+    if (first) replacement_.emplace(gateway_.runtime.executor);
+    replacement = replacement_;
+  }
+  if (first) {
+    const Result<OwnerPtr> owner = co_await Replace(context, revoked);
+    const std::lock_guard lock(mutex_);
+    if (owner.ok()) current_ = *owner;
+    replacement_.reset();
+    replacement->Set(owner);
+  }
+  LS_CO_TRY(co_await replacement->Ready(context));
+  co_return replacement->value();
+}
+
+Task<Result<OwnerRegistry::OwnerPtr>> OwnerRegistry::Replace(OpContext context, OwnerPtr revoked) {
+  if (revoked != nullptr) {
     // The session may survive a late heartbeat, and its record would then block every partition of the old owner.
-    const std::string old_key = SequencerOwnerKey(current_->token());
+    const std::string old_key = SequencerOwnerKey(revoked->token());
     LS_CO_TRY(co_await gateway_.metadata.Delete(context, Partition::OfKey(old_key), old_key));
-    current_ = nullptr;
   }
   const std::string token = gateway_.runtime.random.Uuid();
   const std::string key = SequencerOwnerKey(token);
@@ -26,8 +46,7 @@ Task<Result<std::shared_ptr<const SequencerOwner>>> OwnerRegistry::Current(OpCon
                co_await gateway_.membership.Session(context, partition));
   LS_CO_TRY(
       (co_await gateway_.metadata.CreateEphemeral(context, partition, key, Buffer::CopyOf("1"), session)).status());
-  current_ = std::make_shared<SequencerOwner>(token, session);
-  co_return current_;
+  co_return std::make_shared<const SequencerOwner>(token, session);
 }
 
 Task<Result<bool>> OwnerRegistry::IsAlive(OpContext context, std::string token) {

@@ -2,11 +2,13 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "meta/metadata_store.h"
-#include "runtime/semaphore.h"
+#include "runtime/event.h"
 #include "server/core/service.h"
 
 namespace lakestream::server {
@@ -34,16 +36,21 @@ class SequencerOwner {
 /// partition is a single write. Thread safety: any thread.
 class OwnerRegistry {
  public:
-  explicit OwnerRegistry(GatewayContext& gateway) : gateway_(gateway), mutex_(gateway.runtime) {}
+  explicit OwnerRegistry(GatewayContext& gateway) : gateway_(gateway) {}
 
   /// This gateway's owner. A revoked one is replaced after its record is deleted, which frees its claims.
   Task<Result<std::shared_ptr<const SequencerOwner>>> Current(OpContext context);
   Task<Result<bool>> IsAlive(OpContext context, std::string token);
 
  private:
+  using OwnerPtr = std::shared_ptr<const SequencerOwner>;
+
+  Task<Result<OwnerPtr>> Replace(OpContext context, OwnerPtr revoked);
+
   GatewayContext& gateway_;
-  AsyncMutex mutex_;
-  std::shared_ptr<const SequencerOwner> current_;  ///< guarded by mutex_
+  std::mutex mutex_;  ///< guards the members below
+  OwnerPtr current_;
+  std::optional<Future<Result<OwnerPtr>>> replacement_;  ///< in progress; thousands of partitions may wait for it
 };
 
 }  // namespace lakestream::server
