@@ -95,7 +95,8 @@ def sarama_cluster(kind, log, folder, toxiproxy):
         stack.enter_context(background([toxiproxy, "-host", "127.0.0.1", "-port", str(port)], **quiet))
         wait_until(lambda: answers(url + "/proxies"))
         for node in range(1, 6):
-            broker = nodes[f"kafka-{node}"] = stack.enter_context(_sarama_node(kind, node, nodes.get("kafka-1"), folder))
+            broker = stack.enter_context(_sarama_node(kind, node, nodes.get("kafka-1"), folder))
+            nodes[f"kafka-{node}"] = broker
             stack.callback(lambda b=broker, n=node: log.with_suffix(f".broker{n}.log").write_text(b.log()))
             proxy = {"name": f"kafka{node}", "listen": f"127.0.0.1:{SARAMA_PORT + node}", "upstream": broker.address}
             http("POST", url + "/proxies", proxy)

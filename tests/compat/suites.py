@@ -2,8 +2,8 @@
 """Runs a Kafka client suite against the gateway ($LAKESTREAM) or against Apache Kafka.
 
 Every test must pass unless expected/SUITE.txt lists it, and a listed test must end as it says there. Its
-columns are the broker (gateway, kafka or both), the outcomes (passed, failed, skipped, joined by "|"), a pattern for the
-test and the reason. A Go test that would hang is "excluded" instead, and is not run.
+columns are the broker (gateway, kafka or both), the outcomes (passed, failed, skipped, joined by "|"), a pattern for
+the test and the reason. A Go test that would hang is "excluded" instead, and is not run.
 """
 
 import argparse

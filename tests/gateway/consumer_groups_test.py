@@ -72,8 +72,9 @@ class ConsumerGroup(GroupTestCase):
         self.assertEqual({a.commit(lost, first_epoch), a.commit(kept, a.epoch + 1)}, {gm.STALE_EPOCH})
         self.assertEqual(a.commit(kept, a.epoch, version=8), gm.UNSUPPORTED_VERSION)
         self.assertEqual(commit(self.c, "g", {("t", 0): 1}, 9), [gm.UNKNOWN_MEMBER])
-        groups = [{"group_id": "g", "member_id": "a", "member_epoch": e, "topics": None} for e in (first_epoch, a.epoch)]
-        self.assertEqual([g.error_code for g in self.c.call("OffsetFetch", 9, groups=groups).groups], [gm.STALE_EPOCH, 0])
+        for epoch, error in [(first_epoch, gm.STALE_EPOCH), (a.epoch, 0)]:
+            groups = [{"group_id": "g", "member_id": "a", "member_epoch": epoch, "topics": None}]
+            self.assertEqual(self.c.call("OffsetFetch", 9, groups=groups).groups[0].error_code, error)
 
         # The previous epoch is a retry, unless the member claims what it gave up.
         self.assertEqual(a.beat(member_epoch=first_epoch, topic_partitions=everything).error_code, gm.FENCED_EPOCH)

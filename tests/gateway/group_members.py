@@ -29,7 +29,8 @@ def commit_fields(group, offsets, member="", epoch=-1, metadata="", **fields):
     """`offsets` maps (topic, partition) to an offset."""
     topics = [
         {"name": name, "partitions": [
-            {"partition_index": p, "committed_offset": offsets[name, p], "committed_metadata": metadata} for _, p in keys
+            {"partition_index": p, "committed_offset": offsets[name, p], "committed_metadata": metadata}
+            for _, p in keys
         ]}
         for name, keys in itertools.groupby(offsets, lambda key: key[0])
     ]

@@ -99,7 +99,8 @@ class ClassicGroup(GroupTestCase):
         commit(self.c, "simple", {("t", 0): 1})
         for version in range(7):
             group = self.describe(version=version)
-            self.assertEqual((group.group_state, group.protocol_type, group.protocol_data), ("Stable", "consumer", "range"))
+            self.assertEqual((group.group_state, group.protocol_type), ("Stable", "consumer"))
+            self.assertEqual(group.protocol_data, "range")
             self.assertEqual(
                 {(m.member_assignment, m.member_metadata, m.client_id, m.client_host) for m in group.members},
                 {(m.id.encode(), m.metadata, "wire", "/127.0.0.1") for m in (a, b)},
