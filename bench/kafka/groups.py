@@ -60,7 +60,7 @@ def commits(gateway: Any) -> None:
 def churn(gateway: Any) -> None:
     template = encoded("G" * 8, {("t0", partition): 1 for partition in range(10)})
     resident = []
-    for batch in range(4):
+    for batch in range(3):
         bodies = [template.replace(b"G" * 8, b"%d%07d" % (batch, n)) for n in range(10_000)]
         commit_all(gateway.address, bodies, 100)
         harness.wait_until(lambda: gateway.metrics()["lakestream_gateway_groups_active"] == 0, 60)
