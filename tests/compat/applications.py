@@ -51,7 +51,7 @@ def connect_copies_a_file_across_a_restart(s):
     with source.open("a") as more:
         more.write(numbers(10))
     with _running(s, main, worker) as wait_for:
-        wait_for(lambda: sink.stat().st_size >= source.stat().st_size)
+        wait_for(lambda: sink.stat().st_size >= source.stat().st_size and answers(url + "/health"))
         expect(sorted(http("GET", url + "/connectors")), ["Sink", "Source"])
     expect(sink.read_text(), source.read_text())
 

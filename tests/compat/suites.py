@@ -3,7 +3,7 @@
 
 Every test must pass unless expected/SUITE.txt lists it, and a listed test must end as it says there. Its
 columns are the broker (gateway, kafka or both), the outcomes (passed, failed, skipped, joined by "|"), a pattern for
-the test and the reason. A Go test that would hang is "excluded" instead, and is not run.
+the test and the reason. A Go test that would hang or fail slowly is "excluded", and is not run.
 """
 
 import argparse
