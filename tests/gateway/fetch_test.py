@@ -2,11 +2,13 @@
 
 import os
 import select
+import subprocess
+import threading
 import time
 import unittest
 
 import wire
-from harness import kcat, wait_until
+from harness import LAKESTREAM, kcat, wait_until
 from kafka_calls import EARLIEST, LATEST, ClientTestCase, offsets_of, partitions_of
 
 # isort: split
@@ -207,11 +209,35 @@ class FetchClusterTest(ClientTestCase):
 
 
 class FetchOnOxia(ClientTestCase):
-    def test_two_gateways_agree_and_report_an_outage_as_retriable(self):
+    def deploy(self):
         oxia = self.enterContext(Oxia(4))
         config = self.tmp / "lake.toml"
         roots = "".join(f'{root} = "file://{self.tmp}/{root}"\n' for root in ("wal", "compacted"))
         config.write_text(f'metadata = "{oxia.url}"\n{roots}')
+        return oxia, config
+
+    def test_the_read_command_outlasts_shards_that_are_silent_for_seconds(self):
+        oxia, config = self.deploy()
+        partitions, value = 280, b"x" * 4096
+        gateway = self.gateway(deployment=config)
+        client = self.connect(gateway)
+        client.create("t", partitions, timeout_ms=60000)
+        client.produce("t", [value], partitions=range(partitions))
+        gateway.stop()
+        # The first 256 partitions fill the pipe. With --max, the others are not read before those are printed.
+        command = [LAKESTREAM, "read", "t", "--deployment", config, "--max", "1000"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as read:
+            first = read.stdout.read(1)
+            oxia.pause()
+            resume = threading.Timer(6.5, oxia.resume)
+            resume.start()
+            rest, errors = read.communicate(timeout=120)
+            resume.join()
+        self.assertEqual(read.returncode, 0, errors)
+        self.assertEqual((first + rest).split(), [value] * partitions)
+
+    def test_two_gateways_agree_and_report_an_outage_as_retriable(self):
+        oxia, config = self.deploy()
         gateways = [self.gateway(deployment=config) for _ in range(2)]
         one, other = map(self.connect, gateways)
         one.create("t", 8)

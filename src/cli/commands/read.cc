@@ -18,6 +18,7 @@
 #include "cli/stop_signals.h"
 #include "cli/wake_queue.h"
 #include "cli/words.h"
+#include "log/reader/silent_shard.h"
 
 namespace lakestream {
 namespace {
@@ -27,6 +28,7 @@ constexpr std::size_t kGroupPartitions = 256;
 constexpr std::int64_t kFetchBytes = 2 * kGroupBytes;
 constexpr std::size_t kSearchesInFlight = 64;
 constexpr std::chrono::milliseconds kFollowWait = std::chrono::seconds(1);  // also how often growth is looked for
+constexpr int kSilentShardBackoffMs = 100;
 constexpr int kMaxPartitionNotes = 5;
 constexpr Offset kNoEnd(std::numeric_limits<std::int64_t>::max());
 
@@ -55,6 +57,13 @@ TimeWindow WindowOf(const ReadOptions& options, WallTime now) {
     window.since = options.since->At(now);
   }
   return window;
+}
+
+/// Turns the error of a shard that is merely slow into an empty read, so that the partition is read again.
+bool DeferIfSilent(Result<ReadResult>& read) {
+  if (!IsSilentShard(read.status())) return false;
+  read = ReadResult();
+  return true;
 }
 
 /// One run of the command. The next read is in flight while the last one is printed.
@@ -218,6 +227,7 @@ class ReadRun {
   /// Prints `read`, the partition's part of its group's fetch, and the rest of the partition.
   Status FinishPartition(std::size_t index, Result<ReadResult> read) {
     ReadCursor& cursor = cursors_[index];
+    DeferIfSilent(read);
     for (bool alone = false;; alone = true) {
       const Offset before = cursor.next;
       LS_ASSIGN(const Offset from, Advance(cursor, read));
@@ -243,13 +253,20 @@ class ReadRun {
     following_ = true;
     for (ReadCursor& cursor : cursors_) cursor.end = kNoEnd;
     PartitionFetch fetch = AllPartitions(0);
+    bool warned = false;
     for (std::size_t round = 1; std::optional<FetchResult> reads = Await(fetch); ++round) {
       LS_TRY(reads->status());
       std::vector<Offset> starts;
+      bool silent = false;
       for (std::size_t i = 0; i < fetch.cursors.size(); ++i) {
+        silent |= DeferIfSilent((**reads)[i]);
         LS_ASSIGN(const Offset from, Advance(cursors_[fetch.cursors[i]], (**reads)[i]));
         starts.push_back(from);
       }
+      if (silent && !warned) environment_.Warn("a metadata shard is not responding; its partitions are delayed");
+      warned = silent;
+      // A read returns at once for a shard that is known to be silent.
+      if (silent) poll(nullptr, 0, kSilentShardBackoffMs);
       following_ = MillisLeft() > 0;
       const Status grown = FindNewPartitions();
       PartitionFetch next = following_ ? AllPartitions(round) : PartitionFetch();

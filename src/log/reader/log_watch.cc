@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "log/reader/silent_shard.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -16,10 +17,6 @@ constexpr Duration kInterestTime = std::chrono::seconds(60);
 /// How long a silent shard is waited for if the last known extents of its logs will do, and if they will not.
 constexpr Duration kShortPatience = std::chrono::milliseconds(500);
 constexpr Duration kLongPatience = std::chrono::seconds(5);
-
-Status SilentShard(LogId log) {
-  return Unavailable("the log's metadata shard is not responding").With("log", log.value());
-}
 
 Task<Status> AwaitThenStopOthers(MetadataStore& meta, OpContext context, LogId log, std::uint64_t hint,
                                  std::stop_source others) {
