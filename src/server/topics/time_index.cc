@@ -1,6 +1,7 @@
 #include "server/topics/time_index.h"
 
 #include <algorithm>
+#include <deque>
 #include <mutex>
 #include <set>
 #include <stop_token>
@@ -20,6 +21,8 @@ namespace lakestream::server {
 namespace {
 
 constexpr Duration kStoreInterval = std::chrono::seconds(5);
+/// Appends and searches that were in flight can add spans for this long after a topic is deleted.
+constexpr Duration kLateSpanTime = std::chrono::minutes(5);
 constexpr std::size_t kMaxStoredSpans = 2048;
 /// More spans than this are stored even if they are small, as when several gateways append to one log.
 constexpr std::size_t kMaxSmallSpans = 32;
@@ -54,6 +57,7 @@ class TimeIndex::Impl {
   std::mutex mutex;
   std::unordered_map<LogId, std::vector<TimeSpan>> pending;  ///< not stored yet; guarded by mutex
   std::set<LogId> due;                                       ///< guarded by mutex
+  std::deque<std::pair<MonotonicTime, LogId>> deleted;       ///< oldest first; guarded by mutex
   std::stop_source stop;
   Gate gate;
 
@@ -61,6 +65,7 @@ class TimeIndex::Impl {
   /// Removes the spans that will not grow any more. If storing them fails, the index has a gap.
   std::vector<TimeSpan> TakeComplete(LogId log);
   Task<Status> Store(OpContext context, LogId log);
+  void DropLateSpans();
 };
 
 std::vector<TimeSpan> TimeIndex::Impl::TakeComplete(LogId log) {
@@ -112,11 +117,20 @@ Task<void> TimeIndex::Impl::StoreAll(OpContext context) {
   }
 }
 
+void TimeIndex::Impl::DropLateSpans() {
+  const MonotonicTime now = runtime.Now();
+  const std::lock_guard lock(mutex);
+  for (; !deleted.empty() && deleted.front().first + kLateSpanTime <= now; deleted.pop_front()) {
+    pending.erase(deleted.front().second);
+  }
+}
+
 Task<void> TimeIndex::Impl::Run() {
   const OpContext context = OpContext().WithCancel(stop.get_token());
   while (true) {
     const Status slept = co_await SleepFor(runtime, context, kStoreInterval);
     if (!slept.ok()) co_return;
+    DropLateSpans();
     co_await StoreAll(context);
   }
 }
@@ -148,6 +162,7 @@ void TimeIndex::Forget(LogId log) {
   const std::lock_guard lock(impl_->mutex);
   impl_->pending.erase(log);
   impl_->due.erase(log);
+  impl_->deleted.emplace_back(impl_->runtime.Now(), log);
 }
 
 void TimeIndex::Start() { impl_->gate.Spawn(impl_->Run()); }

@@ -94,6 +94,7 @@ class TopicCache::Impl {
     bool unfinished = false;
     bool unreadable = false;  ///< its last load failed
     TopicPtr topic;           ///< null unless it is a usable topic
+    MonotonicTime loaded_at;
   };
   using Streams = std::map<std::string, Stream>;
 
@@ -198,7 +199,10 @@ Task<Status> TopicCache::Impl::Scan(OpContext context, Streams* streams, std::ve
       const auto known = streams_.find(name);
       const auto [at, added] = streams->emplace(std::move(name), known != streams_.end() ? known->second : Stream());
       Stream& stream = at->second;
-      if (!added || stream.version == record.version) continue;
+      // Repairing a partition's records does not change the config record.
+      const bool retry = stream.unreadable && Now() >= stream.loaded_at + kRescanInterval;
+      if (!added || (stream.version == record.version && !retry)) continue;
+      stream.loaded_at = Now();
       stream.version = record.version;
       stream.created_ms = record.created_ms;
       const Result<StreamConfigRecord> config = DecodeStreamConfig(record.value.text(), record.key);
