@@ -25,6 +25,7 @@ class StackedStore final : public ForwardingMetadataStore {
       rates.watch_late = 5000;
       rates.max_delay = std::chrono::milliseconds(2);
       plan.Randomize(rates, runtime.random);
+      fault.AllowBarriers([] { return true; });
     }
     MemoryMetadataStore memory;
     MetadataFaultPlan plan;
