@@ -503,38 +503,11 @@ class UserCommand(SecureTestCase):
         self.assertEqual(self.lakestream("delete", "admin").returncode, 4)
         self.assertEqual(self.lakestream("password", "admin", input="third").returncode, 4)
 
-    def damage(self, text):
-        """Adds the CRC-32C polynomial to each stored copy of `text`, which the store's checksum cannot detect."""
-        changed = bytes(a ^ b for a, b in zip(text, b"\xf1\x76\xec\x05\x01" + bytes(len(text))))
-        files = [file for file in (self.tmp / "data").rglob("*") if file.is_file() and text in file.read_bytes()]
-        self.assertTrue(files)
-        for file in files:
-            file.write_bytes(file.read_bytes().replace(text, changed))
-
-    def test_damaged_acls_can_be_replaced(self):
-        for name in ("admin", "other"):
-            self.lakestream("create", name, "--admin", input=PASSWORD)
-        self.assertEqual(self.lakestream("reset-acls", "admin").returncode, 1)
-        self.damage(b'"acls":[')
-        with self.assertRaisesRegex(AssertionError, "exited with 5(.|\n)*user reset-acls"):
-            self.secure_gateway()
-        self.assertEqual(self.lakestream("delete", "other").returncode, 5)
-        reset = self.lakestream("reset-acls", "admin")
-        self.assertEqual(reset.returncode, 0, reset.stderr)
-        self.assertIn("User:other", reset.stdout)
-        gateway = self.secure_gateway({"allow.everyone.if.no.acl.found": True})
-        with login(gateway, "admin") as admin, login(gateway, "other") as other:
-            self.assertEqual([may_describe(admin, "t"), may_describe(other, "t")], [True, False])
-
-    def test_a_damaged_user_can_be_deleted_or_get_a_new_password(self):
-        for name in ("a", "b"):
-            self.lakestream("create", name, input=PASSWORD)
-        self.damage(b'"credentials":[')
-        self.assertEqual(self.lakestream("list").returncode, 5)
-        self.assertEqual(self.lakestream("create", "a", input="new").returncode, 1)
-        self.assertEqual(self.lakestream("password", "a", input="new").returncode, 0)
-        self.assertEqual(self.lakestream("delete", "b").returncode, 0)
-        self.assertEqual(self.lakestream("list").stdout, "a\tSCRAM-SHA-256,SCRAM-SHA-512\n")
+    def test_intact_acls_are_not_reset(self):
+        self.lakestream("create", "admin", "--admin", input=PASSWORD)
+        refused = self.lakestream("reset-acls", "other")
+        self.assertEqual((refused.returncode, refused.stdout), (1, ""))
+        self.assertIn("not damaged", refused.stderr)
 
     def test_invalid_input_creates_nothing(self):
         cases = [("a", ""), ("a", "\n"), ("a", "x" * 1025), ("a", "x\0y"), ("*", "x"), ("a\nb", "x"), ("", "x")]

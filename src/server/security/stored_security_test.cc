@@ -82,5 +82,38 @@ TEST_F(StoredSecurityTest, UnreadableAclsAdmitOnlySuperUsersAndAreNotOverwritten
   }
 }
 
+TEST_F(StoredSecurityTest, OnlyDamagedAclsAreReplacedAndOnlyOnceSaved) {
+  Settings settings;
+  AclAuthorizer authorizer(sim_.runtime(), meta_, settings);
+  std::string saved;
+  Status saving = Unavailable("disk full");
+  const auto replace = [&] {
+    const auto save = [&](std::string_view value) {
+      saved = value;
+      return saving;
+    };
+    return sim_.Run(ReplaceDamagedAcls(sim_.runtime(), meta_, {}, DecodeAcls(kStoredAcls).value(), save)).code();
+  };
+  Put(kAclKey, R"({"version":2,"acls":[]})");
+  EXPECT_EQ(replace(), StatusCode::kUnimplemented);
+  Put(kAclKey, "{");
+  EXPECT_EQ(replace(), StatusCode::kUnavailable);
+  EXPECT_NE(sim_.Run(authorizer.Refresh({})).status().ToString().find("reset-acls"), std::string::npos);
+  saving = OkStatus();
+  EXPECT_EQ(replace(), StatusCode::kOk);
+  EXPECT_EQ(saved, "{");
+  ASSERT_TRUE(sim_.Run(authorizer.Refresh({})).ok());
+  EXPECT_TRUE(MayRead(authorizer, "alice", "orders"));
+  EXPECT_EQ(replace(), StatusCode::kPreconditionFailed);
+}
+
+TEST_F(StoredSecurityTest, ADamagedUserCanBeDeleted) {
+  Put(kStoredUserKey, "{");
+  EXPECT_EQ(sim_.Run(users_.List({})).status().code(), StatusCode::kCorrupt);
+  const auto remove = [](User& user) { return user.damaged ? OkStatus() : Internal("not reported as damaged"); };
+  EXPECT_TRUE(sim_.Run(users_.Update({}, "user", remove)).ok());
+  EXPECT_TRUE(sim_.Run(users_.List({})).value().empty());
+}
+
 }  // namespace
 }  // namespace lakestream::server
