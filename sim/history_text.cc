@@ -174,7 +174,7 @@ class Reader {
   std::optional<std::string> Ended(Words& words);
   std::optional<std::string> Gone(Words& words, bool killed);
   std::optional<std::string> Final(Words& words);
-  std::optional<std::string> Record(Words& words, bool readable);
+  std::optional<std::string> Record(Words& words, std::string_view kind);
   void Happened(Happening::Kind kind, const std::string& process, MonotonicTime at);
   void GivePlaces();
 
@@ -211,7 +211,7 @@ std::optional<std::string> Reader::OfProcess(std::string_view kind, Words& words
 std::optional<std::string> Reader::OfWatcher(std::string_view kind, Words& words) {
   if (kind == "process") return Process(words);
   if (kind == "final") return Final(words);
-  if (kind == "record" || kind == "unreadable") return Record(words, kind == "record");
+  if (kind == "record" || kind == "compacted" || kind == "unreadable") return Record(words, kind);
   if (kind != "frozen") return "this belongs among the lines of a process, or nowhere";
   const std::string name(words.Word());
   const MonotonicTime at = words.Time();
@@ -331,14 +331,15 @@ std::optional<std::string> Reader::Final(Words& words) {
   return std::nullopt;
 }
 
-std::optional<std::string> Reader::Record(Words& words, bool readable) {
+std::optional<std::string> Reader::Record(Words& words, std::string_view kind) {
   const auto log = history_.evidence.final.find(LogId(words.Number()));
   FinalRecord record;
   record.start = words.At("start");
   record.end = words.At("end");
   record.cumulative_size = words.Number("sum");
   record.created_ms = words.Number("time");
-  if (readable) {
+  record.compacted = kind == "compacted";
+  if (kind != "unreadable") {
     record.entries = words.Entries();
   } else {
     record.trouble = words.Message();
@@ -433,7 +434,8 @@ std::string FinalLines(LogId log, const FinalLog& final) {
       fmt::format("final {} marker {} leases {} .\n", log.value(), final.marker.value(), final.leases.size());
   for (const FinalRecord& record : final.records) {
     const bool readable = record.trouble.empty();
-    lines += fmt::format("{} {} start {} end {} sum {} time {}{} .\n", readable ? "record" : "unreadable", log.value(),
+    const char* kind = !readable ? "unreadable" : record.compacted ? "compacted" : "record";
+    lines += fmt::format("{} {} start {} end {} sum {} time {}{} .\n", kind, log.value(),
                          record.start.value(), record.end.value(), record.cumulative_size, record.created_ms,
                          readable ? EntryWords(record.entries) : ' ' + Escape(record.trouble));
   }

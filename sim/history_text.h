@@ -28,9 +28,10 @@ namespace lakestream::sim {
 //   stuck MESSAGE .                                  what should have ended, or gone well, and did not
 //   killed NAME at TIME .
 //   exited NAME at TIME code N .
-//   frozen NAME at TIME .                            outside of what a process wrote, as are the next three
+//   frozen NAME at TIME .                            outside of what a process wrote, as are the next four
 //   final LOG marker OFFSET leases N .
 //   record LOG start OFFSET end OFFSET sum N time N [ENTRY ...] .
+//   compacted LOG start OFFSET end OFFSET sum N time N [ENTRY ...] .
 //   unreadable LOG start OFFSET end OFFSET sum N time N MESSAGE .
 //
 // An ENTRY is offset:records:number:sum:time:size. A MESSAGE is one word, with "%XX" for what is not a visible character.

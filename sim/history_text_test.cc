@@ -88,6 +88,17 @@ TEST(HistoryText, EveryLineIsRead) {
   EXPECT_EQ(final.records[1].trouble, "corrupt: short");
 }
 
+TEST(HistoryText, ACompactedRecordIsMarkedAsSuch) {
+  std::vector<std::string> lines(kLines.begin(), kLines.end() - 1);
+  lines.push_back("compacted 7 start 2 end 3 sum 36 time 1702 2:1:101:36:1701:20 .");
+  const Result<RealHistory> read = Read(Joined(lines));
+  ASSERT_TRUE(read.ok()) << read.status().ToString();
+  const FinalLog& final = read->evidence.final.at(LogId(7));
+  EXPECT_FALSE(final.records[0].compacted);
+  EXPECT_TRUE(final.records[1].compacted);
+  EXPECT_NE(FinalLines(LogId(7), final).find(lines.back()), std::string::npos);
+}
+
 TEST(HistoryText, CallsThatTouchAreSimultaneous) {
   const Result<RealHistory> read = Read(Joined(kLines));
   ASSERT_TRUE(read.ok());
