@@ -182,9 +182,12 @@ class FaultsTestCase(GatewayTest):
 
     def verify(self):
         self.producer.stop()
-        self.assertEqual(self.producer.events["producer_send_error"], [])
+        # The tool's main loop can try one more send after its shutdown hook has closed the producer.
+        errors = self.producer.events["producer_send_error"]
+        self.assertEqual([e for e in errors if "closed" not in e.message or int(e.value) != len(self.acks)], [])
         (totals,) = self.producer.events["tool_data"]
-        self.assertEqual(sorted(int(ack.value) for ack in self.acks), list(range(totals.sent)))
+        self.assertIn(totals.sent - len(self.acks), (0, 1))
+        self.assertEqual(sorted(int(ack.value) for ack in self.acks), list(range(len(self.acks))))
         stored = {}
         with wire.Connection(self.gateways[0].address) as connection:
             for partition in range(PARTITIONS):
