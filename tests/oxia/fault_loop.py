@@ -107,7 +107,8 @@ class FaultLoop(history_loop.Loop):
             self.cluster.wait_for_leader(shard, other_than=failed)
         elected = time.monotonic()
         self.await_progress()
-        print(f"  elected after {elected - started:.1f} s, appends {time.monotonic() - elected:.1f} s later", flush=True)
+        resumed = time.monotonic() - elected
+        print(f"  elected after {elected - started:.1f} s, appends {resumed:.1f} s later", flush=True)
 
     def kill_leader(self, leader):
         self.cluster.kill(leader)
