@@ -26,7 +26,7 @@ constexpr std::size_t kLogsPerLookup = 500;
 }  // namespace
 
 RangeTracker::RangeTracker(Runtime& runtime, MetadataStore& metadata, LogStorage storage)
-    : runtime_(runtime), metadata_(metadata), storage_(std::move(storage)), gate_(runtime) {}
+    : runtime_(runtime), metadata_(metadata), storage_(storage), gate_(runtime) {}
 
 RangeTracker::Entry& RangeTracker::UseLocked(LogId log, MonotonicTime now) {
   Entry& entry = entries_.try_emplace(log, log).first->second;

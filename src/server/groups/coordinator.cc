@@ -93,7 +93,8 @@ Task<void> Coordinator::Transition(int index) {
     if (status.code() != StatusCode::kAlreadyExists && failures % 100 == 10) {
       LogMessage(LogLevel::kWarning, "cannot claim or release consumer groups", status.With("slot", index));
     }
-    (void)co_await kClaimBackoff.Sleep(gateway_.runtime, OpContext(), failures++);
+    (void)co_await kClaimBackoff.Sleep(gateway_.runtime, OpContext(), failures);
+    ++failures;
   }
 }
 

@@ -198,7 +198,7 @@ const char* InvalidHeartbeatField(const wire::ConsumerGroupHeartbeatRequest& req
   if (request.member_epoch == kStaticLeaveEpoch && !request.instance_id) return "MemberEpoch -2 requires InstanceId.";
   if (request.subscribed_topic_names) {
     std::size_t bytes = 0;
-    for (const std::string& name : *request.subscribed_topic_names) bytes += sizeof(name) + name.size();
+    for (const std::string& name : *request.subscribed_topic_names) bytes += sizeof(std::string) + name.size();
     if (bytes > kMaxMemberBytes) return "SubscribedTopicNames must not exceed 4 MiB.";
   }
   if (!joining) return nullptr;

@@ -54,7 +54,9 @@ Task<void> PartitionWriter::Run(std::shared_ptr<PartitionWriter> self) {
       }
       self->phase_ = status.ok() ? Phase::kQueueing : Phase::kRefusing;
     }
-    if (!status.ok()) (void)co_await kClaimBackoff.Sleep(context.runtime, context.UntilStopped(), failures++);
+    if (status.ok()) continue;
+    (void)co_await kClaimBackoff.Sleep(context.runtime, context.UntilStopped(), failures);
+    ++failures;
   }
 }
 

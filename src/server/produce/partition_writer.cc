@@ -34,7 +34,7 @@ AppendOutcome OutcomeOfFailure(const Status& failure) {
 }
 
 PartitionWriter::PartitionWriter(ProduceContext& context, TopicPtr topic, std::int32_t index, Log log)
-    : context_(context), topic_(std::move(topic)), index_(index), log_(std::move(log)) {}
+    : context_(context), topic_(std::move(topic)), index_(index), log_(log) {}
 
 bool PartitionWriter::Leads() const {
   if (deleted_ || context_.draining) return false;
@@ -129,7 +129,7 @@ void PartitionWriter::StartAppendLocked(ValidBatch batch, Done done) {
     Result<Log> lane =
         context_.gateway.catalog.OpenOwnedLog(topic_->stream, index_, [owner = owner_] { return owner->Alive(); });
     if (!lane.ok()) return done(OutcomeOfFailure(lane.status()));
-    lane_ = *std::move(lane);
+    lane_ = *lane;
   }
   InFlight* const append = &in_flight_.emplace_back();
   append->batch = batch.info;

@@ -12,7 +12,7 @@ Result<std::shared_ptr<PartitionWriter>> PartitionWriters::For(const TopicPtr& t
   const std::lock_guard lock(mutex_);
   if (const auto found = writers_.find(*id); found != writers_.end()) return found->second;
   LS_ASSIGN(Log log, context_.gateway.catalog.OpenLog(topic->stream, index));
-  return writers_[*id] = std::make_shared<PartitionWriter>(context_, topic, index, std::move(log));
+  return writers_[*id] = std::make_shared<PartitionWriter>(context_, topic, index, log);
 }
 
 void PartitionWriters::OnViewChanged() {

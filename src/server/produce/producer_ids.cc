@@ -38,7 +38,8 @@ Task<Result<std::int64_t>> ProducerIds::Next(OpContext context) {
         reserved.code() == StatusCode::kPreconditionFailed || reserved.code() == StatusCode::kAlreadyExists;
     if (!raced) LS_CO_TRY(reserved);
   }
-  co_return next_++;
+  const std::int64_t id = next_++;
+  co_return id;
 }
 
 Task<Status> ProducerIds::ReserveBlock(OpContext context) {
