@@ -56,7 +56,8 @@ class ExportTestCase(harness.TestCase):
         return json.loads(result.stdout)
 
     def sql(self, query):
-        script = "import duckdb, json, sys; print(json.dumps(duckdb.sql(sys.argv[1]).fetchall()))"
+        script = "import duckdb, json, sys; duckdb.sql('SET enable_progress_bar = false');"
+        script += "print(json.dumps(duckdb.sql(sys.argv[1]).fetchall()))"
         return self.python_with("duckdb", script, query.replace("TABLE", f"read_parquet('{self.table}/*')"))
 
     def read_table(self):

@@ -51,9 +51,9 @@ std::string Overview(const Command& root) {
       {"Other", {"completion", "version", "help"}}};
   std::vector<const Command*> left;
   for (const Command& command : root.subcommands()) left.push_back(&command);
-  std::string text = root.summary() + "\nUsage: lakestream COMMAND [OPTIONS] | --help | --version\n";
+  std::string text = root.summary() + "\nUsage: lakestream COMMAND [OPTIONS] | --help | --version\n\n";
   for (const auto& [title, names] : groups) {
-    text += "\n" + title + ":\n";
+    text += title + ":\n";
     for (const std::string& name : names) {
       const auto found = std::find_if(left.begin(), left.end(), [&](const Command* c) { return c->name() == name; });
       if (found == left.end()) continue;

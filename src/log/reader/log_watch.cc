@@ -113,7 +113,7 @@ Task<std::vector<LogWatch::ShardLookup>> LogWatch::StartLookups(OpContext contex
     for (const std::size_t i : own) logs.push_back((*targets)[i].log);
     ShardLookup& lookup = lookups.emplace_back(ShardLookup{std::move(own), Future<Looked>(runtime_.executor), now});
     if (!split) {
-      co_await RunLookup(context, std::move(logs), lookup.result, std::nullopt);
+      (void)co_await RunLookup(context, std::move(logs), lookup.result, std::nullopt);
       break;
     }
     {
