@@ -15,6 +15,17 @@ endif()
 # The engine's static libraries also make up the shared library. Set for all targets, as they share precompiled headers.
 add_compile_options(-fPIC $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition> -fvisibility-inlines-hidden)
 
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # Unoptimized, g++ does not resume coroutines by a tail call, and a long loop of awaits overflows the stack. So the engine
+  # is optimized in a parent's debug build too.
+  if(NOT PROJECT_IS_TOP_LEVEL)
+    add_compile_options($<$<NOT:$<CONFIG:Release,RelWithDebInfo,MinSizeRel>>:-O2>)
+  endif()
+  if(NOT LAKESTREAM_WERROR)
+    add_compile_options(-Wno-restrict)  # false alarms on std::string in g++ 12; the presets have their own flags
+  endif()
+endif()
+
 # A parent project chooses its own launcher and linker.
 if(PROJECT_IS_TOP_LEVEL)
   find_program(LAKESTREAM_CCACHE ccache)

@@ -158,6 +158,10 @@ class Subproject(TestCase):
         commands = json.loads((build / "compile_commands.json").read_text())
         own = next(entry["command"] for entry in commands if entry["file"].endswith("quickstart.cc"))
         self.assertEqual([Path(word).name for word in shlex.split(own) if word.startswith("-I")], ["include"])
+        # The consumer has no build type. Only the engine is optimized, and only g++ needs that.
+        engine = next(entry["command"] for entry in commands if "lakestream_api.dir" in entry["command"])
+        self.assertNotIn("-O2", shlex.split(own))
+        self.assertEqual("-O2" in shlex.split(engine), "clang" not in engine.split()[0])
 
     def test_add_subdirectory(self):
         self.check_builds_only_the_library(self.configure_consumer("add_subdirectory", f"-DSOURCE={ROOT}"))
