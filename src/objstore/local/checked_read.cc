@@ -10,6 +10,7 @@
 
 #include "base/try.h"
 #include "codec/crc32c.h"
+#include "objstore/local/direct_io.h"
 #include "runtime/posix/posix.h"
 
 namespace lakestream {
@@ -96,16 +97,37 @@ class PartReader {
   Bytes aside_;
 };
 
+/// Nothing on any failure, damage included: the ordinary read then reports it.
+std::optional<Buffer> ReadBlocksDirect(int fd, const ObjectChecksum& checksum, std::uint64_t begin, std::uint64_t end) {
+  constexpr std::uint64_t kMaxBlockBytes = 1 << 20;
+  const std::uint64_t block = checksum.block_bytes;
+  if (block > kMaxBlockBytes) return std::nullopt;
+  const std::uint64_t from = begin / block * block;
+  const std::uint64_t length = std::min(checksum.size, (end + block - 1) / block * block) - from;
+  const std::optional<Buffer> bytes = ReadDirect(fd, from, length);
+  if (!bytes) return std::nullopt;
+  for (std::uint64_t at = 0; at < length; at += block) {
+    const std::uint32_t crc32c = Crc32c(bytes->span().subspan(at, std::min(block, length - at)));
+    if (crc32c != checksum.blocks.at((from + at) / block)) return std::nullopt;
+  }
+  const Buffer wanted = bytes->Slice(begin - from, end - begin);
+  // Caches count only what they were given.
+  return wanted.size() < length - length / 8 ? Buffer::CopyOf(wanted.span()) : wanted;
+}
+
 }  // namespace
 
 Result<Buffer> ReadChecked(int fd, std::uint64_t size, const std::optional<ObjectChecksum>& checksum, ByteRange range,
-                           const std::string& key) {
+                           const std::string& key, bool direct) {
   const std::uint64_t begin = std::min(range.offset, size);
   const std::uint64_t end = begin + std::min(range.length.value_or(size), size - begin);
   const bool has_blocks = checksum && !checksum->blocks.empty();
   if (has_blocks && checksum->size != size) {
     return Corrupt("the object's size does not match its checksum").With("key", key).With("bytes", size)
         .With("expected", checksum->size);
+  }
+  if (direct && has_blocks && begin < end) {
+    if (std::optional<Buffer> bytes = ReadBlocksDirect(fd, *checksum, begin, end)) return *std::move(bytes);
   }
   PartReader part(fd, begin, end, key);
   LS_TRY(part.Start());

@@ -13,9 +13,9 @@ namespace lakestream {
 /// touches is read to its ends and compared. Where the checksum has no blocks the whole object is read and compared,
 /// where there is no checksum nothing is. Needs memory for the part and kReadPieceBytes more, whatever the size of the
 /// object. Blocks. Errors: corrupt (names the key, and of a damaged block offset and size), resource_exhausted; as
-/// ErrnoStatus.
+/// ErrnoStatus. `direct` bypasses the page cache where possible, and may take a few blocks and a copy more.
 Result<Buffer> ReadChecked(int fd, std::uint64_t size, const std::optional<ObjectChecksum>& checksum, ByteRange range,
-                           const std::string& key);
+                           const std::string& key, bool direct);
 
 inline constexpr std::uint64_t kReadPieceBytes = 64 << 10;
 

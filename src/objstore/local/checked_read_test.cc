@@ -25,6 +25,9 @@ std::string Pattern(std::uint64_t size) {
 
 class CheckedReadTest : public LocalStoreTest {
  protected:
+  std::unique_ptr<LocalObjectStore> OpenDirect(const std::string& directory) {
+    return LocalObjectStore::Open(runtime(), {.directory = directory, .direct_io_bytes = 1}).value();
+  }
   std::string AttributeOf(const std::string& path) {
     std::string text(ObjectChecksum::kMaxTextBytes, '\0');
     const ssize_t size = ::getxattr(path.c_str(), kChecksumAttribute, text.data(), text.size());
@@ -101,6 +104,35 @@ TEST_F(CheckedReadTest, AFlipInAnyBlockIsNamedByEveryRangeThatTouchesIt) {
   FlipEveryBlock(*store, directory_.path());
   EXPECT_EQ(store->counters().without_checksum, 0);
   EXPECT_GT(store->counters().corrupt, 0);
+}
+
+TEST_F(CheckedReadTest, DirectIoFindsTheSameDamage) {
+  FlipEveryBlock(*OpenDirect(directory_.path()), directory_.path());
+}
+
+TEST_F(CheckedReadTest, DirectIoFallsBackWhereTheFileSystemLacksIt) {
+  const Mount mount("ramfs", "");
+  NEEDS_MOUNT(mount);
+  const auto store = OpenDirect(mount.path());
+  ASSERT_TRUE(Put(*store, "d/k", Pattern(kSize)).ok());
+  ExpectDamageIn(*store, Pattern(kSize), 0, 0);
+}
+
+TEST_F(CheckedReadTest, DirectIoWritesChainsOfAnySizeAtAnyOffset) {
+  const auto direct = OpenDirect(directory_.path());
+  const auto buffered = Open(directory_.path());
+  for (const std::size_t size : {1U, 4095U, 4096U, 4097U, 2U << 20, (5U << 20) + 123}) {
+    const Buffer bytes(Pattern(size));
+    BufferChain chain;
+    for (std::size_t at = 0; at < size; at += 70'001) chain.Append(bytes.Slice(at, std::min(size - at, 70'001UL)));
+    const std::string key = std::to_string(size);
+    const auto upload = Wait(direct->StartUpload(OpContext(), key, PutMode::kCreate)).value();
+    for (int i = 0; i < 2; ++i) ASSERT_TRUE(Wait(upload->Append(OpContext(), chain)).ok());
+    ASSERT_TRUE(Wait(upload->Complete(OpContext())).ok());
+    const std::string twice = Pattern(size) + Pattern(size);
+    EXPECT_TRUE(Text(Get(*direct, key)) == twice) << size;
+    EXPECT_TRUE(Text(Get(*buffered, key)) == twice) << size;
+  }
 }
 
 TEST_F(CheckedReadTest, TheSameWhereASideFileHoldsTheChecksum) {

@@ -42,6 +42,7 @@ bool MeansMissing(int error) { return error == ENOENT || error == ENOTDIR || err
 LocalFiles::LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root)
     : path_(options.directory),
       checksum_side_files_(options.checksum_side_files),
+      direct_io_bytes_(options.direct_io_bytes),
       directories_(std::move(root), kMaxDirectories),
       named_temp_files_(options.named_temp_files) {}
 
@@ -139,7 +140,7 @@ Result<LocalFiles::Draft> LocalFiles::TryBegin(const std::string& key, const std
 }
 
 Status LocalFiles::Append(Draft& draft, const BufferChain& bytes) {
-  const Status appended = draft.file.Append(bytes);
+  const Status appended = draft.file.Append(bytes, UsesDirectIo(bytes.size()));
   return appended.ok() ? appended : Explain(appended);
 }
 
@@ -229,7 +230,7 @@ Result<Buffer> LocalFiles::Get(const std::string& key, ByteRange range) {
   LS_ASSIGN(const std::optional<ObjectChecksum> checksum,
             ReadChecksum(object.fd.get(), object.inode, directories_.root(), key));
   if (!checksum) ++without_checksum_;
-  Result<Buffer> bytes = ReadChecked(object.fd.get(), object.size, checksum, range, key);
+  Result<Buffer> bytes = ReadChecked(object.fd.get(), object.size, checksum, range, key, UsesDirectIo(object.size));
   if (bytes.status().code() == StatusCode::kCorrupt) ++corrupt_;
   return bytes;
 }

@@ -19,6 +19,8 @@ struct LocalObjectStoreOptions {
   /// Write under temporary names even where the file system can write files that have none yet.
   bool named_temp_files = false;
   bool checksum_side_files = true;  ///< false: store no checksum if the file system has no extended attributes
+  /// Objects of at least this size are written and read without the page cache, where that is possible. 0: none.
+  std::uint64_t direct_io_bytes = 0;
 };
 
 struct LocalObjectStoreCounters {
@@ -80,9 +82,11 @@ class LocalFiles {
   Status LinkFailed(int error, const Draft& draft, const std::string& key);
   /// Names the directory and, for a full disk, the space that is free.
   Status Explain(const Status& status) const;
+  bool UsesDirectIo(std::uint64_t bytes) const { return direct_io_bytes_ > 0 && bytes >= direct_io_bytes_; }
 
   const std::string path_;
   const bool checksum_side_files_;
+  const std::uint64_t direct_io_bytes_;
   DirectoryCache directories_;
   std::atomic<bool> named_temp_files_;
   std::mutex mutex_;

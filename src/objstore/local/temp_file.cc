@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include "objstore/local/direct_io.h"
 #include "objstore/local/write_error.h"
 #include "runtime/posix/shared_access.h"
 
@@ -69,7 +70,7 @@ TempFile::~TempFile() {
   if (!name_.empty()) ::unlinkat(directory_, name_.c_str(), 0);
 }
 
-Status TempFile::Append(const BufferChain& bytes) {
+Status TempFile::Append(const BufferChain& bytes, bool direct) {
   std::vector<iovec> parts;
   parts.reserve(bytes.parts().size());
   ChecksumBuilder checksum = checksum_;
@@ -77,8 +78,11 @@ Status TempFile::Append(const BufferChain& bytes) {
     parts.push_back(iovec{const_cast<std::uint8_t*>(part.data()), part.size()});
     checksum.Append(part.span());
   }
-  std::uint64_t at = size();
-  for (std::size_t first = 0; first < parts.size();) {
+  const std::uint64_t written_directly = direct ? WriteDirect(fd_.get(), size(), bytes) : 0;
+  std::uint64_t at = size() + written_directly;
+  std::size_t first = 0;
+  Advance(parts, first, written_directly);
+  while (first < parts.size()) {
     const int count = static_cast<int>(std::min<std::size_t>(parts.size() - first, IOV_MAX));
     const ssize_t written = Uninterrupted(
         [&] { return ::pwritev(fd_.get(), parts.data() + first, count, static_cast<off_t>(at)); });

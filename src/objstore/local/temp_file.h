@@ -30,8 +30,9 @@ class TempFile {
   TempFile& operator=(TempFile&&) = delete;
   ~TempFile();
 
-  /// Appends all the bytes; after an error none of them count, and it may be repeated.
-  Status Append(const BufferChain& bytes);
+  /// Appends all the bytes; after an error none of them count, and it may be repeated. `direct` bypasses the
+  /// page cache where possible.
+  Status Append(const BufferChain& bytes, bool direct);
   /// Fills this empty file with the bytes of another.
   Status CopyFrom(const TempFile& source);
   /// Gives the file the time of now: what is published has the age of its publication.
