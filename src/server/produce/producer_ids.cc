@@ -1,5 +1,6 @@
 #include "server/produce/producer_ids.h"
 
+#include <algorithm>
 #include <limits>
 #include <string>
 #include <utility>
@@ -50,6 +51,9 @@ Task<Status> ProducerIds::ReserveBlock(OpContext context) {
   if (stored) {
     LS_CO_ASSIGN(first, DecodeNextProducerId(stored->value.span()));
   }
+  // A restore rolls the counter back while clients keep their IDs. Two producers with one ID would lose batches as
+  // each other's duplicates.
+  first = std::max(first, ToMillis(runtime_.clock.Wall()) * kProducerIdBlock);
   std::string bytes;
   AppendInt32(bytes, kProducerIdsVersion);
   AppendInt64(bytes, first + kProducerIdBlock);

@@ -11,7 +11,7 @@ namespace lakestream::server {
 /// Thread safety: any thread.
 class ProducerIds {
  public:
-  ProducerIds(Runtime& runtime, MetadataStore& metadata) : metadata_(metadata), mutex_(runtime) {}
+  ProducerIds(Runtime& runtime, MetadataStore& metadata) : runtime_(runtime), metadata_(metadata), mutex_(runtime) {}
 
   /// Errors: the store's.
   Task<Result<std::int64_t>> Next(OpContext context);
@@ -19,6 +19,7 @@ class ProducerIds {
  private:
   Task<Status> ReserveBlock(OpContext context);
 
+  Runtime& runtime_;
   MetadataStore& metadata_;
   AsyncMutex mutex_;  ///< guards the members below
   std::int64_t next_ = 0;
