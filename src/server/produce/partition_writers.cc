@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "server/topics/topics_service.h"
 
 namespace lakestream::server {
 
@@ -11,6 +12,8 @@ Result<std::shared_ptr<PartitionWriter>> PartitionWriters::For(const TopicPtr& t
   if (!id) return NotFound("topic has no such partition");
   const std::lock_guard lock(mutex_);
   if (const auto found = writers_.find(*id); found != writers_.end()) return found->second;
+  // If the cache still has the topic, OnTopicDeleted comes after this and removes the new writer.
+  if (context_.topics.cache().Find(topic->id) == nullptr) return NotFound("the topic was deleted");
   LS_ASSIGN(Log log, context_.gateway.catalog.OpenLog(topic->stream, index));
   return writers_[*id] = std::make_shared<PartitionWriter>(context_, topic, index, log);
 }

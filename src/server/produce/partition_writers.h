@@ -15,7 +15,7 @@ class PartitionWriters {
  public:
   explicit PartitionWriters(ProduceContext& context) : context_(context) {}
 
-  /// Errors: not_found (no such partition).
+  /// Errors: not_found (no such partition, or the topic was deleted).
   Result<std::shared_ptr<PartitionWriter>> For(const TopicPtr& topic, std::int32_t index);
   void OnViewChanged();
   void OnTopicDeleted(const Topic& topic);
