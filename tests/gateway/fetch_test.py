@@ -174,20 +174,23 @@ class FetchTest(ClientTestCase):
 
 
 class FetchClusterTest(ClientTestCase):
-    def test_stalled_catch_up_readers_are_bounded_and_do_not_starve_the_tail(self):
-        gateway = self.gateway(settings={"fetch.memory.bytes": 2 << 20, "message.max.bytes": 16 << 20})
+    def test_stalled_readers_are_bounded_and_starve_nobody(self):
+        limits = {"fetch.memory.bytes": 2 << 20, "queued.max.response.bytes": 32 << 20}
+        gateway = self.gateway(settings={**limits, "message.max.bytes": 32 << 20, "socket.response.timeout.ms": FOREVER})
         client = self.connect(gateway)
         client.create("t")
-        client.produce("t", [bytes(12 << 20)])  # more than socket buffers take
+        client.produce("t", [bytes(24 << 20)])  # far more than socket buffers take
         client.produce("t", [b"tail"] * 1000)
         pool = 'lakestream_gateway_fetch_memory_bytes{pool="catch_up"}'
-        stalled = self.connect(gateway)
-        stalled.send_fetch("t", {0: 0})
-        wait_until(lambda: gateway.metrics()[pool] > 12 << 20)
-        self.assertEqual(client.fetch("t", 0).records, b"")
+        evicted = 'lakestream_gateway_closed_connections_total{reason="limit"}'
+        self.connect(gateway).send_fetch("t", {0: 0})
+        wait_until(lambda: gateway.metrics()[pool] > 24 << 20)
         self.assertEqual(len(offsets_of(client.fetch("t", 1000))), 1000)
-        stalled.close()
-        self.assertEqual(offsets_of(client.fetch("t", 0, max_wait_ms=FOREVER)), [0])
+        self.assertEqual(gateway.metrics()[evicted], 0)
+        # The pool is full, yet a second reader is served. Together they exceed the response memory.
+        self.connect(gateway).send_fetch("t", {0: 0}, max_wait_ms=FOREVER)
+        wait_until(lambda: gateway.metrics()[evicted] > 0)
+        wait_until(lambda: gateway.metrics()[pool] < 32 << 20)
 
     def test_a_consumer_is_sent_to_its_zone(self):
         gateways = {zone: self.gateway(settings={"broker.rack": zone}) for zone in "ab"}

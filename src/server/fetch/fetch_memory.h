@@ -1,15 +1,18 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 #include "runtime/runtime.h"
 
 namespace lakestream::server {
 
 /// Bounds the record bytes of responses that are being read or sent. Grants shrink as the pool fills up, so that a few
-/// slow clients cannot take all of it. Thread safety: any thread.
+/// slow clients cannot take all of it. A response that is still unsent after a second is stalled: it keeps grants small,
+/// but no longer makes others wait. queued.max.response.bytes bounds those. Thread safety: any thread.
 class FetchMemory : public std::enable_shared_from_this<FetchMemory> {
  public:
   /// Returns its bytes to the pool when it is destroyed.
@@ -18,15 +21,23 @@ class FetchMemory : public std::enable_shared_from_this<FetchMemory> {
     Grant(std::shared_ptr<FetchMemory> pool, std::int64_t bytes) : pool_(std::move(pool)), bytes_(bytes) {}
     Grant(const Grant&) = delete;
     Grant& operator=(const Grant&) = delete;
-    ~Grant() { Resize(0); }
+    ~Grant();
 
     std::int64_t bytes() const { return bytes_; }
-    /// Sets the size to what was read. That exceeds the grant if the first batch did.
+    /// Sets the size to what was read and is now to be sent. That exceeds the grant if the first batch did.
     void Resize(std::int64_t bytes);
 
    private:
+    friend class FetchMemory;
+
+    void ReturnLocked();
+
     const std::shared_ptr<FetchMemory> pool_;
     std::int64_t bytes_;
+    // Guarded by the pool's mutex.
+    std::optional<std::list<Grant*>::iterator> sending_;
+    MonotonicTime stalls_at_;
+    bool stalled_ = false;
   };
 
   FetchMemory(Runtime& runtime, std::int64_t limit) : runtime_(runtime), limit_(limit) {}
@@ -36,11 +47,17 @@ class FetchMemory : public std::enable_shared_from_this<FetchMemory> {
   std::int64_t used() const;
 
  private:
+  void MarkStalledLocked(MonotonicTime now);
+  bool HasRoomLocked() const { return used_ - stalled_ < limit_; }
+  void WakeLocked();
+
   Runtime& runtime_;
   const std::int64_t limit_;
-  mutable std::mutex mutex_;
-  std::int64_t used_ = 0;         ///< guarded by mutex_
-  std::shared_ptr<Event> freed_;  ///< guarded by mutex_; null if nobody waits
+  mutable std::mutex mutex_;  ///< guards the rest
+  std::int64_t used_ = 0;
+  std::int64_t stalled_ = 0;      ///< part of used_
+  std::list<Grant*> sending_;     ///< not yet stalled, oldest first
+  std::shared_ptr<Event> freed_;  ///< null if nobody waits
 };
 
 }  // namespace lakestream::server
