@@ -1,5 +1,6 @@
 """Starting, stopping and clustering `lakestream serve`."""
 
+import shutil
 import socket
 import subprocess
 import unittest
@@ -29,6 +30,22 @@ class Serve(GatewayTest):
         self.assertEqual(kcat(gateway.start(), "-C", "-t", "greetings", "-e").stdout, "one\ntwo\n")
         self.assertEqual(gateway.run("read", "greetings").stdout, "one\ntwo\n")
         gateway.run("fsck")
+
+    def test_a_restore_does_not_reissue_producer_ids(self):
+        def new_id():
+            with wire.Connection(gateway.start().address) as connection:
+                response = connection.call("InitProducerId", 4, transactional_id=None)
+            gateway.stop()
+            self.assertEqual(response.error_code, 0)
+            return response.producer_id
+
+        gateway = self.gateway()
+        gateway.stop()
+        gateway.run("backup", self.tmp / "backup")
+        before = new_id()
+        shutil.rmtree(self.tmp / "data" / "meta")
+        subprocess.run([LAKESTREAM, "restore", self.tmp / "backup", "--to", self.tmp / "data"], check=True, timeout=60)
+        self.assertGreater(new_id(), before)
 
     def test_health_and_metrics(self):
         gateway = self.gateway()
@@ -70,6 +87,8 @@ class Serve(GatewayTest):
             ([*any_port, "--set", "num.partitions"], "NAME=VALUE"),
             ([*any_port, "--set", "num.partition=3"], "unknown gateway setting"),
             ([*any_port, "--set", "max.connections=many"], "max.connections must be a whole number"),
+            ([*any_port, "--set", "group.max.size=0"], "group.max.size must be a whole number"),
+            ([*any_port, "--set", "compaction.check.interval.ms=0"], "compaction.check.interval.ms must be"),
             (["--listen", "SSL://127.0.0.1:0"], "ssl.certificate.location"),
             (["--listen", "0.0.0.0:0"], "--allow-unauthenticated"),
             (["--listen", "SSL://0.0.0.0:0"], "--allow-unauthenticated"),
@@ -78,6 +97,7 @@ class Serve(GatewayTest):
                 result = self.refused(*arguments)
                 self.assertEqual(result.returncode, 2, result.stderr)
                 self.assertIn(message, result.stderr)
+                self.assertFalse((self.tmp / "data").exists())
 
     def test_the_command_line_overrides_the_configuration(self):
         config = self.tmp / "lake.toml"

@@ -14,12 +14,14 @@
 #include "cli/environment.h"
 #include "cli/exit_code.h"
 #include "cli/stop_signals.h"
+#include "log/deployment/deployment_config.h"
 #include "metrics/status_server.h"
 #include "runtime/asio/asio_runtime.h"
 #include "runtime/wait.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 #include "server/gateway.h"
+#include "server/net/loop_relief.h"
 #include "server/net/tls.h"
 
 namespace lakestream {
@@ -44,6 +46,19 @@ class GatewaySamples final : public server::MetricSink {
 
  private:
   SampleWriter& writer_;
+};
+
+/// Stands in for a listener while the settings are checked.
+class UnboundListener final : public server::Listener {
+ public:
+  explicit UnboundListener(server::Endpoint endpoint) : endpoint_(std::move(endpoint)) {}
+  const server::Endpoint& endpoint() const override { return endpoint_; }
+  bool wildcard() const override { return false; }
+  void Accept(std::function<void(std::unique_ptr<server::Socket>)> /*accepted*/) override {}
+  void Close() override {}
+
+ private:
+  const server::Endpoint endpoint_;
 };
 
 void RaiseOpenFileLimit() {
@@ -103,16 +118,43 @@ Result<std::unique_ptr<StatusServer>> ServeStatus(const StreamCatalog& catalog, 
   return started;
 }
 
-/// Meanwhile returns free memory to the kernel, which glibc would keep after a burst such as a compaction.
-void AwaitSignal(const StopSignals& signals) {
-  constexpr int kTrimIntervalMs = 30'000;
+/// Meanwhile watches the event loop, and returns free memory to the kernel, which glibc would keep after a burst such
+/// as a compaction.
+void AwaitSignal(AsioRuntime& asio, const StopSignals& signals) {
+  constexpr Duration kInterval = server::LoopRelief::kCheckInterval;
+  constexpr std::int64_t kChecksPerTrim = std::chrono::seconds(30) / kInterval;
+  server::LoopRelief relief(asio);
   pollfd stop{signals.fd(), POLLIN, 0};
-  while (signals.received() == 0) {
-    if (poll(&stop, 1, kTrimIntervalMs) == 0) malloc_trim(0);
+  for (std::int64_t checks = 1; signals.received() == 0; ++checks) {
+    if (checks % kChecksPerTrim == 0) malloc_trim(0);
+    relief.Check();
+    poll(&stop, 1, static_cast<int>(ToMillis(kInterval)));
   }
 }
 
-Status RunGateway(const StreamCatalog& catalog, server::Settings& settings, Listeners listeners,
+/// Each service reads its own settings and needs a catalog for that, so this builds a gateway on stores in memory.
+Status CheckSettings(Runtime& runtime, server::Settings settings, const ServeOptions& options) {
+  DeploymentOptions in_memory = DeploymentAt("memory:", "memory:", "memory:");
+  in_memory.create = true;
+  LS_ASSIGN(const std::unique_ptr<Deployment> deployment, Wait(Deployment::Open(runtime, in_memory)));
+  const auto check = [&]() -> Status {
+    LS_ASSIGN(const StreamCatalog catalog, AttachCatalog(runtime, *deployment));
+    Listeners listeners;
+    for (const server::Endpoint& endpoint : options.listen) {
+      listeners.push_back(std::make_unique<UnboundListener>(endpoint));
+    }
+    server::Gateway gateway(catalog, settings, std::move(listeners), options.listen);
+    const Status prepared = gateway.Prepare();
+    Wait(gateway.Stop());
+    const Status closed = catalog.Close();
+    return prepared.ok() ? closed : prepared;
+  };
+  const Status checked = check();
+  const Status stopped = Wait(deployment->Stop(OpContext()));
+  return checked.ok() ? stopped : checked;
+}
+
+Status RunGateway(AsioRuntime& asio, const StreamCatalog& catalog, server::Settings& settings, Listeners listeners,
                   const ServeOptions& options, const StopSignals& signals) {
   const std::vector<server::Endpoint> advertised = AdvertisedEndpoints(options, listeners);
   std::string ready = "ready for Kafka clients";
@@ -126,7 +168,7 @@ Status RunGateway(const StreamCatalog& catalog, server::Settings& settings, List
     LS_TRY(Wait(gateway.Start()));
     LS_ASSIGN(const std::unique_ptr<StatusServer> status, ServeStatus(catalog, gateway, options.common));
     if (!options.common.quiet) PrintNote(ready + " node=" + std::to_string(gateway.node_id()));
-    AwaitSignal(signals);
+    AwaitSignal(asio, signals);
     LogMessage(LogLevel::kInfo, "draining signal=" + std::to_string(signals.received()));
     Wait(gateway.Drain());
     return OkStatus();
@@ -146,12 +188,8 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
     LS_ASSIGN(auto listener, server::Listener::Open(asio, endpoint, authenticates || options.allow_unauthenticated));
     listeners.push_back(std::move(listener));
   }
-  environment.AdjustOptions(SuitKafkaClients);
-  LS_ASSIGN(Deployment * deployment, environment.Open(true));
   OpenOptions open;
-  open.read_only = deployment->options().read_only;
   open.block_when_full = false;
-  open.maintenance.enabled = !options.no_maintenance && !open.read_only && deployment->CheckMaintenanceAllowed().ok();
   const auto interval = [&settings](const char* name, std::chrono::milliseconds usual) {
     return std::chrono::milliseconds(ToMillis(settings.Millis(name, usual.count(), 1)));
   };
@@ -161,8 +199,13 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   open.callback_executor = [&executor = asio.runtime().executor](std::function<void()> work) {
     executor.Post(std::move(work));
   };
+  LS_TRY(CheckSettings(asio.runtime(), settings, options));
+  environment.AdjustOptions(SuitKafkaClients);
+  LS_ASSIGN(Deployment * deployment, environment.Open(true));
+  open.read_only = deployment->options().read_only;
+  open.maintenance.enabled = !options.no_maintenance && !open.read_only && deployment->CheckMaintenanceAllowed().ok();
   LS_ASSIGN(const StreamCatalog catalog, AttachCatalog(asio.runtime(), *deployment, open));
-  const Status outcome = RunGateway(catalog, settings, std::move(listeners), options, signals);
+  const Status outcome = RunGateway(asio, catalog, settings, std::move(listeners), options, signals);
   const Status closed = catalog.Close();
   return outcome.ok() ? closed : outcome;
 }

@@ -11,8 +11,8 @@
 namespace lakestream::server {
 
 /// Bounds the record bytes of responses that are being read or sent. Grants shrink as the pool fills up, so that a few
-/// slow clients cannot take all of it. A response that is still unsent after a second is stalled: it keeps grants small,
-/// but no longer makes others wait. queued.max.response.bytes bounds those. Thread safety: any thread.
+/// slow clients cannot take all of it. A response that is still unsent after a second is stalled: it keeps grants
+/// small, but no longer makes others wait. queued.max.response.bytes bounds those. Thread safety: any thread.
 class FetchMemory : public std::enable_shared_from_this<FetchMemory> {
  public:
   /// Returns its bytes to the pool when it is destroyed.

@@ -2,7 +2,11 @@ find_package(Boost 1.74 REQUIRED CONFIG)
 find_package(OpenSSL 3 REQUIRED)
 
 # A library of its own, because Asio is slow to compile.
-lakestream_library(server_socket SOURCES socket.cc DEPS base runtime_asio server_core PRIVATE_DEPS Boost::headers)
+lakestream_library(server_socket
+  SOURCES socket.cc loop_relief.cc
+  DEPS base runtime_asio server_core
+  PRIVATE_DEPS Boost::headers)
+lakestream_test(server_socket SOURCES loop_relief_test.cc DEPS server_socket)
 
 lakestream_library(server_net
   SOURCES transport.cc tls.cc frame_reader.cc output_queue.cc connection.cc server.cc
