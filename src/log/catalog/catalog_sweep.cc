@@ -1,5 +1,6 @@
 #include "log/catalog/catalog_sweep.h"
 
+#include <bit>
 #include <limits>
 #include <utility>
 #include <vector>
@@ -35,19 +36,30 @@ std::int64_t RemainsFound(const SweepReport& report) { return report.finished_dr
 
 }  // namespace
 
-bool SweepSchedule::IsDue(const MetadataRecord& tombstone, WallTime now) const {
-  const auto clean = clean_at_.find(tombstone.key);
-  if (clean == clean_at_.end() || now < clean->second) return true;
-  return now - clean->second >= clean->second - WallTimeFromMillis(tombstone.created_ms);
+void SweepSchedule::Begin(WallTime now) {
+  began_ms_ = ToMillis(now);
+  found_unclean_.clear();
 }
 
-void SweepSchedule::NoteClean(const MetadataRecord& tombstone, WallTime now) {
-  clean_at_.insert_or_assign(tombstone.key, now);
+bool SweepSchedule::IsDue(const MetadataRecord& tombstone) const {
+  if (!swept_ms_ || began_ms_ < *swept_ms_ || tombstone.created_ms >= *swept_ms_) return true;
+  const auto magnitude = [&](std::int64_t ms) {
+    return std::bit_width(static_cast<std::uint64_t>(ms - tombstone.created_ms));
+  };
+  return magnitude(began_ms_) != magnitude(*swept_ms_) || unclean_.contains(tombstone.key);
+}
+
+void SweepSchedule::Complete() {
+  swept_ms_ = began_ms_;
+  unclean_ = std::exchange(found_unclean_, {});
 }
 
 Task<Result<SweepReport>> CatalogSweep::Run(OpContext context, std::optional<StreamIdentifier> only) {
+  if (only) schedule_ = nullptr;
+  if (schedule_ != nullptr) schedule_->Begin(access_.runtime().clock.Wall());
   Task<Status> sweep = only ? SweepNamespace(context, only->ns, only->name) : SweepAll(context);
   const Status listed = co_await sweep;
+  if (schedule_ != nullptr && listed.ok()) schedule_->Complete();
   const Status& swept = first_failure_.ok() ? listed : first_failure_;
   if (swept.ok()) co_return report_;
   co_return report_.dropped_streams == 0 ? swept : HalfDone(swept);
@@ -80,13 +92,12 @@ Task<Status> CatalogSweep::SweepNamespace(OpContext context, std::string ns, std
       if (!CheckStreamName(id.ns, id.name).ok()) continue;
       const bool topic = only && IsTopicStreamName(id.name) && TopicOfStreamName(id.name) == *only;
       if (only && id.name != *only && !topic) continue;
-      const WallTime now = access_.runtime().clock.Wall();
-      if (schedule_ != nullptr && !schedule_->IsDue(record, now)) continue;
+      if (schedule_ != nullptr && !schedule_->IsDue(record)) continue;
       const SweepReport before = report_;
       Task<Status> sweep = SweepStream(context, std::move(id), record);
       const Status swept = co_await sweep;
       const bool checked = swept.ok() && report_.dropped_streams > before.dropped_streams;
-      if (schedule_ != nullptr && checked && RemainsFound(report_) == RemainsFound(before)) schedule_->NoteClean(record, now);
+      if (schedule_ != nullptr && (!checked || RemainsFound(report_) != RemainsFound(before))) schedule_->NoteUnclean(record);
       if (first_failure_.ok()) first_failure_ = swept;
     }
   }

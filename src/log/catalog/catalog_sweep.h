@@ -2,7 +2,7 @@
 
 #include <optional>
 #include <string>
-#include <unordered_map>
+#include <unordered_set>
 
 #include "lakestream/status.h"
 #include "lakestream/task.h"
@@ -11,14 +11,25 @@
 namespace lakestream {
 
 /// Spares repeated sweeps from checking every partition ever dropped. Late writes become less likely with time, so a
-/// stream that was found clean is checked again once its tombstone is twice as old. Thread safety: none.
+/// stream that was found clean is checked again only when the age of its tombstone passes a power of two. Only the
+/// streams that were not clean take memory. Thread safety: none.
 class SweepSchedule {
  public:
-  bool IsDue(const MetadataRecord& tombstone, WallTime now) const;
-  void NoteClean(const MetadataRecord& tombstone, WallTime now);
+  void Begin(WallTime now);
+  bool IsDue(const MetadataRecord& tombstone) const;
+  /// Makes it due in the next sweep.
+  void NoteUnclean(const MetadataRecord& tombstone) { found_unclean_.insert(tombstone.key); }
+  /// The sweep has seen every tombstone. Without this call, all that were due remain so.
+  void Complete();
+  /// The number of streams that the last complete sweep left unclean.
+  std::size_t size() const { return unclean_.size(); }
 
  private:
-  std::unordered_map<std::string, WallTime> clean_at_;  ///< by tombstone key
+  std::int64_t began_ms_ = 0;
+  std::unordered_set<std::string> found_unclean_;
+  // Of the last complete sweep.
+  std::optional<std::int64_t> swept_ms_;
+  std::unordered_set<std::string> unclean_;
 };
 
 /// Goes through the tombstones of streams and removes what is left of them: drops that were cut short, partitions that a

@@ -1,10 +1,12 @@
 #include "log/catalog/log_deletion.h"
 
+#include <array>
 #include <functional>
 #include <utility>
 
 #include "base/try.h"
 #include "format/cursor_keys.h"
+#include "format/gateway_keys.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
 
@@ -31,11 +33,13 @@ Task<Status> LogDeletion::Drain(OpContext context, DrainOptions options) {
 }
 
 Task<Status> LogDeletion::DeleteIndex(OpContext context) {
-  const KeyBounds cursors = CursorKeys(log_);
-  const std::function<Task<Status>()> remove_cursors = [&] {
-    return access_.meta().DeleteRange(context, Partition::OfLog(log_), cursors.first, cursors.end, WriteGuard());
-  };
-  LS_CO_TRY(co_await UntilAnswered(access_.runtime(), context, remove_cursors));
+  const std::array<KeyBounds, 2> dependents = {CursorKeys(log_), GatewayLogKeys(log_)};
+  for (const KeyBounds& keys : dependents) {
+    const std::function<Task<Status>()> remove_keys = [&] {
+      return access_.meta().DeleteRange(context, Partition::OfLog(log_), keys.first, keys.end, WriteGuard());
+    };
+    LS_CO_TRY(co_await UntilAnswered(access_.runtime(), context, remove_keys));
+  }
   const std::function<Task<Status>()> remove = [&] {
     return access_.meta().DeleteRange(context, Partition::OfLog(log_), FirstIndexKey(log_), LastIndexKey(log_),
                                       WriteGuard());
