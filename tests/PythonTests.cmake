@@ -1,0 +1,25 @@
+find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+
+# Registers each class "Name(SomeTestCase)" of each *_test.py in this folder as the test PREFIX.Name, which runs
+# "FILE ARGUMENTS... Name". A name that ends in "TestCase" is a shared base, and one that ends in "Deep" belongs to the
+# deep tier.
+function(lakestream_python_tests prefix)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "ARGUMENTS;ENVIRONMENT")
+  file(GLOB files CONFIGURE_DEPENDS *_test.py)
+  foreach(file IN LISTS files)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+    file(STRINGS ${file} classes REGEX "^class [A-Za-z0-9]+\\(([a-z_]+[.])?[A-Z]")
+    foreach(line IN LISTS classes)
+      string(REGEX REPLACE "^class ([A-Za-z0-9]+).*" "\\1" part "${line}")
+      if(part MATCHES "TestCase$")
+        continue()
+      endif()
+      add_test(NAME ${prefix}.${part} COMMAND Python3::Interpreter ${file} ${arg_ARGUMENTS} ${part})
+      set_tests_properties(${prefix}.${part} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
+        ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;${arg_ENVIRONMENT}")
+      if(part MATCHES "Deep$")
+        set_tests_properties(${prefix}.${part} PROPERTIES TIMEOUT 3600 LABELS deep)
+      endif()
+    endforeach()
+  endforeach()
+endfunction()
