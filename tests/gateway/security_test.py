@@ -128,6 +128,9 @@ class Sasl(SecureTestCase):
 
         self.assertEqual(salt(b"a"), salt(b"a"))
         self.assertNotEqual(salt(b"a"), salt(b"b"))
+        before = salt(b"a")
+        self.g = self.secure_gateway()
+        self.assertEqual(salt(b"a"), before)
         self.assertEqual(len(salt(b"a")), len(salt("al=3Dice=2Cé".encode())))
 
     def test_requests_out_of_order_close_the_connection(self):

@@ -5,6 +5,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "codec/base64.h"
+#include "server/cluster/record_update.h"
 #include "server/core/metric_sink.h"
 #include "server/core/router.h"
 #include "server/core/settings.h"
@@ -50,11 +51,23 @@ Authenticator::Authenticator(GatewayContext& gateway, const UserStore& users, Lo
     : runtime_(gateway.runtime),
       users_(users),
       logins_(logins),
-      decoy_seed_(gateway.deployment_id),
+      decoy_seed_(Base64Encode(AsBytes(SecureRandomBytes(32)))),
       mechanisms_(ReadMechanisms(gateway.settings)),
       failure_delay_(gateway.settings.Millis("connection.failed.authentication.delay.ms", 100)),
       session_lifetime_(gateway.settings.Millis("connections.max.reauth.ms", 0)),
       hashing_(gateway.runtime, kMaxConcurrentHashes) {}
+
+// A decoy's salt must be the same on every gateway, like a real one, and clients must not be able to compute it.
+Task<Status> Authenticator::ShareDecoySeed(OpContext op, MetadataStore& metadata) {
+  const std::string key = "/lakestream/gateway/decoy-seed";
+  const RecordEdit adopt = [this](std::string_view stored) -> Result<std::string> {
+    if (!stored.empty()) decoy_seed_ = stored;
+    return decoy_seed_;
+  };
+  const Status shared = co_await UpdateRecord(runtime_, metadata, std::move(op), key, adopt);
+  // On a read-only deployment, this process keeps its own.
+  co_return shared.code() == StatusCode::kPermissionDenied ? OkStatus() : shared;
+}
 
 void Authenticator::Register(Router& router) {
   const ApiTraits traits{.before_authentication = true};

@@ -22,6 +22,8 @@ class Authenticator {
   Authenticator(GatewayContext& gateway, const UserStore& users, LoginWatcher& logins);
 
   void Register(Router& router);
+  /// Call it before the first login.
+  Task<Status> ShareDecoySeed(OpContext op, MetadataStore& metadata);
   void Collect(MetricSink& sink) const;
 
  private:
@@ -41,7 +43,7 @@ class Authenticator {
   Runtime& runtime_;
   const UserStore& users_;
   LoginWatcher& logins_;
-  const std::string decoy_seed_;
+  std::string decoy_seed_;
   const std::vector<std::string> mechanisms_;
   const Duration failure_delay_;
   const Duration session_lifetime_;  // zero for no limit

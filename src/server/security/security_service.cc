@@ -26,6 +26,8 @@ bool AuthenticatesClients(GatewayContext& gateway) {
 struct SecurityService::Impl {
   Impl(GatewayContext& gateway, Connections& connections)
       : runtime(gateway.runtime),
+        metadata(gateway.metadata),
+        uses_sasl(std::ranges::any_of(gateway.listeners, UsesSasl, &Endpoint::protocol)),
         acls_enabled(gateway.settings.Bool("authorizer.enable", AuthenticatesClients(gateway))),
         users(gateway.runtime, gateway.metadata),
         logins(gateway, users, connections),
@@ -34,6 +36,8 @@ struct SecurityService::Impl {
         gate(gateway.runtime) {}
 
   Runtime& runtime;
+  MetadataStore& metadata;
+  const bool uses_sasl;
   const bool acls_enabled;
   UserStore users;
   LoginWatcher logins;
@@ -57,6 +61,7 @@ void SecurityService::Register(Router& router) {
 }
 
 Task<Status> SecurityService::Start(OpContext context) {
+  if (impl_->uses_sasl) LS_CO_TRY(co_await impl_->authenticator.ShareDecoySeed(context, impl_->metadata));
   const OpContext until_stopped = OpContext().WithCancel(impl_->stop.get_token());
   impl_->gate.Spawn(impl_->logins.Watch(until_stopped));
   if (!impl_->acls_enabled) co_return OkStatus();
