@@ -159,6 +159,26 @@ def verifiable_producer_and_consumer_protocol(s):
     expect({event["success"] for event in events(consumed, "offsets_committed")}, {True})
 
 
+def broker_configs_and_features(s):
+    s.tool("ConfigCommand", "--alter", "--broker-defaults", "--add-config", "message.max.bytes=2000000")
+    described = s.tool("ConfigCommand", "--describe", "--broker-defaults")
+    expect(re.findall(r"DYNAMIC_DEFAULT_BROKER_CONFIG:message.max.bytes=(\d+)", described), ["2000000"])
+    s.create(partitions=1)
+    kcat(s.address, "-P", "-t", s.name, "-X", "message.max.bytes=2000000", input="x" * 1_500_000)
+    expect(len(s.read().strip()), 1_500_000)
+    expect(s.tool("FeatureCommand", "upgrade", "--feature", "group.version=1", check=False).returncode, 0)
+
+
+def commits_are_read_from_the_offsets_topic(s):
+    kcat(s.address, "-L", "-t", "__consumer_offsets")
+    s.fill(10, partitions=1)
+    kcat(s.address, "-G", s.name, "-X", "auto.offset.reset=earliest", "-e", "-q", s.name)
+    options = ("--topic", "__consumer_offsets", "--from-beginning", "--timeout-ms", 5000)
+    formatter = ("--formatter", "org.apache.kafka.tools.consumer.OffsetsMessageFormatter")
+    printed = s.tool("consumer.ConsoleConsumer", *options, *formatter)
+    expect(re.findall(rf'"group":"{s.name}".*?"offset":(\d+)', printed)[-1:], ["10"])
+
+
 def client_compatibility(s):
     supported = ("offsets-for-times", "cluster-id", "describe-configs", "create-topics", "idempotent-producer")
     options = [word for feature in (*supported, "describe-acls") for word in (f"--{feature}-supported", "true")]
@@ -171,5 +191,7 @@ TOOLS = [
     console_producer_and_consumer,
     offsets_are_trimmed_and_reset,
     verifiable_producer_and_consumer_protocol,
+    broker_configs_and_features,
+    commits_are_read_from_the_offsets_topic,
     client_compatibility,
 ]

@@ -70,6 +70,9 @@ def topic_rows(topic_id):
     describe = {"resources": [{**config, "configuration_keys": None}]}
     broker = {"resources": [{"resource_type": 4, "resource_name": "0", "configuration_keys": None}]}
     alter = {"resources": [{**config, "configs": [{"name": "retention.ms", "value": "-1"}]}], "validate_only": True}
+    cleaner = {"resource_type": 4, "resource_name": "", "configs": [{"name": "log.cleaner.backoff.ms", "value": "9"}]}
+    alter_broker = {"resources": [cleaner], "validate_only": True}
+    feature = {"feature_updates": [{"feature": "unknown", "max_version_level": 1}]}
     return [
         Row("Metadata", orders, ["Describe Topic:orders"], {TOPIC}),
         Row("Metadata", {"topics": None}, ["Describe Topic:orders"], set(), versions=range(1, 100), reveals="orders"),
@@ -98,6 +101,9 @@ def topic_rows(topic_id):
         Row("DescribeConfigs", broker, ["DescribeConfigs Cluster"], {CLUSTER}),
         Row("AlterConfigs", alter, ["AlterConfigs Topic:orders"], {TOPIC}),
         Row("IncrementalAlterConfigs", alter, ["AlterConfigs Topic:orders"], {TOPIC}),
+        Row("AlterConfigs", alter_broker, ["AlterConfigs Cluster"], {CLUSTER}),
+        Row("IncrementalAlterConfigs", alter_broker, ["AlterConfigs Cluster"], {CLUSTER}),
+        Row("UpdateFeatures", feature, ["Alter Cluster"], {CLUSTER}, {95}),
         Row("ListConfigResources", {}, ["DescribeConfigs Cluster"], {CLUSTER}),
         Row("DescribeLogDirs", {"topics": partitions}, ["Describe Cluster"], {CLUSTER}, versions=range(3, 100)),
         Row("ElectLeaders", {"topic_partitions": partitions}, ["Alter Cluster"], {CLUSTER}, {84}),

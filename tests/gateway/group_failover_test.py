@@ -73,6 +73,19 @@ class GroupFailover(FailoverTestCase):
         self.g.start()
         wait_until(lambda: self.cli("list")[0]["state"] == "Empty")
 
+    def test_an_interrupted_commit_of_several_pages_leaves_old_or_new_offsets(self):
+        self.create("wide", 1000)
+        partitions = [("wide", index) for index in range(1000)]
+        for offset in range(0, 6, 2):
+            self.assertEqual(set(commit(self.c, "g", dict.fromkeys(partitions, offset))), {0})
+            self.c.send("OffsetCommit", 8, **gm.commit_fields("g", dict.fromkeys(partitions, offset + 1)))
+            self.g.kill()
+            self.c = self.connect(self.g.start())
+            wait_until(lambda: self.c.call("OffsetFetch", 7, group_id="g", topics=[]).error_code == 0)
+            stored = gm.committed(self.c, "g")
+            self.assertEqual(list(stored), partitions)
+            self.assertLessEqual(set(stored.values()), {offset, offset + 1})
+
     def test_no_acknowledged_commit_is_lost_while_gateways_come_and_go(self):
         gateways = [self.g, self.start(), self.start()]
         acknowledged = {f"g{n}": 0 for n in range(8)}

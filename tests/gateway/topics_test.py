@@ -3,10 +3,12 @@
 import unittest
 import uuid
 
+import producing
+import wire
 from harness import wait_until
 from kafka_calls import BROKER, TOPIC, ClientTestCase
 
-DYNAMIC, STATIC, DEFAULT = 1, 4, 5
+DYNAMIC, DYNAMIC_BROKER, DYNAMIC_DEFAULT, STATIC, DEFAULT = range(1, 6)
 SET, DELETE, APPEND, SUBTRACT = range(4)
 
 
@@ -34,7 +36,7 @@ class TopicsTest(ClientTestCase):
         self.assertEqual(len(client.topic("new", create=True).partitions), 4)
         client.produce("new", [b"at once"], partitions=[3])
         gateway.run("stream", "create", "raw", "--binding", "raw")
-        for name, error in (("a b", 17), ("..", 17), ("x" * 250, 17), ("raw", 17), ("__consumer_offsets", 3)):
+        for name, error in (("a b", 17), ("..", 17), ("x" * 250, 17), ("raw", 17), ("__transaction_state", 3)):
             self.assertEqual(client.topic(name, create=True).error_code, error, name)
         self.assertEqual(list(client.topics()), ["new"])
         strict = self.connect(self.gateway(settings={"auto.create.topics.enable": False}))
@@ -143,6 +145,46 @@ class TopicsTest(ClientTestCase):
         resources = [{"resource_type": TOPIC, "resource_name": "old", "configs": [{"name": "flush.ms", "value": "9"}]}]
         self.assertEqual(client.call("AlterConfigs", 2, resources=resources).responses[0].error_code, 0)
         self.assertEqual(client.configs("old")["retention.ms"].value, "-1")
+
+    def test_dynamic_broker_configs(self):
+        gateways = [self.gateway(settings={"message.max.bytes": 5000, "node.id": n}) for n in range(2)]
+        clients = [self.connect(gateway) for gateway in gateways]
+        clients[0].create("t")
+
+        def alter(node, name, value, api=("IncrementalAlterConfigs", 1), **fields):
+            config = {"name": name, "value": value} | ({} if value else {"config_operation": DELETE})
+            resources = [{"resource_type": BROKER, "resource_name": node, "configs": [config]}]
+            return clients[0].call(*api, resources=resources, **fields).responses[0].error_code
+
+        def accepts(size):
+            for client in clients:
+                client.topic("t")
+            return [producing.produce(client, "t", wire.batch([bytes(size)])).error_code == 0 for client in clients]
+
+        self.assertEqual(alter("", "message.max.bytes", "3000"), 0)
+        self.assertEqual(alter("0", "message.max.bytes", "1000"), 0)
+        self.assertEqual(alter("0", "message.max.bytes", "9000", validate_only=True), 0)
+        for refused, error in ((("1", "message.max.bytes"), 42), (("0", "node.id"), 42), (("", "log.retention.ms"), 40)):
+            self.assertEqual(alter(*refused, "-5"), error, refused)
+        gateways[0].stop()
+        clients[0] = self.connect(gateways[0].start())
+        self.assertEqual([accepts(size) for size in (500, 2000, 4000)], [[True, True], [False, True], [False, False]])
+        sources = [("1000", DYNAMIC_BROKER), ("3000", DYNAMIC_DEFAULT), ("5000", STATIC), ("1048588", DEFAULT)]
+        for config in clients[0].configs("0", BROKER)["message.max.bytes"], clients[0].configs("t")["max.message.bytes"]:
+            self.assertEqual(([(s.value, s.source) for s in config.synonyms], config.read_only), (sources, False))
+        self.assertEqual({n: c.value for n, c in clients[1].configs("", BROKER).items()}, {"message.max.bytes": "3000"})
+
+        self.assertEqual(alter("0", "message.max.bytes", None), 0)
+        self.assertEqual(alter("", "log.retention.ms", "60000", api=("AlterConfigs", 2)), 0)
+        self.assertEqual(accepts(4000), [True, True])
+        clients[1].create("new")
+        self.assertEqual([clients[0].configs(name)["retention.ms"].value for name in ("t", "new")], ["-1", "60000"])
+
+    def test_features_keep_their_only_level(self):
+        client = self.connect(self.gateway())
+        for name, level, error in (("group.version", 1, 0), ("group.version", 0, 95), ("x", 1, 95), ("x", 0, 0)):
+            response = client.call("UpdateFeatures", 1, feature_updates=[{"feature": name, "max_version_level": level}])
+            self.assertEqual((response.error_code, [r.feature for r in response.results]), (error, [] if error else [name]))
 
     def test_replica_apis(self):
         gateway = self.gateway()

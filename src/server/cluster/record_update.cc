@@ -1,4 +1,4 @@
-#include "server/security/record_update.h"
+#include "server/cluster/record_update.h"
 
 #include "base/try.h"
 #include "runtime/backoff.h"

@@ -100,14 +100,22 @@ bool FetchCall::Resolve(bool fresh) {
   positions_.clear();
   slots_.clear();
   const bool by_id = context_.version() >= 13;
-  std::unordered_map<const FetchTopicKey*, std::pair<TopicPtr, bool>> topics;
+  struct Resolved {
+    TopicPtr topic;
+    bool readable = false;
+    bool allowed = false;
+  };
+  std::unordered_map<const FetchTopicKey*, Resolved> topics;
   bool complete = true;
   for (std::size_t i = 0; i < plan_.slots.size(); ++i) {
     const FetchSlot& slot = plan_.slots[i];
     const auto [known, added] = topics.try_emplace(slot.topic.get());
-    auto& [topic, allowed] = known->second;
+    auto& [topic, readable, allowed] = known->second;
     if (added) {
-      topic = by_id ? state_.topics.cache().Find(slot.topic->id) : state_.topics.cache().Find(slot.topic->name);
+      const TopicCache& cache = state_.topics.cache();
+      Result<TopicPtr> found = by_id ? cache.Lookup(slot.topic->id) : cache.Lookup(slot.topic->name);
+      readable = found.ok();
+      if (readable) topic = *std::move(found);
       allowed = (by_id && topic == nullptr) ||
                 context_.Allowed(AclOperation::kRead, ResourceType::kTopic, by_id ? topic->name : slot.topic->name);
     }
@@ -118,7 +126,7 @@ bool FetchCall::Resolve(bool fresh) {
     } else if (!log) {
       complete = false;
       error = topic == nullptr ? UnknownTopicError() : ErrorCode::kUnknownTopicOrPartition;
-      if (!fresh) error = ErrorCode::kNotLeaderOrFollower;
+      if (!fresh || !readable) error = ErrorCode::kNotLeaderOrFollower;
     } else if (error = CheckLeaderEpoch(slot.wanted.current_leader_epoch); error == ErrorCode::kNone) {
       positions_.push_back(StreamPosition{*log, Offset(slot.wanted.fetch_offset)});
       slots_.push_back(i);

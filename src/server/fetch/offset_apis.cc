@@ -68,10 +68,11 @@ Task<void> LookUpPartitions(FetchState& state, OpContext op, std::vector<NamedPa
   std::vector<StreamPosition> positions;
   for (NamedPartition& one : *partitions) {
     if (one.error != ErrorCode::kNone) continue;
-    one.topic = cache.Find(*one.name);
+    const Result<TopicPtr> topic = cache.Lookup(*one.name);
+    if (topic.ok()) one.topic = *topic;
     const std::optional<LogId> log = one.topic != nullptr ? one.topic->LogOf(one.index) : std::nullopt;
     if (!log || (refresh && !refreshed.ok())) {
-      one.error = refreshed.ok() ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kLeaderNotAvailable;
+      one.error = refreshed.ok() && topic.ok() ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kLeaderNotAvailable;
       continue;
     }
     one.log = *log;
@@ -84,6 +85,26 @@ Task<void> LookUpPartitions(FetchState& state, OpContext op, std::vector<NamedPa
       found[i]->range = *ranges[i];
     } else {
       found[i]->error = OffsetError(state, ranges[i].status());
+    }
+  }
+}
+
+/// Adds a result for each partition of the request, and calls `fill(wanted, partition, result)`. A result stays in
+/// place, so that a task can complete it later.
+template <class Request, class Response, class Fill>
+void FillResults(const Request& request, const std::vector<NamedPartition>& partitions, Response& response, Fill fill) {
+  response.topics.reserve(request.topics.size());
+  const NamedPartition* next = partitions.data();
+  for (const auto& topic : request.topics) {
+    auto& outs = response.topics.emplace_back();
+    outs.name = topic.name;
+    outs.partitions.reserve(topic.partitions.size());
+    for (const auto& wanted : topic.partitions) {
+      const NamedPartition& partition = *next++;
+      auto& out = outs.partitions.emplace_back();
+      out.partition_index = partition.index;
+      out.error_code = partition.error;
+      fill(wanted, partition, out);
     }
   }
 }
@@ -156,27 +177,16 @@ Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& c
   co_await LookUpPartitions(state, op, &partitions, false);
 
   ListOffsetsResponse response;
-  response.topics.reserve(request.topics.size());
   std::vector<Task<void>> searches;
-  const NamedPartition* next = partitions.data();
-  for (const auto& topic : request.topics) {
-    auto& outs = response.topics.emplace_back();
-    outs.name = topic.name;
-    outs.partitions.reserve(topic.partitions.size());  // searches keep pointers into it
-    for (const auto& wanted : topic.partitions) {
-      const NamedPartition& partition = *next++;
-      auto& out = outs.partitions.emplace_back();
-      out.partition_index = partition.index;
-      out.error_code = partition.error;
-      if (partition.error != ErrorCode::kNone) continue;
-      if (wanted.timestamp >= 0 || wanted.timestamp == kMaxTimestamp) {
-        searches.push_back(SearchByTime(state, op, &partition, wanted.timestamp, &out));
-      } else if (wanted.timestamp >= kEarliestLocalOffset) {
-        out.offset = (wanted.timestamp == kLatestOffset ? partition.range.end : partition.range.start).value();
-        out.leader_epoch = kLeaderEpoch;
-      }
+  FillResults(request, partitions, response, [&](const auto& wanted, const NamedPartition& partition, auto& out) {
+    if (partition.error != ErrorCode::kNone) return;
+    if (wanted.timestamp >= 0 || wanted.timestamp == kMaxTimestamp) {
+      searches.push_back(SearchByTime(state, op, &partition, wanted.timestamp, &out));
+    } else if (wanted.timestamp >= kEarliestLocalOffset) {
+      out.offset = (wanted.timestamp == kLatestOffset ? partition.range.end : partition.range.start).value();
+      out.leader_epoch = kLeaderEpoch;
     }
-  }
+  });
   constexpr std::size_t kSearchesPerRequest = 8;
   co_await RunConcurrently(state.gateway.runtime, std::move(searches), kSearchesPerRequest);
   co_return response;
@@ -248,30 +258,21 @@ Task<DeleteRecordsResponse> HandleDeleteRecords(FetchState& state, RequestContex
   co_await LookUpPartitions(state, op, &partitions, true);
 
   DeleteRecordsResponse response;
-  response.topics.reserve(request.topics.size());
   std::vector<Task<void>> deletions;
-  const NamedPartition* next = partitions.data();
-  for (const auto& topic : request.topics) {
-    auto& outs = response.topics.emplace_back();
-    outs.name = topic.name;
-    outs.partitions.reserve(topic.partitions.size());  // deletions keep pointers into it
-    for (const auto& wanted : topic.partitions) {
-      const NamedPartition& partition = *next++;
-      auto& out = outs.partitions.emplace_back();
-      out = {partition.index, -1, partition.error};
-      if (partition.error != ErrorCode::kNone) continue;
-      const Offset offset = wanted.offset == kLatestOffset ? partition.range.end : Offset(wanted.offset);
-      if (!partition.topic->config.deletes) {
-        out.error_code = ErrorCode::kPolicyViolation;
-      } else if (offset < Offset(0) || offset > partition.range.end) {
-        out.error_code = ErrorCode::kOffsetOutOfRange;
-      } else if (offset <= partition.range.start) {
-        out.low_watermark = partition.range.start.value();
-      } else {
-        deletions.push_back(DeletePartitionRecords(state, op, partition.log, offset, &out));
-      }
+  FillResults(request, partitions, response, [&](const auto& wanted, const NamedPartition& partition, auto& out) {
+    out.low_watermark = -1;
+    if (partition.error != ErrorCode::kNone) return;
+    const Offset offset = wanted.offset == kLatestOffset ? partition.range.end : Offset(wanted.offset);
+    if (!partition.topic->config.deletes) {
+      out.error_code = ErrorCode::kPolicyViolation;
+    } else if (offset < Offset(0) || offset > partition.range.end) {
+      out.error_code = ErrorCode::kOffsetOutOfRange;
+    } else if (offset <= partition.range.start) {
+      out.low_watermark = partition.range.start.value();
+    } else {
+      deletions.push_back(DeletePartitionRecords(state, op, partition.log, offset, &out));
     }
-  }
+  });
   constexpr std::size_t kDeletionsPerRequest = 64;
   co_await RunConcurrently(state.gateway.runtime, std::move(deletions), kDeletionsPerRequest);
   co_return response;

@@ -153,13 +153,17 @@ Task<wire::DescribeGroupsResponse> DescribeGroups(Coordinator& coordinator, Requ
 }
 
 // Leaves out deleted topics.
-void AddDescribed(const TopicCache& cache, const TopicPartition& partition,
+void AddDescribed(const TopicCache& cache, const ConsumerState& state, const TopicPartition& partition,
                   wire::ConsumerGroupDescribeResponse::Assignment& out) {
   auto& topics = out.topic_partitions;
   if (topics.empty() || topics.back().topic_id != partition.topic) {
-    const TopicPtr topic = cache.Find(partition.topic);
-    if (!topic) return;
-    topics.push_back({topic->id, topic->name, {}});
+    const Result<TopicPtr> topic = cache.Lookup(partition.topic);
+    std::string name = topic.ok() && *topic ? (*topic)->name : "";
+    for (auto known = state.topics.begin(); !topic.ok() && known != state.topics.end(); ++known) {
+      if (known->second.id == partition.topic) name = known->first;
+    }
+    if (name.empty()) return;
+    topics.push_back({partition.topic, std::move(name), {}});
   }
   topics.back().partitions.push_back(partition.partition);
 }
@@ -183,8 +187,9 @@ void FillConsumer(const Group& group, const TopicCache& cache, const RequestCont
     described.subscribed_topic_names = member.topics;
     described.subscribed_topic_regex = member.regex;
     described.member_type = member.classic() ? 0 : 1;
-    for (const auto& [partition, since] : member.assigned) AddDescribed(cache, partition, described.assignment);
-    for (const TopicPartition& partition : member.target) AddDescribed(cache, partition, described.target_assignment);
+    for (const auto& [partition, since] : member.assigned) AddDescribed(cache, state, partition, described.assignment);
+    for (const TopicPartition& partition : member.target)
+      AddDescribed(cache, state, partition, described.target_assignment);
     for (const auto* assignment : {&described.assignment, &described.target_assignment}) {
       for (const auto& topic : assignment->topic_partitions) {
         allowed = allowed && AllowedOnTopic(context, AclOperation::kDescribe, topic.topic_name);

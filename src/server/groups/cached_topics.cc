@@ -2,6 +2,8 @@
 
 #include <re2/re2.h>
 
+#include <algorithm>
+
 namespace lakestream::server::groups {
 namespace {
 
@@ -18,20 +20,25 @@ RE2::Options RegexOptions() {
 }  // namespace
 
 std::optional<TopicInfo> CachedTopics::Find(const std::string& name) const {
-  const TopicPtr topic = cache_.Find(name);
-  if (!topic) return std::nullopt;
-  return TopicInfo{topic->id, topic->partitions()};
+  const Result<TopicPtr> topic = cache_.Lookup(name);
+  if (topic.ok()) return *topic ? std::optional(TopicInfo{(*topic)->id, (*topic)->partitions()}) : std::nullopt;
+  for (const UnreadableTopic& unreadable : cache_.ListUnreadable()) {
+    if (unreadable.name == name) return TopicInfo{unreadable.id, TopicInfo::kUnreadable};
+  }
+  return std::nullopt;
 }
 
 std::vector<std::string> CachedTopics::Match(const std::string& regex) const {
   const RE2 pattern(regex, RegexOptions());
   std::vector<std::string> names;
-  for (const TopicPtr& topic : cache_.List()) {
-    if (request_.Allowed(AclOperation::kDescribe, ResourceType::kTopic, topic->name) &&
-        RE2::FullMatch(topic->name, pattern)) {
-      names.push_back(topic->name);
+  const auto consider = [&](const std::string& name) {
+    if (request_.Allowed(AclOperation::kDescribe, ResourceType::kTopic, name) && RE2::FullMatch(name, pattern)) {
+      names.push_back(name);
     }
-  }
+  };
+  for (const UnreadableTopic& topic : cache_.ListUnreadable()) consider(topic.name);
+  for (const TopicPtr& topic : cache_.List()) consider(topic->name);
+  std::ranges::sort(names);
   return names;
 }
 

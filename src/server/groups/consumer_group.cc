@@ -218,7 +218,14 @@ void ConsumerGroup::UpdateTarget(Step& step, const ConsumerMember& sender, const
   if (topics_generation_ != generation) {
     std::map<std::string, TopicInfo> topics;
     for (const std::string& name : SubscribedTopics()) {
-      if (const std::optional<TopicInfo> topic = lookup.Find(name)) topics[name] = *topic;
+      const std::optional<TopicInfo> topic = lookup.Find(name);
+      if (!topic) continue;
+      const auto known = state_.topics.find(name);
+      if (topic->partitions != TopicInfo::kUnreadable) {
+        topics[name] = *topic;
+      } else if (known != state_.topics.end() && known->second.id == topic->id) {
+        topics[name] = known->second;  // the members keep their partitions
+      }
     }
     if (Replace(state_.topics, std::move(topics))) NextEpoch(step);
     topics_generation_ = generation;

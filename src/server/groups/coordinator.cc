@@ -24,7 +24,8 @@ void Notify(std::shared_ptr<Event>& event) {
 
 Coordinator::Coordinator(GatewayContext& gateway, TopicCache& topics, const GroupConfig& config)
     : gateway_(gateway),
-      shared_{gateway.runtime, topics, GroupStore(gateway.runtime, gateway.metadata), config},
+      shared_{gateway.runtime, topics, GroupStore(gateway.runtime, gateway.metadata), config,
+              OffsetsTopic(gateway, topics)},
       gate_(gateway.runtime) {
   gateway.membership.OnChange([this] { ReviewAll(); });
 }
@@ -35,6 +36,7 @@ Task<void> Coordinator::Close() {
   closing_.request_stop();
   ReviewAll();
   co_await gate_.Close();
+  co_await shared_.offsets_topic.Close();
 }
 
 // Nothing reports that a session was lost.

@@ -50,6 +50,7 @@ struct GroupSlot::Round {
   std::shared_ptr<Event> wake;
   OpContext sleep;
   RecordWrites writes;
+  OffsetsTopic::Changes offsets;
   std::vector<std::pair<Ticket, Outcome>> replies;
 };
 
@@ -166,6 +167,7 @@ Task<void> GroupSlot::Run(std::shared_ptr<Entry> entry) {
       written = co_await context_.store.Write(write, entry->key, std::move(round.writes), entry->versions, session_);
     }
     if (!FinishRound(*entry, round, written)) co_return;
+    context_.offsets_topic.Add(index_, entry->id, round.offsets);
     co_await Yield(runtime);
   }
 }
@@ -210,6 +212,13 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
       std::optional<std::string>& body = round.writes[number];
       const OffsetPage& page = group.offsets().page(number);
       if (!page.empty()) body = EncodePageBody(owner_epoch_, page);
+    }
+    const std::vector<TopicPartition> changed = group.offsets().TakeChanged();
+    if (!changed.empty() && context_.offsets_topic.exists()) {
+      for (const TopicPartition& partition : changed) {
+        const CommittedOffset* const offset = group.offsets().Find(partition);
+        round.offsets.emplace_back(partition, offset != nullptr ? std::optional(*offset) : std::nullopt);
+      }
     }
     round.replies = std::exchange(entry.replies, {});
     entry.writing = true;
@@ -279,10 +288,13 @@ Task<Status> GroupSlot::Sweep(OpContext context, bool expire) {
     LS_CO_TRY(co_await context_.topics.Refresh(context));
     operation.apply = [this](Group& group, Step& step) {
       group.Expire(step, [this](const Uuid& id) {
-        const TopicPtr topic = context_.topics.Find(id);
-        if (topic) return std::optional(topic->name);
-        // A topic that cannot be read may be repaired. Its offsets only expire, like those of any unsubscribed topic.
-        return context_.topics.complete() ? std::nullopt : std::optional<std::string>("");
+        const Result<TopicPtr> topic = context_.topics.Lookup(id);
+        if (topic.ok()) return *topic ? std::optional((*topic)->name) : std::nullopt;
+        // A topic that cannot be read may be repaired, so its offsets are kept like those of any other.
+        for (const UnreadableTopic& unreadable : context_.topics.ListUnreadable()) {
+          if (unreadable.id == id) return std::optional(unreadable.name);
+        }
+        return std::optional<std::string>("");
       });
     };
   }

@@ -11,10 +11,7 @@
 
 #include "runtime/gate.h"
 #include "server/groups/group_store.h"
-
-namespace lakestream::server {
-class TopicCache;
-}
+#include "server/groups/offsets_topic.h"
 
 namespace lakestream::server::groups {
 
@@ -27,6 +24,7 @@ struct SlotContext {
   TopicCache& topics;
   GroupStore store;
   GroupConfig config;
+  OffsetsTopic offsets_topic;
 
   std::atomic<std::int64_t> active_groups = 0;
   std::atomic<std::int64_t> rebalances = 0;

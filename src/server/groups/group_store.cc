@@ -115,37 +115,45 @@ Task<Status> GroupStore::Scan(OpContext context, Duration timeout, int slot, Vis
 
 Task<Status> GroupStore::Write(OpContext context, GroupKey key, RecordWrites writes, RecordVersions& versions,
                                std::shared_ptr<MetadataSession> session) const {
+  // Clients do not retry a state that is too large, so nothing of it may be stored.
+  RecordValues values;
+  for (const auto& [record, body] : writes) {
+    std::optional<Buffer>& value = values[record];
+    if (!body) continue;
+    LS_CO_ASSIGN(value, SealRecord(*body));
+  }
+  writes.clear();
   WriteGuard guard(session);
   guard.admit = [session] { return session->ProvablyAlive() ? OkStatus() : Fenced("the coordinator's session ended"); };
   // The membership record makes the group exist, so it is created before the pages and deleted after them.
-  RecordWrites first;
-  RecordWrites last;
-  if (const auto it = writes.find(kMembershipRecord); it != writes.end()) {
+  RecordValues first;
+  RecordValues last;
+  if (const auto it = values.find(kMembershipRecord); it != values.end()) {
     if (!it->second) {
-      last.insert(writes.extract(it));
+      last.insert(values.extract(it));
     } else if (!versions.contains(kMembershipRecord)) {
-      first.insert(writes.extract(it));
+      first.insert(values.extract(it));
     }
   }
   LS_CO_TRY(co_await WriteAll(context, key, std::move(first), versions, guard));
-  LS_CO_TRY(co_await WriteAll(context, key, std::move(writes), versions, guard));
+  LS_CO_TRY(co_await WriteAll(context, key, std::move(values), versions, guard));
   LS_CO_TRY(co_await WriteAll(context, key, std::move(last), versions, guard));
   // If the session is still alive, no successor has loaded the group yet, so every successor will see these writes.
   co_return guard.admit();
 }
 
-Task<Status> GroupStore::WriteAll(OpContext context, const GroupKey& key, RecordWrites writes, RecordVersions& versions,
+Task<Status> GroupStore::WriteAll(OpContext context, const GroupKey& key, RecordValues writes, RecordVersions& versions,
                                   const WriteGuard& guard) const {
   using Written = Result<std::optional<std::int64_t>>;
   std::vector<Task<Written>> tasks;
-  for (auto& [record, body] : writes) {
+  for (auto& [record, value] : writes) {
     std::optional<std::int64_t> version;
     if (const auto it = versions.find(record); it != versions.end()) version = it->second;
-    tasks.push_back(WriteOne(context, key, record, std::move(body), version, guard));
+    tasks.push_back(WriteOne(context, key, record, std::move(value), version, guard));
   }
   const std::vector<Written> results = co_await WhenAll(runtime_, std::move(tasks));
   auto result = results.begin();
-  for (const auto& [record, body] : writes) {
+  for (const auto& [record, value] : writes) {
     LS_CO_ASSIGN(const std::optional<std::int64_t> version, Written(*result++));
     if (version) {
       versions[record] = *version;
@@ -157,20 +165,19 @@ Task<Status> GroupStore::WriteAll(OpContext context, const GroupKey& key, Record
 }
 
 Task<Result<std::optional<std::int64_t>>> GroupStore::WriteOne(OpContext context, const GroupKey& key,
-                                                               std::int32_t record, std::optional<std::string> body,
+                                                               std::int32_t record, std::optional<Buffer> value,
                                                                std::optional<std::int64_t> version,
                                                                WriteGuard guard) const {
   const Partition partition = SlotPartition(key.slot);
   const std::string name = RecordKey(key, record);
-  if (!body) {
+  if (!value) {
     guard.delete_version = version;
     if (version) LS_CO_TRY(co_await metadata_.Delete(context, partition, name, guard));
     co_return std::optional<std::int64_t>();
   }
-  LS_CO_ASSIGN(Buffer value, SealRecord(*body));
   Task<Result<WriteAnswer>> write =
-      version ? metadata_.CompareAndSet(context, partition, name, std::move(value), *version, guard)
-              : metadata_.CreateIfAbsent(context, partition, name, std::move(value), guard);
+      version ? metadata_.CompareAndSet(context, partition, name, *std::move(value), *version, guard)
+              : metadata_.CreateIfAbsent(context, partition, name, *std::move(value), guard);
   LS_CO_ASSIGN(const WriteAnswer written, co_await write);
   co_return std::optional(written.version);
 }

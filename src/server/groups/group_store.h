@@ -55,8 +55,8 @@ class GroupStore {
   Task<Result<StoredGroup>> Load(OpContext context, GroupKey key) const;
 
   /// Each write is conditional on `versions`, which it updates, and is refused once `session` may have ended. The
-  /// writes are not atomic: after an error, load the group again. Errors: invalid_argument (too large),
-  /// precondition_failed or already_exists (someone else wrote), fenced, and the store's.
+  /// writes are not atomic: after an error, load the group again. Errors: invalid_argument (too large; nothing was
+  /// written), precondition_failed or already_exists (someone else wrote), fenced, and the store's.
   Task<Status> Write(OpContext context, GroupKey key, RecordWrites writes, RecordVersions& versions,
                      std::shared_ptr<MetadataSession> session) const;
 
@@ -66,12 +66,14 @@ class GroupStore {
   Task<Status> Scan(OpContext context, Duration timeout, int slot, Visitor visit) const;
 
  private:
-  Task<Status> WriteAll(OpContext context, const GroupKey& key, RecordWrites writes, RecordVersions& versions,
+  using RecordValues = std::map<std::int32_t, std::optional<Buffer>>;
+
+  Task<Status> WriteAll(OpContext context, const GroupKey& key, RecordValues writes, RecordVersions& versions,
                         const WriteGuard& guard) const;
   /// Returns the new version, or nothing if the record is now absent.
   Task<Result<std::optional<std::int64_t>>> WriteOne(OpContext context, const GroupKey& key, std::int32_t record,
-                                                     std::optional<std::string> body,
-                                                     std::optional<std::int64_t> version, WriteGuard guard) const;
+                                                     std::optional<Buffer> value, std::optional<std::int64_t> version,
+                                                     WriteGuard guard) const;
 
   Runtime& runtime_;
   MetadataStore& metadata_;

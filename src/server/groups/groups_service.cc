@@ -58,7 +58,7 @@ void GroupsService::Register(Router& router) {
   groups::AddMemberApis(router, *coordinator_);
   groups::AddOffsetApis(router, *coordinator_);
   groups::AddAdminApis(router, *coordinator_);
-  router.AddFeature("group.version", 1);
+  groups::AddFeatureApi(router);
 }
 
 Task<Status> GroupsService::Start(OpContext /*context*/) {

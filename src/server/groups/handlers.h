@@ -14,6 +14,8 @@ void AddMemberApis(Router& router, Coordinator& coordinator);
 void AddOffsetApis(Router& router, Coordinator& coordinator);
 /// ListGroups, DescribeGroups, ConsumerGroupDescribe and DeleteGroups.
 void AddAdminApis(Router& router, Coordinator& coordinator);
+/// UpdateFeatures, and the features in ApiVersions.
+void AddFeatureApi(Router& router);
 
 template <class Request>
 void AddApi(Router& router, Coordinator& coordinator,

@@ -21,6 +21,9 @@ using FetchedPartition = wire::OffsetFetchResponse::OffsetFetchResponsePartition
 // Commit metadata is the only part of a response that a small request can inflate.
 constexpr std::int64_t kMaxFetchedBytes = std::int64_t{100} << 20U;
 
+// Every client retries this. Without an offset, a consumer would reset its position.
+constexpr ErrorCode kTopicUnreadable = ErrorCode::kCoordinatorLoadInProgress;
+
 struct RequestedTopic {
   TopicPtr topic;  ///< null if there is an error
   ErrorCode error = ErrorCode::kNone;
@@ -34,11 +37,13 @@ struct RequestedTopic {
 RequestedTopic FindTopic(Coordinator& coordinator, const RequestContext& context, AclOperation operation,
                          const std::string& name, const Uuid& id) {
   const bool by_id = context.version() >= 10;
-  TopicPtr topic = by_id ? coordinator.topics().Find(id) : coordinator.topics().Find(name);
-  if (by_id && !topic) return {nullptr, ErrorCode::kUnknownTopicId};
+  const Result<TopicPtr> found = by_id ? coordinator.topics().Lookup(id) : coordinator.topics().Lookup(name);
+  TopicPtr topic = found.ok() ? *found : nullptr;
+  if (by_id && !topic) return {nullptr, found.ok() ? ErrorCode::kUnknownTopicId : kTopicUnreadable};
   if (!AllowedOnTopic(context, operation, by_id ? topic->name : name)) {
     return {nullptr, ErrorCode::kTopicAuthorizationFailed};
   }
+  if (!found.ok()) return {nullptr, kTopicUnreadable};
   if (!topic) return {nullptr, ErrorCode::kUnknownTopicOrPartition};
   return {std::move(topic)};
 }
@@ -115,6 +120,8 @@ class OffsetReader {
     for (const auto& topic : *request.topics) {
       const RequestedTopic found =
           FindTopic(coordinator_, context_, AclOperation::kDescribe, topic.name, topic.topic_id);
+      // Clients do not retry it for a single partition.
+      if (found.error == kTopicUnreadable) out_.error_code = found.error;
       AddTopic(topic.name, topic.topic_id);
       for (const std::int32_t index : topic.partition_indexes) {
         FetchedPartition& partition =
@@ -130,7 +137,9 @@ class OffsetReader {
     bool visible = false;
     offsets.ForEach([&](const TopicPartition& partition, const CommittedOffset& offset) {
       if (std::exchange(current, partition.topic) != partition.topic) {
-        const TopicPtr topic = coordinator_.topics().Find(partition.topic);
+        const Result<TopicPtr> found = coordinator_.topics().Lookup(partition.topic);
+        if (!found.ok()) out_.error_code = kTopicUnreadable;
+        const TopicPtr topic = found.ok() ? *found : nullptr;
         visible = topic && AllowedOnTopic(context_, AclOperation::kDescribe, topic->name);
         if (visible) AddTopic(topic->name, topic->id);
       }
@@ -175,6 +184,7 @@ Task<FetchGroupResponse> FetchGroup(Coordinator& coordinator, RequestContext& co
     };
     error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
   }
+  if (error == ErrorCode::kNone) error = response.error_code;
   if (budget < 0) error = ErrorCode::kInvalidRequest;
   if (error == ErrorCode::kNone) co_return response;
   // Older clients do not retry COORDINATOR_NOT_AVAILABLE here.

@@ -14,6 +14,7 @@ void OffsetTable::Put(const TopicPartition& partition, CommittedOffset offset) {
   }
   pages_[it->second][partition] = std::move(offset);
   dirty_.insert(it->second);
+  changed_.push_back(partition);
 }
 
 void OffsetTable::Erase(const TopicPartition& partition) {
@@ -21,6 +22,7 @@ void OffsetTable::Erase(const TopicPartition& partition) {
   if (it == page_of_.end()) return;
   pages_[it->second].erase(partition);
   dirty_.insert(it->second);
+  changed_.push_back(partition);
   page_of_.erase(it);
 }
 
@@ -33,6 +35,7 @@ void OffsetTable::EraseIf(const std::function<bool(const TopicPartition&, const 
 }
 
 void OffsetTable::Clear() {
+  for (const auto& [partition, number] : page_of_) changed_.push_back(partition);
   page_of_.clear();
   for (auto& [number, page] : pages_) {
     page.clear();

@@ -46,11 +46,14 @@ class OffsetTable {
   bool dirty() const { return !dirty_.empty(); }
   /// The numbers of the pages that have changed since the last call.
   std::set<std::int32_t> TakeDirty() { return std::exchange(dirty_, {}); }
+  /// The partitions whose offsets were put or erased since the last call, some perhaps more than once.
+  std::vector<TopicPartition> TakeChanged() { return std::exchange(changed_, {}); }
 
  private:
   std::map<std::int32_t, OffsetPage> pages_;
   std::map<TopicPartition, std::int32_t> page_of_;
   std::set<std::int32_t> dirty_;
+  std::vector<TopicPartition> changed_;
 };
 
 }  // namespace lakestream::server::groups

@@ -36,6 +36,9 @@ struct TopicPartition {
 using PartitionList = std::vector<TopicPartition>;
 
 struct TopicInfo {
+  /// The partition count of a topic that exists but cannot be read.
+  static constexpr std::int32_t kUnreadable = -1;
+
   Uuid id;
   std::int32_t partitions = 0;
   friend bool operator==(const TopicInfo&, const TopicInfo&) = default;

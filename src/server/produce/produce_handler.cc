@@ -164,6 +164,8 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
       refusal = OutcomeOfFailure(topic.status());
     } else if (*topic == nullptr) {
       refusal.error = call.by_id() ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+    } else if ((*topic)->internal()) {
+      refusal = {ErrorCode::kInvalidTopicException, "clients cannot write to an internal topic"};
     } else if (request.acks < -1 || request.acks > 1) {
       refusal.error = ErrorCode::kInvalidRequiredAcks;
     }
@@ -209,13 +211,12 @@ Task<void> ProduceHandler::YieldIfDue(Call& call) {
 // permission_denied is the ACL's verdict; null means that there is no such topic.
 Task<Result<TopicPtr>> ProduceHandler::FindTopic(Call& call, const ProduceRequest::TopicProduceData& data) {
   TopicCache& cache = context_.topics.cache();
-  const auto find = [&] { return call.by_id() ? cache.Find(data.topic_id) : cache.Find(data.name); };
   if (!call.by_id() && !call.MayWrite(data.name)) co_return PermissionDenied("not authorized");
-  TopicPtr topic = find();
+  TopicPtr topic = call.by_id() ? cache.Find(data.topic_id) : cache.Find(data.name);
   if (!HasPartitions(topic, data)) {
     if (!call.refreshed) call.refreshed = co_await cache.Refresh(call.op);
     if (!call.refreshed->ok()) co_return call.refreshed->As(StatusCode::kUnavailable);
-    topic = find();
+    LS_CO_ASSIGN(topic, call.by_id() ? cache.Lookup(data.topic_id) : cache.Lookup(data.name));
   }
   if (call.by_id() && topic != nullptr && !call.MayWrite(topic->name)) co_return PermissionDenied("not authorized");
   co_return topic;

@@ -87,19 +87,19 @@ Task<DescribeProducersResponse> ProduceService::Impl::DescribeProducers(RequestC
     DescribeProducersResponse::TopicResponse& out = response.topics.emplace_back();
     out.name = wanted.name;
     const bool allowed = request_context.Allowed(AclOperation::kRead, ResourceType::kTopic, wanted.name);
-    const TopicPtr topic = context.topics.cache().Find(wanted.name);
+    const Result<TopicPtr> topic = context.topics.cache().Lookup(wanted.name);
     for (const std::int32_t index : wanted.partition_indexes) {
       DescribeProducersResponse::PartitionResponse& partition = out.partitions.emplace_back();
       partition.partition_index = index;
       if (!allowed) {
         partition.error_code = ErrorCode::kTopicAuthorizationFailed;
-      } else if (!refreshed.ok() || request_context.op().cancel.stop_requested()) {
+      } else if (!refreshed.ok() || !topic.ok() || request_context.op().cancel.stop_requested()) {
         partition.error_code = ErrorCode::kNotLeaderOrFollower;
       } else if (described > kMaxDescribedProducers) {
         partition.error_code = ErrorCode::kInvalidRequest;
         partition.error_message = "too many producers for one response; describe fewer partitions";
       } else {
-        partition.error_code = co_await DescribePartition(topic, partition);
+        partition.error_code = co_await DescribePartition(*topic, partition);
         described += partition.active_producers.size();
         co_await Yield(context.runtime);
       }

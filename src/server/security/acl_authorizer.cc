@@ -4,10 +4,10 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "server/cluster/record_update.h"
 #include "server/core/metric_sink.h"
 #include "server/core/request_context.h"
 #include "server/core/settings.h"
-#include "server/security/record_update.h"
 
 namespace lakestream::server {
 namespace {

@@ -7,7 +7,7 @@
 #include "codec/utf8.h"
 #include "format/json.h"
 #include "format/key_bounds.h"
-#include "server/security/record_update.h"
+#include "server/cluster/record_update.h"
 
 namespace lakestream::server {
 namespace {

@@ -84,9 +84,10 @@ struct MetadataItem {
 };
 
 MetadataItem ResolveById(TopicAdmin& admin, const RequestContext& context, const Uuid& id, bool fresh) {
-  MetadataItem item = {std::nullopt, id, admin.cache.Find(id)};
+  const Result<TopicPtr> found = admin.cache.Lookup(id);
+  MetadataItem item = {std::nullopt, id, found.ok() ? *found : nullptr};
   if (item.topic == nullptr) {
-    item.error = fresh ? ErrorCode::kUnknownTopicId : ErrorCode::kLeaderNotAvailable;
+    item.error = fresh && found.ok() ? ErrorCode::kUnknownTopicId : ErrorCode::kLeaderNotAvailable;
   } else if (MayDescribe(context, item.topic->name)) {
     item.name = item.topic->name;
   } else {
@@ -97,18 +98,25 @@ MetadataItem ResolveById(TopicAdmin& admin, const RequestContext& context, const
 
 MetadataItem ResolveByName(TopicAdmin& admin, const RequestContext& context, const std::string& name, bool fresh,
                            bool create) {
-  MetadataItem item = {name, Uuid(), admin.cache.Find(name)};
+  const Result<TopicPtr> found = admin.cache.Lookup(name);
+  MetadataItem item = {name, Uuid(), found.ok() ? *found : nullptr};
   if (!MayDescribe(context, name)) {
     item.error = ErrorCode::kTopicAuthorizationFailed;
   } else if (item.topic != nullptr) {
     return item;
+  } else if (!found.ok()) {
+    item.error = ErrorCode::kLeaderNotAvailable;
+  } else if (name == kOffsetsTopic && admin.offsets_topic_enabled) {
+    // Clients expect it to exist, but copying commits costs writes, so it is created for the first that asks.
+    item.create = fresh;
+    item.error = ErrorCode::kLeaderNotAvailable;
   } else if (create && !context.AllowedOnCluster(AclOperation::kCreate) &&
              !context.Allowed(AclOperation::kCreate, ResourceType::kTopic, name)) {
     item.error = ErrorCode::kTopicAuthorizationFailed;
   } else if (!ValidateTopicName(name).ok()) {
     item.error = ErrorCode::kInvalidTopicException;
   } else {
-    item.create = fresh && create && !IsInternalTopic(name);
+    item.create = fresh && create && !IsReservedTopic(name);
     item.error = fresh && !item.create ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kLeaderNotAvailable;
   }
   return item;
@@ -119,7 +127,12 @@ Task<void> AutoCreate(TopicAdmin& admin, RequestContext& context, std::vector<Me
   std::vector<MetadataItem*> missing;
   for (MetadataItem& item : *items) {
     if (!item.create || missing.size() == kMaxAutoCreations) continue;
-    topics.push_back(TopicAdmin::NewTopic{item.name.value_or(""), admin.default_partitions});
+    TopicAdmin::NewTopic topic = {item.name.value_or(""), admin.default_partitions};
+    if (topic.name == kOffsetsTopic) {
+      topic.partitions = 1;
+      topic.properties = {{"cleanup.policy", "delete"}, {"retention.bytes", "-1"}, {"retention.ms", "86400000"}};
+    }
+    topics.push_back(std::move(topic));
     missing.push_back(&item);
   }
   const OpContext op = admin.WithTimeout(context, kAutoCreateTimeoutMs);
@@ -149,6 +162,10 @@ Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, RequestContext& context
   if (all) {
     for (const TopicPtr& topic : admin.cache.List()) {
       if (MayDescribe(context, topic->name)) items.push_back(MetadataItem{topic->name, topic->id, topic});
+    }
+    for (const UnreadableTopic& topic : admin.cache.ListUnreadable()) {
+      if (!MayDescribe(context, topic.name)) continue;
+      items.push_back(MetadataItem{topic.name, topic.id, nullptr, ErrorCode::kLeaderNotAvailable});
     }
   } else {
     const bool create = admin.auto_create && request.allow_auto_topic_creation;
@@ -183,6 +200,7 @@ Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, RequestContext& context
     }
     if (item.error != ErrorCode::kNone) continue;
     out.topic_id = item.topic->id;
+    out.is_internal = item.topic->internal();
     view.ListPartitions(*item.topic, 0, item.topic->partitions(), out.partitions);
   }
   co_return response;
@@ -221,6 +239,9 @@ Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(TopicAdmin& 
     for (const TopicPtr& topic : admin.cache.List()) {
       if (MayDescribe(context, topic->name)) names.insert(topic->name);
     }
+    for (const UnreadableTopic& topic : admin.cache.ListUnreadable()) {
+      if (MayDescribe(context, topic.name)) names.insert(topic.name);
+    }
   }
   const ClientView view(admin, context);
   DescribeTopicPartitionsResponse response;
@@ -237,13 +258,16 @@ Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(TopicAdmin& 
       continue;
     }
     out.topic_authorized_operations = context.AuthorizedOperations(ResourceType::kTopic, *name);
-    const TopicPtr topic = admin.cache.Find(*name);
+    const Result<TopicPtr> found = admin.cache.Lookup(*name);
+    const TopicPtr topic = found.ok() ? *found : nullptr;
     if (topic == nullptr) {
-      out.error_code = refreshed.ok() ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kLeaderNotAvailable;
+      out.error_code =
+          refreshed.ok() && found.ok() ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kLeaderNotAvailable;
       if (!ValidateTopicName(*name).ok()) out.error_code = ErrorCode::kInvalidTopicException;
       continue;
     }
     out.topic_id = topic->id;
+    out.is_internal = topic->internal();
     const std::int32_t from = *name == cursor.topic_name ? std::min(cursor.partition_index, topic->partitions()) : 0;
     const std::int32_t to = std::min(topic->partitions(), from + room);
     view.ListPartitions(*topic, from, to, out.partitions);

@@ -70,9 +70,9 @@ Task<DescribeLogDirsResponse> HandleDescribeLogDirs(TopicAdmin& admin, RequestCo
 
 AdminResult CheckPartitionExists(TopicAdmin& admin, const Status& refreshed, const std::string& name,
                                  std::int32_t partition) {
-  const TopicPtr topic = admin.cache.Find(name);
-  if (topic != nullptr && topic->LogOf(partition)) return {};
-  return refreshed.ok() ? AdminResult::UnknownTopic() : AdminResult::OfStore(refreshed);
+  TopicPtr topic;
+  const AdminResult found = admin.Resolve(refreshed, name, topic);
+  return found.ok() && !topic->LogOf(partition) ? AdminResult::UnknownTopic() : found;
 }
 
 AdminResult ClusterDenied() { return {ErrorCode::kClusterAuthorizationFailed, "Cluster authorization failed."}; }
@@ -109,7 +109,8 @@ Task<AlterPartitionReassignmentsResponse> HandleAlterReassignments(TopicAdmin& a
   for (const auto& wanted : request.topics) {
     auto& out = response.responses.emplace_back();
     out.name = wanted.name;
-    const TopicPtr topic = admin.cache.Find(wanted.name);
+    TopicPtr topic;
+    const AdminResult found = admin.Resolve(refreshed, wanted.name, topic);
     for (const auto& partition : wanted.partitions) {
       const std::int32_t index = partition.partition_index;
       const std::optional<LogId> log = topic != nullptr ? topic->LogOf(index) : std::nullopt;
@@ -117,7 +118,7 @@ Task<AlterPartitionReassignmentsResponse> HandleAlterReassignments(TopicAdmin& a
       if (!allowed) {
         result = ClusterDenied();
       } else if (!log) {
-        result = refreshed.ok() ? AdminResult::UnknownTopic() : AdminResult::OfStore(refreshed);
+        result = found.ok() ? AdminResult::UnknownTopic() : found;
       } else if (!partition.replicas) {
         result = {ErrorCode::kNoReassignmentInProgress, "No partition reassignment is in progress."};
       } else if (*partition.replicas != ReplicasOf(*view, zones, *log, context.session().protocol)) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "kafka/protocol/uuid.h"
 #include "lakestream/stream.h"
@@ -16,6 +17,9 @@ namespace lakestream::server {
 /// Every partition reports this leader epoch. All gateways read the same log, so there is no truncation to detect.
 inline constexpr std::int32_t kLeaderEpoch = 0;
 
+/// The one internal topic: a copy of the commits of consumer groups.
+inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
+
 /// The topic configs that the gateway acts on, with the broker's defaults applied.
 struct TopicConfig {
   std::int32_t max_message_bytes = 1'048'588;
@@ -24,6 +28,8 @@ struct TopicConfig {
   std::int64_t timestamp_after_max_ms = 3'600'000;
   bool compact = false;  ///< cleanup.policy includes "compact", so records need keys
   bool deletes = true;   ///< cleanup.policy includes "delete"
+
+  friend bool operator==(const TopicConfig&, const TopicConfig&) = default;
 };
 
 /// One incarnation of a topic at one revision. Immutable: a change makes a new object.
@@ -34,6 +40,8 @@ struct Topic {
   StreamMetadata stream;  ///< can be passed to StreamCatalog::OpenLog
   TopicConfig config;
 
+  /// Clients cannot produce to an internal topic.
+  bool internal() const { return name == kOffsetsTopic; }
   std::int32_t partitions() const { return static_cast<std::int32_t>(stream.logs.size()); }
   /// Nothing if the topic has no such partition.
   std::optional<LogId> LogOf(std::int32_t partition) const {

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <mutex>
 #include <utility>
 
+#include "base/logging.h"
 #include "format/topic_record.h"
 #include "lakestream/catalog.h"
 #include "log/catalog/binding.h"
@@ -43,8 +46,8 @@ AdminResult ValidateTopicName(std::string_view name) {
   return {};
 }
 
-bool IsInternalTopic(std::string_view name) {
-  return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state" ||
+bool IsReservedTopic(std::string_view name) {
+  return name == kOffsetsTopic || name == "__transaction_state" || name == "__share_group_state" ||
          name == "__cluster_metadata";
 }
 
@@ -60,6 +63,14 @@ std::vector<std::int32_t> ReplicasOf(const ClusterView& view, const std::vector<
   return replicas;
 }
 
+using DropPtr = std::shared_ptr<AsyncResult<StreamDropped>>;
+
+struct TopicAdmin::Drops {
+  std::mutex mutex;
+  std::uint64_t last = 0;
+  std::map<std::uint64_t, DropPtr> running;
+};
+
 TopicAdmin::TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache)
     : gateway(gateway_context),
       cache(topic_cache),
@@ -67,7 +78,43 @@ TopicAdmin::TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache)
       default_replication_factor(
           static_cast<std::int16_t>(gateway.settings.Int("default.replication.factor", 1, 1, INT16_MAX))),
       auto_create(gateway.settings.Bool("auto.create.topics.enable", true)),
-      delete_enabled(gateway.settings.Bool("delete.topic.enable", true)) {}
+      delete_enabled(gateway.settings.Bool("delete.topic.enable", true)),
+      offsets_topic_enabled(gateway.settings.Bool("offsets.topic.enable", true)),
+      drops_(std::make_shared<Drops>()) {}
+
+Future<Status> TopicAdmin::StartDrop(const std::string& stored_name) {
+  const Future<Status> dropped(gateway.runtime.executor);
+  const auto drop = std::make_shared<AsyncResult<StreamDropped>>(gateway.catalog.DropStream(stored_name));
+  std::uint64_t number = 0;
+  {
+    const std::lock_guard lock(drops_->mutex);
+    number = ++drops_->last;
+    drops_->running.emplace(number, drop);
+  }
+  drop->Then([dropped, drops = drops_, number](const Result<StreamDropped>& result) {
+    if (!result.ok()) LogMessage(LogLevel::kWarning, "deletion of a topic did not finish", result.status());
+    dropped.Set(result.status());
+    const std::lock_guard lock(drops->mutex);
+    drops->running.erase(number);
+  });
+  return dropped;
+}
+
+void TopicAdmin::CancelDrops() {
+  std::map<std::uint64_t, DropPtr> running;
+  {
+    const std::lock_guard lock(drops_->mutex);
+    running.swap(drops_->running);
+  }
+  for (const auto& [number, drop] : running) drop->Cancel();
+}
+
+AdminResult TopicAdmin::Resolve(const Status& refreshed, std::string_view name, TopicPtr& topic) const {
+  const Result<TopicPtr> found = cache.Lookup(name);
+  if (!refreshed.ok() || !found.ok()) return AdminResult::OfStore(refreshed.ok() ? found.status() : refreshed);
+  topic = *found;
+  return topic != nullptr ? AdminResult() : AdminResult::UnknownTopic();
+}
 
 OpContext TopicAdmin::WithTimeout(const RequestContext& request, std::int32_t timeout_ms) const {
   // Some clients send 0 and expect the change to be made all the same.
@@ -87,7 +134,7 @@ Task<std::vector<Result<StreamMetadata>>> TopicAdmin::Create(OpContext context, 
     std::vector<Task<Result<StreamMetadata>>> creations;
     for (std::size_t i = results.size(); i < std::min(topics.size(), results.size() + kCreationsAtOnce); ++i) {
       NewTopic& topic = topics[i];
-      cache.configs().AddRetentionDefaults(topic.properties);
+      cache.configs()->AddRetentionDefaults(topic.properties);
       creations.push_back(AwaitOrDetach(
           gateway.runtime, context,
           gateway.catalog.CreateStream(topic.name, topic.partitions, Binding::kKafka, std::move(topic.properties))));
@@ -97,8 +144,11 @@ Task<std::vector<Result<StreamMetadata>>> TopicAdmin::Create(OpContext context, 
   }
   // If this fails, the next request that misses a topic refreshes the cache.
   (void)co_await cache.Refresh(context);
-  const auto missing = [this](const NewTopic& topic) { return cache.Find(topic.name) == nullptr; };
-  if (std::ranges::any_of(topics, missing)) (void)co_await cache.Rescan(std::move(context));
+  std::vector<std::string> missing;
+  for (NewTopic& topic : topics) {
+    if (cache.Find(topic.name) == nullptr) missing.push_back(std::move(topic.name));
+  }
+  if (!missing.empty()) (void)co_await cache.Reload(std::move(context), std::move(missing));
   co_return results;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,8 +40,8 @@ struct AdminResult {
 
 /// Kafka's rules for topic names.
 AdminResult ValidateTopicName(std::string_view name);
-/// Whether Kafka keeps its own state in a topic of this name. The gateway has no such topics.
-bool IsInternalTopic(std::string_view name);
+/// Whether Kafka keeps its own state in a topic of this name. Clients cannot create one.
+bool IsReservedTopic(std::string_view name);
 
 /// The leader, then the gateway that serves reads in each other zone. Empty if there is no leader for the protocol.
 std::vector<std::int32_t> ReplicasOf(const ClusterView& view, const std::vector<std::string>& zones, LogId log,
@@ -58,6 +59,12 @@ class TopicAdmin {
 
   /// Creates topics, and returns once the cache shows them.
   Task<std::vector<Result<StreamMetadata>>> Create(OpContext context, std::vector<NewTopic> topics);
+  /// Starts to delete a stream, which continues after the request has ended.
+  Future<Status> StartDrop(const std::string& stored_name);
+  /// Leaves unfinished deletions to garbage collection, so that they do not delay a shutdown.
+  void CancelDrops();
+  /// Sets `topic` and returns ok, or returns why there is none. `refreshed` is the result of the cache's Refresh.
+  AdminResult Resolve(const Status& refreshed, std::string_view name, TopicPtr& topic) const;
   /// The request's context with the deadline of an admin request's timeout_ms.
   OpContext WithTimeout(const RequestContext& request, std::int32_t timeout_ms = 30'000) const;
 
@@ -67,12 +74,18 @@ class TopicAdmin {
   const std::int16_t default_replication_factor;
   const bool auto_create;
   const bool delete_enabled;
+  const bool offsets_topic_enabled;
+
+ private:
+  struct Drops;
+  const std::shared_ptr<Drops> drops_;  ///< shared with their callbacks, which can outlive this
 };
 
 // Each adds the handlers of one source file. `admin` outlives the router.
 void AddMetadataApis(Router& router, TopicAdmin& admin);
 void AddTopicApis(Router& router, TopicAdmin& admin);
 void AddConfigApis(Router& router, TopicAdmin& admin);
+void AddAlterConfigApis(Router& router, TopicAdmin& admin);
 void AddReplicaApis(Router& router, TopicAdmin& admin);
 
 }  // namespace lakestream::server

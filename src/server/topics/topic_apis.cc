@@ -5,14 +5,12 @@
 #include <set>
 #include <utility>
 
-#include "base/logging.h"
 #include "base/try.h"
-#include "format/gateway_keys.h"
 #include "kafka/protocol/messages/create_partitions.h"
 #include "kafka/protocol/messages/create_topics.h"
 #include "kafka/protocol/messages/delete_topics.h"
 #include "lakestream/catalog.h"
-#include "meta/metadata_store.h"
+#include "log/catalog/catalog_changes.h"
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
 #include "server/core/router.h"
@@ -66,15 +64,17 @@ AdminResult CheckAssignment(const ClusterView& view, const std::vector<std::int3
 /// Validates a topic, and replaces the defaults in its partition count and replication factor.
 AdminResult PlanTopic(TopicAdmin& admin, CreateTopicsRequest::CreatableTopic& topic, Properties& properties) {
   if (AdminResult name = ValidateTopicName(topic.name); !name.ok()) return name;
-  if (IsInternalTopic(topic.name)) return {ErrorCode::kInvalidRequest, "The name is reserved for an internal topic."};
-  if (admin.cache.Find(topic.name) != nullptr) return TopicExists(topic.name);
+  if (IsReservedTopic(topic.name)) return {ErrorCode::kInvalidRequest, "The name is reserved for an internal topic."};
+  if (const Result<TopicPtr> found = admin.cache.Lookup(topic.name); !found.ok() || *found != nullptr) {
+    return TopicExists(topic.name);
+  }
   for (const auto& config : topic.configs) {
     if (!config.value) return {ErrorCode::kInvalidConfig, "Null value not supported for topic configs: " + config.name};
     const Result<std::string> value = TopicConfigs::Normalize(config.name, *config.value);
     if (!value.ok()) return {ErrorCode::kInvalidConfig, std::string(value.status().message())};
     properties[config.name] = *value;
   }
-  admin.cache.configs().AddRetentionDefaults(properties);
+  admin.cache.configs()->AddRetentionDefaults(properties);
   if (!topic.assignments.empty()) {
     if (topic.num_partitions != -1 || topic.replication_factor != -1) {
       return {ErrorCode::kInvalidRequest, "With a manual assignment, partitions and replication factor must be -1."};
@@ -107,7 +107,7 @@ void DescribeCreated(TopicAdmin& admin, const RequestContext& context, const Cre
   out.replication_factor = topic.replication_factor;
   auto& configs = out.configs.emplace();
   for (const ConfigDefinition& definition : TopicConfigs::All()) {
-    ConfigValue value = admin.cache.configs().Resolve(definition, properties).front();
+    ConfigValue value = admin.cache.configs()->Resolve(definition, properties).front();
     auto& config = configs.emplace_back();
     config.name = definition.name;
     config.value = std::move(value.value);
@@ -170,34 +170,25 @@ struct Deletion {
   Future<Status> dropped;
 };
 
-Future<Status> StartDrop(TopicAdmin& admin, const std::string& stored_name) {
-  const Future<Status> dropped(admin.gateway.runtime.executor);
-  admin.gateway.catalog.DropStream(stored_name).Then([dropped](const Result<StreamDropped>& result) {
-    if (!result.ok()) LogMessage(LogLevel::kWarning, "deletion of a topic did not finish", result.status());
-    dropped.Set(result.status());
-  });
-  return dropped;
-}
-
 /// Waits until the topics are invisible to every gateway. Their logs are removed afterwards, as that waits for the
 /// writers, and those let go when they see the deletion.
 Task<Status> AwaitDeletions(TopicAdmin& admin, OpContext op, const std::vector<Deletion>* deletions) {
   Runtime& runtime = admin.gateway.runtime;
   const auto done = [&admin](const Deletion& one) { return admin.cache.Find(one.topic->id) == nullptr; };
+  std::vector<std::string> names;
+  names.reserve(deletions->size());
+  for (const Deletion& one : *deletions) names.push_back(one.topic->name);
   for (std::chrono::milliseconds wait(10);; wait = std::min(2 * wait, std::chrono::milliseconds(500))) {
     (void)co_await deletions->back().dropped.Ready(op.WithDeadline(runtime.Now() + wait));
     std::vector<bool> ended;
     for (const Deletion& one : *deletions) ended.push_back(one.dropped.IsSet());
-    LS_CO_TRY(co_await admin.cache.Rescan(op));
+    LS_CO_TRY(co_await admin.cache.Reload(op, names));
     bool all = true;
     for (std::size_t i = 0; i < ended.size(); ++i) all = all && (ended[i] || done((*deletions)[i]));
     if (all) break;
     if (ended.back()) LS_CO_TRY(co_await SleepFor(runtime, op, wait));
   }
-  const std::string key(kCatalogChangeKey);
-  const Result<WriteAnswer> announced =
-      co_await admin.gateway.metadata.Put(op, Partition::OfKey(key), key, Buffer::CopyOf("1"));
-  co_return announced.status();
+  co_return co_await AnnounceChanges(runtime, admin.gateway.metadata, op, std::move(names));
 }
 
 /// Deletes a few topics at a time, because each partition that is being dropped takes memory.
@@ -217,7 +208,7 @@ Task<void> DeleteInBatches(TopicAdmin& admin, OpContext op, std::vector<std::pai
     }
     for (std::int32_t partitions = 0; next != topics.end() && partitions < kPartitionsPerBatch; ++next) {
       partitions += std::min(next->second->partitions(), kPartitionsPerDrop);
-      batch.push_back(Deletion{next->first, next->second, StartDrop(admin, next->second->stream.id.name)});
+      batch.push_back(Deletion{next->first, next->second, admin.StartDrop(next->second->stream.id.name)});
     }
     const Status awaited = co_await AwaitDeletions(admin, op, &batch);
     for (const Deletion& deletion : batch) {
@@ -232,7 +223,10 @@ AdminResult FindDeletable(TopicAdmin& admin, const RequestContext& context,
                           DeleteTopicsResponse::DeletableTopicResult& out, TopicPtr& topic) {
   const bool by_id = !out.topic_id.IsZero();
   if (by_id == out.name.has_value()) return {ErrorCode::kInvalidRequest, "Give either a topic name or a topic ID."};
-  const TopicPtr found = by_id ? admin.cache.Find(out.topic_id) : admin.cache.Find(out.name.value_or(""));
+  const Result<TopicPtr> lookup = by_id ? admin.cache.Lookup(out.topic_id) : admin.cache.Lookup(out.name.value_or(""));
+  // The reason would reveal the name.
+  if (by_id && !lookup.ok()) return {ErrorCode::kRequestTimedOut, "The topic cannot be read."};
+  const TopicPtr found = lookup.ok() ? *lookup : nullptr;
   if (by_id && found == nullptr) return {ErrorCode::kUnknownTopicId, "This server does not host this topic ID."};
   const std::string name = by_id ? found->name : out.name.value_or("");
   const bool on_cluster = context.AllowedOnCluster(AclOperation::kDelete);
@@ -241,10 +235,11 @@ AdminResult FindDeletable(TopicAdmin& admin, const RequestContext& context,
   }
   out.name = name;
   const bool allowed = on_cluster || context.Allowed(AclOperation::kDelete, ResourceType::kTopic, name);
+  if (!lookup.ok()) return AdminResult::OfStore(lookup.status());
   if (found == nullptr) {
     // An interrupted creation would block the name, although clients cannot see the topic.
     if (allowed) {
-      for (const std::string& stream : admin.cache.UnfinishedStreams(name)) StartDrop(admin, stream);
+      for (const std::string& stream : admin.cache.UnfinishedStreams(name)) admin.StartDrop(stream);
     }
     return AdminResult::UnknownTopic();
   }
@@ -286,7 +281,6 @@ Task<DeleteTopicsResponse> HandleDeleteTopics(TopicAdmin& admin, RequestContext&
 
 AdminResult PlanGrowth(TopicAdmin& admin, const TopicPtr& topic,
                        const CreatePartitionsRequest::CreatePartitionsTopic& wanted) {
-  if (topic == nullptr) return AdminResult::UnknownTopic();
   if (wanted.count <= topic->partitions()) {
     return {ErrorCode::kInvalidPartitions,
             "Topic already has " + std::to_string(topic->partitions()) + " partition(s)."};
@@ -311,11 +305,13 @@ Task<CreatePartitionsResponse> HandleCreatePartitions(TopicAdmin& admin, Request
   const std::set<std::string> duplicates = RemoveDuplicates(request.topics);
   CreatePartitionsResponse response;
   std::vector<Task<Result<int>>> growths;
+  std::vector<std::string> names;
   std::vector<std::size_t> positions;
   std::int64_t partitions = 0;
   for (const auto& wanted : request.topics) {
-    const TopicPtr topic = admin.cache.Find(wanted.name);
-    AdminResult result = refreshed.ok() ? PlanGrowth(admin, topic, wanted) : AdminResult::OfStore(refreshed);
+    TopicPtr topic;
+    AdminResult result = admin.Resolve(refreshed, wanted.name, topic);
+    if (result.ok()) result = PlanGrowth(admin, topic, wanted);
     if (!context.Allowed(AclOperation::kAlter, ResourceType::kTopic, wanted.name)) result = AdminResult::TopicDenied();
     if (duplicates.contains(wanted.name)) result = DuplicateTopic();
     if (result.ok()) partitions += wanted.count - topic->partitions();
@@ -329,10 +325,11 @@ Task<CreatePartitionsResponse> HandleCreatePartitions(TopicAdmin& admin, Request
     growths.push_back(AwaitOrDetach(admin.gateway.runtime, op,
                                     admin.gateway.catalog.IncreasePartitions(topic->stream.id.name, wanted.count)));
     positions.push_back(response.results.size() - 1);
+    names.push_back(wanted.name);
   }
   if (growths.empty()) co_return response;
   const std::vector<Result<int>> grown = co_await WhenAll(admin.gateway.runtime, std::move(growths));
-  (void)co_await admin.cache.Rescan(op);
+  (void)co_await admin.cache.Reload(op, std::move(names));
   for (std::size_t i = 0; i < grown.size(); ++i) {
     const bool deleted = grown[i].status().code() == StatusCode::kNotFound;
     (deleted ? AdminResult::UnknownTopic() : AdminResult::OfStore(grown[i].status()))

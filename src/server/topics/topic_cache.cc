@@ -5,6 +5,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <shared_mutex>
 #include <stop_token>
 #include <utility>
@@ -16,12 +17,15 @@
 #include "format/topic_record.h"
 #include "lakestream/catalog.h"
 #include "log/catalog/binding.h"
+#include "log/catalog/catalog_changes.h"
 #include "log/catalog/stream_lister.h"
 #include "meta/metadata_store.h"
 #include "runtime/gate.h"
 #include "runtime/when_all.h"
+#include "server/cluster/membership.h"
 #include "server/core/service.h"
 #include "server/topics/await.h"
+#include "server/topics/broker_configs.h"
 #include "server/topics/topic_configs.h"
 
 namespace lakestream::server {
@@ -29,7 +33,6 @@ namespace {
 
 using kafka::protocol::Uuid;
 
-constexpr std::string_view kTopicNamespace = "default";
 constexpr Duration kRefreshTimeout = std::chrono::seconds(5);
 constexpr Duration kSyncTimeout = std::chrono::seconds(30);
 /// How often the change key is read without a hint.
@@ -37,6 +40,8 @@ constexpr Duration kChangePoll = std::chrono::seconds(5);
 /// Bounds the delay of changes by programs that do not write the change key.
 constexpr Duration kRescanInterval = std::chrono::seconds(60);
 constexpr std::size_t kLoadsAtOnce = 64;
+/// Beyond this many, topics are not scanned one by one.
+constexpr std::size_t kMaxSingleScans = 32;
 
 }  // namespace
 
@@ -59,20 +64,34 @@ Uuid TopicIdOfStream(std::string_view stored_name) {
 class TopicCache::Impl {
  public:
   explicit Impl(GatewayContext& gateway)
-      : configs(gateway.settings),
+      : configs(std::make_shared<TopicConfigs>(gateway.settings)),
         runtime_(gateway.runtime),
         catalog_(gateway.catalog),
         metadata_(gateway.metadata),
-        gate_(gateway.runtime) {}
+        membership_(gateway.membership),
+        gate_(gateway.runtime) {
+    // This gateway's own configs can be applied only once it has its node ID.
+    membership_.OnChange([this] {
+      if (NodeChanged()) gate_.Spawn(SyncInBackground());
+    });
+  }
 
-  struct Index {
-    std::map<std::string, TopicPtr, std::less<>> by_name;
-    std::map<Uuid, TopicPtr> by_id;
-    std::multimap<std::string, std::string, std::less<>> unfinished;  ///< topic name to stored name
-    bool complete = true;
+  /// What clients see under one name.
+  struct Entry {
+    TopicPtr topic;
+    Status failure;  ///< set instead of `topic` if that cannot be read
+    Uuid id;         ///< zero if neither is set
+    std::vector<std::string> unfinished;
+
+    Result<TopicPtr> result() const {
+      if (!failure.ok()) return failure;
+      return topic;
+    }
   };
 
-  Task<Status> Sync(OpContext context, bool rescan);
+  /// Also reloads `names`.
+  Task<Status> Sync(OpContext context, std::vector<std::string> names);
+  Task<Status> Sync(OpContext context) { return Sync(std::move(context), {}); }
   Task<Status> Start(OpContext context);
   Task<void> Stop() {
     stop_.request_stop();
@@ -80,11 +99,15 @@ class TopicCache::Impl {
   }
   MonotonicTime Now() const { return runtime_.Now(); }
 
-  const TopicConfigs configs;
   std::vector<Observer> observers;
-  mutable std::shared_mutex index_mutex;
-  Index index;  ///< written under index_mutex, and only by the running round
   std::atomic<std::uint64_t> generation = 0;
+  std::atomic<std::int64_t> scans = 0;
+  mutable std::shared_mutex index_mutex;
+  // Written under index_mutex, and only by the running round.
+  std::shared_ptr<const TopicConfigs> configs;
+  std::map<std::string, Entry, std::less<>> by_name;
+  std::map<Uuid, const Entry*> by_id;
+  std::map<std::string, Uuid> unreadable;
 
  private:
   /// The config record of a stream that has the name of a topic.
@@ -92,49 +115,66 @@ class TopicCache::Impl {
     std::int64_t version = -1;
     std::int64_t created_ms = 0;
     bool unfinished = false;
-    bool unreadable = false;  ///< its last load failed
-    TopicPtr topic;           ///< null unless it is a usable topic
+    Status failure;  ///< of its last load
+    TopicPtr topic;  ///< null unless it is a usable topic
     MonotonicTime loaded_at;
   };
-  using Streams = std::map<std::string, Stream>;
+  using Incarnations = std::map<std::string, Stream>;   ///< by stored name
+  using Streams = std::map<std::string, Incarnations>;  ///< by topic name
+  using Changed = std::vector<Incarnations::iterator>;
 
+  Task<void> SyncInBackground() { (void)co_await Sync(OpContext().WithCancel(stop_.get_token())); }
   Task<void> RunRounds();
-  Task<Status> RunRound(OpContext context, bool rescan);
-  /// Fills `streams` from the store, and `changed` with those that must be loaded.
-  Task<Status> Scan(OpContext context, Streams* streams, std::vector<Streams::iterator>* changed);
+  Task<Status> RunRound(OpContext context, std::set<std::string> names);
+  /// Adds the streams of one topic, or with an empty name of all, to `found`, and those to be loaded to `changed`.
+  Task<Status> Scan(OpContext context, std::string only, Streams* found, Changed* changed);
+  Task<Status> LoadTopics(OpContext context, const Changed* changed);
   Task<Status> LoadTopic(OpContext context, std::string stored_name, Stream* stream);
-  void Publish();
+  Task<Status> LoadBrokerConfigs(OpContext context);
+  bool NodeChanged() const {
+    const std::int32_t node = membership_.view()->self_id;
+    return node >= 0 && node != configured_node_;
+  }
+  void ApplyBrokerConfigs();
+  static Entry EntryOf(const Incarnations& streams);
+  /// Replaces the streams of the topics in `found`, and then the index.
+  void Publish(Streams found);
   Task<void> Follow();
 
   Runtime& runtime_;
   const StreamCatalog& catalog_;
   MetadataStore& metadata_;
+  Membership& membership_;
   const Partition change_partition_ = Partition::OfKey(kCatalogChangeKey);
   std::stop_source stop_;
+  std::atomic<std::int32_t> configured_node_ = -1;
 
   std::mutex round_mutex_;
   std::optional<Future<Status>> next_round_;  ///< guarded by round_mutex_, like the next two
-  bool rescan_wanted_ = false;
+  std::set<std::string> wanted_;
   bool running_ = false;
 
   // Used only by the running round.
   Streams streams_;
-  std::optional<std::int64_t> synced_version_;  ///< of the change key before the last complete scan
-  MonotonicTime scanned_at_;
+  std::optional<std::int64_t> synced_version_;  ///< of the change key before the last complete round
+  CatalogChanges synced_changes_;               ///< its value
+  MonotonicTime scanned_at_;                    ///< all topics
+  BrokerConfigs broker_configs_;
+  std::int64_t broker_configs_version_ = -1;
   bool loaded_ = false;
 
   Gate gate_;
 };
 
 // A round that is already running may have missed the caller's change, so the caller waits for the next one.
-Task<Status> TopicCache::Impl::Sync(OpContext context, bool rescan) {
+Task<Status> TopicCache::Impl::Sync(OpContext context, std::vector<std::string> names) {
   std::optional<Future<Status>> round;
   bool start = false;
   {
     const std::lock_guard lock(round_mutex_);
     if (!next_round_) next_round_.emplace(runtime_.executor);
     round = next_round_;
-    rescan_wanted_ |= rescan;
+    wanted_.insert(names.begin(), names.end());
     start = !std::exchange(running_, true);
   }
   if ((start && !gate_.Spawn(RunRounds())) || gate_.closing()) co_return Unavailable("the gateway is stopping");
@@ -145,68 +185,87 @@ Task<Status> TopicCache::Impl::Sync(OpContext context, bool rescan) {
 Task<void> TopicCache::Impl::RunRounds() {
   while (true) {
     std::optional<Future<Status>> round;
-    bool rescan = false;
+    std::set<std::string> names;
     {
       const std::lock_guard lock(round_mutex_);
       round.swap(next_round_);
-      rescan = std::exchange(rescan_wanted_, false);
+      names.swap(wanted_);
       running_ = round.has_value();
     }
     if (!round) co_return;
+    if (NodeChanged()) ApplyBrokerConfigs();
     const OpContext context = OpContext().WithCancel(stop_.get_token()).WithDeadline(Now() + kSyncTimeout);
-    const Status status = co_await RunRound(context, rescan);
+    const Status status = co_await RunRound(context, std::move(names));
     round->Set(status);
   }
 }
 
-Task<Status> TopicCache::Impl::RunRound(OpContext context, bool rescan) {
-  if (rescan) synced_version_.reset();
+Task<Status> TopicCache::Impl::RunRound(OpContext context, std::set<std::string> names) {
   const std::string key(kCatalogChangeKey);
   LS_CO_ASSIGN(const ReadAnswer change, co_await metadata_.Get(context, change_partition_, key));
   const std::int64_t version = change ? change->version : -1;
-  if (synced_version_ == version && Now() < scanned_at_ + kRescanInterval) co_return OkStatus();
+  bool all = !synced_version_ || Now() >= scanned_at_ + kRescanInterval;
+  if (!all && synced_version_ == version && names.empty()) co_return OkStatus();
+  CatalogChanges changes = CatalogChanges::Decode(change ? change->value.text() : std::string_view());
+  if (synced_version_ != version) {
+    const std::optional<std::vector<std::string>> announced = changes.Since(synced_changes_);
+    if (announced) names.insert(announced->begin(), announced->end());
+    all = all || !announced;
+  }
+  synced_version_.reset();  // after a failure, the next round scans all topics
 
-  Streams streams;
-  std::vector<Streams::iterator> changed;
-  LS_CO_TRY(co_await Scan(context, &streams, &changed));
-  Status first_error;
-  for (std::size_t from = 0; from < changed.size(); from += kLoadsAtOnce) {
-    std::vector<Task<Status>> loads;
-    for (std::size_t i = from; i < std::min(changed.size(), from + kLoadsAtOnce); ++i) {
-      loads.push_back(LoadTopic(context, changed[i]->first, &changed[i]->second));
-    }
-    const std::vector<Status> statuses = co_await WhenAll(runtime_, std::move(loads));
-    for (const Status& status : statuses) {
-      if (first_error.ok()) first_error = status;
+  Streams found;
+  Changed changed;
+  if (all || names.size() > kMaxSingleScans) {
+    LS_CO_TRY(co_await LoadBrokerConfigs(context));
+    for (const auto& [name, streams] : streams_) found.try_emplace(found.end(), name);
+    LS_CO_TRY(co_await Scan(context, std::string(), &found, &changed));
+    scanned_at_ = Now();
+    ++scans;
+  } else {
+    for (const std::string& name : names) {
+      found.try_emplace(name);
+      LS_CO_TRY(co_await Scan(context, name, &found, &changed));
     }
   }
-  streams_ = std::move(streams);
-  Publish();
-  synced_version_ = first_error.ok() ? std::optional(version) : std::nullopt;
-  scanned_at_ = Now();
-  co_return first_error;
+  const Status loaded = co_await LoadTopics(context, &changed);
+  Publish(std::move(found));
+  LS_CO_TRY(loaded);
+  synced_version_ = version;
+  synced_changes_ = std::move(changes);
+  co_return OkStatus();
 }
 
-Task<Status> TopicCache::Impl::Scan(OpContext context, Streams* streams, std::vector<Streams::iterator>* changed) {
+Task<Status> TopicCache::Impl::Scan(OpContext context, std::string only, Streams* found, Changed* changed) {
   const std::size_t prefix = StreamConfigKey(kTopicNamespace, "").size();
-  RecordPages pages(metadata_, StreamConfigKeys(kTopicNamespace));
+  KeyBounds bounds = StreamConfigKeys(kTopicNamespace);
+  if (!only.empty()) {
+    bounds.first = StreamConfigKey(kTopicNamespace, TopicStreamName(only, ""));
+    bounds.end = bounds.first + "\x7f";
+  }
+  RecordPages pages(metadata_, std::move(bounds));
   while (true) {
     LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> page, co_await pages.Next(context));
     if (!page) co_return OkStatus();
     for (const MetadataRecord& record : *page) {
-      std::string name = record.key.substr(prefix);
-      if (!IsTopicStreamName(name)) continue;
-      const auto known = streams_.find(name);
-      const auto [at, added] = streams->emplace(std::move(name), known != streams_.end() ? known->second : Stream());
+      const std::string stored_name = record.key.substr(prefix);
+      if (!IsTopicStreamName(stored_name)) continue;
+      const std::string name = TopicOfStreamName(stored_name);
+      if (only.empty() ? !CheckTopicName(name).ok() : name != only) continue;
+      const auto [at, added] = (*found)[name].try_emplace(stored_name);
+      if (!added) continue;
       Stream& stream = at->second;
+      if (const auto known = streams_.find(name); known != streams_.end() && known->second.contains(stored_name)) {
+        stream = known->second.at(stored_name);
+      }
       // Repairing a partition's records does not change the config record.
-      const bool retry = stream.unreadable && Now() >= stream.loaded_at + kRescanInterval;
-      if (!added || (stream.version == record.version && !retry)) continue;
+      const bool retry = !stream.failure.ok() && (!only.empty() || Now() >= stream.loaded_at + kRescanInterval);
+      if (stream.version == record.version && !retry) continue;
       stream.loaded_at = Now();
       stream.version = record.version;
       stream.created_ms = record.created_ms;
       const Result<StreamConfigRecord> config = DecodeStreamConfig(record.value.text(), record.key);
-      stream.unreadable = !config.ok();
+      stream.failure = config.status();
       if (!config.ok()) {
         LogMessage(LogLevel::kWarning, "cannot read the definition of a topic", config.status());
         continue;
@@ -221,68 +280,133 @@ Task<Status> TopicCache::Impl::Scan(OpContext context, Streams* streams, std::ve
   }
 }
 
+Task<Status> TopicCache::Impl::LoadTopics(OpContext context, const Changed* changed) {
+  Status first_error;
+  for (std::size_t from = 0; from < changed->size(); from += kLoadsAtOnce) {
+    std::vector<Task<Status>> loads;
+    for (std::size_t i = from; i < std::min(changed->size(), from + kLoadsAtOnce); ++i) {
+      loads.push_back(LoadTopic(context, (*changed)[i]->first, &(*changed)[i]->second));
+    }
+    const std::vector<Status> statuses = co_await WhenAll(runtime_, std::move(loads));
+    for (const Status& status : statuses) {
+      if (first_error.ok()) first_error = status;
+    }
+  }
+  co_return first_error;
+}
+
 Task<Status> TopicCache::Impl::LoadTopic(OpContext context, std::string stored_name, Stream* stream) {
   Result<StreamMetadata> loaded = co_await AwaitOrCancel(runtime_, context, catalog_.LoadStream(stored_name));
-  const StatusCode code = loaded.status().code();
-  stream->unreadable = !loaded.ok() && code != StatusCode::kNotFound;
+  const Result<Binding> binding = loaded.ok() ? loaded->binding() : Result<Binding>(loaded.status());
+  const StatusCode code = binding.status().code();
   if (code == StatusCode::kNotFound) {
     stream->topic = nullptr;
     co_return OkStatus();
   }
-  if (code == StatusCode::kCorrupt || code == StatusCode::kInvalidArgument) {
+  stream->failure = binding.status();
+  if (code == StatusCode::kCorrupt || code == StatusCode::kInvalidArgument || code == StatusCode::kUnimplemented) {
     // One damaged topic must not hide the others.
-    LogMessage(LogLevel::kWarning, "cannot load a topic", loaded.status());
+    LogMessage(LogLevel::kWarning, "cannot load a topic", binding.status());
     co_return OkStatus();
   }
-  if (!loaded.ok()) {
+  if (!binding.ok()) {
     stream->version = -1;  // makes the next round load it
-    co_return loaded.status();
+    co_return binding.status();
   }
-  const Result<Binding> binding = loaded->binding();
-  stream->unreadable = !binding.ok();
+  if (*binding != Binding::kKafka) co_return OkStatus();
   auto topic = std::make_shared<Topic>();
   topic->name = TopicOfStreamName(stored_name);
-  if (!binding.ok() || *binding != Binding::kKafka || !CheckTopicName(topic->name).ok()) co_return OkStatus();
   topic->id_text = stored_name.substr(stored_name.size() - kTopicIdLength);
   topic->id = TopicIdOfStream(stored_name);
-  topic->config = configs.Parse(loaded->properties);
+  topic->config = configs->Parse(loaded->properties);
   topic->stream = *std::move(loaded);
   stream->topic = std::move(topic);
   co_return OkStatus();
 }
 
-void TopicCache::Impl::Publish() {
-  // A scan is not a snapshot, so it can see two incarnations of a topic.
-  std::map<std::string_view, const Stream*> newest;
-  Index next;
-  for (const auto& [stored_name, stream] : streams_) {
-    if (stream.unfinished) next.unfinished.emplace(TopicOfStreamName(stored_name), stored_name);
-    if (stream.topic == nullptr && stream.unreadable) next.complete = false;
-    if (stream.topic == nullptr) continue;
-    const Stream*& best = newest[stream.topic->name];
-    if (best == nullptr || best->created_ms < stream.created_ms) best = &stream;
+Task<Status> TopicCache::Impl::LoadBrokerConfigs(OpContext context) {
+  const std::string key(kBrokerConfigsKey);
+  LS_CO_ASSIGN(const ReadAnswer stored, co_await metadata_.Get(context, Partition::OfKey(key), key));
+  const std::int64_t version = stored ? stored->version : -1;
+  if (std::exchange(broker_configs_version_, version) == version) co_return OkStatus();
+  Result<BrokerConfigs> decoded = BrokerConfigs::Decode(stored ? stored->value.text() : std::string_view());
+  if (decoded.ok()) {
+    broker_configs_ = *std::move(decoded);
+    ApplyBrokerConfigs();
+  } else {
+    LogMessage(LogLevel::kError, "ignoring the stored broker configs", decoded.status());
   }
-  for (const auto& [name, stream] : newest) {
-    next.by_name.emplace_hint(next.by_name.end(), name, stream->topic);
-    next.by_id.emplace(stream->topic->id, stream->topic);
-  }
-  std::vector<std::pair<TopicPtr, TopicPtr>> changes;
-  for (const auto& [id, topic] : index.by_id) {
-    if (!next.by_id.contains(id)) changes.emplace_back(topic, nullptr);
-  }
-  for (const auto& [id, topic] : next.by_id) {
-    const auto before = index.by_id.find(id);
-    if (before == index.by_id.end()) {
-      changes.emplace_back(nullptr, topic);
-    } else if (before->second != topic) {
-      changes.emplace_back(before->second, topic);
-    }
-  }
+  co_return OkStatus();
+}
+
+void TopicCache::Impl::ApplyBrokerConfigs() {
+  if (const std::int32_t self = membership_.view()->self_id; self >= 0) configured_node_ = self;
+  const std::int32_t node = configured_node_;
+  auto next = std::make_shared<const TopicConfigs>(
+      configs->WithDynamic(broker_configs_.resources[std::to_string(node)], broker_configs_.resources[""]));
+  const bool same_defaults = next->Parse(Properties()) == configs->Parse(Properties());
   {
     const std::lock_guard lock(index_mutex);
-    std::swap(index, next);
+    configs = std::move(next);
   }
-  if (!changes.empty()) ++generation;
+  if (same_defaults) return;
+  Streams streams = streams_;
+  for (auto& [name, incarnations] : streams) {
+    for (auto& [stored_name, stream] : incarnations) {
+      if (stream.topic == nullptr) continue;
+      auto topic = std::make_shared<Topic>(*stream.topic);
+      topic->config = configs->Parse(topic->stream.properties);
+      stream.topic = std::move(topic);
+    }
+  }
+  Publish(std::move(streams));
+}
+
+TopicCache::Impl::Entry TopicCache::Impl::EntryOf(const Incarnations& streams) {
+  Entry entry;
+  const Stream* newest = nullptr;
+  for (const auto& [stored_name, stream] : streams) {
+    if (stream.unfinished) entry.unfinished.push_back(stored_name);
+    if (stream.unfinished || (stream.topic == nullptr && stream.failure.ok())) continue;
+    // A scan is not a snapshot, so it can see two incarnations of a topic.
+    if (newest != nullptr && newest->created_ms >= stream.created_ms) continue;
+    newest = &stream;
+    entry.topic = stream.topic;
+    entry.id = TopicIdOfStream(stored_name);
+    entry.failure = stream.topic != nullptr ? OkStatus() : stream.failure.As(StatusCode::kUnavailable);
+  }
+  return entry;
+}
+
+void TopicCache::Impl::Publish(Streams found) {
+  std::vector<std::pair<TopicPtr, TopicPtr>> changes;
+  for (auto& [name, streams] : found) {
+    Entry next = EntryOf(streams);
+    const auto known = by_name.find(name);
+    const Entry before = known != by_name.end() ? known->second : Entry();
+    if (streams.empty()) {
+      streams_.erase(name);
+    } else {
+      streams_[name] = std::move(streams);
+    }
+    if (next.topic == before.topic && next.id == before.id && next.unfinished == before.unfinished) continue;
+    const bool replaced = before.topic != nullptr && next.id != before.id;
+    if (replaced) changes.emplace_back(before.topic, nullptr);
+    if (next.topic != nullptr && next.topic != before.topic) {
+      changes.emplace_back(replaced ? nullptr : before.topic, next.topic);
+    }
+
+    const std::lock_guard lock(index_mutex);
+    by_id.erase(before.id);
+    unreadable.erase(name);
+    if (!next.failure.ok()) unreadable[name] = next.id;
+    if (next.id.IsZero() && next.topic == nullptr && next.unfinished.empty()) {
+      by_name.erase(name);
+    } else if (const Entry& entry = by_name[name] = std::move(next); !entry.id.IsZero()) {
+      by_id[entry.id] = &entry;
+    }
+    ++generation;
+  }
   if (!std::exchange(loaded_, true)) return;
   for (const auto& [before, after] : changes) {
     for (const Observer& observer : observers) observer(before, after);
@@ -296,7 +420,7 @@ Task<void> TopicCache::Impl::Follow() {
   while (!stop_.stop_requested()) {
     const std::uint64_t hint = metadata_.ChangeHint(change_partition_);
     const MonotonicTime started = Now();
-    const Status synced = co_await Sync(context, false);
+    const Status synced = co_await Sync(context);
     // The gap keeps a burst of changes from spending all the time on scans.
     const Duration gap = synced.ok() ? std::clamp(4 * (Now() - started), kMinGap, kRetryDelay) : kRetryDelay;
     (void)co_await SleepFor(runtime_, context, gap);
@@ -306,7 +430,7 @@ Task<void> TopicCache::Impl::Follow() {
 }
 
 Task<Status> TopicCache::Impl::Start(OpContext context) {
-  LS_CO_TRY(co_await Sync(std::move(context), true));
+  LS_CO_TRY(co_await Sync(std::move(context)));
   gate_.Spawn(Follow());
   co_return OkStatus();
 }
@@ -315,62 +439,68 @@ TopicCache::TopicCache(GatewayContext& gateway) : impl_(std::make_unique<Impl>(g
 TopicCache::~TopicCache() = default;
 
 TopicPtr TopicCache::Find(std::string_view name) const {
-  const std::shared_lock lock(impl_->index_mutex);
-  const auto found = impl_->index.by_name.find(name);
-  return found == impl_->index.by_name.end() ? nullptr : found->second;
+  Result<TopicPtr> topic = Lookup(name);
+  return topic.ok() ? *std::move(topic) : nullptr;
 }
 
 TopicPtr TopicCache::Find(const Uuid& id) const {
+  Result<TopicPtr> topic = Lookup(id);
+  return topic.ok() ? *std::move(topic) : nullptr;
+}
+
+Result<TopicPtr> TopicCache::Lookup(std::string_view name) const {
   const std::shared_lock lock(impl_->index_mutex);
-  const auto found = impl_->index.by_id.find(id);
-  return found == impl_->index.by_id.end() ? nullptr : found->second;
+  const auto found = impl_->by_name.find(name);
+  return found == impl_->by_name.end() ? TopicPtr() : found->second.result();
+}
+
+Result<TopicPtr> TopicCache::Lookup(const Uuid& id) const {
+  const std::shared_lock lock(impl_->index_mutex);
+  const auto found = impl_->by_id.find(id);
+  return found == impl_->by_id.end() ? TopicPtr() : found->second->result();
 }
 
 std::vector<TopicPtr> TopicCache::List() const {
   std::vector<TopicPtr> topics;
   const std::shared_lock lock(impl_->index_mutex);
-  topics.reserve(impl_->index.by_name.size());
-  for (const auto& [name, topic] : impl_->index.by_name) topics.push_back(topic);
+  topics.reserve(impl_->by_name.size());
+  for (const auto& [name, entry] : impl_->by_name) {
+    if (entry.topic != nullptr) topics.push_back(entry.topic);
+  }
+  return topics;
+}
+
+std::vector<UnreadableTopic> TopicCache::ListUnreadable() const {
+  std::vector<UnreadableTopic> topics;
+  const std::shared_lock lock(impl_->index_mutex);
+  topics.reserve(impl_->unreadable.size());
+  for (const auto& [name, id] : impl_->unreadable) topics.push_back({name, id});
   return topics;
 }
 
 std::vector<std::string> TopicCache::UnfinishedStreams(std::string_view name) const {
-  std::vector<std::string> streams;
   const std::shared_lock lock(impl_->index_mutex);
-  for (auto [at, end] = impl_->index.unfinished.equal_range(name); at != end; ++at) streams.push_back(at->second);
-  return streams;
-}
-
-std::size_t TopicCache::size() const {
-  const std::shared_lock lock(impl_->index_mutex);
-  return impl_->index.by_name.size();
-}
-
-bool TopicCache::complete() const {
-  const std::shared_lock lock(impl_->index_mutex);
-  return impl_->index.complete;
+  const auto found = impl_->by_name.find(name);
+  return found == impl_->by_name.end() ? std::vector<std::string>() : found->second.unfinished;
 }
 
 std::uint64_t TopicCache::generation() const { return impl_->generation; }
+std::int64_t TopicCache::scans() const { return impl_->scans; }
 
 Task<Status> TopicCache::Refresh(OpContext context) {
-  return impl_->Sync(context.WithDeadline(impl_->Now() + kRefreshTimeout), false);
+  return impl_->Sync(context.WithDeadline(impl_->Now() + kRefreshTimeout));
 }
 
-Task<Status> TopicCache::Rescan(OpContext context) { return impl_->Sync(std::move(context), true); }
-
-Task<Result<TopicPtr>> TopicCache::Load(OpContext context, std::string name) {
-  LS_CO_TRY(co_await Refresh(std::move(context)));
-  co_return Find(name);
+Task<Status> TopicCache::Reload(OpContext context, std::vector<std::string> names) {
+  return impl_->Sync(std::move(context), std::move(names));
 }
 
-Task<Result<TopicPtr>> TopicCache::Load(OpContext context, Uuid id) {
-  LS_CO_TRY(co_await Refresh(std::move(context)));
-  co_return Find(id);
+std::shared_ptr<const TopicConfigs> TopicCache::configs() const {
+  const std::shared_lock lock(impl_->index_mutex);
+  return impl_->configs;
 }
 
 void TopicCache::OnChange(Observer observer) { impl_->observers.push_back(std::move(observer)); }
-const TopicConfigs& TopicCache::configs() const { return impl_->configs; }
 Task<Status> TopicCache::Start(OpContext context) { return impl_->Start(std::move(context)); }
 Task<void> TopicCache::Stop() { return impl_->Stop(); }
 

@@ -64,6 +64,16 @@ constexpr auto kDefinitions = std::to_array<ConfigDefinition>({
 });
 static_assert(std::ranges::is_sorted(kDefinitions, {}, &ConfigDefinition::name));
 
+/// The settings of Kafka's log cleaner that are not the default of a topic config. There is no compaction by key.
+constexpr auto kCleanerDefinitions = std::to_array<ConfigDefinition>({
+    {"", "log.cleaner.backoff.ms", kLong, "15000"},
+    {"", "log.cleaner.dedupe.buffer.size", kLong, "134217728"},
+    {"", "log.cleaner.io.buffer.load.factor", kDouble, "0.9"},
+    {"", "log.cleaner.io.buffer.size", kInt, "524288"},
+    {"", "log.cleaner.threads", kInt, "1"},
+});
+constexpr std::array<std::span<const ConfigDefinition>, 2> kAllDefinitions = {kDefinitions, kCleanerDefinitions};
+
 constexpr std::size_t kMaxConfigValueBytes = 32'767;
 
 std::string_view Trimmed(std::string_view text) {
@@ -134,18 +144,27 @@ std::string JoinList(const std::vector<std::string>& items) {
 TopicConfigs::TopicConfigs(Settings& settings) {
   constexpr std::int64_t kHourMs = 3'600'000;
   const std::int64_t hours = settings.Int("log.retention.hours", -1, -1, INT32_MAX);
-  if (hours >= 0) broker_values_["retention.ms"] = std::to_string(hours * kHourMs);
-  for (const ConfigDefinition& definition : kDefinitions) {
-    if (definition.broker_name.empty()) continue;
-    const std::string name(definition.broker_name);
-    const Result<std::string> value =
-        NormalizeValue(definition, settings.Text(name, std::string(definition.default_value)));
-    if (!value.ok()) {
-      settings.Reject(name, std::string(value.status().message()));
-    } else if (settings.entries().at(name).given) {
-      broker_values_[definition.name] = *value;
+  if (hours >= 0) broker_values_["log.retention.ms"] = std::to_string(hours * kHourMs);
+  for (const std::span<const ConfigDefinition> definitions : kAllDefinitions) {
+    for (const ConfigDefinition& definition : definitions) {
+      if (definition.broker_name.empty()) continue;
+      const std::string name(definition.broker_name);
+      const Result<std::string> value =
+          NormalizeValue(definition, settings.Text(name, std::string(definition.default_value)));
+      if (!value.ok()) {
+        settings.Reject(name, std::string(value.status().message()));
+      } else if (settings.entries().at(name).given) {
+        broker_values_[name] = *value;
+      }
     }
   }
+}
+
+TopicConfigs TopicConfigs::WithDynamic(Properties own, Properties cluster) const {
+  TopicConfigs configs = *this;
+  configs.dynamic_own_ = std::move(own);
+  configs.dynamic_cluster_ = std::move(cluster);
+  return configs;
 }
 
 std::span<const ConfigDefinition> TopicConfigs::All() { return kDefinitions; }
@@ -155,10 +174,23 @@ const ConfigDefinition* TopicConfigs::Find(std::string_view name) {
   return found != kDefinitions.end() && found->name == name ? found : nullptr;
 }
 
+const ConfigDefinition* TopicConfigs::FindDynamic(std::string_view broker_name) {
+  for (const std::span<const ConfigDefinition> definitions : kAllDefinitions) {
+    const auto found = std::ranges::find(definitions, broker_name, &ConfigDefinition::broker_name);
+    if (found != definitions.end() && !broker_name.empty()) return &*found;
+  }
+  return nullptr;
+}
+
 Result<std::string> TopicConfigs::Normalize(std::string_view name, std::string_view value) {
   const ConfigDefinition* const definition = Find(name);
   if (definition == nullptr) return InvalidArgument("Unknown topic config name: " + std::string(name));
-  Result<std::string> normal = NormalizeValue(*definition, value);
+  return Normalize(*definition, name, value);
+}
+
+Result<std::string> TopicConfigs::Normalize(const ConfigDefinition& definition, std::string_view name,
+                                            std::string_view value) {
+  Result<std::string> normal = NormalizeValue(definition, value);
   if (normal.ok()) return normal;
   return InvalidArgument("Invalid value " + std::string(value) + " for configuration " + std::string(name) + ": it " +
                          std::string(normal.status().message()));
@@ -170,10 +202,23 @@ std::vector<ConfigValue> TopicConfigs::Resolve(const ConfigDefinition& definitio
     Result<std::string> value = NormalizeValue(definition, own->second);
     if (value.ok()) values.push_back({definition.name, *std::move(value), ConfigSource::kTopic});
   }
-  const auto broker = broker_values_.find(definition.name);
-  if (broker != broker_values_.end() && definition.use != Use::kRetention) {
-    values.push_back({definition.broker_name, broker->second, ConfigSource::kStaticBroker});
-  }
+  const std::vector<ConfigValue> broker = ResolveBroker(definition);
+  // The broker's retention is copied into new topics, not inherited.
+  values.insert(values.end(), definition.use == Use::kRetention ? broker.end() - 1 : broker.begin(), broker.end());
+  return values;
+}
+
+std::vector<ConfigValue> TopicConfigs::ResolveBroker(const ConfigDefinition& definition) const {
+  std::vector<ConfigValue> values;
+  const auto add = [&](const Properties& configs, ConfigSource source) {
+    const auto found = configs.find(std::string(definition.broker_name));
+    if (found == configs.end()) return;
+    Result<std::string> value = NormalizeValue(definition, found->second);
+    if (value.ok()) values.push_back({definition.broker_name, *std::move(value), source});
+  };
+  add(dynamic_own_, ConfigSource::kDynamicBroker);
+  add(dynamic_cluster_, ConfigSource::kDynamicDefault);
+  add(broker_values_, ConfigSource::kStaticBroker);
   values.push_back({definition.broker_name, std::string(definition.default_value), ConfigSource::kDefault});
   return values;
 }
@@ -193,9 +238,10 @@ TopicConfig TopicConfigs::Parse(const Properties& properties) const {
 }
 
 void TopicConfigs::AddRetentionDefaults(Properties& properties) const {
-  for (const auto& [name, value] : broker_values_) {
-    const ConfigDefinition& definition = *Find(name);
-    if (definition.use == Use::kRetention && value != definition.default_value) properties.emplace(name, value);
+  for (const ConfigDefinition& definition : kDefinitions) {
+    if (definition.use != Use::kRetention) continue;
+    const std::string value = ResolveBroker(definition).front().value;
+    if (value != definition.default_value) properties.emplace(definition.name, value);
   }
 }
 

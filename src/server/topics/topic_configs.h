@@ -19,7 +19,13 @@ using Properties = std::map<std::string, std::string>;
 /// Kafka's config types, with their wire values.
 enum class ConfigType : std::int8_t { kBool = 1, kString = 2, kInt = 3, kLong = 5, kDouble = 6, kList = 7 };
 /// Kafka's config sources, with their wire values.
-enum class ConfigSource : std::int8_t { kTopic = 1, kStaticBroker = 4, kDefault = 5 };
+enum class ConfigSource : std::int8_t {
+  kTopic = 1,
+  kDynamicBroker = 2,
+  kDynamicDefault = 3,
+  kStaticBroker = 4,
+  kDefault = 5,
+};
 
 struct ConfigDefinition {
   enum class Use : std::uint8_t {
@@ -44,27 +50,39 @@ struct ConfigValue {
   ConfigSource source;
 };
 
-/// Kafka's topic configs. A topic's overrides are the properties of its stream. Immutable after construction.
+/// Kafka's topic configs, and the broker configs that hold their defaults. A topic's overrides are the properties of
+/// its stream. Immutable after construction.
 class TopicConfigs {
  public:
   explicit TopicConfigs(Settings& settings);
+  /// A copy with the broker configs that were set at run time, for this gateway and for all. Invalid ones are ignored.
+  TopicConfigs WithDynamic(Properties own, Properties cluster) const;
 
   /// Ordered by name.
   static std::span<const ConfigDefinition> All();
   /// Null for an unknown name.
   static const ConfigDefinition* Find(std::string_view name);
+  /// Finds a broker config that can be changed at run time. Null for any other name.
+  static const ConfigDefinition* FindDynamic(std::string_view broker_name);
   /// Validates a value and returns it in the form that is stored. Errors: invalid_argument, worded for clients.
   static Result<std::string> Normalize(std::string_view name, std::string_view value);
+  static Result<std::string> Normalize(const ConfigDefinition& definition, std::string_view name,
+                                       std::string_view value);
 
   /// The value in effect, followed by those that it overrides. An invalid property is ignored.
   std::vector<ConfigValue> Resolve(const ConfigDefinition& definition, const Properties& properties) const;
+  /// The same for the broker config.
+  std::vector<ConfigValue> ResolveBroker(const ConfigDefinition& definition) const;
   TopicConfig Parse(const Properties& properties) const;
   /// Adds the broker's retention settings where `properties` has no override, because maintenance may run in a process
   /// that does not know them.
   void AddRetentionDefaults(Properties& properties) const;
 
  private:
-  std::map<std::string_view, std::string> broker_values_;  ///< by topic config name; only those that were set
+  // By broker config name; only those that were set.
+  Properties broker_values_;
+  Properties dynamic_own_;
+  Properties dynamic_cluster_;
 };
 
 /// Splits at commas and trims each item.

@@ -31,6 +31,7 @@ void TopicsService::Register(Router& router) {
   AddMetadataApis(router, impl_->admin);
   AddTopicApis(router, impl_->admin);
   AddConfigApis(router, impl_->admin);
+  AddAlterConfigApis(router, impl_->admin);
   AddReplicaApis(router, impl_->admin);
 }
 
@@ -40,15 +41,21 @@ Task<Status> TopicsService::Start(OpContext context) {
 }
 
 Task<void> TopicsService::Stop(OpContext context) {
+  impl_->admin.CancelDrops();
   co_await impl_->cache.Stop();
   co_await impl_->time_index.Stop(std::move(context));
 }
 
 void TopicsService::Collect(MetricSink& sink) const {
   double partitions = 0;
-  for (const TopicPtr& topic : impl_->cache.List()) partitions += topic->partitions();
-  sink.Gauge("lakestream_gateway_topics", "Topics of the deployment.", static_cast<double>(impl_->cache.size()));
+  const std::vector<TopicPtr> topics = impl_->cache.List();
+  for (const TopicPtr& topic : topics) partitions += topic->partitions();
+  sink.Gauge("lakestream_gateway_topics", "Topics of the deployment.", static_cast<double>(topics.size()));
+  sink.Gauge("lakestream_gateway_unreadable_topics", "Topics whose definition cannot be read.",
+             static_cast<double>(impl_->cache.ListUnreadable().size()));
   sink.Gauge("lakestream_gateway_partitions", "Partitions of all topics.", partitions);
+  sink.Counter("lakestream_gateway_catalog_scans_total", "Scans of the definitions of all topics.",
+               static_cast<double>(impl_->cache.scans()));
 }
 
 }  // namespace lakestream::server

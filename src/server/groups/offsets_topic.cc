@@ -1,0 +1,133 @@
+#include "server/groups/offsets_topic.h"
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "kafka/protocol/codec.h"
+#include "kafka/records/batch_builder.h"
+#include "lakestream/catalog.h"
+#include "server/topics/await.h"
+
+namespace lakestream::server::groups {
+namespace {
+
+// Bounds the appends, and with them the PUT requests, that commits cause.
+constexpr Duration kCopyInterval = std::chrono::seconds(1);
+constexpr std::size_t kMaxPendingCopyBytes = std::size_t{16} << 20U;
+constexpr std::size_t kCopyOverheadBytes = 128;
+constexpr std::size_t kCopyBatchBytes = std::size_t{512} << 10U;
+
+void PutCopyString(wire::Encoder& out, const std::string& text) {
+  out.Int16(static_cast<std::int16_t>(text.size()));
+  out.Raw(AsBytes(text));
+}
+
+std::string OffsetCommitKey(const std::string& group_id, const std::string& topic, std::int32_t partition) {
+  wire::Encoder out;
+  out.Int16(1);  // the record type
+  PutCopyString(out, group_id);
+  PutCopyString(out, topic);
+  out.Int32(partition);
+  return std::string(out.Finish().front().text());
+}
+
+// Version 3 is the last without tagged fields, which older tools cannot parse.
+std::string OffsetCommitValue(const CommittedOffset& committed) {
+  wire::Encoder out;
+  out.Int16(3);
+  out.Int64(committed.offset);
+  out.Int32(committed.leader_epoch);
+  PutCopyString(out, committed.metadata);
+  out.Int64(committed.commit_ms);
+  return std::string(out.Finish().front().text());
+}
+
+std::size_t CopyValueBytes(const std::optional<std::string>& value) { return value ? value->size() : 0; }
+
+}  // namespace
+
+void OffsetsTopic::Add(int slot, const std::string& group_id, const Changes& changes) {
+  if (changes.empty()) return;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [partition, committed] : changes) {
+    const TopicPtr topic = topics_.Find(partition.topic);
+    if (topic == nullptr) continue;
+    std::optional<std::string> value;
+    if (committed) value = OffsetCommitValue(*committed);
+    if (!Enqueue({slot, OffsetCommitKey(group_id, topic->name, partition.partition)}, std::move(value))) break;
+  }
+  if (!running_) running_ = gate_.Spawn(Run());
+}
+
+bool OffsetsTopic::Enqueue(Records::key_type key, Records::mapped_type value) {
+  if (pending_bytes_ >= kMaxPendingCopyBytes) {
+    overflowed_ = true;
+    return false;
+  }
+  const auto [at, added] = pending_.try_emplace(std::move(key));
+  if (added) pending_bytes_ += at->first.second.size() + kCopyOverheadBytes;
+  pending_bytes_ = pending_bytes_ + CopyValueBytes(value) - CopyValueBytes(at->second);
+  at->second = std::move(value);
+  return true;
+}
+
+Task<void> OffsetsTopic::Run() {
+  while (true) {
+    (void)co_await SleepFor(gateway_.runtime, OpContext().WithCancel(closing_.get_token()), kCopyInterval);
+    Records records;
+    {
+      const std::lock_guard lock(mutex_);
+      records.swap(pending_);
+      pending_bytes_ = 0;
+      if (std::exchange(overflowed_, false)) {
+        LogMessage(LogLevel::kWarning, "too many commits; some were not copied to __consumer_offsets");
+      }
+      running_ = !records.empty();
+      if (!running_) co_return;
+    }
+    const Status appended = co_await Append(records);
+    if (appended.ok() || appended.code() == StatusCode::kFenced) continue;
+    LogMessage(LogLevel::kWarning, "cannot copy commits to __consumer_offsets", appended);
+    if (closing_.stop_requested()) co_return;
+    const std::lock_guard lock(mutex_);
+    for (auto& [key, value] : records) {
+      if (!pending_.contains(key)) Enqueue(key, std::move(value));
+    }
+  }
+}
+
+Task<Status> OffsetsTopic::Append(const Records& records) {
+  const TopicPtr topic = topics_.Find(kOffsetsTopic);
+  if (topic == nullptr) co_return OkStatus();
+  const auto log_of = [&topic](Records::const_iterator record) {
+    return topic->stream.logs[static_cast<std::size_t>(record->first.first % topic->partitions())];
+  };
+  const LogStorage storage = gateway_.catalog.log_storage();
+  const std::int64_t now_ms = ToMillis(gateway_.runtime.clock.Wall());
+  kafka::BatchBuilder builder(Compression::kNone);
+  std::vector<AsyncResult<LogEntryHeader>> appends;
+  for (auto next = records.begin(); next != records.end();) {
+    const LogId log = log_of(next);
+    for (; next != records.end() && log_of(next) == log && builder.size_bytes() < kCopyBatchBytes; ++next) {
+      LS_CO_TRY(builder.Append(now_ms, next->first.second, next->second));
+    }
+    const std::int32_t count = builder.record_count();
+    LS_CO_ASSIGN(Buffer batch, builder.Finish());
+    appends.push_back(storage.Append(log, count, std::move(batch)));
+  }
+  // An append that is still in flight must not be repeated: it could land after a later value.
+  Status outcome;
+  for (AsyncResult<LogEntryHeader>& append : appends) {
+    const Result<LogEntryHeader> header =
+        co_await AwaitOrDetach(gateway_.runtime, OpContext().WithCancel(closing_.get_token()), std::move(append));
+    if (header.status().code() == StatusCode::kCancelled && closing_.stop_requested()) break;
+    if (outcome.ok()) outcome = header.status();
+  }
+  co_return outcome;
+}
+
+Task<void> OffsetsTopic::Close() {
+  closing_.request_stop();
+  return gate_.Close();
+}
+
+}  // namespace lakestream::server::groups

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/gate.h"
+#include "server/core/service.h"
+#include "server/groups/offset_table.h"
+#include "server/topics/topic_cache.h"
+
+namespace lakestream::server::groups {
+
+/// Copies changes of committed offsets to the topic __consumer_offsets, in Kafka's format, while that topic exists. The
+/// copy is for monitoring tools: no gateway reads it, and no commit waits for it (docs/adr/0025-offsets-topic.md).
+/// Thread safety: any thread.
+class OffsetsTopic {
+ public:
+  /// Each partition's new offset, or nothing if it was deleted.
+  using Changes = std::vector<std::pair<TopicPartition, std::optional<CommittedOffset>>>;
+
+  OffsetsTopic(GatewayContext& gateway, const TopicCache& topics)
+      : gateway_(gateway), topics_(topics), gate_(gateway.runtime) {}
+
+  bool exists() const { return topics_.Find(kOffsetsTopic) != nullptr; }
+  /// Requires: the changes are durable.
+  void Add(int slot, const std::string& group_id, const Changes& changes);
+  /// Submits what is pending. Closing the catalog completes those appends.
+  Task<void> Close();
+
+ private:
+  /// The latest value, or tombstone, by slot and record key.
+  using Records = std::map<std::pair<int, std::string>, std::optional<std::string>>;
+
+  /// Returns false if there is no room. Requires: mutex_ is held.
+  bool Enqueue(Records::key_type key, Records::mapped_type value);
+  Task<void> Run();
+  Task<Status> Append(const Records& records);
+
+  GatewayContext& gateway_;
+  const TopicCache& topics_;
+  std::stop_source closing_;
+
+  std::mutex mutex_;  ///< guards the members below
+  Records pending_;
+  std::size_t pending_bytes_ = 0;
+  bool overflowed_ = false;
+  bool running_ = false;
+
+  Gate gate_;
+};
+
+}  // namespace lakestream::server::groups

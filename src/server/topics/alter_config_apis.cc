@@ -1,0 +1,239 @@
+// AlterConfigs and IncrementalAlterConfigs.
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/try.h"
+#include "kafka/protocol/messages/alter_configs.h"
+#include "kafka/protocol/messages/incremental_alter_configs.h"
+#include "lakestream/catalog.h"
+#include "log/catalog/catalog_changes.h"
+#include "runtime/when_all.h"
+#include "server/cluster/record_update.h"
+#include "server/core/router.h"
+#include "server/topics/await.h"
+#include "server/topics/broker_configs.h"
+#include "server/topics/config_resources.h"
+
+namespace lakestream::server {
+namespace {
+
+using namespace kafka::protocol;
+using ConfigChange = IncrementalAlterConfigsRequest::AlterableConfig;
+using ResourceChange = IncrementalAlterConfigsRequest::AlterConfigsResource;
+
+constexpr std::int8_t kSetConfig = 0;
+constexpr std::int8_t kDeleteConfig = 1;
+constexpr std::int8_t kAppendConfig = 2;
+constexpr std::int8_t kSubtractConfig = 3;
+
+/// `current` is the config's value in effect.
+AdminResult ApplyConfigChange(const ConfigDefinition& definition, const std::string& current,
+                              const ConfigChange& change, Properties& properties) {
+  if (change.config_operation == kDeleteConfig) {
+    properties.erase(change.name);
+    return {};
+  }
+  if (change.config_operation < kSetConfig || change.config_operation > kSubtractConfig) {
+    return {ErrorCode::kInvalidRequest, "Unknown operation for config " + change.name};
+  }
+  if (!change.value) return {ErrorCode::kInvalidRequest, "Null value not supported for config " + change.name};
+  std::string value = *change.value;
+  if (change.config_operation != kSetConfig) {
+    if (definition.type != ConfigType::kList) {
+      return {ErrorCode::kInvalidConfig, "Cannot append to or subtract from " + change.name + ": it is not a list."};
+    }
+    std::vector<std::string> items = SplitList(current);
+    const std::vector<std::string> given = SplitList(value);
+    if (change.config_operation == kAppendConfig) {
+      std::set<std::string> present(items.begin(), items.end());
+      for (const std::string& item : given) {
+        if (present.insert(item).second) items.push_back(item);
+      }
+    } else {
+      const std::set<std::string> removed(given.begin(), given.end());
+      std::erase_if(items, [&removed](const std::string& item) { return removed.contains(item); });
+    }
+    value = JoinList(items);
+  }
+  const Result<std::string> normal = TopicConfigs::Normalize(definition, change.name, value);
+  if (!normal.ok()) return {ErrorCode::kInvalidConfig, std::string(normal.status().message())};
+  properties[change.name] = *normal;
+  return {};
+}
+
+AdminResult ApplyTopicChange(const TopicConfigs& configs, const ConfigChange& change, Properties& properties) {
+  if (const ConfigDefinition* const definition = TopicConfigs::Find(change.name)) {
+    return ApplyConfigChange(*definition, configs.Resolve(*definition, properties).front().value, change, properties);
+  }
+  // Other properties of the stream are not Kafka's to delete.
+  if (change.config_operation == kDeleteConfig) return {};
+  return {ErrorCode::kInvalidConfig, "Unknown topic config name: " + change.name};
+}
+
+AdminResult ApplyBrokerChange(const TopicConfigs& configs, const ConfigChange& change, Properties& properties) {
+  const ConfigDefinition* const definition = TopicConfigs::FindDynamic(change.name);
+  if (definition == nullptr)
+    return {ErrorCode::kInvalidRequest, "Cannot update this config dynamically: " + change.name};
+  const auto own = properties.find(change.name);
+  const std::string current = own != properties.end() ? own->second : configs.ResolveBroker(*definition).front().value;
+  return ApplyConfigChange(*definition, current, change, properties);
+}
+
+struct AlterMode {
+  bool replace = false;  ///< configs that the request does not name lose their overrides
+  bool validate_only = false;
+};
+
+Task<AdminResult> AlterTopic(TopicAdmin& admin, OpContext op, const ResourceChange* resource, AlterMode mode) {
+  while (true) {
+    TopicPtr topic;
+    if (AdminResult found = admin.Resolve(OkStatus(), resource->resource_name, topic); !found.ok()) co_return found;
+    const std::shared_ptr<const TopicConfigs> configs = admin.cache.configs();
+    PropertyChange change;
+    change.replace = true;
+    change.revision = topic->stream.revision;
+    change.set = topic->stream.properties;
+    if (mode.replace) {
+      for (const ConfigDefinition& definition : TopicConfigs::All()) change.set.erase(std::string(definition.name));
+    }
+    for (const ConfigChange& config : resource->configs) {
+      AdminResult applied = ApplyTopicChange(*configs, config, change.set);
+      if (!applied.ok()) co_return applied;
+    }
+    // Only a removed override falls back to the broker's retention. An unrelated change must not start deleting data.
+    Properties defaults;
+    configs->AddRetentionDefaults(defaults);
+    for (const auto& property : defaults) {
+      if (topic->stream.properties.contains(property.first)) change.set.insert(property);
+    }
+    if (mode.validate_only) co_return AdminResult();
+    const Result<StreamProperties> set = co_await AwaitOrDetach(
+        admin.gateway.runtime, op, admin.gateway.catalog.SetStreamProperties(topic->stream.id.name, change));
+    const StatusCode code = set.status().code();
+    if (code == StatusCode::kNotFound) co_return AdminResult::UnknownTopic();
+    if (code != StatusCode::kPreconditionFailed) co_return AdminResult::OfStore(set.status());
+    const std::vector<std::string> names(1, topic->name);
+    const Status reloaded = co_await admin.cache.Reload(op, names);
+    if (!reloaded.ok()) co_return AdminResult::OfStore(reloaded);
+  }
+}
+
+Task<AdminResult> AlterBroker(TopicAdmin& admin, OpContext op, const ResourceChange* resource, AlterMode mode) {
+  const std::shared_ptr<const TopicConfigs> configs = admin.cache.configs();
+  AdminResult applied;
+  const RecordEdit edit = [&](std::string_view value) -> Result<std::string> {
+    Result<BrokerConfigs> stored = BrokerConfigs::Decode(value);
+    // Gateways ignore a damaged record, so replacing it loses nothing.
+    if (stored.status().code() == StatusCode::kCorrupt) stored = BrokerConfigs();
+    LS_TRY(stored.status());
+    Properties& properties = stored->resources[resource->resource_name];
+    if (mode.replace) properties.clear();
+    for (const ConfigChange& config : resource->configs) {
+      applied = ApplyBrokerChange(*configs, config, properties);
+      if (!applied.ok()) break;
+    }
+    return applied.ok() && !mode.validate_only ? stored->Encode() : std::string(value);
+  };
+  GatewayContext& gateway = admin.gateway;
+  Status status = co_await UpdateRecord(gateway.runtime, gateway.metadata, op, std::string(kBrokerConfigsKey), edit);
+  if (!applied.ok()) co_return applied;
+  const std::vector<std::string> everything;
+  if (status.ok() && !mode.validate_only) {
+    status = co_await AnnounceChanges(gateway.runtime, gateway.metadata, op, everything);
+  }
+  co_return AdminResult::OfStore(status);
+}
+
+AdminResult CheckResourceChange(const RequestContext& context, const ResourceChange& resource, int occurrences) {
+  if (occurrences > 1) return {ErrorCode::kInvalidRequest, "Each resource must appear at most once."};
+  std::set<std::string_view> names;
+  for (const ConfigChange& config : resource.configs) {
+    if (!names.insert(config.name).second) return {ErrorCode::kInvalidRequest, "Duplicate config key " + config.name};
+  }
+  AdminResult allowed =
+      AuthorizeConfigs(context, AclOperation::kAlterConfigs, resource.resource_type, resource.resource_name);
+  if (!allowed.ok() || resource.resource_type == kTopicConfigs || resource.resource_type == kBrokerConfigs ||
+      resource.configs.empty()) {
+    return allowed;
+  }
+  return {ErrorCode::kInvalidRequest, "Only topic and broker configs can be changed."};
+}
+
+Task<std::vector<AdminResult>> AlterResources(TopicAdmin& admin, RequestContext& context,
+                                              const std::vector<ResourceChange>* resources, AlterMode mode) {
+  const OpContext op = admin.WithTimeout(context);
+  const Status refreshed = co_await admin.cache.Refresh(op);
+  std::map<std::pair<std::int8_t, std::string_view>, int> counts;
+  for (const ResourceChange& resource : *resources) ++counts[{resource.resource_type, resource.resource_name}];
+  std::vector<AdminResult> results;
+  std::vector<Task<AdminResult>> changes;
+  std::vector<std::size_t> positions;
+  std::vector<std::string> topics;
+  for (const ResourceChange& resource : *resources) {
+    AdminResult& result = results.emplace_back(
+        CheckResourceChange(context, resource, counts[{resource.resource_type, resource.resource_name}]));
+    if (!result.ok()) continue;
+    if (resource.resource_type == kTopicConfigs) {
+      TopicPtr topic;
+      result = admin.Resolve(refreshed, resource.resource_name, topic);
+      if (!result.ok()) continue;
+      topics.push_back(topic->name);
+      changes.push_back(AlterTopic(admin, op, &resource, mode));
+    } else if (resource.resource_type == kBrokerConfigs) {
+      result = CheckBrokerName(admin, resource.resource_name);
+      if (!result.ok()) continue;
+      changes.push_back(AlterBroker(admin, op, &resource, mode));
+    } else {
+      continue;
+    }
+    positions.push_back(results.size() - 1);
+  }
+  const std::vector<AdminResult> changed = co_await WhenAll(admin.gateway.runtime, std::move(changes));
+  for (std::size_t i = 0; i < changed.size(); ++i) results[positions[i]] = changed[i];
+  if (!changed.empty() && !mode.validate_only) (void)co_await admin.cache.Reload(op, std::move(topics));
+  co_return results;
+}
+
+template <class Response>
+Response AlterResponse(const std::vector<ResourceChange>& resources, const std::vector<AdminResult>& results) {
+  Response response;
+  for (std::size_t i = 0; i < resources.size(); ++i) {
+    auto& out = response.responses.emplace_back();
+    out.resource_type = resources[i].resource_type;
+    out.resource_name = resources[i].resource_name;
+    results[i].CopyTo(out);
+  }
+  return response;
+}
+
+Task<AlterConfigsResponse> HandleAlterConfigs(TopicAdmin& admin, RequestContext& context, AlterConfigsRequest request) {
+  std::vector<ResourceChange> resources;
+  for (auto& resource : request.resources) {
+    ResourceChange& change = resources.emplace_back();
+    change.resource_type = resource.resource_type;
+    change.resource_name = std::move(resource.resource_name);
+    for (auto& config : resource.configs) change.configs.push_back({std::move(config.name), kSetConfig, config.value});
+  }
+  const AlterMode mode = {true, request.validate_only};
+  const std::vector<AdminResult> results = co_await AlterResources(admin, context, &resources, mode);
+  co_return AlterResponse<AlterConfigsResponse>(resources, results);
+}
+
+Task<IncrementalAlterConfigsResponse> HandleIncrementalAlterConfigs(TopicAdmin& admin, RequestContext& context,
+                                                                    IncrementalAlterConfigsRequest request) {
+  const AlterMode mode = {false, request.validate_only};
+  const std::vector<AdminResult> results = co_await AlterResources(admin, context, &request.resources, mode);
+  co_return AlterResponse<IncrementalAlterConfigsResponse>(request.resources, results);
+}
+
+}  // namespace
+
+void AddAlterConfigApis(Router& router, TopicAdmin& admin) {
+  router.Add<AlterConfigsRequest>(std::bind_front(HandleAlterConfigs, std::ref(admin)));
+  router.Add<IncrementalAlterConfigsRequest>(std::bind_front(HandleIncrementalAlterConfigs, std::ref(admin)));
+}
+
+}  // namespace lakestream::server

@@ -1,0 +1,133 @@
+"""How gateways follow the catalog: changes, deletions and topics that cannot be read."""
+
+import unittest
+
+import group_members as gm
+import producing
+import wire
+from harness import wait_until
+from kafka_calls import LATEST, TOPIC, ClientTestCase
+
+LEADER_NOT_AVAILABLE, NOT_LEADER, TIMED_OUT, EXISTS, STORAGE_ERROR = 5, 6, 7, 36, 56
+
+
+class CatalogChanges(ClientTestCase):
+    def test_a_change_reloads_only_its_topic(self):
+        gateways = self.gateway(), self.gateway()
+        one, other = map(self.connect, gateways)
+        for client in one, other:
+            client.create("a")
+            client.topics()
+
+        def scans():
+            return sum(producing.metric(gateway, "catalog_scans_total") for gateway in gateways)
+
+        before = scans()
+        # The streams of this topic sort among those of "t".
+        for name in ("t-topic-id-x", "t"):
+            one.create(name)
+        one.call("CreatePartitions", 3, topics=[{"name": "t", "count": 3, "assignments": None}])
+        gateways[0].run("stream", "set", "t", "retention.ms=1h")
+        self.assertEqual(other.configs("t")["retention.ms"].value, "3600000")
+        sizes = {name: len(topic.partitions) for name, topic in other.topics().items()}
+        self.assertEqual(sizes, {"a": 1, "t": 3, "t-topic-id-x": 1})
+        gateways[0].run("stream", "drop", "a")
+        self.assertEqual(list(other.topics()), ["t", "t-topic-id-x"])
+        self.assertEqual(scans(), before)
+
+    def test_a_deleted_topic_leaves_no_gateway_records(self):
+        gateway = self.gateway()
+        client = self.connect(gateway)
+        client.create("t")
+        client.produce("t", [b"a", b"b"], producer_id=1, epoch=0, sequence=0)
+        client.delete_records("t", 1)
+        gateway.stop()
+
+        def records():
+            return gateway.run("inspect", "meta", "--keys", "/lakestream/gateway/logs/").stdout.count("gateway/logs/")
+
+        self.assertEqual(records(), 3)
+        self.assertEqual(self.connect(gateway.start()).delete("t"), 0)
+        wait_until(lambda: records() == 0)
+
+    def test_a_shutdown_leaves_a_blocked_deletion_to_maintenance(self):
+        gateway, writer = (self.gateway(arguments=["--no-maintenance"]) for _ in range(2))
+        client = self.connect(gateway)
+        client.create("t")
+        self.connect(writer).produce("t", [b"takes a lease"])
+        # A process that is paused inside a write transaction would block the store.
+        wait_until(lambda: sum(producing.metric(g, "group_slots") for g in (gateway, writer)) == 32)
+        writer.pause()
+        self.assertEqual(client.delete("t"), 0)
+        gateway.stop()
+        self.assertIn("deletion of a topic did not finish", gateway.log())
+        self.assertNotIn("still has a writer", gateway.log())
+        writer.kill()
+        wait_until(lambda: gateway.run("stream", "purge") and "/stream-id/" not in self.keys(gateway))
+
+    def keys(self, gateway):
+        return gateway.run("inspect", "meta", "--keys", "/stream-id/").stdout
+
+
+class UnreadableTopic(ClientTestCase):
+    def restart(self, gateway, old, new):
+        gateway.stop()
+        path = self.tmp / "data/meta/data.mdb"
+        data = path.read_bytes()
+        self.assertIn(old, data)
+        path.write_bytes(data.replace(old, new))
+        return self.connect(gateway.start())
+
+    def test_is_never_reported_as_missing(self):
+        gateway = self.gateway(settings={"offsets.retention.check.interval.ms": 100})
+        client = self.connect(gateway)
+        topic_id = client.create("t", configs={"segment.ms": "424242"}).topic_id
+        client.create("good")
+        client.produce("t", [b"v"])
+        gm.commit(client, "g", {("t", 0): 1, ("good", 0): 0})
+        member = {"group_id": "live", "member_id": "m", "rebalance_timeout_ms": 1000, "subscribed_topic_regex": "t"}
+        joined = client.call("ConsumerGroupHeartbeat", 1, **member, member_epoch=0, topic_partitions=[])
+        self.assertEqual([t.topic_id for t in joined.assignment.topic_partitions], [topic_id])
+
+        client = self.restart(gateway, b'"424242"', b'"424242!')
+        self.assertEqual(producing.metric(gateway, "unreadable_topics"), 1)
+        named = [{"name": "t", "partition_indexes": [0]}]
+        wait_until(lambda: client.call("Heartbeat", 0, group_id="g").error_code == gm.UNKNOWN_MEMBER)
+        self.assertEqual(gm.errors(client.call("OffsetFetch", 1, group_id="g", topics=named)), [gm.LOADING])
+        for topics in named, None:
+            self.assertEqual(client.call("OffsetFetch", 7, group_id="g", topics=topics).error_code, gm.LOADING)
+        by_id = [{"group_id": "g", "topics": [{"topic_id": topic_id, "partition_indexes": [0]}]}]
+        self.assertEqual(client.call("OffsetFetch", 10, groups=by_id).groups[0].error_code, gm.LOADING)
+        self.assertEqual(gm.commit(client, "g", {("t", 0): 0, ("good", 0): 5}), [gm.LOADING, 0])
+        beat = client.call("ConsumerGroupHeartbeat", 1, **member, member_epoch=joined.member_epoch)
+        self.assertEqual((beat.error_code, beat.member_epoch, beat.assignment), (0, joined.member_epoch, None))
+        (described,) = client.call("ConsumerGroupDescribe", 1, group_ids=["live"]).groups[0].members
+        self.assertEqual([t.topic_name for t in described.assignment.topic_partitions], ["t"])
+
+        self.assertEqual({n: t.error_code for n, t in client.topics().items()}, {"good": 0, "t": LEADER_NOT_AVAILABLE})
+        config = {"resource_type": TOPIC, "resource_name": "t"}
+        grow = [{"name": "t", "count": 2, "assignments": None}]
+        for expected, result in (
+            (LEADER_NOT_AVAILABLE, client.topic("t", create=True)),
+            (LEADER_NOT_AVAILABLE, client.call("Metadata", 12, topics=[{"name": None, "topic_id": topic_id}]).topics[0]),
+            (LEADER_NOT_AVAILABLE, client.call("DescribeTopicPartitions", 0, topics=[{"name": "t"}]).topics[0]),
+            (LEADER_NOT_AVAILABLE, client.offset("t", LATEST)),
+            (NOT_LEADER, client.fetch("t", 0)),
+            (NOT_LEADER, client.fetch(topic_id, 0, version=16)),
+            (NOT_LEADER, client.call("DescribeProducers", 0, topics=named).topics[0].partitions[0]),
+            (STORAGE_ERROR, producing.produce(client, "t", wire.batch([b"refused"]))),
+            (EXISTS, client.create("t")),
+            (TIMED_OUT, client.call("DescribeConfigs", 4, resources=[config]).results[0]),
+            (TIMED_OUT, client.call("AlterConfigs", 2, resources=[config]).responses[0]),
+            (TIMED_OUT, client.call("CreatePartitions", 3, topics=grow).results[0]),
+            (TIMED_OUT, client.call("DeleteTopics", 5, topic_names=["t"]).responses[0]),
+        ):
+            self.assertEqual(result.error_code, expected, result)
+
+        client = self.restart(gateway, b'"424242!', b'"424242"')
+        self.assertEqual(gm.committed(client, "g"), {("t", 0): 1, ("good", 0): 5})
+        self.assertEqual(producing.values(client, "t"), [b"v"])
+
+
+if __name__ == "__main__":
+    unittest.main()
