@@ -28,6 +28,7 @@ constexpr std::size_t kGroupPartitions = 256;
 constexpr std::int64_t kFetchBytes = 2 * kGroupBytes;
 constexpr std::size_t kSearchesInFlight = 64;
 constexpr std::chrono::milliseconds kFollowWait = std::chrono::seconds(1);  // also how often growth is looked for
+constexpr std::chrono::milliseconds kGrowthCheckWait(50);
 constexpr int kSilentShardBackoffMs = 100;
 constexpr int kMaxPartitionNotes = 5;
 constexpr Offset kNoEnd(std::numeric_limits<std::int64_t>::max());
@@ -286,11 +287,21 @@ class ReadRun {
     return fetch;
   }
 
+  /// The stream's catalog records are spread over all metadata shards, so the reads must not wait for them.
   Status FindNewPartitions() {
     const MonotonicTime now = environment_.runtime().Now();
-    if (options_.partition || (following_ && now < next_growth_check_)) return OkStatus();
-    next_growth_check_ = now + kFollowWait;
-    LS_ASSIGN(StreamMetadata loaded, environment_.catalog().LoadStream(stream_.id.ToString()).Get());
+    if (!growth_check_) {
+      if (options_.partition || (following_ && now < next_growth_check_)) return OkStatus();
+      next_growth_check_ = now + kFollowWait;
+      growth_check_ = environment_.catalog().LoadStream(stream_.id.ToString());
+      growth_check_->WaitFor(kGrowthCheckWait);
+    }
+    if (!growth_check_->Ready()) return OkStatus();
+    Result<StreamMetadata> found = std::move(*growth_check_).Get();
+    growth_check_.reset();
+    const StatusCode code = found.status().code();
+    if (code == StatusCode::kUnavailable || code == StatusCode::kDeadlineExceeded) return OkStatus();
+    LS_ASSIGN(StreamMetadata loaded, std::move(found));
     const std::size_t known = stream_.logs.size();
     if (loaded.logs.size() <= known) return OkStatus();
     stream_ = std::move(loaded);
@@ -377,6 +388,7 @@ class ReadRun {
   std::vector<ReadCursor> cursors_;
   bool following_ = false;
   MonotonicTime next_growth_check_;
+  std::optional<AsyncResult<StreamMetadata>> growth_check_;
   std::int64_t missed_ = 0;  // offsets that were trimmed ahead of a cursor
   int notes_ = 0;
 };

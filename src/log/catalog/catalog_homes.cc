@@ -1,6 +1,9 @@
 #include "log/catalog/catalog_homes.h"
 
+#include <mutex>
 #include <optional>
+#include <span>
+#include <unordered_map>
 #include <utility>
 
 #include "base/try.h"
@@ -13,7 +16,7 @@ namespace lakestream {
 namespace {
 
 /// Logs whose answers are kept. A process that meets more begins anew.
-constexpr std::size_t kMostKept = 100'000;
+constexpr std::size_t kMostKept = 250'000;
 
 constexpr std::size_t kTopicIdSuffixBytes = 32;
 
@@ -33,14 +36,55 @@ std::string PortableDirectory(std::string_view ns, std::string_view name) {
   return directory.append(name.substr(0, head)).append(name.substr(tail));
 }
 
+bool IsNativeStream(const StreamMetadata& stream) { return stream.properties.contains(std::string(kBindingProperty)); }
+
+Result<LogHome> HomeOfStream(const StreamMetadata& stream) {
+  LS_ASSIGN(const Binding binding, BindingOf(stream));
+  const StreamIdentifier& id = stream.id;
+  LogHome home;
+  // Streams that another program created have no binding property, and their files are where that program puts them.
+  home.directory = IsNativeStream(stream) ? PortableDirectory(id.ns, id.name) : id.ns + "/" + id.name;
+  home.entry_serde_type = EntrySerdeType(binding);
+  // Ursa labels every file as Kafka's, also for a raw stream that Lakestream created in an adopted deployment.
+  home.other_serde_type = EntrySerdeType(Binding::kKafka);
+  home.record_name = EntryRecordName(binding);
+  return home;
+}
+
 }  // namespace
 
-Task<Result<LogHome>> CatalogHomes::Find(OpContext context, LogId log) {
-  {
+class CatalogHomes::Cache {
+ public:
+  std::shared_ptr<const LogHome> Find(LogId log) {
     const std::lock_guard lock(mutex_);
-    const auto kept = kept_.find(log.value());
-    if (kept != kept_.end()) co_return kept->second;
+    const auto found = homes_.find(log.value());
+    return found == homes_.end() ? nullptr : found->second;
   }
+
+  void Add(std::span<const LogId> logs, const LogHome& home) {
+    const auto shared = std::make_shared<const LogHome>(home);
+    const std::lock_guard lock(mutex_);
+    if (homes_.size() >= kMostKept) homes_.clear();
+    for (const LogId log : logs) homes_.try_emplace(log.value(), shared);
+  }
+
+ private:
+  std::mutex mutex_;
+  std::unordered_map<std::int64_t, std::shared_ptr<const LogHome>> homes_;  ///< guarded by mutex_
+};
+
+CatalogHomes::CatalogHomes(MetadataStore& meta) : meta_(meta), cache_(std::make_shared<Cache>()) {}
+
+bool CatalogHomes::Knows(LogId log) const { return cache_->Find(log) != nullptr; }
+
+void CatalogHomes::Remember(const StreamMetadata& stream) {
+  // Another program may have registered a stream's logs under a different name, which then determines their home.
+  if (!IsNativeStream(stream)) return;
+  if (const Result<LogHome> home = HomeOfStream(stream); home.ok()) cache_->Add(stream.logs, *home);
+}
+
+Task<Result<LogHome>> CatalogHomes::Find(OpContext context, LogId log) {
+  if (const std::shared_ptr<const LogHome> cached = cache_->Find(log)) co_return *cached;
   const std::string key = LogRegistrationKey(log);
   LS_CO_ASSIGN(const ReadAnswer registration, co_await meta_.Get(context, Partition::OfKey(key), key));
   if (!registration) co_return NotFound("the log is not registered").With("log", log.value());
@@ -59,19 +103,8 @@ Task<Result<LogHome>> CatalogHomes::Find(OpContext context, LogId log) {
   stream.id.ns = name->ns;
   stream.id.name = name->name;
   for (const auto& [property, value] : record.properties) stream.properties[property] = value;
-  LS_CO_ASSIGN(const Binding binding, BindingOf(stream));
-
-  LogHome home;
-  // Streams that another program created have no binding property, and their files are where that program puts them.
-  const bool ours = stream.properties.contains(std::string(kBindingProperty));
-  home.directory = ours ? PortableDirectory(name->ns, name->name) : name->ns + "/" + name->name;
-  home.entry_serde_type = EntrySerdeType(binding);
-  // Ursa labels every file as Kafka's, also for a raw stream that Lakestream created in an adopted deployment.
-  home.other_serde_type = EntrySerdeType(Binding::kKafka);
-  home.record_name = EntryRecordName(binding);
-  const std::lock_guard lock(mutex_);
-  if (kept_.size() >= kMostKept) kept_.clear();
-  kept_[log.value()] = home;
+  LS_CO_ASSIGN(LogHome home, HomeOfStream(stream));
+  cache_->Add(std::span(&log, 1), home);
   co_return home;
 }
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include <mutex>
-#include <unordered_map>
+#include <memory>
 
+#include "lakestream/stream.h"
 #include "log/log_homes.h"
 #include "meta/metadata_store.h"
 
@@ -14,14 +14,22 @@ inline constexpr std::size_t kMaxFileNameBytes = 255;
 /// dropped can be read until its logs are gone. Keeps the answers, since they never change.
 class CatalogHomes final : public LogHomes {
  public:
-  explicit CatalogHomes(MetadataStore& meta) : meta_(meta) {}
+  explicit CatalogHomes(MetadataStore& meta);
+  /// Shares the cache of `other`, and reads what is missing from `meta`.
+  CatalogHomes(MetadataStore& meta, const CatalogHomes& other) : meta_(meta), cache_(other.cache_) {}
 
   Task<Result<LogHome>> Find(OpContext context, LogId log) override;
+  /// Caches the home of each log of a stream that was read from the catalog. The records that Find would read can be on
+  /// other shards than the log, and their failure must not stop it.
+  void Remember(const StreamMetadata& stream);
+  /// True if the log's home is cached, which implies that its ID was allocated.
+  bool Knows(LogId log) const;
 
  private:
+  class Cache;
+
   MetadataStore& meta_;
-  std::mutex mutex_;
-  std::unordered_map<std::int64_t, LogHome> kept_;  ///< by log id
+  const std::shared_ptr<Cache> cache_;
 };
 
 }  // namespace lakestream

@@ -107,9 +107,14 @@ Status CheckActive(const StreamConfigRecord* config, const StreamIdentifier& id)
 }
 
 CatalogStore::CatalogStore(Runtime& runtime, MetadataStore& meta, CatalogOptions options)
-    : runtime_(runtime), meta_(meta), options_(options) {}
+    : runtime_(runtime), meta_(meta), options_(std::move(options)) {}
 
 CatalogAccess CatalogStore::Access() const { return CatalogAccess(runtime_, meta_); }
+
+Result<StreamMetadata> CatalogStore::Loaded(Result<StreamMetadata> stream) const {
+  if (stream.ok() && options_.on_loaded) options_.on_loaded(*stream);
+  return stream;
+}
 
 /// The stream that a name means: the one of that very name, else the topic's.
 Task<Result<StreamIdentifier>> CatalogStore::Resolve(OpContext context, StreamIdentifier id) {
@@ -135,7 +140,7 @@ Task<Result<StreamMetadata>> CatalogStore::CreateStream(OpContext context, Strea
   if (binding == Binding::kKafka && !IsTopicStreamName(id.name)) {
     Task<Result<StreamMetadata>> create =
         topics.Create(std::move(context), std::move(id), partitions, std::move(checked));
-    co_return co_await create;
+    co_return Loaded(co_await create);
   }
   if (!IsTopicStreamName(id.name) && id.name.size() > kMaxFileNameBytes) {
     co_return InvalidArgument("a stream name must have at most 255 bytes").With("bytes", id.name.size());
@@ -151,7 +156,7 @@ Task<Result<StreamMetadata>> CatalogStore::CreateStream(OpContext context, Strea
   }
   StreamCreation creation(access, std::move(id), partitions, std::move(checked), DrainOf(options_));
   Task<Result<StreamMetadata>> run = creation.Run(std::move(context));
-  co_return co_await run;
+  co_return Loaded(co_await run);
 }
 
 Task<Result<StreamMetadata>> CatalogStore::LoadStream(OpContext context, StreamIdentifier id) {
@@ -175,7 +180,7 @@ Task<Result<StreamMetadata>> CatalogStore::LoadStream(OpContext context, StreamI
   }
   LS_CO_TRY(logs.status());
   stream.logs = *std::move(logs);
-  co_return stream;
+  co_return Loaded(std::move(stream));
 }
 
 Task<Result<std::optional<StreamListing>>> CatalogStore::FindStream(OpContext context, StreamIdentifier id) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -34,6 +35,8 @@ LifecycleState LifecycleOf(ProvisioningState state);
 
 struct CatalogOptions {
   Duration drain_timeout = std::chrono::seconds(30);  ///< how long a drop waits for the writers of a log
+  /// Called on any thread with each stream that CreateStream or LoadStream returns.
+  std::function<void(const StreamMetadata&)> on_loaded;
 };
 
 /// ok where the config is one that a stream can be used with. Null: there is none. Errors: not_found, unavailable.
@@ -90,6 +93,7 @@ class CatalogStore {
 
  private:
   CatalogAccess Access() const;
+  Result<StreamMetadata> Loaded(Result<StreamMetadata> stream) const;
   Task<Result<StreamIdentifier>> Resolve(OpContext context, StreamIdentifier id);
 
   Runtime& runtime_;

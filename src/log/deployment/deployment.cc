@@ -8,7 +8,6 @@
 
 #include "base/try.h"
 #include "format/catalog_records.h"
-#include "log/catalog/catalog_homes.h"
 #include "log/deployment/deployment_stores.h"
 #include "log/deployment/epoch_guard.h"
 #include "log/lease/lease_keeper.h"
@@ -36,7 +35,8 @@ Status CheckReaderOptions(const ReaderOptions& options) {
   return OkStatus();
 }
 
-Task<Status> CheckRegistered(MetadataStore& meta, OpContext context, LogId log) {
+Task<Status> CheckRegistered(MetadataStore& meta, const CatalogHomes& homes, OpContext context, LogId log) {
+  if (homes.Knows(log)) co_return OkStatus();
   const std::string key = LogRegistrationKey(log);
   LS_CO_ASSIGN(const ReadAnswer registration, co_await meta.Get(std::move(context), Partition::OfKey(key), key));
   co_return registration ? OkStatus() : NotFound("log ID was never allocated").With("log", log.value());
@@ -91,7 +91,7 @@ Status Deployment::Parts::StartEngine() {
   options.times = writer_options.times;
   options.reader.format_version = record.format_version;
   writer_options.embedded_names = stores->urls().wal.kind == StoreUrl::Kind::kFile;
-  sessions = std::make_unique<EpochGuard>(meta, record);
+  sessions = std::make_unique<EpochGuard>(runtime, meta, record);
   leases = std::make_unique<LeaseKeeper>(runtime, *sessions, writer_options);
   homes = std::make_unique<CatalogHomes>(meta);
   reader = std::make_unique<LogReader>(runtime, meta, stores->wal().access.retrying(), stores->compacted().access.retrying(), *homes,
@@ -99,11 +99,15 @@ Status Deployment::Parts::StartEngine() {
   WriterHooks hooks;
   hooks.on_written = [this](const std::string& name, const BufferChain& bytes) { reader->OnObjectWritten(name, bytes); };
   if (options.require_registered_logs) {
-    hooks.check_log = [&meta](OpContext context, LogId log) { return CheckRegistered(meta, std::move(context), log); };
+    hooks.check_log = [this, &meta](OpContext context, LogId log) {
+      return CheckRegistered(meta, *homes, std::move(context), log);
+    };
   }
   LS_ASSIGN(writer, LogWriter::Open(runtime, meta, stores->wal().access.single_attempt(), *leases, writer_options, std::move(hooks)));
   scratch = MakeScratch(runtime, options.scratch_directory, stores->urls());
-  catalog = std::make_unique<CatalogStore>(runtime, meta);
+  CatalogOptions catalog_options;
+  catalog_options.on_loaded = [this](const StreamMetadata& stream) { homes->Remember(stream); };
+  catalog = std::make_unique<CatalogStore>(runtime, meta, std::move(catalog_options));
   leases->Start();
   reader->Start();
   writer->Start();
@@ -236,7 +240,7 @@ MetadataStore& Deployment::metadata() { return parts_->stores->metadata(); }
 MetadataStore& Deployment::sessions() { return *parts_->sessions; }
 ObjectStore& Deployment::wal() { return parts_->stores->wal().access.retrying(); }
 ObjectStore& Deployment::compacted() { return parts_->stores->compacted().access.retrying(); }
-LogHomes& Deployment::homes() { return *parts_->homes; }
+CatalogHomes& Deployment::homes() { return *parts_->homes; }
 
 std::optional<std::string> Deployment::WalFile(const std::string& key) const {
   const StoreUrl& root = parts_->stores->urls().wal;

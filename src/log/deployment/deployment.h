@@ -8,6 +8,7 @@
 #include "format/deployment_record.h"
 #include "lakestream/status.h"
 #include "lakestream/task.h"
+#include "log/catalog/catalog_homes.h"
 #include "log/catalog/stream_catalog.h"
 #include "log/compactor/compactor.h"
 #include "log/deployment/deployment_options.h"
@@ -99,7 +100,7 @@ class Deployment {
   MetadataStore& sessions();
   ObjectStore& wal();
   ObjectStore& compacted();
-  LogHomes& homes();
+  CatalogHomes& homes();
   /// The file of a WAL object, where objects are files: the store itself gives nothing of a damaged one.
   std::optional<std::string> WalFile(const std::string& key) const;
 

@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "base/testing/temp_directory.h"
+#include "format/catalog_records.h"
 #include "format/deployment_record.h"
 #include "log/deployment/deployment_config.h"
 #include "meta/lmdb/lmdb_metadata_store.h"
@@ -67,6 +68,31 @@ TEST_F(DeploymentTest, IsMadeOnlyWhenAsked) {
   ASSERT_TRUE(again.ok()) << again.status().ToString();
   EXPECT_EQ((*again)->id(), id);
   EXPECT_TRUE(Stop(**again).ok());
+}
+
+// On Oxia the registration can be on a failed shard.
+TEST_F(DeploymentTest, LogsOfALoadedStreamAreUsedWithoutTheirRegistration) {
+  DeploymentOptions options = At("one", true);
+  options.require_registered_logs = true;
+  const auto creator = Open(options).value();
+  const auto loader = Open(options).value();
+  const std::map<std::string, std::string> kafka = {{"lakestream.binding", "kafka"}};
+  const StreamIdentifier id = *StreamIdentifier::Parse("shop/" + std::string(240, 't'));
+  const LogId log = Wait(creator->catalog().CreateStream(OpContext(), id, 2, kafka))->logs[1];
+  CatalogHomes uncached(creator->metadata());
+  const LogHome expected = Wait(uncached.Find(OpContext(), log)).value();
+  const std::string key = LogRegistrationKey(log);
+  ASSERT_TRUE(Wait(creator->metadata().Delete(OpContext(), Partition::OfKey(key), key)).ok());
+
+  EXPECT_EQ(Append(*loader, log, "a").status().code(), StatusCode::kNotFound);
+  ASSERT_TRUE(Wait(loader->catalog().LoadStream(OpContext(), id)).ok());
+  for (Deployment* deployment : {creator.get(), loader.get()}) {
+    EXPECT_TRUE(Append(*deployment, log, "a").ok());
+    const LogHome home = Wait(deployment->homes().Find(OpContext(), log)).value();
+    EXPECT_EQ(home.directory, expected.directory);
+    EXPECT_EQ(home.entry_serde_type, expected.entry_serde_type);
+    EXPECT_TRUE(Stop(*deployment).ok());
+  }
 }
 
 TEST_F(DeploymentTest, LeavesCompactionToAnotherFamilyWhereTheRecordSaysSo) {

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/try.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "runtime/sim/sim_runtime.h"
 
@@ -28,7 +29,7 @@ class EpochGuardTest : public testing::Test {
 
 TEST_F(EpochGuardTest, SessionsBeginWhileTheEpochIsTheSame) {
   Store(record_);
-  EpochGuard guard(backend_, record_);
+  EpochGuard guard(sim_.runtime(), backend_, record_);
   EXPECT_TRUE(Open(guard).ok());
   // Whatever else changes.
   DeploymentRecord other = record_;
@@ -38,7 +39,7 @@ TEST_F(EpochGuardTest, SessionsBeginWhileTheEpochIsTheSame) {
 }
 
 TEST_F(EpochGuardTest, AnotherEpochOrDeploymentIsFenced) {
-  EpochGuard guard(backend_, record_);
+  EpochGuard guard(sim_.runtime(), backend_, record_);
   EXPECT_EQ(Open(guard).code(), StatusCode::kFenced);
   DeploymentRecord other = record_;
   other.epoch = 7;
@@ -58,9 +59,47 @@ TEST_F(EpochGuardTest, NoSessionIsLeftBehind) {
   Store(other);
   auto backend = std::make_shared<MemoryMetadataBackend>(MemoryMetadataOptions());
   MemoryMetadataStore store(sim_.runtime(), backend);
-  EpochGuard guard(store, record_);
+  EpochGuard guard(sim_.runtime(), store, record_);
   EXPECT_EQ(Open(guard).code(), StatusCode::kFenced);
   EXPECT_TRUE(backend->SessionIds().empty());
+}
+
+/// Reads hang until `up_at`: on every shard, or only on the deployment record's.
+class RecordOutage final : public ForwardingMetadataStore {
+ public:
+  RecordOutage(Runtime& runtime, MetadataStore& inner) : ForwardingMetadataStore(inner), runtime_(runtime) {}
+  Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
+    if (all_shards || ShardIdOf(requests.front().partition) == ShardIdOf(Partition::OfKey(kDeploymentKey))) {
+      LS_CO_TRY(co_await SleepUntil(runtime_, context, up_at));
+    }
+    co_return co_await inner().Read(std::move(context), std::move(requests));
+  }
+
+  bool all_shards = false;
+  MonotonicTime up_at;
+
+ private:
+  Runtime& runtime_;
+};
+
+TEST_F(EpochGuardTest, AFailedShardKeepsNoSessionFromOpening) {
+  Store(record_);
+  RecordOutage outage(sim_.runtime(), backend_);
+  outage.up_at = sim_.Now() + std::chrono::hours(1);
+  EpochGuard guard(sim_.runtime(), outage, record_);
+  const MonotonicTime start = sim_.Now();
+  EXPECT_TRUE(Open(guard).ok());
+  EXPECT_LT(sim_.Now() - start, std::chrono::milliseconds(1100));
+}
+
+TEST_F(EpochGuardTest, AStoreThatComesBackEmptyIsFenced) {
+  RecordOutage outage(sim_.runtime(), backend_);
+  outage.all_shards = true;
+  EpochGuard guard(sim_.runtime(), outage, record_);
+  for (int ms = 50; ms < 5000; ms += 100) {
+    outage.up_at = sim_.Now() + std::chrono::milliseconds(ms);
+    EXPECT_EQ(Open(guard).code(), StatusCode::kFenced) << ms;
+  }
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "log/retention/reclaimable.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,6 +17,11 @@ namespace lakestream {
 namespace {
 
 constexpr int kRecordsPerPage = 1000;
+
+bool IsParquetRecord(const MetadataRecord& stored) {
+  const Result<IndexRecordPtr> record = DecodeIndexRecord(stored);
+  return record.ok() && (*record)->index.file_type == FileType::kParquet;
+}
 
 /// Whether more may follow.
 bool Add(const MetadataRecord& stored, std::int64_t now_ms, Duration settle_time, bool holds, Reclaimable* found) {
@@ -50,8 +56,11 @@ Task<Result<Reclaimable>> FindReclaimable(MetadataStore& meta, OpContext context
   while (cursor) {
     LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, kRecordsPerPage));
     cursor = std::move(page.next);
-    if (page.records.empty()) continue;
-    LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await ListHolds(meta, context));
+    // Holds protect only files, and their record can be on a failed shard.
+    std::vector<CollectionHold> holds;
+    if (std::ranges::any_of(page.records, IsParquetRecord)) {
+      LS_CO_ASSIGN(holds, co_await ListHolds(meta, context));
+    }
     for (const MetadataRecord& record : page.records) {
       if (IsIndexKeyOf(record.key, log) && !Add(record, now_ms, settle_time, !holds.empty(), &found)) co_return found;
     }

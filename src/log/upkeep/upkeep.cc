@@ -11,7 +11,8 @@
 namespace lakestream {
 
 struct Upkeep::Impl {
-  Impl(Runtime& r, MetadataStore& meta) : runtime(r), retention_meta(r, meta), retention_homes(retention_meta) {}
+  Impl(Runtime& r, Deployment& deployment)
+      : runtime(r), retention_meta(r, deployment.metadata()), retention_homes(retention_meta, deployment.homes()) {}
 
   Runtime& runtime;
   FailFastStore retention_meta;
@@ -23,7 +24,7 @@ Duration UsualCollectionPause(Duration grace) {
   return std::clamp<Duration>(grace / 10, std::chrono::milliseconds(200), std::chrono::minutes(10));
 }
 
-Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) : impl_(std::make_unique<Impl>(runtime, deployment.metadata())) {
+Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) : impl_(std::make_unique<Impl>(runtime, deployment)) {
   const Status allowed = deployment.CheckMaintenanceAllowed();
   if (!allowed.ok()) {
     LogMessage(LogLevel::kWarning, "this process runs no maintenance", allowed);
