@@ -61,10 +61,8 @@ Task<Result<LogRead>> ReadInBatch(LogReader& reader, OpContext context, ReadTarg
   Result<std::vector<TargetRead>> reads = co_await reading;
   if (!reads.ok()) co_return reads.status();
   TargetRead& own = reads->front();
-  // A log on a slow shard may be put off. Its extent then shows more entries, so the result claims no end.
-  const bool deferred = !await && own.status.ok() && own.read.entries.empty() && own.read.next < own.extent.end;
   // The properties expect a deleted log to read as empty.
-  if (deferred || own.status.code() == StatusCode::kFenced) {
+  if (own.status.code() == StatusCode::kFenced) {
     Task<Result<LogRead>> single = await ? reader.ReadOrAwait(context, target.log, target.from, target.bounds)
                                          : reader.Read(context, target.log, target.from, target.bounds);
     co_return co_await single;

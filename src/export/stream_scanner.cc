@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "log/reader/silent_shard.h"
 
 namespace lakestream {
 namespace {
@@ -48,19 +49,33 @@ StreamScanner::~StreamScanner() {
 }
 
 void StreamScanner::StartRead() {
-  std::vector<LogReadRequest> requests = scheduler_.NextRequests();
-  if (requests.empty()) return;
+  requests_ = scheduler_.NextRequests();
+  if (requests_.empty()) return;
   ReadLimits limits;
   limits.max_bytes = kScanReadBytes;
-  read_.emplace(storage_.ReadMany(std::move(requests), limits));
+  read_.emplace(storage_.ReadMany(requests_, limits));
+}
+
+Result<ReadResult> StreamScanner::ReadAlone(const LogReadRequest& request) const {
+  ReadLimits limits;
+  limits.max_bytes = kScanReadBytes;
+  LS_ASSIGN(std::vector<Result<ReadResult>> results, storage_.ReadMany({request}, limits).Get());
+  return std::move(results.front());
 }
 
 Status StreamScanner::FinishRead(AsyncResult<std::vector<Result<ReadResult>>> read) {
   read_.reset();
   LS_ASSIGN(std::vector<Result<ReadResult>> results, std::move(read).Get());
+  bool waited = false;
   for (std::size_t i = 0; i < results.size(); ++i) {
     const std::size_t partition = scheduler_.in_flight()[i].partition;
-    const Result<ReadResult>& result = results[i];
+    Result<ReadResult>& result = results[i];
+    // A read of one log waits until its shard responds or fails. The other logs of slow shards go into the next read.
+    if (IsSilentShard(result.status()) && !std::exchange(waited, true)) result = ReadAlone(requests_[i]);
+    if (IsSilentShard(result.status())) {
+      result = ReadResult();
+      continue;
+    }
     if (!result.ok()) {
       fetched_.push_back(Fetched{partition, Offset(), std::nullopt, result.status()});
       continue;

@@ -47,6 +47,7 @@ class StreamScanner {
 
   void StartRead();
   Status FinishRead(AsyncResult<std::vector<Result<ReadResult>>> read);
+  Result<ReadResult> ReadAlone(const LogReadRequest& request) const;
   Result<bool> OpenEntry();
 
   const LogStorage storage_;
@@ -54,6 +55,7 @@ class StreamScanner {
   std::vector<PartitionProgress> progress_;
   std::vector<Offset> ends_;
   ScanScheduler scheduler_;
+  std::vector<LogReadRequest> requests_;  ///< of read_
   std::optional<AsyncResult<std::vector<Result<ReadResult>>>> read_;
   std::deque<Fetched> fetched_;
   Fetched current_;

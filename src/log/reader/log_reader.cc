@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "base/invariant.h"
@@ -15,6 +16,7 @@
 #include "log/reader/missing_object.h"
 #include "log/reader/read_ahead.h"
 #include "log/reader/time_seek.h"
+#include "runtime/when_all.h"
 
 namespace lakestream {
 
@@ -340,9 +342,26 @@ Task<Result<LogExtent>> LogReader::Extent(OpContext context, LogId log) {
 
 Task<Result<std::vector<Result<LogExtent>>>> LogReader::Extents(OpContext context, std::vector<LogId> logs) {
   for (const LogId log : logs) LS_CO_TRY(CheckLogId(log));
-  LS_CO_ASSIGN(const auto ends, co_await parts_->index.Ends(std::move(context), std::move(logs), true));
-  std::vector<Result<LogExtent>> extents;
-  std::ranges::transform(ends, std::back_inserter(extents), ExtentOf);
+  std::map<ShardId, std::vector<std::size_t>> by_shard;
+  for (std::size_t i = 0; i < logs.size(); ++i) by_shard[parts_->meta.ShardIdOf(Partition::OfLog(logs[i]))].push_back(i);
+  using ShardEnds = Result<std::vector<Result<LogEnds>>>;
+  std::vector<Task<ShardEnds>> lookups;
+  for (const auto& [shard, positions] : by_shard) {
+    std::vector<LogId> own;
+    for (const std::size_t i : positions) own.push_back(logs[i]);
+    lookups.push_back(parts_->index.Ends(context, std::move(own), true));
+  }
+  const std::vector<ShardEnds> found = co_await WhenAll(parts_->runtime, std::move(lookups));
+  const auto failed = [](const ShardEnds& ends) { return !ends.ok(); };
+  if (!found.empty() && std::ranges::all_of(found, failed)) co_return found.front().status();
+  std::vector<Result<LogExtent>> extents(logs.size(), LogExtent());
+  auto ends = found.begin();
+  for (const auto& [shard, positions] : by_shard) {
+    for (std::size_t k = 0; k < positions.size(); ++k) {
+      extents[positions[k]] = ends->ok() ? ExtentOf((**ends)[k]) : Result<LogExtent>(ends->status());
+    }
+    ++ends;
+  }
   co_return extents;
 }
 

@@ -117,8 +117,8 @@ class LogReader {
 
   /// Reads several logs with one batch of lookups, and fetches what they need from a shared object together. Results
   /// are in the order of the targets, and earlier targets are served first. All entries together hold at most
-  /// `max_bytes`, except that the first entry of the call is always returned. A failed shard fails only its own
-  /// logs. The call itself fails only on invalid arguments or if the lookups of all logs fail.
+  /// `max_bytes`, except that the first entry of the call is always returned. A failed or slow shard fails only its
+  /// own logs, with unavailable. The call itself fails only on invalid arguments or if the lookups of all logs fail.
   Task<Result<std::vector<TargetRead>>> ReadMany(OpContext context, std::vector<ReadTarget> targets,
                                                  std::int64_t max_bytes);
 
@@ -140,7 +140,7 @@ class LogReader {
   Task<Result<Offset>> FindTime(OpContext context, LogId log, std::int64_t timestamp_ms);
 
   Task<Result<LogExtent>> Extent(OpContext context, LogId log);
-  /// Extent of each log, with one batch of lookups. A deleted log is reported as fenced.
+  /// Extent of each log, with one batch of lookups per shard. A deleted log is reported as fenced. Errors: as ReadMany.
   Task<Result<std::vector<Result<LogExtent>>>> Extents(OpContext context, std::vector<LogId> logs);
 
   /// The header of the log's last entry, or nothing if the log has no entries. Never served from the index cache.

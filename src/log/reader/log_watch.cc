@@ -14,9 +14,13 @@ namespace {
 
 /// Beyond the interval at which a waiting tail looks up its log.
 constexpr Duration kInterestTime = std::chrono::seconds(60);
-/// How long a silent shard is waited for if the last known extents of its logs will do, and if they will not.
+/// How long a silent shard is waited for if the caller can go on without it, and if it cannot.
 constexpr Duration kShortPatience = std::chrono::milliseconds(500);
 constexpr Duration kLongPatience = std::chrono::seconds(5);
+/// A shard whose lookup failed recently gets only this long to show that it is back. Otherwise every call would wait
+/// for the store's retries.
+constexpr Duration kProbePatience = std::chrono::milliseconds(50);
+constexpr Duration kFailureMemory = std::chrono::seconds(60);
 
 Task<Status> AwaitThenStopOthers(MetadataStore& meta, OpContext context, LogId log, std::uint64_t hint,
                                  std::stop_source others) {
@@ -75,6 +79,8 @@ Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, Fut
   for (std::size_t i = 0; i < logs.size(); ++i) looked.known[i].hint = meta_.ChangeHint(Partition::OfLog(logs[i]));
   const Result<std::vector<Result<LogEnds>>> ends = co_await index_.Ends(std::move(context), logs, true);
   looked.status = ends.status();
+  const StatusCode code = looked.status.code();
+  const bool shard_failed = shard && (code == StatusCode::kUnavailable || code == StatusCode::kDeadlineExceeded);
   {
     const std::lock_guard lock(mutex_);
     ExpireLocked(now);
@@ -82,7 +88,7 @@ Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, Fut
       Known& one = looked.known[i];
       one.at = now;
       if (const Status status = ends.ok() ? (*ends)[i].status() : ends.status(); !status.ok()) {
-        one.extent = status;
+        one.extent = shard_failed ? SilentShard(logs[i]).With("cause", status.message()) : status;
       } else {
         one.extent = (*ends)[i]->extent;
         looked.last[i] = (*ends)[i]->last;
@@ -92,6 +98,8 @@ Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, Fut
     if (shard) {
       std::multiset<MonotonicTime>& running = in_flight_[shard->first];
       running.erase(running.find(shard->second));
+      if (ends.ok()) failed_at_.erase(shard->first);
+      if (shard_failed) failed_at_[shard->first] = runtime_.Now();
     }
   }
   result.Set(std::move(looked));
@@ -120,8 +128,12 @@ Task<std::vector<LogWatch::ShardLookup>> LogWatch::StartLookups(OpContext contex
       const std::lock_guard lock(mutex_);
       std::multiset<MonotonicTime>& running = in_flight_[shard];
       if (!running.empty()) lookup.silent_since = *running.begin();
+      const auto failed = failed_at_.find(shard);
+      if (failed != failed_at_.end() && now - failed->second < kFailureMemory) {
+        lookup.give_up = running.empty() ? now + kProbePatience : now;
+      }
       // Nobody would wait for this lookup. Those in flight show when the shard is back.
-      if (lookup.silent_since + kLongPatience <= now) continue;
+      if (std::min(lookup.give_up, lookup.silent_since + kLongPatience) <= now) continue;
       running.insert(now);
     }
     OpContext own_context = launcher.context();
@@ -137,7 +149,8 @@ Task<Status> LogWatch::AwaitLookups(OpContext context, const std::vector<ShardLo
                                     bool whole) {
   bool all_failed = whole;
   for (const ShardLookup& lookup : *lookups) {
-    const Status ready = co_await lookup.result.Ready(context.WithDeadline(lookup.silent_since + patience));
+    const MonotonicTime until = std::min(lookup.give_up, lookup.silent_since + patience);
+    const Status ready = co_await lookup.result.Ready(context.WithDeadline(until));
     const bool failed = ready.ok() && !lookup.result.value().status.ok();
     if (!ready.ok() || failed) LS_CO_TRY(context.Check(runtime_.Now()));
     all_failed = all_failed && failed;
@@ -172,7 +185,7 @@ Task<Result<std::vector<Result<LogEnds>>>> LogWatch::LookUp(OpContext context, c
     for (const std::size_t i : silent) {
       const Result<LogExtent> extent = LastKnown((*targets)[i].log);
       const bool deferred = readable && extent.ok() && Ready((*targets)[i], extent);
-      ends[i] = deferred ? Result<LogEnds>(LogEnds{*extent, nullptr}) : Result<LogEnds>(SilentShard((*targets)[i].log));
+      ends[i] = SilentShard((*targets)[i].log);
       unknown = unknown || !deferred;
     }
     if (!unknown) break;

@@ -16,7 +16,7 @@ namespace lakestream {
 /// Remembers where logs ended, so that waiting for many logs costs store calls only for those that changed.
 ///
 /// A call whose logs span several shards looks each shard up on its own, in the background, and stops waiting for one
-/// that has been silent for too long. Its logs then get their last known extent, or unavailable.
+/// that has been silent for too long. Its logs then get unavailable, or from Await their last known extent.
 /// Thread safety: any thread.
 class LogWatch {
  public:
@@ -24,9 +24,8 @@ class LogWatch {
   LogWatch(Runtime& runtime, MetadataStore& meta, LogIndex& index, BackgroundTasks& background, Duration max_age)
       : runtime_(runtime), meta_(meta), index_(index), background_(background), max_age_(max_age) {}
 
-  /// As LogIndex::Ends with fences checked; remembers the results. A log on a silent shard has no last record, and gets
-  /// its last known extent only if that shows unread entries and another target can be read: the caller then comes
-  /// back.
+  /// As LogIndex::Ends with fences checked; remembers the results. A log on a silent shard gets SilentShard. That comes
+  /// sooner if the log is known to have unread entries and another target can be read: the caller then comes back.
   Task<Result<std::vector<Result<LogEnds>>>> LookUp(OpContext context, const std::vector<ReadTarget>* targets);
 
   /// Waits until a target is ready or `wait_until` has come, and returns the last known extent of every target.
@@ -58,6 +57,7 @@ class LogWatch {
     std::vector<std::size_t> positions;  ///< among the call's targets
     Future<Looked> result;
     MonotonicTime silent_since;  ///< when the shard's oldest lookup in flight began
+    MonotonicTime give_up = MonotonicTime::max();  ///< set if the shard's previous lookup failed
   };
 
   bool SpansShards(const std::vector<ReadTarget>& targets) const;
@@ -86,6 +86,7 @@ class LogWatch {
   std::mutex mutex_;
   RecencyMap<LogId, Known> logs_;                              ///< every log with recent interest
   std::map<ShardId, std::multiset<MonotonicTime>> in_flight_;  ///< when each shard's running lookups began
+  std::map<ShardId, MonotonicTime> failed_at_;                 ///< of the shards whose latest lookup failed
 };
 
 }  // namespace lakestream

@@ -227,7 +227,7 @@ class OneBadShard final : public ForwardingMetadataStore {
   Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
     const bool hit = std::ranges::any_of(requests, [this](const auto& one) { return ShardIdOf(one.partition) == bad; });
     if (!hit) co_return co_await inner().Read(std::move(context), std::move(requests));
-    if (hangs) (void)co_await SleepFor(runtime_, std::move(context), seconds(30));
+    if (hangs) (void)co_await SleepFor(runtime_, std::move(context), hang_time);
     co_return Unavailable("the shard has no leader");
   }
   Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) override {
@@ -237,6 +237,7 @@ class OneBadShard final : public ForwardingMetadataStore {
 
   std::optional<ShardId> bad;
   bool hangs = true;
+  Duration hang_time = seconds(30);
   std::vector<std::int64_t> scanned_to;
 
  private:
@@ -269,13 +270,16 @@ TEST_F(ShardFailureTest, AFailedShardFailsOnlyItsOwnLogs) {
   meta_.bad = ShardOf(targets_[1].log);
   meta_.hangs = false;
   EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "unavailable"}));
+  const auto extents = world_.sim.Run(reader_.Extents(OpContext(), {targets_[1].log, targets_[0].log})).value();
+  EXPECT_EQ(extents[0].status().code(), StatusCode::kUnavailable);
+  EXPECT_EQ(extents[1].value().end, Offset(1));
 }
 
 TEST_F(ShardFailureTest, ASilentShardDelaysOtherLogsOnlyOnce) {
   EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "0:b ->1 [0,1)"}));
   meta_.bad = ShardOf(targets_[1].log);
   const MonotonicTime start = world_.sim.Now();
-  for (int i = 0; i < 10; ++i) EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "->0 [0,1)"}));
+  for (int i = 0; i < 10; ++i) EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "unavailable"}));
   EXPECT_LT(world_.sim.Now() - start, milliseconds(600));
   // The last known end must not pass for the present one.
   targets_[1].from = Offset(1);
@@ -283,6 +287,17 @@ TEST_F(ShardFailureTest, ASilentShardDelaysOtherLogsOnlyOnce) {
   meta_.bad.reset();
   ASSERT_TRUE(world_.sim.RunFor(seconds(11)).ok());
   EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "->1 [0,1)"}));
+}
+
+TEST_F(ShardFailureTest, AShardThatKeepsFailingDelaysOtherLogsOnlyOnce) {
+  meta_.bad = ShardOf(targets_[1].log);
+  meta_.hang_time = milliseconds(400);
+  const MonotonicTime start = world_.sim.Now();
+  for (int i = 0; i < 10; ++i) EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "unavailable"}));
+  EXPECT_LT(world_.sim.Now() - start, milliseconds(600));
+  meta_.bad.reset();
+  ASSERT_TRUE(world_.sim.RunFor(seconds(1)).ok());
+  EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "0:b ->1 [0,1)"}));
 }
 
 TEST_F(ShardFailureTest, ALongPollSeesOtherLogsWhileAShardIsSilent) {

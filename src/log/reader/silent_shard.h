@@ -9,10 +9,10 @@ namespace lakestream {
 
 inline constexpr std::string_view kSilentShardMessage = "the log's metadata shard is not responding";
 
-/// The result for a log whose shard a read of several shards has stopped waiting for.
+/// The result for a log whose shard was slow or down in a read of several shards.
 inline Status SilentShard(LogId log) { return Unavailable(kSilentShardMessage).With("log", log.value()); }
 
-/// The store has not failed yet, and may be electing a leader. A read of this log alone waits for the store's timeout.
+/// The shard may only be electing a leader. A read of this log alone waits for the store's timeout.
 inline bool IsSilentShard(const Status& status) {
   return status.code() == StatusCode::kUnavailable && status.message().starts_with(kSilentShardMessage);
 }
