@@ -57,17 +57,26 @@ Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext con
     LS_CO_ASSIGN(const CandidateBase base, co_await ReadCandidateBase(parts_.meta, context));
     LS_CO_ASSIGN(const ReadAnswer last, co_await parts_.meta.Floor(context, CollectionHome(), behind_all));
     const std::int64_t number = last ? NumberOfCollectionPassKey(last->key).value_or(0) : 0;
-    if (number > 0 && number != failed_pass_) {
+    if (number > 0) {
       // A start far in the future means a wrong clock, which the pass reports.
-      const Duration age = parts_.runtime.clock.Wall() - WallTimeFromMillis(last->created_ms);
-      if (std::chrono::abs(age) < interval) co_return report;
+      const Duration age = std::chrono::abs(parts_.runtime.clock.Wall() - WallTimeFromMillis(last->created_ms));
+      if (number != failed_pass_ && age < interval) co_return report;
+      // Each retry renews the claim, so a process whose passes all fail would keep the others from ever making one.
+      const bool gave_up = number == failed_pass_ && failing_since_ && parts_.runtime.Now() - *failing_since_ >= interval;
+      if (gave_up && age < 2 * interval) co_return failure_;
     }
     // Pass numbers also continue from the last result, whose pass record may have been lost.
     pass.OnlyAfter(std::max(number, base.result ? base.result->pass : 0));
   }
   Result<CollectionReport> ran = co_await pass.Run();
   if (pass.lost_claim()) co_return report;
-  if (pass.number() > 0 && (!ran.ok() || !ran->deletion_status.ok())) failed_pass_ = pass.number();
+  if (const Status status = ran.ok() ? ran->deletion_status : ran.status(); status.ok()) {
+    failing_since_.reset();
+  } else if (pass.number() > 0) {
+    failed_pass_ = pass.number();
+    failure_ = status;
+    if (!failing_since_) failing_since_ = parts_.runtime.Now();
+  }
   LS_CO_ASSIGN(report, std::move(ran));
   if (options_.records_per_second > 0) {
     // A compaction record is scanned twice, and its log's fence is read.

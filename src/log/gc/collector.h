@@ -134,7 +134,8 @@ class Collector {
   /// as the stores'.
   Task<Result<CollectionReport>> Pass(OpContext context, CollectionObserver observer);
   /// For background jobs: Pass, unless one was started within `shared_interval`; then nothing. A pass's record is the
-  /// claim, so of several processes that find a pass due only one makes it. Only its owner retries a failed pass early.
+  /// claim, so of several processes that find a pass due only one makes it. Only its owner retries a failed pass early,
+  /// and only for one interval. It then leaves the next pass to the others, and returns the last error meanwhile.
   Task<Result<std::optional<CollectionReport>>> PassIfDue(OpContext context, CollectionObserver observer);
   /// What a pass would do now, by this process's clock. Writes nothing.
   Task<Result<CollectionReport>> DryRun(OpContext context, CollectionObserver observer);
@@ -145,6 +146,8 @@ class Collector {
   CollectorParts parts_;
   CollectorOptions options_;
   std::int64_t failed_pass_ = 0;  ///< the last one that PassIfDue started and did not finish
+  Status failure_;                ///< of that pass
+  std::optional<MonotonicTime> failing_since_;  ///< the first failed pass since the last successful one
   Duration paced_interval_{};     ///< what `records_per_second` asks for after the last pass
   std::shared_ptr<SweepSchedule> sweeps_;  ///< of PassIfDue
 };

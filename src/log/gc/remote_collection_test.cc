@@ -109,6 +109,25 @@ TEST(SharedCollection, AFailedPassIsRetriedByItsOwnerAndLaterByOthers) {
   EXPECT_TRUE(w.sim.Run(other.PassIfDue(OpContext(), ignore))->has_value());
 }
 
+TEST(SharedCollection, AProcessWhosePassesAllFailLeavesThemToOthers) {
+  GcWorld w;
+  w.options = ForRemoteStore(w.options);
+  Collector broken = w.MakeCollector();
+  Collector other = w.MakeCollector();
+  const CollectionObserver ignore = [](const CollectedObject&) {};
+  int passes = 0;
+  for (int round = 0; round < 10; ++round) {
+    const std::string key = w.Entry(w.a, round + 1);
+    w.PutMeta(w.a, key, "damaged");
+    EXPECT_EQ(w.sim.Run(broken.PassIfDue(OpContext(), ignore)).status().code(), StatusCode::kCorrupt);
+    w.DeleteKey(w.a, key);
+    passes += w.sim.Run(other.PassIfDue(OpContext(), ignore))->has_value() ? 1 : 0;
+    if (passes > 0) break;
+    w.Age(GcWorld::kGrace / 16);
+  }
+  EXPECT_EQ(passes, 1);
+}
+
 /// Reports times in whole seconds, as S3 does.
 class WholeSecondsStore final : public ForwardingObjectStore {
  public:

@@ -57,6 +57,14 @@ DamagedStreamSink WarnOfDamage(const JobLoop& job) {
   };
 }
 
+/// What a pass shows about the health of this process. Damaged data fails in every process, so it does not count.
+struct PassTally {
+  std::int64_t succeeded = 0;
+  std::int64_t failed = 0;
+
+  void NoteStatus(const Status& status) { failed += !status.ok() && status.code() != StatusCode::kCorrupt ? 1 : 0; }
+};
+
 Task<Status> RunJob(JobLoop* job, OpContext context, std::stop_source* all) {
   Task<Status> run = job->Run(std::move(context));
   const Status status = co_await run;
@@ -97,7 +105,7 @@ struct Maintenance::Impl {
   void Report(const NamedLog& log, const CompactionOutcome& outcome);
   void NoteCollected(const CollectionReport& report);
   Task<Result<model::PassEnd>> Retain(OpContext context, const JobLoop& job);
-  Task<Status> RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round);
+  Task<Status> RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round, PassTally* tally);
   Task<Status> UseCurrentConfigs(OpContext context, std::vector<NamedLog>* logs);
   Task<Result<model::PassEnd>> Collect(OpContext context, const JobLoop& job);
   Task<Status> Run(OpContext context);
@@ -161,7 +169,12 @@ void Maintenance::Impl::Report(const NamedLog& log, const CompactionOutcome& out
 
 Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
-  const CompactionTold told = [this](const NamedLog& log, const CompactionOutcome& outcome) { Report(log, outcome); };
+  PassTally tally;
+  const CompactionTold told = [this, &tally](const NamedLog& log, const CompactionOutcome& outcome) {
+    Report(log, outcome);
+    if (outcome.kind == CompactionOutcome::Kind::kCompacted) ++tally.succeeded;
+    if (outcome.kind == CompactionOutcome::Kind::kStuck && !outcome.again_at_once) tally.NoteStatus(outcome.status);
+  };
   Task<Status> refresh = streams.RefreshIfDue(context, to_compact.every(), WarnOfDamage(job));
   const Status listed = co_await refresh;
   const DueLogs::Chosen due = to_compact.Choose(streams.streams(), members.CompactionShare());
@@ -170,6 +183,8 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const
   for (std::size_t from = 0; from < due.logs.size() && passed.ok(); from += LogGroups::kMost) {
     passed = co_await CompactGroup(*compactor, context, GroupAt(due.logs, from), false, told, round);
   }
+  tally.NoteStatus(passed.ok() ? listed : passed);
+  members.NoteCompactionPass(tally.succeeded, tally.failed);
   {
     const std::lock_guard lock(mutex);
     AddTo(&compaction, round);
@@ -210,11 +225,14 @@ Task<Status> Maintenance::Impl::UseCurrentConfigs(OpContext context, std::vector
   co_return failure;
 }
 
-Task<Status> Maintenance::Impl::RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round) {
+Task<Status> Maintenance::Impl::RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round,
+                                            PassTally* tally) {
   RetentionTold told;
-  told.log = [this](const NamedLog& log, const model::RetentionRules&, const RetentionOutcome& outcome) {
+  told.log = [this, tally](const NamedLog& log, const model::RetentionRules&, const RetentionOutcome& outcome) {
     to_retain.Note(outcome);
+    if (outcome.kind == RetentionOutcome::Kind::kTrimmed) ++tally->succeeded;
     if (outcome.kind != RetentionOutcome::Kind::kFailed) return;
+    tally->NoteStatus(outcome.status);
     LogMessage(LogLevel::kWarning, "the retention of a log failed", WithLog(outcome.status, log));
   };
   told.refused = [](const StreamMetadata& stream, const Status& why) {
@@ -238,6 +256,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Retain(OpContext context, const 
   struct Shard {
     std::vector<NamedLog> logs;
     RetentionRound round;
+    PassTally tally;
   };
   std::map<ShardId, Shard> shards;
   DueLogs::Chosen due = to_retain.Choose(streams.streams(), members.RetentionShare());
@@ -249,7 +268,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Retain(OpContext context, const 
   for (auto& entry : shards) {
     Shard* shard = &entry.second;
     ShardWork work = [this, shard](OpContext watched) {
-      return RetainShard(std::move(watched), shard->logs, &shard->round);
+      return RetainShard(std::move(watched), shard->logs, &shard->round, &shard->tally);
     };
     tasks.push_back(WhileShardResponds(runtime, meta, context, Partition::OfLog(shard->logs.front().log()),
                                        kShardTimeout, std::move(work)));
@@ -259,7 +278,14 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Retain(OpContext context, const 
     if (passed.ok()) passed = status;
   }
   RetentionRound round;
-  for (const auto& [id, shard] : shards) AddTo(&round, shard.round);
+  PassTally tally;
+  tally.NoteStatus(passed);
+  for (const auto& [id, shard] : shards) {
+    AddTo(&round, shard.round);
+    tally.succeeded += shard.tally.succeeded;
+    tally.failed += shard.tally.failed;
+  }
+  members.NoteRetentionPass(tally.succeeded, tally.failed);
   {
     const std::lock_guard lock(mutex);
     AddTo(&retention, round);

@@ -17,8 +17,9 @@
 #include "format/entry_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/catalog/catalog_homes.h"
 #include "log/compactor/fail_fast_store.h"
-#include "log/plain_log_homes.h"
+#include "log/deployment/epoch_guard.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "objstore/memory/memory_object_store.h"
 #include "runtime/sim/sim_runtime.h"
@@ -60,18 +61,51 @@ class ObservedStore final : public ForwardingMetadataStore {
   Runtime& runtime_;
 };
 
+/// As with expired credentials, but only for changes.
+class DeniableStore final : public ForwardingObjectStore {
+ public:
+  using ForwardingObjectStore::ForwardingObjectStore;
+
+  Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) override {
+    LS_CO_TRY(denial);
+    co_return co_await inner().Put(std::move(context), std::move(key), std::move(bytes), mode);
+  }
+  Task<Result<std::unique_ptr<ObjectUpload>>> StartUpload(OpContext context, std::string key, PutMode mode) override {
+    LS_CO_TRY(denial);
+    co_return co_await inner().StartUpload(std::move(context), std::move(key), mode);
+  }
+  Task<Status> Delete(OpContext context, std::vector<std::string> keys) override {
+    LS_CO_TRY(denial);
+    co_return co_await inner().Delete(std::move(context), std::move(keys));
+  }
+
+  Status denial;
+};
+
+DeploymentRecord TestDeployment() {
+  DeploymentRecord record;
+  record.deployment_id = "3f2b8f5e-1c2d-4e3f-8a9b-0c1d2e3f4a5b";
+  return record;
+}
+
+CatalogOptions Remembering(CatalogHomes& homes) {
+  CatalogOptions options;
+  options.on_loaded = [&homes](const StreamMetadata& stream) { homes.Remember(stream); };
+  return options;
+}
+
 struct Process {
   Process(SimNode& n, MemoryMetadataStore& shared, MemoryObjectStore& wal_objects, MemoryObjectStore& compacted_objects,
           const UpkeepOptions& options)
-      : node(n), client(runtime, shared.backend()), wal(runtime, wal_objects), compacted(runtime, compacted_objects) {
+      : node(n), client(runtime, shared.backend()), wal(runtime, wal_objects), files(runtime, compacted_objects) {
     leases.Start();
     CompactorOptions eager;
     eager.plan.small_range_cost = 0;
-    const CompactorParts compacting{runtime, meta, meta, wal, compacted, leases, homes, scratch};
+    const CompactorParts compacting{runtime, meta, sessions, wal, compacted, leases, homes, scratch};
     const RetainerParts retaining{runtime, fail_fast, wal, compacted, leases, homes};
     const CollectorParts collecting{runtime, meta, wal, compacted, catalog};
     jobs.emplace(
-        MaintenanceParts{runtime, meta, meta, catalog, std::make_unique<Compactor>(compacting, ForMaintenance(eager)),
+        MaintenanceParts{runtime, meta, sessions, catalog, std::make_unique<Compactor>(compacting, ForMaintenance(eager)),
                          std::make_unique<Retainer>(retaining, RetainerOptions()),
                          std::make_unique<Collector>(collecting, ForMaintenance(CollectorOptions(), options)), 24h},
         options);
@@ -88,10 +122,12 @@ struct Process {
   ObservedStore meta{runtime, client};
   FailFastStore fail_fast{runtime, meta};
   MemoryObjectStore wal;
-  MemoryObjectStore compacted;
-  CatalogStore catalog{runtime, meta};
-  LeaseKeeper leases{runtime, meta, WriterOptions()};
-  PlainLogHomes homes;
+  MemoryObjectStore files;
+  DeniableStore compacted{files};
+  EpochGuard sessions{runtime, meta, TestDeployment()};
+  CatalogHomes homes{meta};
+  CatalogStore catalog{runtime, meta, Remembering(homes)};
+  LeaseKeeper leases{runtime, sessions, WriterOptions()};
   MemoryScratchSpace scratch;
   std::stop_source stop;
   std::optional<Maintenance> jobs;
@@ -101,6 +137,9 @@ class MaintenanceTest : public testing::Test {
  protected:
   MaintenanceTest() {
     SetLogSink(LogLevel::kError, [](LogLevel, std::string_view) {});
+    const std::string key(kDeploymentKey);
+    const Buffer record = Buffer::CopyOf(*EncodeDeploymentRecord(TestDeployment()));
+    EXPECT_TRUE(sim.Run(meta.Put(OpContext(), Partition::OfKey(key), key, record, WriteGuard())).ok());
     leases.Start();
     writer->Start();
   }
@@ -253,6 +292,51 @@ TEST_F(MaintenanceTest, AFailedShardStallsOnlyItsOwnLogs) {
   Wait(5min);
   EXPECT_EQ(CountCompacted(logs), logs.size());
   EXPECT_EQ(CountTrimmed(logs), logs.size());
+}
+
+class AnyFailedShard : public MaintenanceTest, public testing::WithParamInterface<int> {};
+
+// One of the shards has the deployment record, one the stream's config, and each has some of the registrations.
+TEST_P(AnyFailedShard, StopsNoOtherLogsFirstCompaction) {
+  const std::vector<LogId> logs = Create("s", 40);
+  Process& process = Start();
+  Wait(30s);
+  process.meta.failed_shard = GetParam();
+  Append(logs);
+  Wait(4min);
+  for (const LogId log : logs) EXPECT_EQ(IsCompacted(log), meta.ShardIdOf(Partition::OfLog(log)) != GetParam());
+}
+
+INSTANTIATE_TEST_SUITE_P(Maintenance, AnyFailedShard, testing::Range(0, 4));
+
+TEST_F(MaintenanceTest, AProcessThatCannotCompactGivesUpItsShareUntilItRecovers) {
+  const std::vector<LogId> logs = Create("s", 100);
+  Process& healthy = Start();
+  Process& broken = Start();
+  broken.compacted.denial = PermissionDenied("expired credentials");
+  Wait(30s);
+  const std::int64_t share = healthy.owned();
+  ASSERT_LT(share, 80);
+  Append(logs);
+  Wait(4min);
+  EXPECT_EQ(CountCompacted(logs), logs.size());
+
+  broken.compacted.denial = OkStatus();
+  Wait(21min);
+  EXPECT_EQ(healthy.owned(), share);
+}
+
+TEST_F(MaintenanceTest, AProcessThatCannotDeleteFilesGivesUpItsShareOfRetention) {
+  const std::vector<LogId> logs = Create("s", 100, {{"retention.ms", "600000"}});
+  Process& healthy = Start();
+  Process& broken = Start();
+  Append(logs);
+  Append(logs);
+  Wait(4min);
+  ASSERT_EQ(CountCompacted(logs), logs.size());
+  broken.compacted.denial = PermissionDenied("expired credentials");
+  Wait(14min);
+  EXPECT_EQ(healthy.jobs->stats().retention.files, 100);
 }
 
 TEST_F(MaintenanceTest, ChangesAreFoundWithoutHints) {

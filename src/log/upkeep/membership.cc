@@ -27,6 +27,17 @@ constexpr Duration kMemberExpiry = std::chrono::minutes(3);
 /// After this long without a list of members, a process assumes that it is alone.
 constexpr Duration kMemberListExpiry = std::chrono::minutes(1);
 constexpr int kMembersPerPage = 1000;
+/// In place of a job's interval. It equals no other member's, so they leave this one out.
+constexpr std::int64_t kWithdrawn = 0;
+
+std::int64_t IntervalMillis(Duration interval) { return std::max<std::int64_t>(ToMillis(interval), 1); }
+
+void LogShareChange(std::string_view job, std::int64_t before, std::int64_t after) {
+  if (before == after) return;
+  const std::string_view change =
+      after == kWithdrawn ? "the job keeps failing; leaving its logs to other processes" : "taking a share of the logs again";
+  LogMessage(after == kWithdrawn ? LogLevel::kWarning : LogLevel::kInfo, fmt::format("{} job={}", change, job));
+}
 
 Partition MemberPartition() { return Partition::Named(kMemberPrefix); }
 
@@ -67,18 +78,44 @@ Membership::Membership(Runtime& runtime, MetadataStore& meta, MetadataStore& ses
                        Duration retain_every)
     : runtime_(runtime),
       meta_(meta),
-      self_{runtime.random.Below(std::numeric_limits<std::int64_t>::max()), ToMillis(compact_every),
-            ToMillis(retain_every), 0},
-      session_(runtime, meta, sessions, kMemberSessionTimeout) {}
+      self_{runtime.random.Below(std::numeric_limits<std::int64_t>::max()), IntervalMillis(compact_every),
+            IntervalMillis(retain_every), 0},
+      session_(runtime, meta, sessions, kMemberSessionTimeout),
+      announced_(self_),
+      compaction_(compact_every),
+      retention_(retain_every) {}
+
+void Membership::NoteCompactionPass(std::int64_t succeeded, std::int64_t failed) {
+  const std::lock_guard lock(mutex_);
+  compaction_.NotePass(succeeded, failed, runtime_.Now());
+}
+
+void Membership::NoteRetentionPass(std::int64_t succeeded, std::int64_t failed) {
+  const std::lock_guard lock(mutex_);
+  retention_.NotePass(succeeded, failed, runtime_.Now());
+}
+
+Membership::Member Membership::Advertised() const {
+  Member member = self_;
+  const std::lock_guard lock(mutex_);
+  if (compaction_.Failing(runtime_.Now())) member.compact_ms = kWithdrawn;
+  if (retention_.Failing(runtime_.Now())) member.retain_ms = kWithdrawn;
+  return member;
+}
 
 Task<Status> Membership::Announce(OpContext context) {
   LS_CO_ASSIGN(const ClaimKeeper::SessionPtr session, co_await session_.Live(context));
-  if (session == announced_in_ && runtime_.Now() - announced_at_ < kRenewMemberEvery) co_return OkStatus();
+  const Member member = Advertised();
+  const bool same = member.compact_ms == announced_.compact_ms && member.retain_ms == announced_.retain_ms;
+  if (same && session == announced_in_ && runtime_.Now() - announced_at_ < kRenewMemberEvery) co_return OkStatus();
   const std::string key = MemberKey(self_.id, ++generation_);
-  const Buffer value = Buffer::CopyOf(fmt::format("{} {} {}", self_.id, self_.compact_ms, self_.retain_ms));
+  const Buffer value = Buffer::CopyOf(fmt::format("{} {} {}", member.id, member.compact_ms, member.retain_ms));
   const Result<WriteAnswer> created = co_await meta_.CreateEphemeral(context, MemberPartition(), key, value, session);
   if (created.status().code() == StatusCode::kFenced) session_.Forget(session);
   LS_CO_TRY(created.status());
+  LogShareChange("compaction", announced_.compact_ms, member.compact_ms);
+  LogShareChange("retention", announced_.retain_ms, member.retain_ms);
+  announced_ = member;
   announced_in_ = session;
   announced_at_ = runtime_.Now();
   if (generation_ == 1) co_return OkStatus();

@@ -10,6 +10,7 @@
 #include "lakestream/task.h"
 #include "lakestream/types.h"
 #include "log/compactor/claim_keeper.h"
+#include "log/upkeep/job_health.h"
 #include "meta/metadata_store.h"
 #include "runtime/runtime.h"
 
@@ -29,7 +30,7 @@ class LogShare {
 
 /// Announces this process to the others that maintain the deployment (docs/format/maintenance-member.md). It only
 /// avoids duplicate work: every job is safe on any log at any time, so a process in doubt takes more logs, never fewer.
-/// Thread safety: the shares from any thread; the rest from one caller at a time.
+/// Thread safety: the shares and the Note methods from any thread; the rest from one caller at a time.
 class Membership {
  public:
   /// The stores outlive this. `sessions`: where sessions are opened.
@@ -46,6 +47,11 @@ class Membership {
   LogShare CompactionShare() const { return ShareOf(&Member::compact_ms); }
   LogShare RetentionShare() const { return ShareOf(&Member::retain_ms); }
 
+  /// As JobHealth::NotePass. While a job keeps failing, this process withdraws from it: the others cover its share, on
+  /// which it continues to try.
+  void NoteCompactionPass(std::int64_t succeeded, std::int64_t failed);
+  void NoteRetentionPass(std::int64_t succeeded, std::int64_t failed);
+
  private:
   struct Member {
     std::uint64_t id = 0;
@@ -54,6 +60,8 @@ class Membership {
     std::int64_t renewed_ms = 0;  ///< by the store's clock
   };
 
+  /// This process as the others should see it.
+  Member Advertised() const;
   Task<Status> Announce(OpContext context);
   Task<Status> ReadMembers(OpContext context);
   LogShare ShareOf(std::int64_t Member::*interval) const;
@@ -64,11 +72,14 @@ class Membership {
   ClaimKeeper session_;
   ClaimKeeper::SessionPtr announced_in_;
   MonotonicTime announced_at_{};
+  Member announced_;
   std::int64_t generation_ = 0;
 
   mutable std::mutex mutex_;
   std::vector<Member> peers_;  ///< guarded by mutex_
   MonotonicTime read_at_{};    ///< guarded by mutex_
+  JobHealth compaction_;       ///< guarded by mutex_
+  JobHealth retention_;        ///< guarded by mutex_
 };
 
 }  // namespace lakestream
