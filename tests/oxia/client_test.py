@@ -1,6 +1,7 @@
 """The Oxia client against failing, secured and misconfigured servers. usage: client_test.py OXIA_DRIVER"""
 
 import base64
+import contextlib
 import http.server
 import json
 import os
@@ -225,7 +226,66 @@ class NewerServers(Case):
         self.assertEqual(self.client("close"), "ok")
 
 
+class Route:
+    """A TCP proxy that can fail as a network does: the client sees a broken connection, while what it sent last is
+    still on its way to the server."""
+
+    def __init__(self, upstream):
+        self.upstream = ("127.0.0.1", int(upstream.rpartition(":")[2]))
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.clients, self.servers = [], []
+        self.flowing = threading.Event()
+        self.flowing.set()
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                self.clients.append(client := self.listener.accept()[0])
+                self.servers.append(server := socket.create_connection(self.upstream))
+                for source, sink in ((client, server), (server, client)):
+                    threading.Thread(target=self.forward, args=(source, sink), daemon=True).start()
+
+    def forward(self, source, sink):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                if b"doubtful" in data:
+                    self.flowing.clear()
+                    self.disconnect([self.listener, *self.clients])
+                self.flowing.wait()
+                sink.sendall(data)
+
+    @staticmethod
+    def disconnect(sockets):
+        for one in sockets:
+            with contextlib.suppress(OSError):
+                one.shutdown(socket.SHUT_RDWR)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.flowing.set()
+        sockets = [self.listener, *self.clients, *self.servers]
+        self.disconnect(sockets)
+        for one in sockets:
+            one.close()
+
+
 class Faults(Case):
+    def test_a_second_name_of_the_same_server_settles_nothing(self):
+        with Oxia() as server, Route(server.addresses[0]) as route:
+            client = self.connect(f"oxia://{route.address},{server.addresses[0]}")
+            self.assertEqual(client("put 1 first"), "ok")
+            self.assertRegex(client("put 1 doubtful"), "^indeterminate")
+            self.eventually(client, "put 1 later", "ok")
+            self.assertRegex(client("barrier 1"), "^unavailable: a write on a lost connection")
+            # A successful barrier would have been wrong: the server applies the write after later ones.
+            self.assertEqual(client("get 1 doubtful"), "ok none")
+            route.flowing.set()
+            self.eventually(client, "get 1 doubtful", "ok v")
+
     def test_heartbeats_keep_a_session_until_its_process_dies(self):
         with Oxia() as server:
             owner, witness = self.connect(server.url), self.connect(server.url)

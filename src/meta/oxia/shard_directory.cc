@@ -17,8 +17,12 @@ constexpr Duration kSourceTimeWhenOpening = std::chrono::seconds(2);
 constexpr Backoff kSubscribeBackoff{std::chrono::milliseconds(10), std::chrono::milliseconds(400)};
 constexpr std::size_t kMaxLearnedServers = 64;
 
+std::string_view WithoutScheme(std::string_view address) {
+  return address.starts_with("tls://") ? address.substr(6) : address;
+}
+
 bool IsLeaderAddress(std::string_view address) {
-  if (address.starts_with("tls://")) address.remove_prefix(6);
+  address = WithoutScheme(address);
   const Result<std::string> parsed = ParseOxiaServer(address);
   return parsed.ok() && *parsed == address;
 }
@@ -48,8 +52,8 @@ void ShardDirectory::Subscribe() {
   spec.address = servers_[next_server_++ % servers_.size()];
   spec.method = kAssignmentsMethod;
   spec.request = EncodeAssignmentsRequest(options_.name_space);
-  spec.on_message = [this](const std::string& message) {
-    const Status applied = Apply(message);
+  spec.on_message = [this, address = spec.address](const std::string& message) {
+    const Status applied = Apply(address, message);
     if (!applied.ok()) Fail(applied, applied.code() != StatusCode::kUnavailable);
   };
   spec.on_end = [this, address = spec.address](const GrpcStatus& status) {
@@ -73,7 +77,7 @@ void ShardDirectory::Fail(const Status& why, bool lasting) {
   listener_.on_rejected(last_error_);
 }
 
-Status ShardDirectory::Apply(std::string_view message) {
+Status ShardDirectory::Apply(std::string_view source, std::string_view message) {
   LS_ASSIGN(const std::vector<Assignment> assignments, DecodeAssignments(message, options_.name_space));
   if (assignments.empty()) return Unavailable("Oxia reports no shards for the namespace");
   // A namespace that is being created or split may be listed in part.
@@ -94,7 +98,10 @@ Status ShardDirectory::Apply(std::string_view message) {
   }
   failures_ = 0;
   rejections_ = 0;
-  for (const Assignment& assignment : assignments) SetLeader(assignment.shard, assignment.leader);
+  for (const Assignment& assignment : assignments) {
+    coordinated_ = coordinated_ || WithoutScheme(assignment.leader) != WithoutScheme(source);
+    SetLeader(assignment.shard, assignment.leader);
+  }
   return OkStatus();
 }
 

@@ -29,6 +29,9 @@ class ShardDirectory {
   void Tick();
   /// Empty while no leader is known.
   const std::string& Leader(ShardId shard) const;
+  /// Whether leaders with different addresses are different servers. That holds for the addresses that a coordinator
+  /// assigns, but a standalone server reports whichever of its names was dialed.
+  bool addresses_identify_servers() const { return coordinated_; }
   /// Reports that a leader is slow or missing, so that another server is asked soon.
   void Suspect() { suspected_ = true; }
   /// Reports a failed call to the shard's leader, and adopts the leader that the error suggests.
@@ -43,7 +46,7 @@ class ShardDirectory {
   };
 
   void Subscribe();
-  Status Apply(std::string_view message);
+  Status Apply(std::string_view source, std::string_view message);
   void SetLeader(ShardId shard, const std::string& address);
   void Fail(const Status& why, bool lasting);
 
@@ -58,6 +61,7 @@ class ShardDirectory {
   MonotonicTime subscribed_at_;
   MonotonicTime retry_at_;
   bool suspected_ = false;
+  bool coordinated_ = false;  ///< a server has reported a shard that it does not lead
   int failures_ = 0;
   std::size_t rejections_ = 0;
   Status last_error_;

@@ -142,7 +142,7 @@ void ShardWriter::OnResponse(std::string_view message) {
     }
     confirmed_leader_ = server_;
     failures_ = 0;
-    std::erase_if(doubts_, [this](const auto& doubt) { return !doubt.first.empty() && doubt.first != server_; });
+    SettleDoubtsOfOtherServers();
     for (auto& [server, until] : doubts_) until = std::min(until, runtime_.Now() + kDoubtTime);
   }
   confirmed_at_ = batch.sent_at_boot;
@@ -152,6 +152,16 @@ void ShardWriter::OnResponse(std::string_view message) {
     entry.group->Complete(entry.index, kind == 0 ? WriteResult() : std::move(results->of[kind][next[kind]++]));
   }
   Pump();
+}
+
+void ShardWriter::SettleDoubtsOfOtherServers() {
+  const auto of_other = [this](const auto& doubt) { return !doubt.first.empty() && doubt.first != server_; };
+  if (directory_.addresses_identify_servers()) {
+    std::erase_if(doubts_, of_other);
+  } else if (std::ranges::any_of(doubts_, of_other)) {
+    // So far each server has named only itself. In a cluster, the next one that is asked names another.
+    directory_.Suspect();
+  }
 }
 
 void ShardWriter::OnEnd(const GrpcStatus& status) {
@@ -187,6 +197,7 @@ void ShardWriter::Tick() {
   const MonotonicTime now = runtime_.Now();
   std::erase_if(doubts_, [now](const auto& doubt) { return now > doubt.second; });
   if (!active_) return;
+  if (confirmed_at_) SettleDoubtsOfOtherServers();
   if (stream_) Supervise(now);
   if (!stream_) Connect();
   if (IsDown()) FailQueued(last_error_);

@@ -90,6 +90,8 @@ class ShardWriter {
   void OnEnd(const GrpcStatus& status);
   /// `head_consumed`: the server has processed the oldest unanswered request.
   void DropStream(const Status& why, bool head_consumed);
+  /// Requires: the stream is confirmed.
+  void SettleDoubtsOfOtherServers();
   void FailQueued(const Status& why);
   void Supervise(MonotonicTime now);
 
