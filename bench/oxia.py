@@ -4,6 +4,7 @@
 puts      sequenced puts, beside Oxia's Go client
 append    an idle append, beside the raw PUT and sequenced put; and the wake-up of a tail in another process
 failover  the pause in appends when a leader is killed
+leases    the memory of a process with 100,000 leases
 """
 
 import argparse
@@ -58,9 +59,9 @@ def measure_puts(programs: Path) -> None:
 
 
 @contextlib.contextmanager
-def deployment(programs: Path, partitions: int) -> Iterator[tuple[OxiaCluster, list[int]]]:
-    """Three replicas with three shards, and the log IDs of the stream `s`."""
-    with OxiaCluster() as cluster, Minio() as minio, tempfile.TemporaryDirectory() as directory:
+def deployment(programs: Path, partitions: int, replicas: int = 3) -> Iterator[tuple[OxiaCluster, list[int]]]:
+    """A cluster with three shards, and the log IDs of the stream `s`."""
+    with OxiaCluster(replicas=replicas) as cluster, Minio() as minio, tempfile.TemporaryDirectory() as directory:
         config = Path(directory) / "bench.toml"
         config.write_text(
             f'metadata = "{cluster.url}"\nwal = "{minio.url("wal")}"\ncompacted = "{minio.url("compacted")}"\n'
@@ -180,8 +181,24 @@ def measure_failover(programs: Path) -> None:
     )
 
 
+def measure_leases(programs: Path) -> None:
+    count = 100_000
+    with deployment(programs, 1, replicas=1):
+        result = output_of(programs / "oxia_bench", "leases", os.environ["LAKESTREAM_DEPLOYMENT"], count)
+    print(
+        f"{result['leases']:,} leases: {result['resident_mib']} MiB resident, peak {result['peak_mib']} MiB; "
+        f"{verdict(result['leases'] == count and result['peak_mib'] <= 512)}\n"
+        f"fence reads in 3 s of idleness: {result['idle_fence_reads']}"
+    )
+
+
 def main() -> None:
-    benchmarks = {"puts": measure_puts, "append": measure_append, "failover": measure_failover}
+    benchmarks = {
+        "puts": measure_puts,
+        "append": measure_append,
+        "failover": measure_failover,
+        "leases": measure_leases,
+    }
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("name", nargs="?", choices=benchmarks, help="default: all")
     parser.add_argument("--programs", type=Path, default=ROOT / "build/release/bin")

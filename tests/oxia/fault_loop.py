@@ -28,6 +28,7 @@ FAULTS = ("kill_leader", "pause_leader", "cut_off_leader", "kill_coordinator", "
 SHARDS = 3
 SESSION_SECONDS = 4
 PATIENCE_SECONDS = 150
+NOT_FOUND = 4
 
 
 class FaultLoop(history_loop.Loop):
@@ -171,13 +172,28 @@ class FaultLoop(history_loop.Loop):
         deadline = time.monotonic() + PATIENCE_SECONDS
         for log in self.log_ids:
             inspect = self.command("inspect", "meta", f"/lakestream/compaction/{log}", "--json")
-            while record := subprocess.run(inspect, capture_output=True, check=False).stdout:
-                if json.loads(record)["value"]["state"] != "installing":
+            while True:
+                record = subprocess.run(inspect, capture_output=True, check=False)
+                if record.returncode not in (0, NOT_FOUND):
+                    raise Failed(f"{inspect} exited with {record.returncode}: {record.stderr}")
+                if not record.stdout or json.loads(record.stdout)["value"]["state"] != "installing":
                     break
                 if time.monotonic() > deadline:
                     raise Failed(f"the compaction of log {log} is not taken over")
                 self.run_command("compact", "--now")
                 time.sleep(1)
+
+    def await_compaction(self):
+        """The history must be judged with compacted records in it, whatever became of the earlier compactions."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            partitions = json.loads(self.run_command("stream", "describe", "s", "--json"))["partitions"]
+            if any(partition["parquet_records"] > 0 for partition in partitions):
+                return
+            if time.monotonic() > deadline:
+                raise Failed("nothing was compacted")
+            self.run_command("compact", "--now")
+            time.sleep(0.5)
 
     def final_history(self):
         """Waits for the leases of killed processes to expire."""
@@ -199,6 +215,7 @@ class FaultLoop(history_loop.Loop):
             self.done.set()
             compactor.join()
         self.finish()
+        self.await_compaction()
         self.finish_installs()
         history = self.final_history()
         verdict = breaches.Judge(self.options.judge, os.path.join(self.folder, "history")).judge(history)

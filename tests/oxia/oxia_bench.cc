@@ -2,10 +2,12 @@
 //
 // usage: oxia_bench puts URL WRITERS MILLISECONDS    closed-loop sequenced puts of 100 bytes, one log per writer
 //        oxia_bench append CONFIG LOG COUNT          idle appends, alternating with the raw calls that they consist of
+//        oxia_bench leases CONFIG COUNT              resident memory after one append to each of COUNT logs, and a read
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <fstream>
 
 #include "base/try.h"
 #include "log/deployment/deployment.h"
@@ -117,6 +119,53 @@ Status MeasureAppends(Runtime& runtime, const std::string& config, LogId log, in
   return OkStatus();
 }
 
+std::int64_t StatusMib(const std::string& field) {
+  std::ifstream status("/proc/self/status");
+  std::int64_t kib = 0;
+  for (std::string word; status >> word;) {
+    if (word == field) status >> kib;
+  }
+  return kib / 1024;
+}
+
+Task<Status> AppendAndRead(Deployment& deployment, LogId log) {
+  const Buffer payload(log.ToString());
+  AppendRequest request;
+  request.log = log;
+  request.payload = payload;
+  LS_CO_TRY((co_await deployment.writer().Append(OpContext(), std::move(request))).status());
+  LS_CO_ASSIGN(const LogRead read, co_await deployment.reader().Read(OpContext(), log, Offset(0), ReadBounds()));
+  if (read.entries.size() == 1 && read.entries.front().payload == payload) co_return OkStatus();
+  co_return Corrupt("a log differs from what was appended").With("log", log.value());
+}
+
+Status MeasureLeases(Runtime& runtime, const std::string& config, std::int64_t count) {
+  constexpr std::int64_t kLogsAtOnce = 2000;
+  LS_ASSIGN(DeploymentOptions options, LoadDeploymentConfig(config));
+  options.writer.lease_idle = std::chrono::hours(1);
+  LS_ASSIGN(const auto deployment, Wait(Deployment::Open(runtime, options)));
+  Status status;
+  for (std::int64_t from = 0; from < count && status.ok(); from += kLogsAtOnce) {
+    std::vector<Task<Status>> tasks;
+    for (std::int64_t i = from; i < std::min(count, from + kLogsAtOnce); ++i) {
+      tasks.push_back(AppendAndRead(*deployment, LogId(kFirstLog + i)));
+    }
+    for (const Status& one : Wait(WhenAll(runtime, std::move(tasks)))) {
+      if (status.ok()) status = one;
+    }
+  }
+  const LeaseStats busy = deployment->leases().stats();
+  if (status.ok()) status = Wait(SleepFor(runtime, OpContext(), std::chrono::seconds(3)));
+  const LeaseStats idle = deployment->leases().stats();
+  const std::int64_t resident = StatusMib("VmRSS:");
+  const std::int64_t peak = StatusMib("VmHWM:");
+  const Status stopped = Wait(deployment->Stop(OpContext().WithDeadline(runtime.Now() + std::chrono::seconds(60))));
+  LS_TRY(status);
+  fmt::print("{{\"leases\": {}, \"resident_mib\": {}, \"peak_mib\": {}, \"idle_fence_reads\": {}}}\n", idle.held,
+             resident, peak, idle.fence_reads - busy.fence_reads);
+  return stopped;
+}
+
 Status Main(const std::vector<std::string>& args) {
   ThreadRuntime threads{ThreadRuntimeOptions()};
   if (args.size() == 4 && args[0] == "puts") {
@@ -125,7 +174,9 @@ Status Main(const std::vector<std::string>& args) {
   if (args.size() == 4 && args[0] == "append") {
     return MeasureAppends(threads.runtime(), args[1], LogId(std::stoll(args[2])), std::stoi(args[3]));
   }
-  return InvalidArgument("usage: oxia_bench puts URL WRITERS MILLISECONDS | append CONFIG LOG COUNT");
+  if (args.size() == 3 && args[0] == "leases") return MeasureLeases(threads.runtime(), args[1], std::stoll(args[2]));
+  return InvalidArgument(
+      "usage: oxia_bench puts URL WRITERS MILLISECONDS | append CONFIG LOG COUNT | leases CONFIG COUNT");
 }
 
 }  // namespace

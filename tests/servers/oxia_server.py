@@ -191,7 +191,8 @@ class OxiaCluster(Oxia):
     """Data servers 0 to `replicas` - 1, each with a replica of every shard, and a coordinator.
 
     `partitionable` routes the traffic between them through proxies, which cut_off needs. `oidc` is the URL of a token
-    issuer and one valid token; the servers then require tokens.
+    issuer and one valid token; the servers then require tokens. With `replication_factor` 1, a shard fails with its
+    only server.
     """
 
     def __init__(
@@ -200,10 +201,12 @@ class OxiaCluster(Oxia):
         replicas: int = 3,
         partitionable: bool = False,
         oidc: tuple[str, str] | None = None,
+        replication_factor: int | None = None,
         **options: Any,
     ) -> None:
         super().__init__(shards, **options)
         self.replicas = replicas
+        self._replication_factor = replication_factor or replicas
         self._network = self._stack.enter_context(PeerNetwork(self._pids)) if partitionable else None
         if oidc:
             self._server_flags += ["-issuer", oidc[0]]
@@ -220,7 +223,7 @@ class OxiaCluster(Oxia):
             self._commands[node] = ["dataserver", "-addr", public, "-internal", internal, *self._server_flags]
             advertised = self._network.add(node, internal) if self._network else internal
             servers.append({"name": f"node-{node}", "public": public, "internal": advertised})
-        namespace = {"name": "default", "initialShardCount": self.shards, "replicationFactor": self.replicas}
+        namespace = {"name": "default", "initialShardCount": self.shards, "replicationFactor": self._replication_factor}
         namespace |= {"keySorting": self.sorting, "notificationsEnabled": self.notifications}
         config = self.directory / "cluster.json"
         config.write_text(json.dumps({"namespaces": [namespace], "servers": servers}))

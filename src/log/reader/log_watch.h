@@ -56,7 +56,7 @@ class LogWatch {
   struct ShardLookup {
     std::vector<std::size_t> positions;  ///< among the call's targets
     Future<Looked> result;
-    MonotonicTime silent_since;  ///< when the shard's oldest lookup in flight began
+    MonotonicTime silent_since;                    ///< when the shard's oldest lookup in flight began
     MonotonicTime give_up = MonotonicTime::max();  ///< set if the shard's previous lookup failed
   };
 

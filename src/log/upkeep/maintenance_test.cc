@@ -105,7 +105,8 @@ struct Process {
     const RetainerParts retaining{runtime, fail_fast, wal, compacted, leases, homes};
     const CollectorParts collecting{runtime, meta, wal, compacted, catalog};
     jobs.emplace(
-        MaintenanceParts{runtime, meta, sessions, catalog, std::make_unique<Compactor>(compacting, ForMaintenance(eager)),
+        MaintenanceParts{runtime, meta, sessions, catalog,
+                         std::make_unique<Compactor>(compacting, ForMaintenance(eager)),
                          std::make_unique<Retainer>(retaining, RetainerOptions()),
                          std::make_unique<Collector>(collecting, ForMaintenance(CollectorOptions(), options)), 24h},
         options);

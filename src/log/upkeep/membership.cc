@@ -34,8 +34,8 @@ std::int64_t IntervalMillis(Duration interval) { return std::max<std::int64_t>(T
 
 void LogShareChange(std::string_view job, std::int64_t before, std::int64_t after) {
   if (before == after) return;
-  const std::string_view change =
-      after == kWithdrawn ? "the job keeps failing; leaving its logs to other processes" : "taking a share of the logs again";
+  const std::string_view change = after == kWithdrawn ? "the job keeps failing; leaving its logs to other processes"
+                                                      : "taking a share of the logs again";
   LogMessage(after == kWithdrawn ? LogLevel::kWarning : LogLevel::kInfo, fmt::format("{} job={}", change, job));
 }
 

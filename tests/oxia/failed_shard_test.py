@@ -1,0 +1,111 @@
+"""Commands on a real cluster while one shard has no leader. usage: failed_shard_test.py OXIA_DRIVER LAKESTREAM"""
+
+import json
+import pathlib
+import queue
+import subprocess
+import sys
+import threading
+import time
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "operations"))
+
+import client_test
+from cluster_case import ClusterTestCase, harness, main
+from oxia_server import OxiaCluster
+from s3_proxy import S3Proxy
+
+PATIENCE_SECONDS = 90
+
+
+def record(partition, value):
+    return json.dumps({"partition": partition, "value": value}).encode() + b"\n"
+
+
+class OneShardDown(ClusterTestCase):
+    def create(self, partitions, tables="", **keys):
+        """Creates the stream `s`. The node that is to fail is the one with the deployment record."""
+        self.oxia = self.enterContext(OxiaCluster(shards=3, replication_factor=1))
+        self.configure(self.oxia.url, tables, **keys)
+        self.ok("stream", "create", "s", "--partitions", partitions)
+        client = client_test.Client(self.oxia.url)
+        self.addCleanup(client.close)
+
+        def shard_of(name):
+            return int(client(f"shard {name}").split()[1])
+
+        nodes = [self.oxia.wait_for_leader(shard) for shard in range(3)]
+        self.victim = nodes[shard_of("/lakestream/deployment")]
+        (stream,) = self.json_lines("stream", "describe", "s", "--json")
+        shards = [shard_of(partition["log_id"]) for partition in stream["partitions"]]
+        self.affected = [i for i, shard in enumerate(shards) if nodes[shard] == self.victim]
+        self.healthy = [i for i, shard in enumerate(shards) if nodes[shard] != self.victim]
+        self.assertTrue(self.affected and self.healthy, nodes)
+
+    def spawn(self, *arguments):
+        command = [harness.BINARY, *arguments, "--deployment", self.deployment]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0}
+        process = self.enterContext(subprocess.Popen(command, env=self.environment, **pipes))
+        self.addCleanup(process.kill)
+        return process
+
+    def test_running_processes_go_on_with_the_other_shards(self):
+        self.create(24, '[oxia]\nconnect_timeout = "3s"\n')
+        writer = self.spawn("append", "s", "--format", "json", "--partitioner", "input")
+        follower = self.spawn("read", "s", "--follow")
+        lines = queue.Queue()
+        threading.Thread(target=lambda: [*map(lines.put, follower.stdout), lines.put(b"exited")], daemon=True).start()
+
+        def round_trip(partitions, label):
+            writer.stdin.write(b"".join(record(i, f"{label} {i}") for i in partitions))
+            expected = {f"{label} {i}\n".encode() for i in partitions}
+            while expected:
+                line = lines.get(timeout=PATIENCE_SECONDS)
+                self.assertIn(line, expected)
+                expected.remove(line)
+
+        # The writer has no session on the other shards yet.
+        round_trip(self.affected[:1], "before")
+        self.oxia.kill(self.victim)
+        # Until the client has long stopped waiting for a leader, and reports the shard as failed.
+        until = time.monotonic() + 7
+        round_trip(self.healthy, "during")
+        while time.monotonic() < until:
+            time.sleep(0.5)
+            round_trip(self.healthy, "still")
+        self.oxia.restart(self.victim)
+        self.ok_once_recovered("append", "s", "--partition", self.affected[0], stdin=b"after\n")
+        self.assertEqual(lines.get(timeout=PATIENCE_SECONDS), b"after\n")
+        writer.stdin.close()
+        self.assertEqual(writer.wait(PATIENCE_SECONDS), 0)
+
+    def ok_once_recovered(self, *arguments, stdin):
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while self.command("stream", "describe", "s").returncode != 0:
+            self.assertLess(time.monotonic(), deadline)
+        self.ok(*arguments, stdin=stdin)
+
+    def test_an_export_waits_for_a_silent_shard(self):
+        proxy = self.enterContext(S3Proxy(self.s3.endpoint))
+        # More partitions than one read takes.
+        self.create(300, '[oxia]\nconnect_timeout = "60s"\n', wal=self.s3.url(f"{self.prefix}/wal", proxy.endpoint))
+        records = b"".join(record(i, str(i)) for i in range(300))
+        self.ok("append", "s", "--format", "json", "--partitioner", "input", stdin=records)
+        proxy.add_fault("hold", method="GET", contains=f"{self.prefix}/wal/", count=-1)
+        export = self.spawn("export", "s", f"{self.folder}/table", "--value", "text", "--json")
+        while proxy.stats()["held"] == 0:
+            self.assertIsNone(export.poll())
+            time.sleep(0.02)
+        self.oxia.pause(self.victim)
+        proxy.reset()
+        time.sleep(6.5)
+        self.assertIsNone(export.poll())
+        self.oxia.resume(self.victim)
+        output, _ = export.communicate(timeout=PATIENCE_SECONDS)
+        self.assertEqual(export.returncode, 0)
+        self.assertEqual(json.loads(output.splitlines()[-1])["records"], 300)
+
+
+if __name__ == "__main__":
+    client_test.DRIVER = sys.argv.pop(1)
+    main()
