@@ -9,8 +9,8 @@
 #include "api/handles.h"
 #include "base/logging.h"
 #include "base/try.h"
-#include "format/gateway_keys.h"
 #include "log/catalog/binding.h"
+#include "log/catalog/catalog_changes.h"
 #include "log/catalog/stream_lister.h"
 #include "log/deployment/deployment.h"
 
@@ -55,14 +55,12 @@ void RememberBinding(Core& core, const StreamMetadata& stream) {
 
 /// Runs a change to a stream, then wakes the Kafka gateways. They also poll, so a failure to wake them is ignored.
 template <class T>
-Task<Result<T>> Announced(Core& core, Task<Result<T>> change) {
+Task<Result<T>> Announced(Core& core, StreamIdentifier id, Task<Result<T>> change) {
   constexpr Duration kAnnounceTimeout = std::chrono::seconds(5);
   Result<T> result = co_await change;
   if (!result.ok() && result.status().code() != StatusCode::kIndeterminate) co_return result;
   const OpContext context = OpContext().WithDeadline(core.runtime().Now() + kAnnounceTimeout);
-  Task<Result<WriteAnswer>> put = core.deployment().metadata().Put(context, Partition::OfKey(kCatalogChangeKey),
-                                                                   std::string(kCatalogChangeKey), Buffer::CopyOf("1"));
-  (void)co_await put;
+  (void)co_await AnnounceStreamChange(core.runtime(), core.deployment().metadata(), context, std::move(id));
   co_return result;
 }
 
@@ -70,7 +68,7 @@ Task<Result<StreamMetadata>> CreateByName(Core& core, OpContext context, std::st
                                           Properties properties) {
   LS_CO_ASSIGN(StreamIdentifier id, StreamIdentifier::Parse(name));
   Task<Result<StreamMetadata>> create =
-      Announced(core, Streams(core).CreateStream(std::move(context), std::move(id), partitions, std::move(properties)));
+      Announced(core, id, Streams(core).CreateStream(std::move(context), id, partitions, std::move(properties)));
   LS_CO_ASSIGN(StreamMetadata stream, co_await create);
   RememberBinding(core, stream);
   co_return stream;
@@ -169,7 +167,7 @@ AsyncResult<T> ChangeByName(const Handle& catalog, std::string_view name, Method
   Result<StreamIdentifier> id = StreamIdentifier::Parse(name);
   if (!id.ok()) return catalog.Fail<T>(id.status());
   return catalog.Start<T>(Effect::kWrite, [=, id = *std::move(id)](Core& core, OpContext context) {
-    return Announced(core, (Streams(core).*method)(std::move(context), id, arguments...));
+    return Announced(core, id, (Streams(core).*method)(std::move(context), id, arguments...));
   });
 }
 
