@@ -42,6 +42,7 @@ public final class Driver {
         try {
             switch (words[0]) {
                 case "verify" -> verify(words[1], words[2], Long.parseLong(words[3]), Path.of(words[4]));
+                case "touch" -> touch(words[1], words[2], Path.of(words[3]));
                 case "latency" -> latency(words[1], words[2], Integer.parseInt(words[3]), Integer.parseInt(words[4]));
                 default -> Class.forName("org.apache.kafka.tools." + words[0])
                         .getMethod("main", String[].class)
@@ -79,6 +80,17 @@ public final class Driver {
                     seen++;
                 }
             }
+        }
+    }
+
+    /** Sends the first line of `payloads` to each partition. */
+    private static void touch(String address, String topic, Path payloads) throws Exception {
+        byte[] value = Files.readAllLines(payloads).get(0).getBytes();
+        Map<String, Object> properties = Map.of("bootstrap.servers", address, "batch.size", 2048, "linger.ms", 100);
+        try (var producer = new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer())) {
+            var sent = producer.partitionsFor(topic).stream()
+                    .map(p -> producer.send(new ProducerRecord<>(topic, p.partition(), null, value))).toList();
+            for (var acknowledgement : sent) acknowledgement.get();
         }
     }
 

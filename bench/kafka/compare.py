@@ -6,16 +6,22 @@ Prints the median, minimum and maximum of each figure. $LAKESTREAM names the com
 
 import argparse
 import contextlib
+import functools
 import json
+import os
+import re
 import resource
+import signal
 import statistics
+import sys
 import tempfile
 import time
 from collections import defaultdict
+from collections.abc import Iterator
 from pathlib import Path
 
 import load
-from load import DEFAULT_CLIENT, TUNED_CLIENT, Broker, Driver
+from load import DEFAULT_CLIENT, S3_CLIENT, TUNED_CLIENT, Broker, Driver
 
 # isort: split
 import apache_kafka
@@ -25,19 +31,24 @@ import s3_server
 
 # Those of kafka-server-start.sh.
 BROKER_JVM = ("-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35")
+# Otherwise the files of a deleted topic are removed during a later measurement.
+KAFKA_SETTINGS = {"log.segment.delete.delay.ms": 0}
 GATEWAY_SETTINGS = {"num.network.threads": None, "group.initial.rebalance.delay.ms": 0}
 RECORDS_PER_MIB = (1 << 20) // load.RECORD_BYTES
+RECORDS_PER_GIB = 1024 * RECORDS_PER_MIB
+PARTS = ["produce", "consume", "latency", "idle", "s3", "partitions", "requests", "sustained"]
+SINGLE_ROUND = {"requests", "sustained"}
 
 
-def total(metrics: dict[str, float], name: str) -> float:
-    values = [value for sample, value in metrics.items() if sample.startswith(name)]
+def metric(broker: Broker, *prefixes: str) -> float:
+    values = [value for sample, value in broker.server.metrics().items() if sample.startswith(prefixes)]
     if not values:
-        raise RuntimeError(f"the gateway has no metric {name}")
-    return sum(values)
+        raise RuntimeError(f"the gateway has no metric {prefixes}")
+    return float(sum(values))
 
 
 def wal_puts(broker: Broker) -> float:
-    return total(broker.server.metrics(), "lakestream_writer_objects_total")
+    return metric(broker, "lakestream_writer_objects_total", "lakestream_writer_hedged_puts_total")
 
 
 class Comparison:
@@ -49,6 +60,7 @@ class Comparison:
         self.figures: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
         self.warm = True
         self.brokers: list[Broker] = []
+        self.lasting_topics: dict[tuple[str, int], tuple[Broker, str, int]] = {}  # with their record counts
 
     def record(self, figure: str, broker: Broker, value: float) -> None:
         if self.warm:
@@ -57,57 +69,70 @@ class Comparison:
     def records(self, mib: float) -> int:
         return int(mib * self.options.scale * RECORDS_PER_MIB)
 
+    @contextlib.contextmanager
+    def measured(self, label: str, broker: Broker, records: int = 0) -> Iterator[None]:
+        """Records the broker's CPU time per GiB of `records`, and profiles the gateway if that was asked for."""
+        os.sync()  # nobody pays for what another left in the page cache
+        with contextlib.ExitStack() as stack:
+            if self.options.profile and self.warm and broker.name == "gateway":
+                stack.enter_context(broker.profile(self.options.profile / re.sub(r"\W+", "-", label)))
+            cpu = broker.cpu_seconds()
+            yield
+            if records:
+                self.record(f"CPU s/GiB, {label}", broker, (broker.cpu_seconds() - cpu) * RECORDS_PER_GIB / records)
+
     def local_brokers(self, fsync: bool = True) -> list[Broker]:
         if not self.brokers:
-            gateway = harness.Gateway(GATEWAY_SETTINGS, deployment=self.options.deployment)
+            gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=self.options.deployment)
             self.brokers = [Broker("gateway", self.stack.enter_context(gateway))]
             if not self.options.gateway_only:
-                kafka = self.stack.enter_context(apache_kafka.ApacheKafka(jvm=BROKER_JVM))
+                kafka = self.stack.enter_context(apache_kafka.ApacheKafka(KAFKA_SETTINGS, jvm=BROKER_JVM))
                 self.brokers += [Broker("Kafka", kafka), Broker("Kafka, fsync", kafka, {"flush.messages": "1"})]
             for broker in self.brokers[:2]:
                 self.figures["resident MiB, idle"][broker.name].append(broker.memory_mib())
         return self.brokers if fsync else self.brokers[:2]
 
-    def s3_gateway(self, stack: contextlib.ExitStack) -> Broker:
-        server = stack.enter_context(s3_server.Minio())
-        proxy = stack.enter_context(s3_proxy.S3Proxy(server.endpoint, latency=True))
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=self.folder)))
-        config = folder / "lake.toml"
+    @functools.cached_property
+    def on_s3(self) -> tuple[Broker, s3_proxy.S3Proxy]:
+        server = self.stack.enter_context(s3_server.Minio())
+        proxy = self.stack.enter_context(s3_proxy.S3Proxy(server.endpoint, latency=True))
+        config = self.folder / "lake.toml"
         roots = "".join(f'{root} = "{server.url(root, proxy.endpoint)}"\n' for root in ("wal", "compacted"))
-        config.write_text(f'metadata = "lmdb://{folder}/metadata"\n{roots}')
-        gateway = harness.Gateway(GATEWAY_SETTINGS, deployment=config, env=server.environment())
-        return Broker("gateway", stack.enter_context(gateway))
+        config.write_text(f'metadata = "lmdb://{self.folder}/metadata"\n{roots}')
+        gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=config, env=server.environment())
+        return Broker("gateway", self.stack.enter_context(gateway)), proxy
 
     def produce(self) -> None:
-        for label, client, mib in (("default", DEFAULT_CLIENT, 64), ("tuned", TUNED_CLIENT, 512)):
+        for label, client, mib in (("default", DEFAULT_CLIENT, 96), ("tuned", TUNED_CLIENT, 512)):
             for broker in self.local_brokers():
-                topic, records, cpu = broker.new_topic(), self.records(mib), broker.cpu_seconds()
-                output = self.driver.run(self.driver.produce(broker, topic, records, client))
-                cpu = broker.cpu_seconds() - cpu
+                topic, records = broker.new_topic(), self.records(mib)
+                with self.measured(f"produce, {label} client", broker, records):
+                    output = self.driver.run(self.driver.produce(broker, topic, records, client))
                 self.record(f"produce MiB/s, {label} client", broker, load.produced_mib_per_second(output))
-                self.record(f"produce CPU s/GiB, {label} client", broker, cpu * 1024 * RECORDS_PER_MIB / records)
                 self.driver.verify(broker, topic, records)
                 broker.delete_topic(topic)
 
-    def catch_up(self, figure: str, broker: Broker, topic: str, records: int) -> None:
-        cpu = broker.cpu_seconds()
-        output = self.driver.run(self.driver.consume(broker, topic, records))
-        cpu = broker.cpu_seconds() - cpu
-        self.record(f"consume MiB/s, {figure}", broker, load.consumed_mib_per_second(output))
-        self.record(f"consume CPU s/GiB, {figure}", broker, cpu * 1024 * RECORDS_PER_MIB / records)
+    def catch_up(self, label: str, broker: Broker, topic: str, records: int) -> None:
+        with self.measured(label, broker, records):
+            output = self.driver.run(self.driver.consume(broker, topic, records))
+        self.record(f"consume MiB/s, {label}", broker, load.consumed_mib_per_second(output))
+
+    def compact(self, label: str, broker: Broker, records: int) -> None:
+        before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + broker.cpu_seconds()
+        broker.server.run("compact", "--now")
+        cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + broker.cpu_seconds() - before
+        self.record(f"CPU s/GiB, {label}", broker, cpu * RECORDS_PER_GIB / records)
 
     def consume(self) -> None:
         for broker in self.local_brokers(fsync=False):
             topic, records = broker.new_topic(), self.records(512)
             produce = self.driver.produce(broker, topic, records, TUNED_CLIENT)
-            output = self.driver.run(produce, self.driver.consume(broker, topic, records))
+            with self.measured("produce and tail", broker, records):
+                output = self.driver.run(produce, self.driver.consume(broker, topic, records))
             self.record("consume MiB/s, tail", broker, load.consumed_mib_per_second(output))
             self.catch_up("catch-up", broker, topic, records)
             if broker.name == "gateway":
-                before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + broker.cpu_seconds()
-                broker.server.run("compact", "--now")
-                cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + broker.cpu_seconds() - before
-                self.record("compaction CPU s/GiB", broker, cpu * 1024 * RECORDS_PER_MIB / records)
+                self.compact("compaction", broker, records)
                 self.catch_up("catch-up from Parquet", broker, topic, records)
             self.driver.verify(broker, topic, records)
             broker.delete_topic(topic)
@@ -115,92 +140,152 @@ class Comparison:
     def latency(self) -> None:
         for broker in self.local_brokers():
             topic = broker.new_topic()
-            output = self.driver.run(f"latency {broker.address} {topic} 2000 {int(10_000 * self.options.scale)}")
+            with self.measured("latency", broker):
+                output = self.driver.run(f"latency {broker.address} {topic} 2000 {int(10_000 * self.options.scale)}")
             for quantile in ("p50", "p99"):
                 milliseconds = load.number(rf"{quantile}=([\d.]+)", output)
                 self.record(f"end-to-end {quantile} ms at 2,000 records/s", broker, milliseconds)
             broker.delete_topic(topic)
 
     def idle(self) -> None:
-        def store_calls(broker: Broker) -> float:
-            if broker.name != "gateway":
-                return 0
-            metrics = broker.server.metrics()
-            return total(metrics, "lakestream_metadata_calls_total") + total(metrics, "lakestream_objects_calls_total")
-
+        calls = ("lakestream_metadata_calls_total", "lakestream_objects_calls_total")
         for broker in self.local_brokers(fsync=False):
-            topic = broker.new_topic()
-            cpu, calls = broker.cpu_seconds(), store_calls(broker)
-            polls = load.poll_idly(broker, topic, 1000, 10 * self.options.scale)
-            self.record("idle consumers: CPU us/poll", broker, (broker.cpu_seconds() - cpu) * 1e6 / polls)
-            if broker.name == "gateway":
-                self.record(
-                    "idle consumers: store calls/1,000 polls", broker, (store_calls(broker) - calls) * 1e3 / polls
-                )
+            topic, ours = broker.new_topic(), broker.name == "gateway"
+            with self.measured("idle", broker):
+                cpu, before = broker.cpu_seconds(), metric(broker, *calls) if ours else 0
+                polls = load.poll_idly(broker, topic, 1000, 5 * self.options.scale)
+                self.record("idle consumers: CPU us/poll", broker, (broker.cpu_seconds() - cpu) * 1e6 / polls)
+            if ours:
+                per_poll = (metric(broker, *calls) - before) / polls
+                self.record("idle consumers: store calls/1,000 polls", broker, per_poll * 1e3)
             broker.delete_topic(topic)
 
     def s3(self) -> None:
-        loads = (("20 requests/s", "linger.ms=0", 20, 20), ("50 MiB/s", TUNED_CLIENT, 50 * RECORDS_PER_MIB, 10))
-        with contextlib.ExitStack() as stack:
-            broker = self.s3_gateway(stack)
-            for label, client, rate, seconds in loads:
-                topic, records = broker.new_topic(self.options.s3_partitions), int(rate * seconds * self.options.scale)
+        broker, _ = self.on_s3
+        loads = (("20 requests/s", "linger.ms=0", 20, 15), ("50 MiB/s", self.options.s3_client, 50 * RECORDS_PER_MIB, 10))
+        for label, client, rate, seconds in loads:
+            # The first two seconds, in which the producer connects and claims its partitions, do not count.
+            topic, records = broker.new_topic(32), int(rate * (2 + seconds * self.options.scale))
+            with self.measured(f"S3 at {label}", broker):
                 puts, began = wal_puts(broker), time.monotonic()
-                output = self.driver.run(self.driver.produce(broker, topic, records, client, rate))
+                output = self.driver.run(self.driver.produce(broker, topic, records, client, rate, 2 * rate))
                 self.record(f"S3 PUT/s at {label}", broker, (wal_puts(broker) - puts) / (time.monotonic() - began))
-                self.record(f"S3 MiB/s at {label}", broker, load.produced_mib_per_second(output))
-                self.record(f"S3 produce p50 ms at {label}", broker, load.number(r"(\d+) ms 50th", output))
-                self.record(f"S3 produce p99 ms at {label}", broker, load.number(r"(\d+) ms 99th", output))
-                self.driver.verify(broker, topic, records)
+            self.record(f"S3 records/s at {label}", broker, load.number(r"([\d.]+) records/sec", output))
+            self.record(f"S3 produce p50 ms at {label}", broker, load.number(r"(\d+) ms 50th", output))
+            self.record(f"S3 produce p99 ms at {label}", broker, load.number(r"(\d+) ms 99th", output))
+            self.driver.verify(broker, topic, records)
+            broker.delete_topic(topic)
 
     def partitions(self) -> None:
-        client = "batch.size=16384 linger.ms=100 buffer.memory=268435456 max.request.size=8388608"
-        for count in (100, 10_000):
-            with contextlib.ExitStack() as stack:
-                broker = self.s3_gateway(stack)
-                topic, records = broker.new_topic(count), self.records(512)
-                puts, began = wal_puts(broker), time.monotonic()
-                output = self.driver.run(self.driver.produce(broker, topic, records, client))
-                rate = (wal_puts(broker) - puts) / (time.monotonic() - began)
-                self.record(f"S3 PUT/s, {count:,} partitions", broker, rate)
-                self.record(f"S3 MiB/s, {count:,} partitions", broker, load.produced_mib_per_second(output))
+        # With either count, a request has up to 100 batches of 16 KiB.
+        client = "batch.size=16384 linger.ms=100 buffer.memory=67108864 max.request.size=1638400"
+        for store, broker, mib in (("disk", self.local_brokers()[0], 384), ("S3", self.on_s3[0], 192)):
+            for count in (100, 10_000):
+                label, records = f"{store}, {count:,} partitions", self.records(mib)
+                if (store, count) not in self.lasting_topics:
+                    topic, began = broker.new_topic(count), time.monotonic()
+                    self.driver.run(f"touch {broker.address} {topic} {self.driver.payloads}")
+                    self.figures[f"s for a first record in each, {label}"][broker.name].append(time.monotonic() - began)
+                    self.lasting_topics[store, count] = broker, topic, count
+                _, topic, stored = self.lasting_topics[store, count]
+                with self.measured(label, broker, records):
+                    puts, began = wal_puts(broker), time.monotonic()
+                    output = self.driver.run(self.driver.produce(broker, topic, records, client))
+                    self.record(f"PUT/s, {label}", broker, (wal_puts(broker) - puts) / (time.monotonic() - began))
+                self.record(f"produce MiB/s, {label}", broker, load.produced_mib_per_second(output))
+                self.lasting_topics[store, count] = broker, topic, stored + records
+
+    @contextlib.contextmanager
+    def s3_requests(self, label: str, records: int) -> Iterator[None]:
+        """Counts requests in S3's two price classes."""
+        broker, proxy = self.on_s3
+        before = proxy.stats()
+        yield
+        for kind, methods in (("PUT", ("PUT", "POST", "LIST")), ("GET", ("GET", "HEAD"))):
+            count = sum(proxy.stats()[method] - before[method] for method in methods)
+            self.record(f"S3 {kind}s/GiB, {label}", broker, count * RECORDS_PER_GIB / records)
+
+    def requests(self) -> None:
+        broker, _ = self.on_s3
+        for mib_per_second in (10, 100):
+            label, rate = f"produce and tail at {mib_per_second} MiB/s", mib_per_second * RECORDS_PER_MIB
+            topic, records = broker.new_topic(8), self.records(10 * mib_per_second)
+            produce = self.driver.produce(broker, topic, records, self.options.s3_client, rate)
+            index_records = metric(broker, "lakestream_writer_index_records_total")
+            with self.s3_requests(label, records), self.measured(f"S3, {label}", broker, records):
+                output = self.driver.run(produce, self.driver.consume(broker, topic, records))
+            self.record(f"S3 MiB/s reached, {label}", broker, load.produced_mib_per_second(output))
+            index_records = metric(broker, "lakestream_writer_index_records_total") - index_records
+            self.record(f"index records/GiB, {label}", broker, index_records * RECORDS_PER_GIB / records)
+            if mib_per_second == 100:  # enough for files of about the size that a lasting load produces
+                with self.s3_requests("compaction", records):
+                    self.compact("S3, compaction", broker, records)
+                with self.s3_requests("reading Parquet", records):
+                    self.driver.verify(broker, topic, records)
+            else:
                 self.driver.verify(broker, topic, records)
+            broker.delete_topic(topic)
+
+    def sustained(self) -> None:
+        """Loads both brokers at once, for long enough that the gateway compacts meanwhile."""
+        brokers, rate = self.local_brokers(fsync=False), 32 * RECORDS_PER_MIB
+        topics, records = [broker.new_topic(2) for broker in brokers], 110 * rate
+        commands = []
+        for broker, topic in zip(brokers, topics, strict=True):
+            commands.append(self.driver.produce(broker, topic, records, TUNED_CLIENT, rate))
+            commands.append(self.driver.consume(broker, topic, records))
+        self.driver.run(*commands)
+        if not any(Path(brokers[0].server.deployment).glob("compacted/**/*.parquet")):
+            raise RuntimeError("the gateway did not compact")
+        for broker, topic in zip(brokers, topics, strict=True):
+            self.driver.verify(broker, topic, records)
+            broker.delete_topic(topic)
 
     def run(self, parts: list[str]) -> None:
         for part in parts:
-            for round_number in range(-self.options.warm_up, self.options.rounds):
+            for round_number in [0] if part in SINGLE_ROUND else range(-self.options.warm_up, self.options.rounds):
                 self.warm = round_number >= 0
                 getattr(self, part)()
-        for broker in self.brokers[:2]:
-            self.record("resident MiB, peak", broker, broker.memory_mib("VmHWM"))
+            while self.lasting_topics:
+                _, (broker, topic, records) = self.lasting_topics.popitem()
+                self.driver.verify(broker, topic, records)
+                broker.delete_topic(topic)
+            if part in ("produce", "consume", "sustained"):
+                for broker in self.brokers[:2]:
+                    self.record(f"resident MiB, peak after {part}", broker, broker.memory_mib("VmHWM"))
+
+    def report(self) -> None:
+        for figure, by_broker in self.figures.items():
+            cells = (f"{b}: {statistics.median(v):.1f} ({min(v):.1f} to {max(v):.1f})" for b, v in by_broker.items())
+            print(f"{figure:52} {'; '.join(cells)}", flush=True)
+        if self.options.json:
+            self.options.json.write_text(json.dumps(self.figures, indent=1))
 
 
 def main() -> None:
-    parts = ["produce", "consume", "latency", "idle", "s3", "partitions"]
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(parts)} (default: all)")
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(PARTS)} (default: all)")
+    parser.add_argument("--rounds", type=int, default=5, help="of each part but requests and sustained")
     parser.add_argument("--warm-up", type=int, default=1, help="rounds of each part that do not count")
     parser.add_argument("--scale", type=float, default=1, help="multiplies sizes and durations")
-    parser.add_argument("--s3-partitions", type=int, default=32, help="of the topics in the part s3")
+    parser.add_argument("--s3-client", default=S3_CLIENT, help="producer properties for throughput on S3")
     parser.add_argument("--deployment", help="for the gateway, in place of a temporary embedded one")
-    parser.add_argument("--gateway-only", action="store_true", help="for profiling")
+    parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a gateway setting")
+    parser.add_argument("--gateway-only", action="store_true", help="leave Apache Kafka out")
+    parser.add_argument("--profile", type=Path, metavar="DIR", help="write the gateway's perf data of each step here")
     parser.add_argument("--json", type=Path, help="also write every measurement to this file")
     options = parser.parse_args()
-    if unknown := set(options.parts) - set(parts):
+    if unknown := set(options.parts) - set(PARTS):
         parser.error(f"unknown parts: {', '.join(sorted(unknown))}")
+    options.set = dict(setting.partition("=")[::2] for setting in options.set)
+    # So that `timeout` or a supervisor does not leave the brokers running.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     with contextlib.ExitStack() as stack:
         comparison = Comparison(stack, options)
         try:
-            comparison.run(options.parts or parts)
+            comparison.run(options.parts or PARTS)
         finally:
-            for figure, by_broker in comparison.figures.items():
-                cells = (
-                    f"{b}: {statistics.median(v):.1f} ({min(v):.1f} to {max(v):.1f})" for b, v in by_broker.items()
-                )
-                print(f"{figure:44} {'; '.join(cells)}")
-    if options.json:
-        options.json.write_text(json.dumps(comparison.figures, indent=1))
+            comparison.report()
 
 
 if __name__ == "__main__":

@@ -1,14 +1,17 @@
 """Load for any Kafka broker, and what it costs the broker's process."""
 
 import base64
+import contextlib
 import itertools
 import os
 import random
 import re
 import selectors
+import signal
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -21,6 +24,7 @@ import wire  # noqa: E402
 RECORD_BYTES = 1024
 DEFAULT_CLIENT = ""
 TUNED_CLIENT = "batch.size=262144 linger.ms=5 buffer.memory=134217728"
+S3_CLIENT = "batch.size=1000000 linger.ms=50 buffer.memory=134217728 max.request.size=16777216"
 _topic_numbers = itertools.count()
 
 
@@ -43,6 +47,17 @@ class Broker:
     def memory_mib(self, kind: str = "VmRSS") -> float:
         status = Path(f"/proc/{self.server.process.pid}/status").read_text()
         return number(rf"{kind}:\s*(\d+)", status) / 1024
+
+    @contextlib.contextmanager
+    def profile(self, output: Path) -> Iterator[None]:
+        """For `perf report -i OUTPUT`."""
+        output.parent.mkdir(parents=True, exist_ok=True)
+        command = ["perf", "record", "-q", "-g", "-F", "999", "-o", str(output), "-p", str(self.server.process.pid)]
+        with subprocess.Popen(command) as perf:
+            try:
+                yield
+            finally:
+                perf.send_signal(signal.SIGINT)
 
     def new_topic(self, partitions: int = 4) -> str:
         name = f"load-{next(_topic_numbers)}"
@@ -98,11 +113,11 @@ class Driver:
             output += line
         raise RuntimeError(f"{commands} failed:\n{output}")
 
-    def produce(self, broker: Broker, topic: str, records: int, client: str, rate: int = -1) -> str:
+    def produce(self, broker: Broker, topic: str, records: int, client: str, rate: int = -1, warm_up: int = 0) -> str:
         return (
             f"ProducerPerformance --bootstrap-server {broker.address} --topic {topic} --num-records {records} "
             f"--payload-file {self.payloads} --throughput {rate} --reporting-interval 3600000 "
-            f"--command-property acks=all enable.idempotence=true {client}"
+            f"--warmup-records {warm_up} --command-property acks=all enable.idempotence=true {client}"
         )
 
     def consume(self, broker: Broker, topic: str, records: int) -> str:
