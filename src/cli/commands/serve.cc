@@ -199,8 +199,12 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   open.callback_executor = [&executor = asio.runtime().executor](std::function<void()> work) {
     executor.Post(std::move(work));
   };
+  const std::int64_t direct_io_bytes = settings.Int("wal.direct.io.bytes", 1 << 20, 0, INT32_MAX);
   LS_TRY(CheckSettings(asio.runtime(), settings, options));
-  environment.AdjustOptions(SuitKafkaClients);
+  environment.AdjustOptions([direct_io_bytes](DeploymentOptions& adjusted) {
+    SuitKafkaClients(adjusted);
+    adjusted.wal_direct_io_bytes = direct_io_bytes;
+  });
   LS_ASSIGN(Deployment * deployment, environment.Open(true));
   open.read_only = deployment->options().read_only;
   open.maintenance.enabled = !options.no_maintenance && !open.read_only && deployment->CheckMaintenanceAllowed().ok();

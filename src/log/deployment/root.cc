@@ -19,7 +19,8 @@ constexpr int kMaxMarkersListed = 100;
 constexpr std::uint64_t kMaxMarkerBytes = 16 << 10;
 
 /// Blocks.
-Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUrl& url, bool create) {
+Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUrl& url, bool create,
+                                                 std::int64_t direct_io_bytes) {
   if (url.kind == StoreUrl::Kind::kMemory) {
     return std::unique_ptr<ObjectStore>(std::make_unique<MemoryObjectStore>(runtime));
   }
@@ -33,6 +34,7 @@ Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUr
   LocalObjectStoreOptions local;
   local.directory = url.path;
   local.create = create;
+  local.direct_io_bytes = static_cast<std::uint64_t>(direct_io_bytes);
   LS_ASSIGN(std::unique_ptr<LocalObjectStore> store, LocalObjectStore::Open(runtime, local));
   return std::unique_ptr<ObjectStore>(std::move(store));
 }
@@ -76,8 +78,9 @@ RetryStack::RetryStack(Runtime& runtime, ObjectStore& inner, const StoreUrl& url
   retrying_ = std::move(store);
 }
 
-Task<Result<std::unique_ptr<Root>>> Root::Open(Runtime& runtime, StoreUrl url, RemoteOptions options, bool create) {
-  auto open = [&runtime, url, create] { return OpenBackend(runtime, url, create); };
+Task<Result<std::unique_ptr<Root>>> Root::Open(Runtime& runtime, StoreUrl url, RemoteOptions options, bool create,
+                                               std::int64_t direct_io_bytes) {
+  auto open = [&runtime, url, create, direct_io_bytes] { return OpenBackend(runtime, url, create, direct_io_bytes); };
   Task<Result<std::unique_ptr<ObjectStore>>> opening = RunBlocking(runtime, std::move(open));
   LS_CO_ASSIGN(std::unique_ptr<ObjectStore> backend, co_await opening);
   co_return std::make_unique<Root>(runtime, std::move(url), std::move(backend), options);
@@ -158,11 +161,13 @@ Task<Status> Root::Blame(OpContext context, Status error, std::string marker_key
   co_return owner.metadata_url.empty() ? located : located.With("owner", owner.metadata_url);
 }
 
-Task<Result<Roots>> OpenRoots(Runtime& runtime, DeploymentUrls urls, RemoteOptions options, bool create) {
+Task<Result<Roots>> OpenRoots(Runtime& runtime, DeploymentUrls urls, RemoteOptions options, bool create,
+                              std::int64_t wal_direct_io_bytes) {
   Roots roots;
   for (std::size_t i = 0; i < roots.size(); ++i) {
     const StoreUrl& url = i == 0 ? urls.wal : urls.compacted;
-    Result<std::unique_ptr<Root>> root = co_await Root::Open(runtime, url, options, create);
+    const std::int64_t direct_io_bytes = i == 0 ? wal_direct_io_bytes : 0;
+    Result<std::unique_ptr<Root>> root = co_await Root::Open(runtime, url, options, create, direct_io_bytes);
     if (root.status().code() == StatusCode::kNotFound) {
       co_return Unavailable("the deployment's objects are not there; mount their file system or copy them back")
           .With("path", url.path);

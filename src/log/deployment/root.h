@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,7 +35,8 @@ class RetryStack {
 class Root {
  public:
   /// Errors: not_found if a directory does not exist and `create` is false.
-  static Task<Result<std::unique_ptr<Root>>> Open(Runtime& runtime, StoreUrl url, RemoteOptions options, bool create);
+  static Task<Result<std::unique_ptr<Root>>> Open(Runtime& runtime, StoreUrl url, RemoteOptions options, bool create,
+                                                  std::int64_t direct_io_bytes = 0);
 
   Root(Runtime& runtime, StoreUrl url, std::unique_ptr<ObjectStore> backend, const RemoteOptions& options);
 
@@ -76,6 +78,7 @@ Task<Status> CheckDirectoryNotNested(Runtime& runtime, StoreUrl url, std::string
 using Roots = std::array<std::unique_ptr<Root>, 2>;
 
 /// Errors: unavailable if a directory does not exist and `create` is false.
-Task<Result<Roots>> OpenRoots(Runtime& runtime, DeploymentUrls urls, RemoteOptions options, bool create);
+Task<Result<Roots>> OpenRoots(Runtime& runtime, DeploymentUrls urls, RemoteOptions options, bool create,
+                              std::int64_t wal_direct_io_bytes = 0);
 
 }  // namespace lakestream
