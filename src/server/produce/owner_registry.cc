@@ -50,8 +50,14 @@ Task<Result<OwnerRegistry::OwnerPtr>> OwnerRegistry::Replace(OpContext context, 
 }
 
 Task<Result<bool>> OwnerRegistry::IsAlive(OpContext context, std::string token) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (token == last_dead_) co_return false;
+  }
   const std::string key = SequencerOwnerKey(token);
   LS_CO_ASSIGN(const ReadAnswer record, co_await gateway_.metadata.Get(std::move(context), Partition::OfKey(key), key));
+  const std::lock_guard lock(mutex_);
+  if (!record) last_dead_ = std::move(token);
   co_return record.has_value();
 }
 

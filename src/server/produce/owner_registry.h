@@ -50,6 +50,7 @@ class OwnerRegistry {
   GatewayContext& gateway_;
   std::mutex mutex_;  ///< guards the members below
   OwnerPtr current_;
+  std::string last_dead_;  ///< a token is never used again, and all partitions of its owner ask about it
   std::optional<Future<Result<OwnerPtr>>> replacement_;  ///< in progress; thousands of partitions may wait for it
 };
 

@@ -65,7 +65,12 @@ Task<Status> PartitionWriter::HoldClaim() {
   LS_CO_ASSIGN(const std::shared_ptr<const SequencerOwner> owner,
                co_await context_.owners.Current(context_.StoreCall()));
   LS_CO_ASSIGN(SequencerRecord record, co_await Claim(owner->token()));
-  if (!record.owner.empty()) LS_CO_TRY(co_await Recover(record));
+  Replayed replayed;
+  if (!record.owner.empty()) {
+    LS_CO_TRY(co_await AwaitLastCommits());
+    ++context_.stats.replays;
+    LS_CO_ASSIGN(replayed, co_await ReplayProducers(context_, log_, record));
+  }
   {
     const std::lock_guard lock(mutex_);
     owner_ = owner;
@@ -74,8 +79,9 @@ Task<Status> PartitionWriter::HoldClaim() {
     table_ = std::move(record.table);
     position_ = record.offset;
     last_batch_ = last_snapshot_ = context_.runtime.Now();
-    unsaved_batches_ = 0;
-    unsaved_bytes_ = record.owner.empty() ? 0 : kSnapshotBytes;
+    // What was replayed is still not in the snapshot, and counts toward the next one.
+    unsaved_batches_ = replayed.entries;
+    unsaved_bytes_ = replayed.skipped ? kSnapshotBytes : replayed.bytes;
     phase_ = Phase::kQueueing;
   }
   LS_CO_TRY(co_await Serve());
@@ -112,7 +118,7 @@ Task<Result<SequencerRecord>> PartitionWriter::Claim(std::string token) {
       inherited_ = true;
     }
 
-    const Result<LogRange> range = co_await AwaitWithin(context_.runtime, context_.StoreCall(), log_.GetRange());
+    const Result<LogRange> range = co_await context_.claim_reads.ranges.Read(log_.id(), log_.id());
     LS_CO_TRY(co_await DeleteRecordIfFenced(range.status()));
     if (record.owner.empty()) {
       inherited_ = false;
@@ -133,7 +139,7 @@ Task<Result<SequencerRecord>> PartitionWriter::Claim(std::string token) {
 
 // The absence of a batch from the log proves nothing while a commit may be in flight. The wait starts after the claim,
 // which shows that the log's shard is serving writes.
-Task<Status> PartitionWriter::Recover(SequencerRecord& record) {
+Task<Status> PartitionWriter::AwaitLastCommits() {
   const Duration delay = context_.gateway.catalog.takeover_delay();
   bool settled = delay == Duration::zero() && inherited_;
   if (!inherited_) {
@@ -150,12 +156,9 @@ Task<Status> PartitionWriter::Recover(SequencerRecord& record) {
     LS_CO_TRY(co_await SleepFor(context_.runtime, context_.UntilStopped(), delay));
   }
   inherited_ = false;
-  {
-    const std::lock_guard lock(mutex_);
-    phase_ = Phase::kQueueing;
-  }
-  ++context_.stats.replays;
-  co_return co_await ReplayProducers(context_, log_, record);
+  const std::lock_guard lock(mutex_);
+  phase_ = Phase::kQueueing;
+  co_return OkStatus();
 }
 
 Task<Status> PartitionWriter::Serve() {
@@ -256,7 +259,7 @@ Task<Result<ProducerTable>> PartitionWriter::DescribeProducers() {
   LS_CO_ASSIGN(const ReadAnswer stored,
                co_await context_.gateway.metadata.Get(context_.StoreCall(), partition, SequencerKey(log_.id())));
   LS_CO_ASSIGN(SequencerRecord record, RecordOrEmpty(stored));
-  if (!record.owner.empty()) LS_CO_TRY(co_await ReplayProducers(context_, log_, record));
+  if (!record.owner.empty()) LS_CO_TRY((co_await ReplayProducers(context_, log_, record)).status());
   record.table.Expire(context_.ExpiryCutoffMs());
   co_return std::move(record.table);
 }

@@ -97,7 +97,7 @@ class PartitionWriter : public std::enable_shared_from_this<PartitionWriter> {
   Task<Status> HoldClaim();
   /// Returns the record as it was, with its previous owner.
   Task<Result<SequencerRecord>> Claim(std::string token);
-  Task<Status> Recover(SequencerRecord& record);
+  Task<Status> AwaitLastCommits();
   /// Returns when no append is in flight: ok to release the partition, or an error to recover it.
   Task<Status> Serve();
   Task<Status> WriteRecord(Buffer value);

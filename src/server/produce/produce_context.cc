@@ -21,6 +21,7 @@ ProduceContext::ProduceContext(GatewayContext& gateway_context, TopicsService& t
       max_producers(
           static_cast<std::size_t>(gateway.settings.Int("max.producers.per.partition", 10'000, 1, kMaxProducersLimit))),
       owners(gateway),
+      claim_reads(*this),
       replay_reads(runtime, kConcurrentReplayReads),
       gate(runtime) {}
 

@@ -14,6 +14,7 @@
 #include "runtime/gate.h"
 #include "runtime/semaphore.h"
 #include "server/core/service.h"
+#include "server/produce/claim_reads.h"
 #include "server/produce/owner_registry.h"
 
 namespace lakestream::server {
@@ -61,6 +62,7 @@ struct ProduceContext {
   const std::size_t max_producers;
 
   OwnerRegistry owners;
+  ClaimReads claim_reads;
   AsyncSemaphore replay_reads;
   ProduceStats stats;
   std::atomic<bool> draining = false;

@@ -10,6 +10,7 @@ namespace lakestream::server {
 namespace {
 
 constexpr std::int64_t kReplayReadBytes = std::int64_t{4} << 20;
+constexpr std::int64_t kShortReplayBytes = std::int64_t{256} << 10;
 constexpr Duration kReplayReadTimeout = std::chrono::seconds(60);
 
 void SkipTo(Offset offset, SequencerRecord& record) {
@@ -44,14 +45,30 @@ Task<Result<std::vector<LogEntry>>> ReadForReplay(ProduceContext& context, Log l
   co_return entries;
 }
 
+// Most replays are short, so the first read is shared with other partitions. It finds no trimmed entries.
+Task<std::vector<LogEntry>> ReadShared(ProduceContext& context, LogId log, Offset offset) {
+  const LogReadRequest request{log, offset, kShortReplayBytes};
+  Result<ReadResult> read = co_await context.claim_reads.entries.Read(log, request);
+  if (!read.ok() || read->entries.empty() || read->entries.front().header.offset > offset) {
+    co_return std::vector<LogEntry>();
+  }
+  co_return std::move(read->entries);
+}
+
 }  // namespace
 
-Task<Status> ReplayProducers(ProduceContext& context, Log log, SequencerRecord& record) {
-  LS_CO_ASSIGN(const LogRange range, co_await AwaitWithin(context.runtime, context.StoreCall(), log.GetRange()));
+Task<Result<Replayed>> ReplayProducers(ProduceContext& context, Log log, SequencerRecord& record) {
+  LS_CO_ASSIGN(const LogRange range, co_await context.claim_reads.ranges.Read(log.id(), log.id()));
+  Replayed replayed;
   // A restored backup can hold a snapshot that is newer than the log's index.
-  if (record.offset > range.end) SkipTo(range.end, record);
+  replayed.skipped = record.offset > range.end;
+  if (replayed.skipped) SkipTo(range.end, record);
   while (record.offset < range.end) {
-    const Result<std::vector<LogEntry>> entries = co_await ReadForReplay(context, log, record.offset);
+    Result<std::vector<LogEntry>> entries = std::vector<LogEntry>();
+    if (replayed.entries == 0 && record.offset >= range.first) {
+      entries = co_await ReadShared(context, log.id(), record.offset);
+    }
+    if (entries->empty()) entries = co_await ReadForReplay(context, log, record.offset);
     const Status status = entries.status();
     if (status.code() != StatusCode::kCorrupt && status.code() != StatusCode::kNotFound) LS_CO_TRY(status);
     if (!status.ok() || entries->empty()) {
@@ -61,15 +78,18 @@ Task<Status> ReplayProducers(ProduceContext& context, Log log, SequencerRecord& 
                    (status.ok() ? NotFound("entries are missing") : status).With("log", log.id().value()));
       }
       SkipTo(trimmed ? range.first : range.end, record);
+      replayed.skipped = true;
       continue;
     }
     for (const LogEntry& entry : *entries) {
       ReplayEntry(entry, context.NowMs(), record);
       record.table.Evict(context.max_producers);
       context.stats.replayed_bytes += entry.header.entry_size;
+      replayed.bytes += entry.header.entry_size;
+      ++replayed.entries;
     }
   }
-  co_return OkStatus();
+  co_return replayed;
 }
 
 }  // namespace lakestream::server
