@@ -6,40 +6,54 @@
 namespace lakestream::server {
 namespace {
 
+constexpr int kMaxTokenDraws = 10'000;
+
 std::string SequencerOwnerKey(const std::string& token) { return "/lakestream/gateway/sequencers/" + token; }
 
 }  // namespace
 
-Task<Result<std::shared_ptr<const SequencerOwner>>> OwnerRegistry::Current(OpContext context) {
+Task<Result<std::shared_ptr<const SequencerOwner>>> OwnerRegistry::Current(OpContext context, LogId log) {
+  const ShardId shard = gateway_.metadata.ShardIdOf(Partition::OfLog(log));
   OwnerPtr revoked;
   std::optional<Future<Result<OwnerPtr>>> replacement;
   bool first = false;
   {
     const std::lock_guard lock(mutex_);
-    if (current_ != nullptr && current_->Alive()) co_return current_;
-    revoked = current_;
-    first = !replacement_;
-    if (first) replacement_.emplace(gateway_.runtime.executor);
-    replacement = replacement_;
+    ShardOwner& slot = owners_[shard];
+    if (slot.current != nullptr && slot.current->Alive()) co_return slot.current;
+    revoked = slot.current;
+    first = !slot.replacement;
+    if (first) slot.replacement.emplace(gateway_.runtime.executor);
+    replacement = slot.replacement;
   }
   if (first) {
-    const Result<OwnerPtr> owner = co_await Replace(context, revoked);
+    const Result<OwnerPtr> owner = co_await Replace(context, shard, revoked);
     const std::lock_guard lock(mutex_);
-    if (owner.ok()) current_ = *owner;
-    replacement_.reset();
+    ShardOwner& slot = owners_[shard];
+    if (owner.ok()) slot.current = *owner;
+    slot.replacement.reset();
     replacement->Set(owner);
   }
   LS_CO_TRY(co_await replacement->Ready(context));
   co_return replacement->value();
 }
 
-Task<Result<OwnerRegistry::OwnerPtr>> OwnerRegistry::Replace(OpContext context, OwnerPtr revoked) {
+/// The record is placed by its key. Any token is safe, so the last one will do if the shard has just been split.
+std::string OwnerRegistry::NewToken(ShardId shard) const {
+  for (int draws = 1;; ++draws) {
+    std::string token = gateway_.runtime.random.Uuid();
+    const bool on_shard = gateway_.metadata.ShardIdOf(Partition::OfKey(SequencerOwnerKey(token))) == shard;
+    if (on_shard || draws == kMaxTokenDraws) return token;
+  }
+}
+
+Task<Result<OwnerRegistry::OwnerPtr>> OwnerRegistry::Replace(OpContext context, ShardId shard, OwnerPtr revoked) {
   if (revoked != nullptr) {
     // The session may survive a late heartbeat, and its record would then block every partition of the old owner.
     const std::string old_key = SequencerOwnerKey(revoked->token());
     LS_CO_TRY(co_await gateway_.metadata.Delete(context, Partition::OfKey(old_key), old_key));
   }
-  const std::string token = gateway_.runtime.random.Uuid();
+  const std::string token = NewToken(shard);
   const std::string key = SequencerOwnerKey(token);
   const Partition partition = Partition::OfKey(key);
   LS_CO_ASSIGN(const std::shared_ptr<MetadataSession> session,

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -32,26 +33,31 @@ class SequencerOwner {
   mutable std::atomic<bool> revoked_ = false;
 };
 
-/// An owner is alive while its ephemeral record exists. One record covers all of a gateway's partitions, so claiming a
-/// partition is a single write. Thread safety: any thread.
+/// An owner is alive while its ephemeral record exists. One record covers all of a gateway's partitions on a metadata
+/// shard, so claiming a partition is a single write. The record is on that shard, so no other shard's failure revokes
+/// it. Thread safety: any thread.
 class OwnerRegistry {
  public:
   explicit OwnerRegistry(GatewayContext& gateway) : gateway_(gateway) {}
 
-  /// This gateway's owner. A revoked one is replaced after its record is deleted, which frees its claims.
-  Task<Result<std::shared_ptr<const SequencerOwner>>> Current(OpContext context);
+  /// This gateway's owner for the log. A revoked one is replaced after its record is deleted, which frees its claims.
+  Task<Result<std::shared_ptr<const SequencerOwner>>> Current(OpContext context, LogId log);
   Task<Result<bool>> IsAlive(OpContext context, std::string token);
 
  private:
   using OwnerPtr = std::shared_ptr<const SequencerOwner>;
 
-  Task<Result<OwnerPtr>> Replace(OpContext context, OwnerPtr revoked);
+  struct ShardOwner {
+    OwnerPtr current;
+    std::optional<Future<Result<OwnerPtr>>> replacement;  ///< in progress; thousands of partitions may wait for it
+  };
+
+  Task<Result<OwnerPtr>> Replace(OpContext context, ShardId shard, OwnerPtr revoked);
+  std::string NewToken(ShardId shard) const;
 
   GatewayContext& gateway_;
-  std::mutex mutex_;  ///< guards the members below
-  OwnerPtr current_;
-  std::string last_dead_;  ///< a token is never used again, and all partitions of its owner ask about it
-  std::optional<Future<Result<OwnerPtr>>> replacement_;  ///< in progress; thousands of partitions may wait for it
+  std::mutex mutex_;
+  std::map<ShardId, ShardOwner> owners_;  ///< guarded by mutex_
 };
 
 }  // namespace lakestream::server

@@ -63,7 +63,7 @@ Task<void> PartitionWriter::Run(std::shared_ptr<PartitionWriter> self) {
 Task<Status> PartitionWriter::HoldClaim() {
   if (!may_hold_ && !Leads()) co_return PreconditionFailed("the partition has moved");
   LS_CO_ASSIGN(const std::shared_ptr<const SequencerOwner> owner,
-               co_await context_.owners.Current(context_.StoreCall()));
+               co_await context_.owners.Current(context_.StoreCall(), log_.id()));
   LS_CO_ASSIGN(SequencerRecord record, co_await Claim(owner->token()));
   Replayed replayed;
   if (!record.owner.empty()) {
