@@ -3,6 +3,7 @@
 import json
 import pathlib
 import queue
+import re
 import subprocess
 import sys
 import threading
@@ -31,20 +32,18 @@ class OneShardDown(ClusterTestCase):
         client = client_test.Client(self.oxia.url)
         self.addCleanup(client.close)
 
-        def shard_of(name):
-            return int(client(f"shard {name}").split()[1])
-
+        self.shard_of = shard_of = lambda name: int(client(f"shard {name}").split()[1])
         nodes = [self.oxia.wait_for_leader(shard) for shard in range(3)]
         self.victim = nodes[shard_of("/lakestream/deployment")]
         (stream,) = self.json_lines("stream", "describe", "s", "--json")
-        shards = [shard_of(partition["log_id"]) for partition in stream["partitions"]]
+        self.shards = shards = [shard_of(partition["log_id"]) for partition in stream["partitions"]]
         self.affected = [i for i, shard in enumerate(shards) if nodes[shard] == self.victim]
         self.healthy = [i for i, shard in enumerate(shards) if nodes[shard] != self.victim]
         self.assertTrue(self.affected and self.healthy, nodes)
 
-    def spawn(self, *arguments):
+    def spawn(self, *arguments, **more):
         command = [harness.BINARY, *arguments, "--deployment", self.deployment]
-        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0}
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0, **more}
         process = self.enterContext(subprocess.Popen(command, env=self.environment, **pipes))
         self.addCleanup(process.kill)
         return process
@@ -74,16 +73,37 @@ class OneShardDown(ClusterTestCase):
             time.sleep(0.5)
             round_trip(self.healthy, "still")
         self.oxia.restart(self.victim)
-        self.ok_once_recovered("append", "s", "--partition", self.affected[0], stdin=b"after\n")
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while self.command("stream", "describe", "s").returncode != 0:
+            self.assertLess(time.monotonic(), deadline)
+        self.ok("append", "s", "--partition", self.affected[0], stdin=b"after\n")
         self.assertEqual(lines.get(timeout=PATIENCE_SECONDS), b"after\n")
         writer.stdin.close()
         self.assertEqual(writer.wait(PATIENCE_SECONDS), 0)
 
-    def ok_once_recovered(self, *arguments, stdin):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while self.command("stream", "describe", "s").returncode != 0:
-            self.assertLess(time.monotonic(), deadline)
-        self.ok(*arguments, stdin=stdin)
+    def test_a_gateway_keeps_its_idempotent_producers_on_the_other_shards(self):
+        self.create(24)
+        timeout = ("--set", "broker.session.timeout.ms=3000")
+        gateway = self.spawn("serve", "--listen", "PLAINTEXT://127.0.0.1:0", *timeout, stderr=subprocess.PIPE)
+        ready = next(line for line in gateway.stderr if b"ready for Kafka clients" in line)
+        threading.Thread(target=gateway.stderr.read, daemon=True).start()
+        kcat = ["kcat", "-b", re.search(rb"listen=PLAINTEXT://(\S+)", ready)[1], "-t", "s"]
+
+        def produce(partition, value):
+            command = [*kcat, "-P", "-p", str(partition), "-X", "enable.idempotence=true"]
+            subprocess.run(command, input=value, check=True, timeout=PATIENCE_SECONDS)
+
+        one_per_shard = {self.shards[i]: i for i in range(24)}
+        for partition in one_per_shard.values():
+            produce(partition, b"before\n")
+        owners = self.json_lines("inspect", "meta", "--keys", "/lakestream/gateway/sequencers/", "--json")
+        self.assertCountEqual([self.shard_of(owner["key"]) for owner in owners], one_per_shard)
+        self.oxia.kill(self.victim)
+        time.sleep(3)
+        for partition in set(one_per_shard.values()) & set(self.healthy):
+            produce(partition, b"during\n")
+            command = [*kcat, "-C", "-p", str(partition), "-e", "-q"]
+            self.assertEqual(subprocess.check_output(command, timeout=PATIENCE_SECONDS), b"before\nduring\n")
 
     def test_an_export_waits_for_a_silent_shard(self):
         proxy = self.enterContext(S3Proxy(self.s3.endpoint))
