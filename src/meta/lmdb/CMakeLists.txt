@@ -11,7 +11,7 @@ lakestream_library(meta_lmdb
 lakestream_test(meta_lmdb
   SOURCES change_page_test.cc lmdb_conformance_test.cc lmdb_copy_test.cc lmdb_open_test.cc lmdb_read_test.cc
           lmdb_session_test.cc lmdb_writer_test.cc store_check_test.cc store_digest_test.cc stored_record_test.cc
-          testing/lmdb_test_main.cc testing/lmdb_test_util.cc
+          mapped_pages_test.cc testing/lmdb_test_main.cc testing/lmdb_test_util.cc
   DEPS meta_lmdb meta_conformance fmt::fmt LMDB::LMDB
   NO_MAIN)
 

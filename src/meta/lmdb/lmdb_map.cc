@@ -42,6 +42,7 @@ Result<std::unique_ptr<LmdbMap>> LmdbMap::Open(const std::string& directory, std
   map->map_size_ = std::max(map_size / kMapUnit * kMapUnit, kMapUnit);
   rc = mdb_env_set_mapsize(env, map->map_size_);
   if (rc == 0) rc = mdb_env_set_maxreaders(env, kMaxReaders);
+  if (rc == 0) rc = mdb_env_set_userctx(env, &map->page_limiter_);
   const UniqueFd parent = OpenParent(directory);
   for (const char* name : {"lock.mdb", "data.mdb"}) CreateSharedFile(parent.get(), name, kLmdbFileMode);
   // Read transactions belong to no thread, so that they can be kept and used again by any.
@@ -102,8 +103,6 @@ LmdbMap::ReadScope::~ReadScope() {
     const std::lock_guard lock(map_.mutex_);
     map_.idle_readers_.push_back(txn_);
   }
-  mdb_filehandle_t data_file = -1;
-  if (mdb_env_get_fd(map_.env_, &data_file) == 0) map_.page_limiter_.AfterRead(data_file);
   map_.gate_.unlock_shared();
 }
 

@@ -85,7 +85,7 @@ class LmdbMap {
   MDB_env* env_;
   const std::string data_file_;
   int lock_file_ = -1;
-  MappedPageLimiter page_limiter_;
+  MappedPageLimiter page_limiter_;  // LmdbTxn finds it as the environment's user context
 
   // Readers pass the turnstile and hold the gate shared; one who changes the map stands in the turnstile, so that
   // it is not starved, and holds the gate alone.

@@ -3,6 +3,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "meta/lmdb/mapped_pages.h"
+
 namespace lakestream {
 namespace {
 
@@ -13,6 +15,14 @@ std::string_view FromVal(const MDB_val& val) {
 
 bool InShard(int shard, std::string_view stored) {
   return !stored.empty() && static_cast<std::uint8_t>(stored[0]) == shard;
+}
+
+/// The map is never resized while a transaction is open.
+void NoteAccess(MDB_txn* txn, MappedPageLimiter::Access access = MappedPageLimiter::Access::kSearch) {
+  MDB_env* const env = mdb_txn_env(txn);
+  auto* const limiter = static_cast<MappedPageLimiter*>(mdb_env_get_userctx(env));
+  mdb_filehandle_t data_file = -1;
+  if (limiter != nullptr && limiter->Count(access) && mdb_env_get_fd(env, &data_file) == 0) limiter->Limit(data_file);
 }
 
 StatusCode CodeOf(int rc) {
@@ -46,6 +56,7 @@ Status LmdbError(int rc, std::string_view sentence) {
 }
 
 int LmdbTxn::Get(std::string_view key, std::string_view* value) const {
+  NoteAccess(txn_);
   MDB_val k = ToVal(key);
   MDB_val v{};
   const int rc = mdb_get(txn_, kMainDbi, &k, &v);
@@ -54,12 +65,14 @@ int LmdbTxn::Get(std::string_view key, std::string_view* value) const {
 }
 
 int LmdbTxn::Put(std::string_view key, std::string_view value) {
+  NoteAccess(txn_);
   MDB_val k = ToVal(key);
   MDB_val v = ToVal(value);
   return mdb_put(txn_, kMainDbi, &k, &v, 0);
 }
 
 int LmdbTxn::Insert(std::string_view key, std::string_view header, std::string_view value, std::string_view* stored) {
+  NoteAccess(txn_);
   MDB_val k = ToVal(key);
   MDB_val v{header.size() + value.size(), nullptr};
   const int rc = mdb_put(txn_, kMainDbi, &k, &v, MDB_RESERVE | MDB_NOOVERWRITE);
@@ -72,6 +85,7 @@ int LmdbTxn::Insert(std::string_view key, std::string_view header, std::string_v
 }
 
 int LmdbTxn::Delete(std::string_view key) {
+  NoteAccess(txn_);
   MDB_val k = ToVal(key);
   return mdb_del(txn_, kMainDbi, &k, nullptr);
 }
@@ -116,6 +130,7 @@ LmdbCursor::~LmdbCursor() {
 
 int LmdbCursor::Seek(std::string_view key, LmdbTxn::Found* found) {
   if (opened_ != 0) return opened_;
+  NoteAccess(mdb_cursor_txn(cursor_));
   MDB_val k = ToVal(key);
   MDB_val v{};
   const int rc = mdb_cursor_get(cursor_, &k, &v, MDB_SET_RANGE);
@@ -125,6 +140,7 @@ int LmdbCursor::Seek(std::string_view key, LmdbTxn::Found* found) {
 
 int LmdbCursor::Move(MDB_cursor_op op, LmdbTxn::Found* found) {
   if (opened_ != 0) return opened_;
+  NoteAccess(mdb_cursor_txn(cursor_), MappedPageLimiter::Access::kStep);
   MDB_val k{};
   MDB_val v{};
   const int rc = mdb_cursor_get(cursor_, &k, &v, op);

@@ -14,7 +14,7 @@
 namespace lakestream {
 namespace {
 
-constexpr std::uint32_t kReadsPerResidencyCheck = 32;
+constexpr std::uint32_t kAccessesPerResidencyCheck = 512;
 constexpr std::int64_t kMaxMappedGrowth = std::int64_t{48} << 20;
 
 /// The process's resident pages that belong to files, in bytes; 0 without /proc.
@@ -51,8 +51,13 @@ void ReleasePagesOf(int fd) {
 
 }  // namespace
 
-void MappedPageLimiter::AfterRead(int data_file) {
-  if (reads_.fetch_add(1, std::memory_order_relaxed) % kReadsPerResidencyCheck != 0) return;
+bool MappedPageLimiter::Count(Access access) {
+  const auto weight = static_cast<std::uint32_t>(access);
+  const std::uint32_t before = accesses_.fetch_add(weight, std::memory_order_relaxed);
+  return before % kAccessesPerResidencyCheck + weight >= kAccessesPerResidencyCheck;
+}
+
+void MappedPageLimiter::Limit(int data_file) {
   if (ResidentFileBytes() - baseline_bytes_.load() < kMaxMappedGrowth) return;
   ReleasePagesOf(data_file);
   baseline_bytes_.store(ResidentFileBytes());
