@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::size_t kMaxLinesForLayout = 1000;
 constexpr std::size_t kMaxLinesAboveHeader = 20;
+constexpr std::size_t kLongCsvLineBytes = std::size_t{64} << 10;
 
 struct CsvLayout {
   char delimiter = ',';
@@ -22,7 +23,12 @@ struct CsvLayout {
   bool space_after_delimiter = false;
   bool decimal_comma = false;
 
+  /// Fills `out` only if the line has the expected number of fields, or is short.
   std::size_t Split(std::string_view line, std::vector<std::string>* out) const {
+    if (out != nullptr && line.size() > kLongCsvLineBytes) {
+      const std::size_t count = Split(line, nullptr);
+      if (count != fields) return count;
+    }
     if (!space_after_delimiter) return SplitCsvLine(line, delimiter, out);
     return SplitCsvLine(RemoveSpacesAfterDelimiters(line, delimiter), delimiter, out);
   }
@@ -119,7 +125,7 @@ CsvLayout ChooseLayout(const SchemaRequest& request, const std::vector<std::stri
     }
   }
   if (!request.csv_fields.empty()) best.fields = request.csv_fields.size();
-  best.decimal_comma = best.delimiter != ',' && UsesDecimalComma(best, lines);
+  best.decimal_comma = best.delimiter != ',' && best.fields <= kMaxTableColumns && UsesDecimalComma(best, lines);
   return best;
 }
 
@@ -214,6 +220,8 @@ Result<std::optional<TableSchema>> InferCsvSchema(const SchemaRequest& request,
     return InvalidArgument(
         "no sampled value is one row of CSV: each has an unclosed quote or several lines; if lines end with a lone CR, "
         "convert them to LF before appending");
+
+  if (layout.fields > kMaxTableColumns) return TooManyColumns();
 
   const std::vector<HeaderCandidate> candidates = FindHeaderCandidates(request, layout, sample);
   std::set<std::string_view> excluded;

@@ -19,6 +19,7 @@ using JsonKind = JsonValue::Kind;
 // Deeper or wider objects are stored as JSON text. An object with very many keys is a map, not a struct.
 constexpr int kMaxNestingDepth = 16;
 constexpr std::size_t kMaxStructFields = 100;
+constexpr std::size_t kMaxJsonValues = std::size_t{1} << 19;
 
 /// What the sample holds at one path.
 class JsonShape {
@@ -154,7 +155,21 @@ class JsonConformer {
 
 }  // namespace
 
+bool HasTooManyJsonValues(std::string_view text) {
+  if (text.size() <= 2 * kMaxJsonValues) return false;
+  std::size_t values = 0;
+  bool quoted = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '"') quoted = !quoted;
+    if (quoted && c == '\\') ++i;
+    if (!quoted && (c == ',' || c == ':' || c == '[')) ++values;
+  }
+  return values > kMaxJsonValues;
+}
+
 Result<JsonValue> ParseJsonObject(std::string_view value) {
+  if (HasTooManyJsonValues(value)) return InvalidArgument("the value has more than 524,288 JSON fields and elements");
   if (!IsUtf8(value)) return InvalidArgument("the value is not valid UTF-8");
   if (TrimWhitespace(value).empty()) return InvalidArgument("the value is empty");
   Result<JsonValue> parsed = ParseJson(value, "value");

@@ -10,6 +10,10 @@
 
 namespace lakestream {
 
+/// True if the text has more field names and values than a record of 1 MiB can have. Each takes far more memory when
+/// parsed than as text, so such a record is not parsed.
+bool HasTooManyJsonValues(std::string_view text);
+
 /// Parses a record's value. Errors: invalid_argument, with a message for the parse_error column.
 Result<JsonValue> ParseJsonObject(std::string_view value);
 

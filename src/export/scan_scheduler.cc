@@ -9,24 +9,38 @@ namespace {
 constexpr std::size_t kMaxLogsPerRead = 256;
 constexpr std::size_t kMinPartitionsToInterleave = 9;
 // Small enough for the WAL objects of one pass to stay in the reader's cache.
-constexpr double kInterleavedPassBytes = 8 << 20;
+constexpr double kMinPassBytes = 8 << 20;
+// Every read of a partition pays for its index lookups, so with thousands of partitions a pass has to be larger: each
+// gets this many sections on average, or this many bytes if that is less.
+constexpr double kSectionsPerSlice = 16;
+constexpr double kEfficientSliceBytes = 16 << 10;
+constexpr double kMaxCatchUp = 1024;
+// The index records of one WAL object are not all written at the same time.
+constexpr std::int64_t kMinToleranceMs = 100;
 
 double EstimateBytes(const ScanScheduler::Cursor& cursor, Offset end) {
   return static_cast<double>(end - cursor.next) * cursor.bytes_per_record;
+}
+
+double RemainingBytes(const ScanScheduler::Cursor& cursor) { return 1 + EstimateBytes(cursor, cursor.end); }
+
+/// The median of a field, weighted by remaining bytes. Reorders the cursors. Requires: there is at least one.
+std::int64_t WeightedMedian(std::vector<ScanScheduler::Cursor>& cursors, std::int64_t ScanScheduler::Cursor::*field,
+                            double total_bytes) {
+  std::ranges::sort(cursors, {}, field);
+  double bytes = 0;
+  for (const ScanScheduler::Cursor& cursor : cursors) {
+    bytes += RemainingBytes(cursor);
+    if (2 * bytes >= total_bytes) return cursor.*field;
+  }
+  return cursors.back().*field;
 }
 
 }  // namespace
 
 ScanScheduler::ScanScheduler(const LogStorage& storage, ScanOrder order, std::vector<Cursor> cursors)
     : storage_(storage) {
-  double total = 1;
-  for (const Cursor& cursor : cursors) total += EstimateBytes(cursor, cursor.end);
-  for (Cursor& cursor : cursors) {
-    cursor.run_end = cursor.end;
-    // Proportional slices keep busy and quiet partitions at about the same append time.
-    cursor.slice_bytes =
-        1 + static_cast<std::int64_t>(EstimateBytes(cursor, cursor.end) / total * kInterleavedPassBytes);
-  }
+  for (Cursor& cursor : cursors) cursor.run_end = cursor.end;
   if (order == ScanOrder::kFastest && cursors.size() >= kMinPartitionsToInterleave) {
     unclassified_ = std::move(cursors);
   } else {
@@ -44,20 +58,55 @@ void ScanScheduler::Classify() {
     Cursor& cursor = unclassified_[i];
     // If the lookup fails, or the offset was trimmed, the read will say so.
     const Result<std::vector<EntryIndex>> found = std::move(lookups[i]).Get();
-    if (found.ok() && !found->empty() && found->front().position.file_type == FileType::kParquet) {
-      const EntryHeader& range = found->front().header;
-      cursor.run_end = std::min(cursor.end, range.end());
+    const EntryIndex* const index = found.ok() && !found->empty() ? &found->front() : nullptr;
+    if (index != nullptr && index->position.file_type == FileType::kParquet) {
+      cursor.run_end = std::min(cursor.end, index->header.end());
       sequential_.push_back(cursor);
-    } else {
-      interleaved_.push_back(cursor);
+      continue;
     }
+    if (index != nullptr) {
+      cursor.append_ms = index->header.timestamp_ms;
+      section_count_ += 1;
+      section_bytes_ += static_cast<double>(index->header.entry_size);
+    }
+    next_pass_.push_back(cursor);
   }
   unclassified_.clear();
+}
+
+void ScanScheduler::StartPass() {
+  if (next_pass_.empty()) return;
+  std::vector<Cursor> cursors = std::exchange(next_pass_, {});
+  double total_bytes = 0;
+  for (const Cursor& cursor : cursors) total_bytes += RemainingBytes(cursor);
+  const double slice_bytes =
+      std::min(kSectionsPerSlice * section_bytes_ / std::max(section_count_, 1.0), kEfficientSliceBytes);
+  const double pass_bytes = std::max(kMinPassBytes, slice_bytes * static_cast<double>(cursors.size()));
+  section_count_ /= 2;
+  section_bytes_ /= 2;
+
+  // Shares by size alone would let partitions drift apart, until each read different objects than its neighbors.
+  const std::int64_t tolerance_ms = std::max(WeightedMedian(cursors, &Cursor::step_ms, total_bytes) / 2, kMinToleranceMs);
+  const std::int64_t front_ms = WeightedMedian(cursors, &Cursor::append_ms, total_bytes);
+  // WAL objects hold their sections in this order.
+  std::ranges::sort(cursors, {}, &Cursor::log);
+  for (Cursor& cursor : cursors) {
+    const std::int64_t lead_ms = cursor.append_ms - front_ms;
+    cursor.catch_up = lead_ms < -tolerance_ms ? std::min(2 * cursor.catch_up, kMaxCatchUp) : 1;
+    if (lead_ms > tolerance_ms) {
+      next_pass_.push_back(cursor);
+      continue;
+    }
+    const double share = cursor.catch_up * RemainingBytes(cursor) / total_bytes * pass_bytes;
+    cursor.slice_bytes = static_cast<std::int64_t>(std::clamp(share, 1.0, static_cast<double>(kScanReadBytes)));
+    interleaved_.push_back(cursor);
+  }
 }
 
 std::vector<LogReadRequest> ScanScheduler::NextRequests() {
   if (sequential_.empty()) Classify();
   interleaving_ = sequential_.empty();
+  if (interleaving_ && interleaved_.empty()) StartPass();
   std::deque<Cursor>& queue = interleaving_ ? interleaved_ : sequential_;
   std::vector<LogReadRequest> requests;
   in_flight_.clear();
@@ -86,7 +135,11 @@ void ScanScheduler::Advance(const std::vector<Result<ReadResult>>& results) {
     if (interleaving_ ? compacted : cursor.next >= cursor.run_end) {
       unclassified_.push_back(cursor);
     } else if (interleaving_ && !result.entries.empty()) {
-      interleaved_.push_back(cursor);
+      const std::int64_t append_ms = result.entries.back().header.timestamp_ms;
+      cursor.step_ms = append_ms - std::exchange(cursor.append_ms, append_ms);
+      section_count_ += static_cast<double>(result.sources.size());
+      for (const LogEntry& entry : result.entries) section_bytes_ += static_cast<double>(entry.header.entry_size);
+      next_pass_.push_back(cursor);
     } else {
       still_first.push_back(cursor);
     }

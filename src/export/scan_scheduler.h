@@ -19,6 +19,9 @@ enum class ScanOrder {
 };
 
 /// Decides which parts of which partitions a scan reads next. Not thread-safe.
+///
+/// Interleaved partitions are read in passes, each of which covers about the same span of append time in all of them.
+/// A pass therefore needs only a few WAL objects, however long the stream is.
 class ScanScheduler {
  public:
   /// The part of one partition that is still to be read.
@@ -29,7 +32,10 @@ class ScanScheduler {
     Offset end;
     double bytes_per_record = 0;
     Offset run_end = Offset();     ///< Where the current run of sequential reads ends.
-    std::int64_t slice_bytes = 0;  ///< Its share of one pass over all partitions.
+    std::int64_t slice_bytes = 0;  ///< Its share of the current pass.
+    std::int64_t append_ms = 0;    ///< The append time that it has reached.
+    std::int64_t step_ms = 0;      ///< How far its last slice advanced that time.
+    double catch_up = 1;           ///< Multiplies its share while it lags behind the others.
   };
 
   ScanScheduler(const LogStorage& storage, ScanOrder order, std::vector<Cursor> cursors);
@@ -43,13 +49,18 @@ class ScanScheduler {
 
  private:
   void Classify();
+  void StartPass();
 
   const LogStorage storage_;
   std::vector<Cursor> unclassified_;
   std::deque<Cursor> sequential_;
-  std::deque<Cursor> interleaved_;
+  std::deque<Cursor> interleaved_;  // the rest of the current pass
+  std::vector<Cursor> next_pass_;
   std::vector<Cursor> in_flight_;
   bool interleaving_ = false;  // whether in_flight_ came from interleaved_
+  // Of the WAL sections seen lately.
+  double section_count_ = 0;
+  double section_bytes_ = 0;
 };
 
 }  // namespace lakestream

@@ -30,17 +30,20 @@ Status ApplyRequestedType(const std::string& name, ColumnType type, TableSchema*
 
 }  // namespace
 
+Status TooManyColumns() {
+  return InvalidArgument("the values have too many fields for typed columns; export them as text")
+      .With("limit", kMaxTableColumns);
+}
+
 Result<std::optional<TableSchema>> InferTableSchema(const SchemaRequest& request,
                                                     const std::vector<PartitionSample>& sample) {
   const auto infer = request.format == ValueFormat::kCsv ? InferCsvSchema : InferJsonSchema;
   LS_ASSIGN(std::optional<TableSchema> schema, infer(request, sample));
   if (!schema) return schema;
-  const Status too_wide = InvalidArgument("the values have too many fields for typed columns; export them as text")
-                              .With("limit", kMaxTableColumns);
-  if (schema->columns.size() > kMaxTableColumns) return too_wide;
+  if (schema->columns.size() > kMaxTableColumns) return TooManyColumns();
   AssignColumnNames(&schema->columns);
   for (const auto& [name, type] : request.types) LS_TRY(ApplyRequestedType(name, type, &*schema));
-  if (CountLeafColumns(schema->columns) > kMaxTableColumns) return too_wide;
+  if (CountLeafColumns(schema->columns) > kMaxTableColumns) return TooManyColumns();
   return schema;
 }
 

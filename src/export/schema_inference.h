@@ -23,4 +23,7 @@ struct PartitionSample {
 Result<std::optional<TableSchema>> InferTableSchema(const SchemaRequest& request,
                                                     const std::vector<PartitionSample>& sample);
 
+/// The error for values with more than kMaxTableColumns fields.
+Status TooManyColumns();
+
 }  // namespace lakestream

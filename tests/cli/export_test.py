@@ -144,6 +144,19 @@ class ExportValues(ExportTestCase):
         rows = [["grüß", None, None], ["", None, None], [None, "\xff\xfe", "the value is not valid UTF-8"]]
         self.assertEqual(self.parsed(), ([("value", "string")], rows))
 
+    def test_a_character_split_between_two_values_is_invalid_in_both(self):
+        self.create(b"\xc3\n\xbc\n")
+        self.assertEqual(self.export("--value", "text")["parse_errors"], 2)
+
+    def test_rare_keys_and_headers_stay_in_their_rows(self):
+        records = [{"value": None if n % 7 == 0 else "v"} for n in range(3000)]
+        records[1500]["key"] = "k"
+        records[2500]["headers"] = [{"key": "h", "value": "x"}]
+        self.create("\n".join(map(json.dumps, records)).encode(), 1, "--format", "json")
+        self.export()
+        found = [(row["key"], row["headers"], row["value"]) for row in self.read_table()[1]]
+        self.assertEqual(found, [(r.get("key"), r.get("headers", []), r["value"]) for r in records])
+
     def test_csv_records_that_do_not_parse_keep_their_rows(self):
         self.create(b'\xef\xbb\xbfReport\r\nid;zip;price;key;day\r\n1;01234;1.5;"a;""b""";2024-02-29\r\n2;NA;NA;;\r\n')
         self.export("--value", "csv")
@@ -318,6 +331,14 @@ class ExportResume(ExportTestCase):
         self.assertEqual(self.export()["records"], 1500)
         self.assert_numbers_once(0, 4500)
 
+    def test_partitions_that_were_busy_at_different_times(self):
+        self.create(b"", 12)
+        for turn, partition in enumerate((3, 0, 11)):
+            self.append(numbered(turn * 5000, (turn + 1) * 5000, padding=1000), "--partition", partition, "--batch", 50)
+        self.append(numbered(15_000, 25_000, padding=1000), "--batch", 50)
+        self.export("--value", "text")
+        self.assert_numbers_once(0, 25_000)
+
     def test_many_partitions_that_are_partly_compacted_and_trimmed(self):
         self.create(numbered(0, 2000), 20, "--batch", 10)
         self.ok("compact", "--now")
@@ -380,8 +401,19 @@ class ExportMemory(ExportTestCase):
         found = self.sql('SELECT md5(value) FROM TABLE ORDER BY "offset"')
         self.assertTrue(found == [[hashlib.md5(value).hexdigest()] for value in values])
 
-    def assert_exports_under_256_mib(self, records):
-        follower = self.start("export", "s", self.table, "--json", "--follow")
+    def test_json_with_millions_of_elements_keeps_its_raw_value(self):
+        self.create(b'{"a":[1]}\n{"a":[' + b"1," * 4_000_000 + b'1]}\n{"a":[' + b"1," * 500_000 + b"1]}\n")
+        self.assert_exports_under_256_mib(3, "--value", "json")
+        found = self.sql('SELECT len(a), octet_length(raw_value), parse_error FROM TABLE ORDER BY "offset"')
+        error = "the value has more than 524,288 JSON fields and elements"
+        self.assertEqual(found, [[1, None, None], [None, 8_000_009, error], [500_001, None, None]])
+
+    def test_a_csv_line_with_millions_of_fields_stays_under_256_mib(self):
+        self.create(b"a,b\n1,2\n3,4\n" + b"1," * 5_000_000)
+        self.assert_exports_under_256_mib(3, "--value", "csv")
+
+    def assert_exports_under_256_mib(self, records, *options):
+        follower = self.start("export", "s", self.table, "--json", "--follow", *options)
         self.assertEqual(json.loads(follower.stdout.readline())["records"], records)
         status = pathlib.Path(f"/proc/{follower.pid}/status").read_text()
         self.assertLess(int(status.split("VmHWM:")[1].split()[0]), 256 * 1024)

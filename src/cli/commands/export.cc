@@ -60,8 +60,9 @@ Result<ExportDestination> OpenExportDestination(Environment& environment, std::s
   return destination;
 }
 
-/// An export reads everything once, so a large cache would only take memory.
+/// An export reads everything once, so large caches would only take memory.
 void LimitReaderMemoryForExport(DeploymentOptions& options) {
+  options.reader.index_cache_age = Duration::zero();
   options.reader.cache_bytes = std::min(options.reader.cache_bytes, std::int64_t{32} << 20);
   options.reader.read_ahead_bytes = std::min(options.reader.read_ahead_bytes, std::int64_t{24} << 20);
   // Buffers larger than a usual WAL object hold oversized records. In the heap they would stay resident after use.
@@ -245,7 +246,8 @@ void DefineExport(Command& root) {
                                {"text", ValueFormat::kText},
                                {"json", ValueFormat::kJson},
                                {"csv", ValueFormat::kCsv}},
-                              "Store values as bytes (the default), as strings, or as typed columns");
+                              "binary (default) or text: one column; json or csv: typed columns")
+      .Value("FORMAT");
   command.Custom("--type", std::bind_front(StoreColumnType, schema), "Set a column's type")
       .Value("COLUMN=TYPE")
       .Repeated();

@@ -26,6 +26,8 @@ namespace {
 
 constexpr std::size_t kBlockBytes = std::size_t{1} << 20;
 constexpr std::size_t kOversizedBlockBytes = 3 * kBlockBytes;
+constexpr std::int64_t kReservedValueBytes = kBlockBytes + kBlockBytes / 16;
+constexpr std::int64_t kMinReservedRows = 1024;
 // A tiny record still takes a cell in every column.
 constexpr std::size_t kMaxBlockCells = 500'000;
 constexpr std::size_t kFixedColumns = 8;
@@ -89,6 +91,10 @@ std::shared_ptr<parquet::WriterProperties> TableFileProperties(const RowBlock& f
       ->disable_write_page_index()
       ->disable_dictionary("offset")
       ->encoding("offset", parquet::Encoding::DELTA_BINARY_PACKED)
+      ->disable_dictionary("timestamp")
+      ->encoding("timestamp", parquet::Encoding::DELTA_BINARY_PACKED)
+      // Every row group builds its dictionaries anew, so a column of unique values should give up early.
+      ->dictionary_pagesize_limit(256 << 10)
       ->disable_dictionary("raw_value")
       ->disable_statistics("raw_value")
       // The footer stays in memory until the file ends, and long bounds rarely prune anything.
@@ -151,15 +157,52 @@ struct RowBlockBuilder::Impl {
         arrow_schema(ArrowSchemaOf(table)),
         max_rows(static_cast<std::int64_t>(kMaxBlockCells / (kFixedColumns + CountLeafColumns(table.columns)))) {}
 
+  // Most records take none of the branches that return a Status: Arrow's checked appends cost more than the copy.
   arrow::Status Add(int partition, const kafka::Record& record) {
-    ARROW_RETURN_NOT_OK(partitions.Append(partition));
-    ARROW_RETURN_NOT_OK(offsets.Append(record.offset));
+    const std::string_view value = record.value.value_or(std::string_view());
+    const bool fits = std::ssize(value) <= values.value_data_capacity() - values.value_data_length();
+    if (offsets.length() == reserved_rows || !fits) ARROW_RETURN_NOT_OK(Reserve(std::ssize(value)));
+    if (record.key || !record.headers.empty()) ARROW_RETURN_NOT_OK(AddKeyAndHeaders(record));
+    partitions.UnsafeAppend(partition);
+    offsets.UnsafeAppend(record.offset);
     const std::int64_t ms = record.timestamp_ms;
-    const bool has_time = ms != -1 && ms > -kMaxTimestampMs && ms < kMaxTimestampMs;
-    ARROW_RETURN_NOT_OK(has_time ? timestamps.Append(ms * 1000) : timestamps.AppendNull());
+    if (ms != -1 && ms > -kMaxTimestampMs && ms < kMaxTimestampMs) {
+      timestamps.UnsafeAppend(ms * 1000);
+    } else {
+      timestamps.UnsafeAppendNull();
+    }
+    if (!record.value) {
+      values.UnsafeAppendNull();
+    } else {
+      // An empty view may hold a null pointer, which memcpy must not get.
+      values.UnsafeAppend(value.empty() ? std::string_view("") : value);
+    }
+    bytes += value.size();
+    return arrow::Status::OK();
+  }
+
+  /// Makes room for one more row, and at the start of a block for as many as the previous block had.
+  arrow::Status Reserve(std::int64_t value_bytes) {
+    const std::int64_t rows = offsets.length();
+    if (rows == reserved_rows) {
+      const std::int64_t more = std::max({kMinReservedRows, rows, previous_rows + previous_rows / 8 - rows});
+      ARROW_RETURN_NOT_OK(partitions.Reserve(more) & offsets.Reserve(more) & timestamps.Reserve(more) &
+                          values.Reserve(more));
+      reserved_rows = rows + more;
+    }
+    return values.ReserveData(rows == 0 ? std::max(value_bytes, kReservedValueBytes) : value_bytes);
+  }
+
+  /// Gives the rows since the last one with a key or headers a null key and no headers.
+  arrow::Status PadKeysAndHeaders() {
+    const std::int64_t missing = offsets.length() - keys.length();
+    return missing == 0 ? arrow::Status::OK() : keys.AppendNulls(missing) & headers.AppendEmptyValues(missing);
+  }
+
+  arrow::Status AddKeyAndHeaders(const kafka::Record& record) {
+    ARROW_RETURN_NOT_OK(PadKeysAndHeaders());
     ARROW_RETURN_NOT_OK(AppendNullable(keys, record.key));
-    ARROW_RETURN_NOT_OK(AppendNullable(values, record.value));
-    bytes += record.key.value_or(std::string_view()).size() + record.value.value_or(std::string_view()).size();
+    bytes += record.key.value_or(std::string_view()).size();
     ARROW_RETURN_NOT_OK(headers.Append());
     for (const kafka::RecordHeader& header : record.headers) {
       ARROW_RETURN_NOT_OK(header_structs->Append());
@@ -176,6 +219,9 @@ struct RowBlockBuilder::Impl {
     block->arrow_schema = arrow_schema;
     block->header_lines = std::exchange(header_lines, 0);
     block->oversized = std::exchange(bytes, 0) > kOversizedBlockBytes;
+    ARROW_RETURN_NOT_OK(PadKeysAndHeaders());
+    previous_rows = offsets.length();
+    reserved_rows = 0;
     ARROW_RETURN_NOT_OK(partitions.Finish(&block->partitions));
     ARROW_RETURN_NOT_OK(offsets.Finish(&block->offsets));
     ARROW_RETURN_NOT_OK(timestamps.Finish(&block->timestamps));
@@ -200,6 +246,8 @@ struct RowBlockBuilder::Impl {
   arrow::ListBuilder headers{pool, header_structs};
   std::size_t bytes = 0;
   std::int64_t header_lines = 0;
+  std::int64_t reserved_rows = 0;  // in partitions, offsets, timestamps and values
+  std::int64_t previous_rows = 0;
 };
 
 RowBlockBuilder::RowBlockBuilder(const TableSchema& schema) : impl_(std::make_unique<Impl>(schema)) {}
@@ -233,8 +281,9 @@ struct TableFileWriter::Impl {
   arrow::Status Write(const RowBlock& block) {
     const arrow::RecordBatch& batch = *block.batch;
     if (file == nullptr) {
+      const auto threaded = parquet::ArrowWriterProperties::Builder().set_use_threads(true)->build();
       ARROW_ASSIGN_OR_RAISE(file, parquet::arrow::FileWriter::Open(*batch.schema(), ExportMemoryPool(), output,
-                                                                   TableFileProperties(block)));
+                                                                   TableFileProperties(block), threaded));
     }
     if (batch.num_rows() == 0) return arrow::Status::OK();
     if (block.oversized) {

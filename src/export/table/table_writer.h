@@ -15,7 +15,7 @@ namespace arrow {
 class RecordBatch;
 }  // namespace arrow
 
-// Records to rows, and rows to Parquet bytes. Nothing here does I/O or starts a thread.
+// Records to rows, and rows to Parquet bytes. Nothing here does I/O. Columns are encoded on Arrow's thread pool.
 
 namespace lakestream {
 

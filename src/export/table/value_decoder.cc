@@ -14,6 +14,7 @@
 #include <arrow/util/utf8.h>
 #include <arrow/util/value_parsing.h>
 
+#include <mutex>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -30,6 +31,7 @@ namespace {
 using ArrayPointer = std::shared_ptr<arrow::Array>;
 
 constexpr std::string_view kNotUtf8 = "the value is not valid UTF-8";
+constexpr std::size_t kLargeJsonLineBytes = std::size_t{64} << 10;
 
 bool IsValidUtf8(std::string_view text) { return arrow::util::ValidateUTF8(text); }
 
@@ -56,9 +58,20 @@ std::shared_ptr<arrow::DataType> ArrowTypeOf(const TableColumn& column) {
   return arrow::utf8();
 }
 
+/// One check of the whole block is enough if no value starts in the middle of a character.
+bool AreAllValidUtf8(const arrow::BinaryArray& values) {
+  const std::int32_t end = values.value_offset(values.length());
+  for (std::int64_t row = 0; row < values.length(); ++row) {
+    const std::int32_t start = values.value_offset(row);
+    if (start < end && (values.raw_data()[start] & 0xc0) == 0x80) return false;
+  }
+  return end == 0 || arrow::util::ValidateUTF8(values.raw_data(), end);
+}
+
 arrow::Result<DecodedValues> DecodeText(const arrow::BinaryArray& values) {
   DecodedValues decoded;
-  for (std::int64_t row = 0; row < values.length(); ++row) {
+  const bool all_valid = AreAllValidUtf8(values);
+  for (std::int64_t row = 0; !all_valid && row < values.length(); ++row) {
     if (!IsValidUtf8(values.GetView(row))) decoded.errors.emplace(row, kNotUtf8);
   }
   if (decoded.errors.empty()) {
@@ -237,7 +250,9 @@ arrow::Result<arrow::ArrayVector> ParseJsonLines(std::string_view lines, const a
 
 /// No JSON value continues across "}\n{", so each such line yields at least one row, and a block of n of them that
 /// yields n rows is aligned.
-bool LooksLikeJsonObject(std::string_view line) { return line.starts_with('{') && line.ends_with('}'); }
+bool CanGoToArrow(std::string_view line) {
+  return line.starts_with('{') && line.ends_with('}') && !HasTooManyJsonValues(line);
+}
 
 bool IsArrowTimestamp(std::string_view text) {
   static const std::shared_ptr<arrow::TimestampParser> kParser = arrow::TimestampParser::MakeISO8601();
@@ -248,13 +263,17 @@ bool IsArrowTimestamp(std::string_view text) {
 /// Returns a line that Arrow accepts, with as much of the value as fits the schema.
 std::string RepairJsonLine(std::string_view line, const TableSchema& schema, const arrow::FieldVector& fields,
                            std::string* error) {
+  // A parsed value can take a hundred times the memory of its text, so large ones take turns.
+  static std::mutex large_line_mutex;
+  std::unique_lock turn(large_line_mutex, std::defer_lock);
+  if (line.size() > kLargeJsonLineBytes) turn.lock();
   Result<JsonValue> object = ParseJsonObject(line);
   if (object.ok()) {
     *error = ConformJsonObject(schema.columns, IsArrowTimestamp, &*object);
     return DumpJson(*object);
   }
   // Arrow also accepts NaN and Infinity.
-  if (LooksLikeJsonObject(line) && ParseJsonLines(line, fields, 1).ok()) return std::string(line);
+  if (CanGoToArrow(line) && ParseJsonLines(line, fields, 1).ok()) return std::string(line);
   *error = object.status().message();
   return "{}";
 }
@@ -269,7 +288,7 @@ arrow::Result<DecodedValues> DecodeJson(const TableSchema& schema, const arrow::
     lines.clear();
     for (std::int64_t row = 0; row < values.length(); ++row) {
       const std::string_view line = values.IsNull(row) ? "{}" : TrimWhitespace(StripLineFraming(values.GetView(row)));
-      if (!repair_all && LooksLikeJsonObject(line)) {
+      if (!repair_all && CanGoToArrow(line)) {
         lines += line;
       } else {
         std::string error;

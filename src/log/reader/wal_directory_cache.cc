@@ -41,6 +41,12 @@ FetchedObjectPtr CutDirectory(const FetchedObject& directory, LogId from, std::i
   return kept.sections.empty() ? nullptr : cut;
 }
 
+/// Whether a reader that goes through the logs in order has finished with the directory.
+bool HasPassed(const FetchedObject& directory, LogId log) {
+  const WalIndex& index = directory.header.index;
+  return index.by_log.size() > 1 && index.sections[index.by_log.back()].log <= log;
+}
+
 }  // namespace
 
 FetchedObjectPtr WalDirectoryCache::Find(const std::string& name, std::optional<LogId> log) {
@@ -91,6 +97,8 @@ void WalDirectoryCache::ShrinkLocked() {
     const Entry& entry = victim.value;
     tier.bytes -= entry.bytes;
     if (entry.directory == nullptr || victim.used < idle_before || (partial && entry.bytes <= fair_share)) continue;
+    // The remains of finished directories would add up, and shrink the share of those in use.
+    if (HasPassed(*entry.directory, entry.log)) continue;
     // Below the fair share, so that the next few objects do not force another cut.
     FetchedObjectPtr cut = CutDirectory(*entry.directory, entry.log, fair_share / 4 * 3);
     if (cut != nullptr) AddLocked(partial_, victim.key, std::move(cut), entry.log);
