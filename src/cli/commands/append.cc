@@ -105,10 +105,9 @@ class AppendRun {
       }
       if (hungry || !reading_) Flush();
       if (!reading_ && window_.idle()) break;
-      if (WaitForSomething(hungry && reading_ ? input : -1)) {
-        flushed_ = environment_.runtime().Now();
-        ReadSome(input);
-      }
+      if (WaitForSomething(hungry && reading_ ? input : -1)) ReadSome(input);
+      // Time spent waiting for input or for room does not count against batches that are not open yet.
+      if (batches_ && !batches_->flushable()) flushed_ = environment_.runtime().Now();
     }
     return Finish();
   }
