@@ -52,7 +52,7 @@ Status CheckLogs(const std::vector<LogId>& logs) {
 
 CompactorOptions ForRemoteStore(CompactorOptions options) {
   options.objects_ahead = 64;
-  options.upload_bytes = std::int64_t{96} << 20;
+  options.upload_bytes = std::int64_t{128} << 20;
   options.upload_files = 64;
   return options;
 }

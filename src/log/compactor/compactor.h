@@ -26,7 +26,7 @@ namespace lakestream {
 struct CompactorOptions {
   model::CompactionOptions plan;
 
-  /// Fetched payloads and index records of all logs of a pass together, in bytes; up to half is for reading ahead. What
+  /// Fetched payloads and index records of all logs of a pass together, in bytes; up to 75% is for reading ahead. What
   /// is over it goes into the files that are open, or into a scratch file. Besides, each open file holds up to
   /// `part_bytes` and a page or two.
   std::int64_t memory_bytes = std::int64_t{128} << 20;

@@ -15,7 +15,7 @@ namespace {
 constexpr std::int64_t kPartsBufferedByStore = 4;
 
 /// Earlier, a slow PUT costs nothing because others proceed. With so few files left, it delays the whole group.
-constexpr int kHedgedLastFiles = 4;
+constexpr int kHedgedLastFiles = 16;
 constexpr Duration kSlowPut = std::chrono::milliseconds(300);
 constexpr Duration kSlowPutPerMiB = std::chrono::milliseconds(25);
 

@@ -12,7 +12,7 @@ namespace lakestream {
 namespace {
 
 /// Of the memory: the window of objects fetched ahead, unless one alone is larger.
-constexpr std::int64_t kWindowPart = 2;
+constexpr std::int64_t kWindowPercent = 75;
 /// What an index record takes with its strings, its piece and its places.
 constexpr std::int64_t kBytesPerRecord = 640;
 /// Of the memory: all batches on their way into files; and what one is at most.
@@ -80,7 +80,7 @@ void GroupWork::FindObjects() {
 bool GroupWork::WindowHasRoom() const {
   if (next_object_ == objects_.size()) return false;
   return window_.empty() || (std::cmp_less(window_.size(), options_.objects_ahead) &&
-                             window_bytes_ + objects_[next_object_].bytes <= payload_budget_ / kWindowPart);
+                             window_bytes_ + objects_[next_object_].bytes <= payload_budget_ * kWindowPercent / 100);
 }
 
 bool GroupWork::MemoryHasRoom() const {
