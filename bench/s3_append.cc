@@ -112,8 +112,7 @@ Status RunS3PutRate(const BenchOptions& options, BenchReport* report) {
     LS_ASSIGN(const std::vector<double> latencies, AppendAtRate(*lab, *deployment, logs, 100, appends, report));
     const double elapsed = static_cast<double>(appends - 1) / 100 + latencies.back();
     LS_ASSIGN(const std::int64_t puts, lab->Count("PUT"));
-    report->AtMost(fmt::format("PUT/s at 100 appends/s, logs: {}", count), static_cast<double>(puts) / elapsed, 10,
-                   "");
+    report->AtMost(fmt::format("PUT/s at 100 appends/s, logs: {}", count), static_cast<double>(puts) / elapsed, 10, "");
     const std::int64_t objects = (*deployment)->writer().stats().objects - objects_before;
     report->Note(fmt::format("{} PUTs for {} objects in {:.2f} s", puts, objects, elapsed));
   }

@@ -86,7 +86,8 @@ void ScanScheduler::StartPass() {
   section_bytes_ /= 2;
 
   // Shares by size alone would let partitions drift apart, until each read different objects than its neighbors.
-  const std::int64_t tolerance_ms = std::max(WeightedMedian(cursors, &Cursor::step_ms, total_bytes) / 2, kMinToleranceMs);
+  const std::int64_t tolerance_ms =
+      std::max(WeightedMedian(cursors, &Cursor::step_ms, total_bytes) / 2, kMinToleranceMs);
   const std::int64_t front_ms = WeightedMedian(cursors, &Cursor::append_ms, total_bytes);
   // WAL objects hold their sections in this order.
   std::ranges::sort(cursors, {}, &Cursor::log);

@@ -241,12 +241,13 @@ void DefineExport(Command& root) {
   SchemaRequest* const schema = &options.schema;
   command.StreamName(&options.stream);
   command.Text("DIR", &options.destination, "A new or empty folder, an s3:// prefix, or an earlier export").Required();
-  command.Choice<ValueFormat>("--value", &schema->format,
-                              {{"binary", ValueFormat::kBinary},
-                               {"text", ValueFormat::kText},
-                               {"json", ValueFormat::kJson},
-                               {"csv", ValueFormat::kCsv}},
-                              "binary (default) or text: one column; json or csv: typed columns")
+  command
+      .Choice<ValueFormat>("--value", &schema->format,
+                           {{"binary", ValueFormat::kBinary},
+                            {"text", ValueFormat::kText},
+                            {"json", ValueFormat::kJson},
+                            {"csv", ValueFormat::kCsv}},
+                           "binary (default) or text: one column; json or csv: typed columns")
       .Value("FORMAT");
   command.Custom("--type", std::bind_front(StoreColumnType, schema), "Set a column's type")
       .Value("COLUMN=TYPE")

@@ -245,7 +245,7 @@ class S3Upload final : public ObjectUpload {
   std::list<PendingPart> pending_;
   std::vector<CompletedPart> parts_;
   std::uint64_t size_ = 0;
-  std::uint32_t crc32c_ = 0;  // of the parts cut so far
+  std::uint32_t crc32c_ = 0;         // of the parts cut so far
   std::deque<Duration> part_times_;  // of the latest full parts
   std::size_t resent_ = 0;
   bool may_resend_ = true;
