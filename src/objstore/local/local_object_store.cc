@@ -1,5 +1,7 @@
 #include "objstore/local/local_object_store.h"
 
+#include <fcntl.h>
+
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -73,7 +75,11 @@ class LocalObjectStore::Upload final : public ObjectUpload {
   Task<Status> Append(OpContext context, BufferChain bytes) override {
     std::function<Status()> work = [shared = shared_, bytes = std::move(bytes)] {
       const std::lock_guard lock(shared->mutex);
-      return shared->draft ? shared->files->Append(*shared->draft, bytes) : shared->Ended();
+      if (!shared->draft) return shared->Ended();
+      const Status appended = shared->files->Append(*shared->draft, bytes);
+      // Starts write-back, so that the sync in Complete has little left to do. That sync reports any error.
+      (void)::sync_file_range(shared->draft->file.fd(), 0, 0, SYNC_FILE_RANGE_WRITE);
+      return appended;
     };
     return Blocking<Status>(runtime_, std::move(context), std::move(work));
   }
