@@ -66,14 +66,11 @@ Result<const InputRecord*> RecordParser::Parse(std::string_view line, std::int64
   }
   // A byte order mark would become part of the first key and change its partition.
   if (number == 1 && line.starts_with("\xef\xbb\xbf")) line.remove_prefix(3);
-  const bool text = syntax_.format == InputFormat::kText;
-  if (Trimmed(line).empty() && (!text || line.find(syntax_.key_separator) == std::string_view::npos)) {
-    return static_cast<const InputRecord*>(nullptr);
-  }
-  if (text) {
+  if (syntax_.format == InputFormat::kText) {
     SplitKey(line, number);
     return parsed;
   }
+  if (Trimmed(line).empty()) return static_cast<const InputRecord*>(nullptr);
   LS_TRY(ParseObject(line).With("line", number));
   return parsed;
 }
@@ -99,6 +96,10 @@ void RecordParser::SplitKey(std::string_view line, std::int64_t number) {
 }
 
 Status RecordParser::ParseObject(std::string_view line) {
+  // The parser takes a NUL for the end of its input, and would drop the rest.
+  if (line.find('\0') != std::string_view::npos) {
+    return InvalidArgument("the line contains a NUL byte; separate objects with LF, and write \\u0000 in strings");
+  }
   Result<JsonValue> json = ParseJson(line, "input");
   const std::string_view text = Trimmed(line);
   if (text.starts_with('['))

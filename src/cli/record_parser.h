@@ -45,7 +45,7 @@ class RecordParser {
   RecordParser& operator=(const RecordParser&) = delete;
 
   /// Parses line `number` (from 1). `timestamp_ms` applies unless the line has its own. Returns null for a blank line
-  /// of input that has keys. The record is valid until the next call, and while `line` is. Errors: invalid_argument,
+  /// of JSON input. The record is valid until the next call, and while `line` is. Errors: invalid_argument,
   /// with line=.
   Result<const InputRecord*> Parse(std::string_view line, std::int64_t number, std::int64_t timestamp_ms);
 

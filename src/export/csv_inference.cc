@@ -16,12 +16,14 @@ constexpr std::size_t kMaxLinesForLayout = 1000;
 constexpr std::size_t kMaxLinesAboveHeader = 20;
 constexpr std::size_t kLongCsvLineBytes = std::size_t{64} << 10;
 
+enum class DecimalMark : std::uint8_t { kPoint, kComma, kUnknown };
+
 struct CsvLayout {
   char delimiter = ',';
   std::size_t fields = 0;
   std::size_t lines = 0;  // that have this many fields
   bool space_after_delimiter = false;
-  bool decimal_comma = false;
+  DecimalMark decimal_mark = DecimalMark::kPoint;
 
   /// Fills `out` only if the line has the expected number of fields, or is short.
   std::size_t Split(std::string_view line, std::vector<std::string>* out) const {
@@ -43,10 +45,26 @@ struct HeaderCandidate {
 
 bool IsCsvNull(std::string_view field) { return std::ranges::count(CsvNullSpellings(), field) > 0; }
 
-void VoteOnCsvField(std::string_view field, bool decimal_comma, TypeVotes* votes) {
+/// The point or comma of a number that has exactly one; '\0' for other text.
+char MarkOfNumber(std::string_view field) {
+  constexpr std::string_view kDigits = "0123456789";
+  const std::size_t at = field.find_first_not_of(kDigits, field.starts_with('-') ? 1 : 0);
+  if (at == std::string_view::npos || at + 1 == field.size() || at != field.find_last_not_of(kDigits)) return '\0';
+  return field[at] == '.' || field[at] == ',' ? field[at] : '\0';
+}
+
+/// Whether the mark of such a number could separate thousands, as in 12.345 but not in 0.345 or 1234.567.
+bool MayBeGrouped(std::string_view number) {
+  if (number.starts_with('-')) number.remove_prefix(1);
+  const std::size_t at = number.find_first_of(".,");
+  return at >= 1 && at <= 3 && number.size() == at + 4 && number[0] != '0';
+}
+
+void VoteOnCsvField(std::string_view field, DecimalMark mark, TypeVotes* votes) {
   std::string_view number = TrimWhitespace(field);
+  if (mark == DecimalMark::kUnknown && MarkOfNumber(number) != '\0' && MayBeGrouped(number)) votes->RequireString();
   std::string swapped;
-  if (decimal_comma) {
+  if (mark == DecimalMark::kComma) {
     for (const char c : number) swapped += c == ',' ? '.' : c == '.' ? ',' : c;
     number = swapped;
   }
@@ -72,7 +90,7 @@ void VoteOnCsvField(std::string_view field, bool decimal_comma, TypeVotes* votes
 
 bool IsPlainText(std::string_view field) {
   TypeVotes votes;
-  VoteOnCsvField(field, false, &votes);
+  VoteOnCsvField(field, DecimalMark::kPoint, &votes);
   return votes.Winner() == ColumnType::kString;
 }
 
@@ -96,23 +114,22 @@ CsvLayout MeasureLayout(const std::vector<std::string_view>& lines, char delimit
   return best;
 }
 
-/// True if some number has a comma that cannot be a thousands separator, and none has such a point.
-bool UsesDecimalComma(const CsvLayout& layout, const std::vector<std::string_view>& lines) {
-  constexpr std::string_view kDigits = "0123456789";
-  bool comma = false;
+/// Goes by the numbers whose mark cannot be a thousands separator; a point wins. Semicolons suggest a locale that
+/// writes 1.234 for a thousand, so without such numbers the mark of those files is unknown.
+DecimalMark FindDecimalMark(const CsvLayout& layout, const std::vector<std::string_view>& lines) {
+  if (layout.delimiter == ',' || layout.fields > kMaxTableColumns) return DecimalMark::kPoint;
+  DecimalMark found = layout.delimiter == ';' ? DecimalMark::kUnknown : DecimalMark::kPoint;
   std::vector<std::string> fields;
   for (const std::string_view line : lines) {
     if (layout.Split(line, &fields) != layout.fields) continue;
     for (const std::string& field : fields) {
-      const std::size_t mark = field.find_first_not_of(kDigits, field.starts_with('-') ? 1 : 0);
-      if (mark == std::string::npos || mark != field.find_last_not_of(kDigits)) continue;
-      const std::size_t decimals = field.size() - mark - 1;
-      if (decimals == 0 || decimals == 3) continue;
-      if (field[mark] == '.') return false;
-      comma = comma || field[mark] == ',';
+      const char mark = MarkOfNumber(field);
+      if (mark == '\0' || MayBeGrouped(field)) continue;
+      if (mark == '.') return DecimalMark::kPoint;
+      found = DecimalMark::kComma;
     }
   }
-  return comma;
+  return found;
 }
 
 CsvLayout ChooseLayout(const SchemaRequest& request, const std::vector<std::string_view>& lines) {
@@ -125,7 +142,7 @@ CsvLayout ChooseLayout(const SchemaRequest& request, const std::vector<std::stri
     }
   }
   if (!request.csv_fields.empty()) best.fields = request.csv_fields.size();
-  best.decimal_comma = best.delimiter != ',' && best.fields <= kMaxTableColumns && UsesDecimalComma(best, lines);
+  best.decimal_mark = FindDecimalMark(best, lines);
   return best;
 }
 
@@ -170,7 +187,7 @@ std::size_t VoteOnCsvLines(const std::vector<PartitionSample>& sample, const Csv
     for (std::size_t i = first; i < sample[p].values.size(); ++i) {
       const std::string_view line = StripLineFraming(sample[p].values[i]);
       if (excluded.contains(line) || layout.Split(line, &fields) != layout.fields) continue;
-      for (std::size_t f = 0; f < fields.size(); ++f) VoteOnCsvField(fields[f], layout.decimal_comma, &(*votes)[f]);
+      for (std::size_t f = 0; f < fields.size(); ++f) VoteOnCsvField(fields[f], layout.decimal_mark, &(*votes)[f]);
       ++lines;
     }
   }
@@ -237,7 +254,7 @@ Result<std::optional<TableSchema>> InferCsvSchema(const SchemaRequest& request,
   schema.format = ValueFormat::kCsv;
   schema.delimiter = layout.delimiter;
   schema.space_after_delimiter = layout.space_after_delimiter;
-  schema.decimal_comma = layout.decimal_comma;
+  schema.decimal_comma = layout.decimal_mark == DecimalMark::kComma;
   schema.header_line = header != nullptr ? std::string(header->text) : JoinFields(request.csv_fields, layout.delimiter);
   if (excluded != std::set<std::string_view>{schema.header_line}) {
     data_lines = VoteOnCsvLines(sample, layout, {schema.header_line}, header, &votes);

@@ -153,6 +153,10 @@ Status Exporter::CopyRecords(Binding binding, ExportCheckpoint checkpoint, const
   StreamScanner scanner(storage_, binding, ScanOrder::kFastest, checkpoint.partitions, ranges);
   BlockReader blocks(runtime_, scanner, checkpoint.schema, [this] { return ShouldStop(); });
   const std::int64_t trimmed_before = totals_.trimmed;
+  std::int64_t earlier_gap = 0;
+  for (std::size_t p = 0; p < ranges.size(); ++p) {
+    earlier_gap += std::max<std::int64_t>(ranges[p].first - checkpoint.partitions[p].next, 0);
+  }
   // The records read before an error are still committed: after a drop they exist nowhere else.
   while (!blocks.done()) {
     ExportFile file(runtime_, store_, folder_->next_file, options_.file_bytes);
@@ -175,6 +179,7 @@ Status Exporter::CopyRecords(Binding binding, ExportCheckpoint checkpoint, const
     totals_.bytes += bytes;
     totals_.trimmed = trimmed_before + trimmed;
   }
+  totals_.missed += std::max<std::int64_t>(scanner.trimmed() - earlier_gap, 0);
   return blocks.read_error();
 }
 

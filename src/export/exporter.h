@@ -31,6 +31,7 @@ struct ExportTotals {
   std::int64_t files = 0;
   std::int64_t bytes = 0;
   std::int64_t trimmed = 0;  ///< Records that were trimmed after the export began and before it reached them.
+  std::int64_t missed = 0;   ///< Records that were trimmed ahead of a call to ExportAvailable while it ran.
   std::optional<TableSchema> created_schema;  ///< Set if the export's first file is among the files.
 };
 

@@ -171,6 +171,8 @@ bool HasTooManyJsonValues(std::string_view text) {
 Result<JsonValue> ParseJsonObject(std::string_view value) {
   if (HasTooManyJsonValues(value)) return InvalidArgument("the value has more than 524,288 JSON fields and elements");
   if (!IsUtf8(value)) return InvalidArgument("the value is not valid UTF-8");
+  // Both JSON parsers take a NUL for the end of their input.
+  if (value.find('\0') != std::string_view::npos) return InvalidArgument("the value contains a NUL byte");
   if (TrimWhitespace(value).empty()) return InvalidArgument("the value is empty");
   Result<JsonValue> parsed = ParseJson(value, "value");
   if (!parsed.ok()) return InvalidArgument("invalid JSON: " + Printable(parsed.status().message()));

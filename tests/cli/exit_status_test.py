@@ -52,6 +52,15 @@ class ConcurrentChanges(harness.TestCase):
             self.assertEqual(reader.wait(harness.TIMEOUT), 1)
             self.assertIn(b"the stream was dropped", reader.stderr.read())
 
+    def test_a_start_offset_does_not_apply_to_new_partitions(self):
+        self.ok("stream", "create", "s")
+        self.ok("append", "s", stdin=b"0\n1\n")
+        reader = self.start("read", "s", "--from", "1", "--follow")
+        self.assertEqual(reader.stdout.readline(), b"1\n")
+        self.ok("stream", "grow", "s", "--partitions", "2")
+        self.ok("append", "s", "--partition", "1", stdin=b"a\nb\n")
+        self.assertEqual(reader.stdout.readline(), b"a\n")
+
     def test_drop_during_append(self):
         self.ok("stream", "create", "s")
         writer = self.start("append", "s", "--offsets")

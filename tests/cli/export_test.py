@@ -206,6 +206,24 @@ class ExportValues(ExportTestCase):
         ]
         self.assertEqual(self.parsed(), (columns, rows))
 
+    def test_points_that_may_separate_thousands_are_not_guessed(self):
+        self.create(b"name;amount\na;517\nb;1.004\n")
+        self.export("--value", "csv")
+        self.assertEqual(self.sql("SELECT amount FROM TABLE"), [["517"], ["1.004"]])
+        shutil.rmtree(self.table)
+        self.append(b"c;0.125\n")
+        self.export("--value", "csv")
+        self.assertEqual(self.sql("SELECT amount FROM TABLE"), [[517], [1.004], [0.125]])
+
+    def test_json_that_only_one_parser_accepts_keeps_its_bytes(self):
+        self.create(b'{"d":1.5}\n')
+        self.export("--value", "json")
+        values = ['{"d":0e400}', '{"d":1}\0{"d":2}']
+        for value in values:
+            self.append(value.encode())
+            self.assertEqual(self.export()["parse_errors"], 1)
+        self.assertEqual([row[:2] for row in self.parsed()[1]], [[1.5, None], *([None, value] for value in values)])
+
     def test_csv_types_wait_for_the_first_data_line(self):
         self.create(b"name,n\n")
         self.assertEqual(self.export("--value", "csv")["files"], 0)
@@ -269,6 +287,23 @@ class ExportResume(ExportTestCase):
         result = self.command("export", "s", self.table, "--json")
         self.assertIn(b"gap: 4 records", result.stderr)
         self.assertEqual(json.loads(result.stdout)["records"], 16)
+
+    def test_a_trim_that_overtakes_the_export_is_a_failure(self):
+        self.create(numbered(0, 90_000, padding=1000))
+        exporter = self.start("export", "s", self.table, "--json", "--file-size", 1)
+        while not self.files() and exporter.poll() is None:
+            time.sleep(0.0005)
+        exporter.send_signal(signal.SIGSTOP)
+        self.ok("trim", "s", "--before", 89_000)
+        exporter.send_signal(signal.SIGCONT)
+        out, errors = exporter.communicate(timeout=harness.TIMEOUT)
+        missed = 90_000 - json.loads(out)["records"]
+        self.assertEqual(exporter.returncode, 3)
+        self.assertIn(b"trimmed before they could be read missed=%d\n" % missed, errors)
+
+    def test_a_mistyped_s3_url_is_not_a_folder(self):
+        self.create(b"a\n")
+        self.refused(2, "export", "s", "s3:/bucket/prefix")
 
     def test_old_files_may_be_deleted_and_the_last_is_written_again(self):
         self.create()

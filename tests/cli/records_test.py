@@ -33,6 +33,10 @@ class Keys(TestCase):
         self.assertEqual(result.stderr.count(b"warning: line 2 does not contain the key separator"), 1)
         self.assertEqual([(r["partition"], r["key"]) for r in self.records("s")], [(0, "alice"), (0, None), (1, None)])
 
+    def test_blank_lines_are_records(self):
+        self.ok("append", "s", "--key-separator", ":", "--partition", 0, stdin=b"a:1\n\n  \n")
+        self.assertEqual([(r["key"], r["value"]) for r in self.records("s")], [("a", "1"), (None, ""), (None, "  ")])
+
     def test_a_fixed_key_goes_round_robin_with_a_warning(self):
         result = self.command("append", "s", "--key", "alice", "--offsets", stdin=b"1\n2\n3\n4\n")
         self.assertEqual(sorted(result.stdout.splitlines()), [b"1 0 0", b"2 1 0", b"3 2 0", b"4 0 1"])
@@ -54,6 +58,13 @@ class Keys(TestCase):
 
 
 class JsonInput(TestCase):
+    def test_a_nul_does_not_end_a_line(self):
+        self.ok("stream", "create", "s")
+        result = self.command("append", "s", "--format", "json", stdin=b'{"value":"a"}\0{"value":"b"}\0')
+        self.assertEqual(result.returncode, 1)
+        self.assertRegex(result.stderr, rb"contains a NUL byte.* line=1")
+        self.assertEqual(self.records("s"), [])
+
     def test_a_copy_is_lossless(self):
         rng = random.Random(27)
 

@@ -48,7 +48,7 @@ Result<ExportDestination> OpenExportDestination(Environment& environment, std::s
     return destination;
   }
   if (name.starts_with("file:///")) name.remove_prefix(std::string_view("file://").size());
-  if (name.find("://") != std::string_view::npos) {
+  if (name.find("://") != std::string_view::npos || Lowercase(name).starts_with("s3:")) {
     return InvalidArgument("the destination must be a folder or an s3://bucket/prefix URL");
   }
   LocalObjectStoreOptions options;
@@ -86,10 +86,15 @@ class ExportCommand {
     Exporter exporter(environment_.runtime(), environment_.catalog(), destination.store(), std::move(options));
     for (bool first = true;; first = false) {
       const Status status = exporter.ExportAvailable();
-      Report(exporter, first && status.ok());
+      const ExportTotals totals = exporter.TakeTotals();
+      Report(totals, first && status.ok());
       if (!status.ok() && (first || !IsTransient(status))) return status;
       if (!status.ok()) environment_.Warn("will retry: " + status.ToString());
       if (first && exporter.schema() != nullptr) RemoveAbandonedUploads(destination.store());
+      if (!options_.follow && totals.missed > 0) {
+        return PreconditionFailed("the export is incomplete: records were trimmed before they could be read")
+            .With("missed", totals.missed);
+      }
       if (!options_.follow || !WaitForNextRound()) return status;
     }
   }
@@ -117,9 +122,8 @@ class ExportCommand {
     return signals_.received() == 0;
   }
 
-  /// Prints what was committed since the last call; with `always`, even if that is nothing.
-  void Report(Exporter& exporter, bool always) {
-    const ExportTotals totals = exporter.TakeTotals();
+  /// Prints what was committed; with `always`, even if that is nothing.
+  void Report(const ExportTotals& totals, bool always) {
     if (totals.files == 0 && !always) return;
     exported_ += totals.counts.rows;
     if (totals.files > 0) environment_.NoteChanged("the export gained " + Counted(exported_, "record"));

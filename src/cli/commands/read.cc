@@ -115,7 +115,8 @@ class ReadRun {
   }
 
   void AddCursors(std::size_t first) {
-    const Offset start(options_.from.kind == ReadFrom::Kind::kOffset ? options_.from.offset : 0);
+    // All records of a partition that is added later are new.
+    const Offset start(first == 0 && options_.from.kind == ReadFrom::Kind::kOffset ? options_.from.offset : 0);
     for (std::size_t i = first; i < stream_.logs.size(); ++i) {
       const auto partition = static_cast<int>(i);
       if (options_.partition.value_or(partition) == partition) cursors_.push_back({partition, stream_.logs[i], start});

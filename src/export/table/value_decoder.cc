@@ -31,6 +31,7 @@ namespace {
 using ArrayPointer = std::shared_ptr<arrow::Array>;
 
 constexpr std::string_view kNotUtf8 = "the value is not valid UTF-8";
+constexpr std::size_t kMaxReasonBytes = 200;
 constexpr std::size_t kLargeJsonLineBytes = std::size_t{64} << 10;
 
 bool IsValidUtf8(std::string_view text) { return arrow::util::ValidateUTF8(text); }
@@ -251,7 +252,8 @@ arrow::Result<arrow::ArrayVector> ParseJsonLines(std::string_view lines, const a
 /// No JSON value continues across "}\n{", so each such line yields at least one row, and a block of n of them that
 /// yields n rows is aligned.
 bool CanGoToArrow(std::string_view line) {
-  return line.starts_with('{') && line.ends_with('}') && !HasTooManyJsonValues(line);
+  return line.starts_with('{') && line.ends_with('}') && line.find('\0') == std::string_view::npos &&
+         !HasTooManyJsonValues(line);
 }
 
 bool IsArrowTimestamp(std::string_view text) {
@@ -283,22 +285,30 @@ arrow::Result<DecodedValues> DecodeJson(const TableSchema& schema, const arrow::
   DecodedValues decoded;
   std::string lines;
   lines.reserve(static_cast<std::size_t>(values.total_values_length() + values.length()));
-  // The first attempt checks only what Arrow cannot; the second repairs every line.
-  for (const bool repair_all : {false, true}) {
+  // The first attempt checks only what Arrow cannot, and the second repairs every line. The third also tries each
+  // repaired line alone, because Arrow rejects a few things that are valid JSON, such as 0e400.
+  for (int attempt = 1; attempt <= 3; ++attempt) {
     lines.clear();
     for (std::int64_t row = 0; row < values.length(); ++row) {
       const std::string_view line = values.IsNull(row) ? "{}" : TrimWhitespace(StripLineFraming(values.GetView(row)));
-      if (!repair_all && CanGoToArrow(line)) {
+      if (attempt == 1 && CanGoToArrow(line)) {
         lines += line;
       } else {
         std::string error;
-        lines += RepairJsonLine(line, schema, fields, &error);
+        std::string repaired = RepairJsonLine(line, schema, fields, &error);
+        const arrow::Status alone = attempt == 3 ? ParseJsonLines(repaired, fields, 1).status() : arrow::Status::OK();
+        if (alone.IsOutOfMemory()) return alone;
+        if (!alone.ok()) {
+          repaired = "{}";
+          error = "the value cannot be converted: " + Printable(alone.message().substr(0, kMaxReasonBytes));
+        }
+        lines += repaired;
         if (!error.empty()) decoded.errors[row] = std::move(error);
       }
       lines += '\n';
     }
     arrow::Result<arrow::ArrayVector> columns = ParseJsonLines(lines, fields, values.length());
-    if (!columns.ok() && !repair_all) continue;
+    if (!columns.ok() && attempt < 3) continue;
     ARROW_ASSIGN_OR_RAISE(decoded.columns, std::move(columns));
     break;
   }
