@@ -65,10 +65,10 @@ TEST(RecordParser, KeysEndAtTheFirstSeparator) {
   EXPECT_EQ(record.key, "k");
   EXPECT_EQ(record.value, "a::b");
   EXPECT_EQ((*parser.Parse("::", 2, 0))->record.key, "");
-  EXPECT_EQ(*parser.Parse(" \r", 2, 0), nullptr);
   EXPECT_TRUE(parser.TakeWarnings().empty());
   EXPECT_EQ((*parser.Parse("k:v", 3, 0))->record.key, std::nullopt);
   EXPECT_EQ((*parser.Parse("again", 4, 0))->record.value, "again");
+  EXPECT_EQ((*parser.Parse(" ", 5, 0))->record.value, " ");
   const std::vector<std::string> warnings = parser.TakeWarnings();
   ASSERT_EQ(warnings.size(), 1u);
   EXPECT_TRUE(warnings[0].starts_with("line 3 "));
