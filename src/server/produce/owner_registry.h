@@ -56,8 +56,9 @@ class OwnerRegistry {
   std::string NewToken(ShardId shard) const;
 
   GatewayContext& gateway_;
-  std::mutex mutex_;
-  std::map<ShardId, ShardOwner> owners_;  ///< guarded by mutex_
+  std::mutex mutex_;  ///< guards the members below
+  std::map<ShardId, ShardOwner> owners_;
+  std::string last_dead_;  ///< a token is never used again, and all partitions of its owner ask about it
 };
 
 }  // namespace lakestream::server
