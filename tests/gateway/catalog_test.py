@@ -109,7 +109,10 @@ class UnreadableTopic(ClientTestCase):
         grow = [{"name": "t", "count": 2, "assignments": None}]
         for expected, result in (
             (LEADER_NOT_AVAILABLE, client.topic("t", create=True)),
-            (LEADER_NOT_AVAILABLE, client.call("Metadata", 12, topics=[{"name": None, "topic_id": topic_id}]).topics[0]),
+            (
+                LEADER_NOT_AVAILABLE,
+                client.call("Metadata", 12, topics=[{"name": None, "topic_id": topic_id}]).topics[0],
+            ),
             (LEADER_NOT_AVAILABLE, client.call("DescribeTopicPartitions", 0, topics=[{"name": "t"}]).topics[0]),
             (LEADER_NOT_AVAILABLE, client.offset("t", LATEST)),
             (NOT_LEADER, client.fetch("t", 0)),

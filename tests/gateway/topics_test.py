@@ -164,13 +164,20 @@ class TopicsTest(ClientTestCase):
         self.assertEqual(alter("", "message.max.bytes", "3000"), 0)
         self.assertEqual(alter("0", "message.max.bytes", "1000"), 0)
         self.assertEqual(alter("0", "message.max.bytes", "9000", validate_only=True), 0)
-        for refused, error in ((("1", "message.max.bytes"), 42), (("0", "node.id"), 42), (("", "log.retention.ms"), 40)):
+        for refused, error in (
+            (("1", "message.max.bytes"), 42),
+            (("0", "node.id"), 42),
+            (("", "log.retention.ms"), 40),
+        ):
             self.assertEqual(alter(*refused, "-5"), error, refused)
         gateways[0].stop()
         clients[0] = self.connect(gateways[0].start())
         self.assertEqual([accepts(size) for size in (500, 2000, 4000)], [[True, True], [False, True], [False, False]])
         sources = [("1000", DYNAMIC_BROKER), ("3000", DYNAMIC_DEFAULT), ("5000", STATIC), ("1048588", DEFAULT)]
-        for config in clients[0].configs("0", BROKER)["message.max.bytes"], clients[0].configs("t")["max.message.bytes"]:
+        for config in (
+            clients[0].configs("0", BROKER)["message.max.bytes"],
+            clients[0].configs("t")["max.message.bytes"],
+        ):
             self.assertEqual(([(s.value, s.source) for s in config.synonyms], config.read_only), (sources, False))
         self.assertEqual({n: c.value for n, c in clients[1].configs("", BROKER).items()}, {"message.max.bytes": "3000"})
 
@@ -184,7 +191,9 @@ class TopicsTest(ClientTestCase):
         client = self.connect(self.gateway())
         for name, level, error in (("group.version", 1, 0), ("group.version", 0, 95), ("x", 1, 95), ("x", 0, 0)):
             response = client.call("UpdateFeatures", 1, feature_updates=[{"feature": name, "max_version_level": level}])
-            self.assertEqual((response.error_code, [r.feature for r in response.results]), (error, [] if error else [name]))
+            self.assertEqual(
+                (response.error_code, [r.feature for r in response.results]), (error, [] if error else [name])
+            )
 
     def test_replica_apis(self):
         gateway = self.gateway()
