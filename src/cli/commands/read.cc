@@ -298,11 +298,13 @@ class ReadRun {
       growth_check_->WaitFor(kGrowthCheckWait);
     }
     if (!growth_check_->Ready()) return OkStatus();
-    Result<StreamMetadata> found = std::move(*growth_check_).Get();
+    const Result<StreamMetadata> found = std::move(*growth_check_).Get();
     growth_check_.reset();
-    const StatusCode code = found.status().code();
-    if (code == StatusCode::kUnavailable || code == StatusCode::kDeadlineExceeded) return OkStatus();
-    LS_ASSIGN(StreamMetadata loaded, std::move(found));
+    if (!found.ok()) {
+      const StatusCode code = found.status().code();
+      return code == StatusCode::kUnavailable || code == StatusCode::kDeadlineExceeded ? OkStatus() : found.status();
+    }
+    StreamMetadata loaded = *found;
     const std::size_t known = stream_.logs.size();
     if (loaded.logs.size() <= known) return OkStatus();
     stream_ = std::move(loaded);
