@@ -69,7 +69,7 @@ Result<Deployment*> Environment::Open(DeploymentOptions located, bool create) {
     }
     located.create = true;
     opened = Wait(Deployment::Open(runtime_, located));
-    if (opened.ok() && !quiet()) PrintNote("made a new deployment in " + options_.deployment);
+    if (opened.ok() && !quiet()) PrintNote("created a new deployment in " + options_.deployment);
   }
   if (!opened.ok()) return opened.status();
   deployment_ = *std::move(opened);

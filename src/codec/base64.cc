@@ -49,12 +49,12 @@ Status Base64DecodeInto(std::string_view text, std::string* out) {
     std::uint32_t group = 0;
     for (std::size_t j = 0; j < count; ++j) {
       const std::uint8_t digit = kReverse[static_cast<std::uint8_t>(text[i + j])];
-      if (digit == kNone) return Bad("base64 text holds another character", i + j);
+      if (digit == kNone) return Bad("base64 text contains an invalid character", i + j);
       group |= std::uint32_t{digit} << (18 - 6 * j);
     }
     const std::size_t bytes = count - 1;
     if ((group & (0xffffffu >> (8 * bytes))) != 0)
-      return Bad("base64 text has bits beyond its last byte", i + count - 1);
+      return Bad("base64 text has non-zero padding bits", i + count - 1);
     for (std::size_t j = 0; j < bytes; ++j) *to++ = static_cast<char>(group >> (16 - 8 * j));
   }
   out->resize(static_cast<std::size_t>(to - out->data()));

@@ -18,7 +18,7 @@ Status CorruptAt(std::string_view sentence, std::string_view object, std::string
 }
 
 Status ByteReader::Short(std::string_view field) const {
-  return Fail("field does not end within its bytes", field).With("remaining", remaining());
+  return Fail("field is truncated", field).With("remaining", remaining());
 }
 
 Status ByteReader::BadVarint32(std::string_view field) const {

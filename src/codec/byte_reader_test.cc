@@ -25,7 +25,7 @@ TEST(ByteReader, FailuresNameTheFieldAndKeepThePlace) {
   ByteReader reader(AsBytes(bytes), "wal/7", 4);
   std::int32_t number = 0;
   EXPECT_EQ(reader.ReadInt32("log").status().ToString(),
-            "corrupt: field does not end within its bytes object=wal/7 field=log offset=4 remaining=3");
+            "corrupt: field is truncated object=wal/7 field=log offset=4 remaining=3");
   EXPECT_FALSE(reader.ReadInt64("log").ok());
   EXPECT_FALSE(reader.ReadVarint64("size").ok());
   EXPECT_NE(reader.ReadVarint32("size", &number).message().find("object=wal/7 field=size offset=4"),

@@ -120,11 +120,11 @@ class Decoder {
     if (words_.empty()) return Bad("packed integers are truncated", "length");
     const std::size_t n = words_[0];
     if (n > max_values || n > std::numeric_limits<std::int32_t>::max()) {
-      return Bad("packed integers are more than allowed", "length").With("count", n).With("max", max_values);
+      return Bad("too many packed integers", "length").With("count", n).With("max", max_values);
     }
     // A header word of four empty blocks is the shortest form: 128 values.
     if (n / (kBlock * kBlocksOfGroup) > words_.size()) {
-      return Bad("packed integers are fewer than their length says", "length").With("count", n);
+      return Bad("fewer packed integers than their declared count", "length").With("count", n);
     }
     at_ = 1;
     std::vector<std::int32_t> values(n);
@@ -138,7 +138,7 @@ class Decoder {
     }
     if (n > 0 && n < kBlock) {
       if (at_ == words_.size()) return Bad("packed integers are truncated", "marker");
-      if (words_[at_] != 0) return Bad("packed integers have another marker", "marker");
+      if (words_[at_] != 0) return Bad("packed integers have an invalid marker", "marker");
       ++at_;
     }
     Status status = ReadTail(std::span(values).subspan(done));
@@ -222,7 +222,7 @@ class Decoder {
     }
     at_ = byte / 4;
     while (byte % 4 != 0) {
-      if (next() != 0) return Bad("packed integers are padded with other bytes than zero", "padding");
+      if (next() != 0) return Bad("packed integers have non-zero padding", "padding");
     }
     at_ = byte / 4;
     return OkStatus();

@@ -142,11 +142,11 @@ TEST(FastPfor, RefusesWhatTheEncoderNeverWrites) {
   ExpectCorrupt({0, 0}, 10, "more words");
   ExpectCorrupt({2, 0, 0x8182, 0}, 10, "more words");
   ExpectCorrupt({3, 0, 0x8182}, 10, "field=tail");  // the padding is no third delta
-  ExpectCorrupt({3, 0, 0x8182}, 2, "more than allowed");
-  ExpectCorrupt({2, 1, 0x8182}, 10, "another marker");
+  ExpectCorrupt({3, 0, 0x8182}, 2, "too many");
+  ExpectCorrupt({2, 1, 0x8182}, 10, "invalid marker");
   ExpectCorrupt({2}, 10, "field=marker");
   ExpectCorrupt({2, 0}, 10, "field=tail");
-  ExpectCorrupt({2, 0, 0x018182}, 10, "padded");
+  ExpectCorrupt({2, 0, 0x018182}, 10, "non-zero padding");
   ExpectCorrupt({1, 0, 0x01010101, 0x90}, 10, "more than 32 bits");  // bit 4 of the fifth byte
   ExpectCorrupt({1, 0, 0x01010101, 0x8101}, 10, "more than 5 bytes");
   ExpectCorrupt({1, 0, 0x8001}, 10, "longer than needed");
@@ -161,9 +161,9 @@ TEST(FastPfor, RefusesWhatTheEncoderNeverWrites) {
 // A block of width 0 takes no words, so the length word alone could ask for any amount of memory.
 TEST(FastPfor, LengthThatLiesAllocatesNothing) {
   constexpr std::size_t kAny = std::numeric_limits<std::size_t>::max();
-  ExpectCorrupt({0x7fffffff, 0, 0}, kAny, "fewer than their length says");
-  ExpectCorrupt({0x80000000, 0, 0}, kAny, "more than allowed");
-  ExpectCorrupt({0xffffffff, 0, 0}, kAny, "more than allowed");
+  ExpectCorrupt({0x7fffffff, 0, 0}, kAny, "than their declared count");
+  ExpectCorrupt({0x80000000, 0, 0}, kAny, "too many");
+  ExpectCorrupt({0xffffffff, 0, 0}, kAny, "too many");
   const Result<Ints> zeros = FastPforDecode(Words{256, 0, 0}, 256);
   ASSERT_TRUE(zeros.ok());
   EXPECT_EQ(*zeros, Ints(256, 0));

@@ -42,7 +42,7 @@ Result<WireField> ReadOne(ByteReader& reader) {
 
 Result<WireField> ReadWireField(ByteReader& reader) {
   LS_ASSIGN(WireField field, ReadOne(reader));
-  if (field.type == WireType::kEndGroup) return reader.Fail("group ends that never began", "tag", field.offset);
+  if (field.type == WireType::kEndGroup) return reader.Fail("group end has no matching start", "tag", field.offset);
   if (field.type != WireType::kGroup) return field;
   std::vector<std::uint32_t> open = {field.number};
   while (!open.empty()) {
@@ -53,7 +53,7 @@ Result<WireField> ReadWireField(ByteReader& reader) {
       open.push_back(inner.number);
     } else if (inner.type == WireType::kEndGroup) {
       if (inner.number != open.back())
-        return reader.Fail("group ends with another number", "tag", inner.offset);
+        return reader.Fail("group end has a different field number than its start", "tag", inner.offset);
       open.pop_back();
     }
   }

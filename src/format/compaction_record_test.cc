@@ -162,7 +162,7 @@ TEST(CompactionRecord, RefusesWhatMustNotBeInstalled) {
                 {"does not match its range", "field=key"});
   ExpectCorrupt(Replaced(kInstalling, "028\"", "027\""), {"exceeds the log's cumulative size", "field=key", "cumulative_size=27"});
   ExpectCorrupt(Replaced(kInstalling, "028\"", "28\""), {"invalid index key", "field=key"});
-  ExpectCorrupt(Replaced(kInstalling, "CAMS", "CAM*"), {"another character", "field=value"});
+  ExpectCorrupt(Replaced(kInstalling, "CAMS", "CAM*"), {"invalid character", "field=value"});
   ExpectCorrupt(with_value(""), {"field is missing", "field=version", "in=value"});
   const WalSection section{kLog, {{0, 28, 7}}};
   ExpectCorrupt(with_value(EncodeEntryIndex(*MakeRawEntryIndex(section, "w", 28, true))), {"not a PARQUET record", "field=value"});

@@ -191,7 +191,7 @@ Result<bool> CompanionDecoder::Step() {
     LS_TRY(EndText());
     return true;
   }
-  if (look == Look::kEnd) return Fail("json does not end within its length");
+  if (look == Look::kEnd) return Fail("json exceeds its declared length");
   const bool closes = token == (in_map_ ? '}' : ']');
   switch (state_) {
     case State::kOpen:
@@ -251,7 +251,7 @@ Result<bool> CompanionDecoder::TakeElement() {
     if (rest.size() >= kMaxElementBytes) {
       return Fail(in_map_ ? "member of the offset map is too long" : "row is too long").With("limit", kMaxElementBytes);
     }
-    if (rest.size() == left_) return Fail("json does not end within its length");
+    if (rest.size() == left_) return Fail("json exceeds its declared length");
     return false;
   }
   Skip(used);

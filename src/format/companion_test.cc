@@ -353,12 +353,12 @@ TEST(CompanionDecoder, RefusesBadLayouts) {
 TEST(CompanionDecoder, RefusesLengthsThatLie) {
   const std::string rows(kRowsJson);
   const std::string tail = Hex("7fffffff") + Text(kMapJson);
-  ExpectCorrupt(Hex("0000006a") + rows + tail, {"does not end within its length", "field=block.rows", "offset=110"});
-  ExpectCorrupt(Hex("00000040") + rows + tail, {"does not end within its length", "offset=58"});
+  ExpectCorrupt(Hex("0000006a") + rows + tail, {"exceeds its declared length", "field=block.rows", "offset=110"});
+  ExpectCorrupt(Hex("00000040") + rows + tail, {"exceeds its declared length", "offset=58"});
   ExpectCorrupt(Hex("0000006c") + rows + tail, {"follow the json within its length", "offset=111"});
   ExpectCorrupt(Hex("7ffffffe") + rows + tail, {"follow the json within its length", "offset=111"});
   ExpectCorrupt(Hex("7ffffffe") + rows, {"is truncated", "field=block.rows", "offset=111"});
-  ExpectCorrupt(Text(rows) + Hex("7fffffff 0000000c") + std::string(kMapJson), {"does not end within its length"});
+  ExpectCorrupt(Text(rows) + Hex("7fffffff 0000000c") + std::string(kMapJson), {"exceeds its declared length"});
   ExpectCorrupt(Text(rows) + Hex("7fffffff 7fffffff") + std::string(kMapJson), {"is truncated", "field=map"});
 }
 
@@ -387,7 +387,7 @@ TEST(CompanionDecoder, RefusesWhatIsNoJson) {
 TEST(CompanionDecoder, RefusesDamagedMetadata) {
   ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg","offset":"2"})",
                    {"base64 length", "field=metadata", "row=1", "element_at=58"});
-  ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf-8MSADKAg=","offset":"2"})", {"another character", "field=metadata"});
+  ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf-8MSADKAg=","offset":"2"})", {"invalid character", "field=metadata"});
   ExpectRowCorrupt(R"({"metadata":"","offset":"2"})", {"no entry header", "field=entryHeader", "row=1"});
   ExpectRowCorrupt(R"({"metadata":"EgA=","offset":"0"})", {"no records", "field=numberOfMessages", "element_at=58"});
   ExpectRowCorrupt(R"({"metadata":"Eg8IAhABGIDQlf+8MSADKAg=","offset":"3"})",

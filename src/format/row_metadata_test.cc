@@ -95,7 +95,7 @@ TEST(RowMetadata, Refuses) {
   ExpectRefused("10 02", {"wrong wire type", "field=entryHeader"});
   ExpectRefused("12 02 1002 22 00", {"wrong wire type", "field=schemaVersion"});
   ExpectRefused("12 03 0a 01 00", {"wrong wire type", "field=offset"});
-  ExpectRefused("12 05 1002 18", {"does not end within its bytes"});
+  ExpectRefused("12 05 1002 18", {"field is truncated"});
   ExpectRefused("12 03 1002 18", {"varint is truncated", "offset=5"});
   ExpectRefused("12 0d 1002 08 ffffffffffffffffff01", {"negative", "field=offset", "value=-1"});
   ExpectRefused("12 0b 10 ffffffffffffffffff01", {"negative", "field=numberOfMessages"});

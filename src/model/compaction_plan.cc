@@ -286,17 +286,17 @@ namespace {
 std::string_view SentenceOf(PlanReason reason) {
   constexpr std::array<std::string_view, 15> kSentences = {
       "compact: the range has reached its target size",
-      "compact: one index record more would pass a limit",
+      "compact: one more index record would exceed a limit",
       "compact: the range is old, and large enough for a decent file",
-      "compact: what the range keeps from being deleted costs more than a small file",
-      "compact: a small range costs nothing, so it is not waited for a larger one",
-      "compact: the range cannot grow, for what follows is compacted, quarantined or missing",
+      "compact: the WAL objects that the range pins cost more than a small file",
+      "compact: ranges of any size are to be compacted now",
+      "compact: the range cannot grow, because the next record is compacted, quarantined or missing",
       "compact: the log is idle",
       "compact: the log is idle, and only its last record is left",
       "trim first: index records end at or below the trim marker",
-      "nothing: another compaction of this log is under way, or the log was dropped",
+      "nothing: another compaction of this log is in progress, or the log was dropped",
       "nothing: the log has no index records",
-      "nothing: everything is compacted or passed over",
+      "nothing: everything is compacted or skipped",
       "nothing: only the log's last record is left, and the log is not idle",
       "nothing: the records are younger than settle_time",
       "nothing: the range is still small, and costs little"};

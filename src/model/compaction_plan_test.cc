@@ -648,7 +648,7 @@ TEST(Explain, SaysWhyNotAndWhen) {
   flawed.Quarantined().Raw(2);
   flawed.records[2].start = Offset(25);
   const std::string text = Explain(flawed.Plan());
-  EXPECT_NE(text.find("compact: the range cannot grow, for what follows is compacted, quarantined or missing start=10"),
+  EXPECT_NE(text.find("compact: the range cannot grow, because the next record is compacted, quarantined or missing start=10"),
             std::string::npos)
       << text;
   EXPECT_NE(text.find(" quarantined=1 flaws=1 first_flaw=20"), std::string::npos) << text;

@@ -83,7 +83,7 @@ Result<const WalSection*> SectionOfRecord(const EntryIndexValue& index, const Wa
   }
   const WalSection* const section = header.index.Find(log);
   if (section == nullptr) {
-    return Corrupt("a wal object has no section of the log whose index record names it")
+    return Corrupt("a wal object has no section for the log that references it")
         .With("object", index.location)
         .With("log", log.value());
   }
@@ -262,11 +262,11 @@ Status CheckFileRows(const IndexSpan& span, const FileIndex& files, std::size_t 
   if (rows.rows() == 0) return fail("a companion has no rows", "offset", base);
   const Offset start = rows.start();
   if (i == 0 ? start < base : start != base) {
-    return fail("the rows of a companion begin elsewhere than the record says", "offset", start)
+    return fail("a companion's rows do not begin where the index record does", "offset", start)
         .With("expected", base.value());
   }
   if (rows.end() != end) {
-    return fail("the rows of a companion end elsewhere than the record says", "offset", rows.end())
+    return fail("a companion's rows do not end where the index record does", "offset", rows.end())
         .With("expected", end.value());
   }
   const LogEntryHeader first = rows.HeaderOf(0);
@@ -274,12 +274,12 @@ Status CheckFileRows(const IndexSpan& span, const FileIndex& files, std::size_t 
   const std::int64_t after = rows.HeaderOf(rows.rows() - 1).cumulative_size;
   const std::int64_t record_before = span.cumulative_size - span.bytes;
   if (before < record_before || (start == span.start && before != record_before)) {
-    return fail("the sizes of a companion begin elsewhere than the record says", "cumulative_size", start)
+    return fail("a companion's cumulative sizes do not begin where the index record does", "cumulative_size", start)
         .With("before", before)
         .With("expected", record_before);
   }
   if (after > span.cumulative_size || (end == span.end && after != span.cumulative_size)) {
-    return fail("the sizes of a companion end elsewhere than the record says", "cumulative_size", rows.end())
+    return fail("a companion's cumulative sizes do not end where the index record does", "cumulative_size", rows.end())
         .With("after", after)
         .With("expected", span.cumulative_size);
   }

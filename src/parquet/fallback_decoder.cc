@@ -61,7 +61,7 @@ Status DecodeDeltaWithArrow(ParquetDeltaEncoding encoding, ByteSpan bytes, std::
       parquet::ByteArray value;
       if (decoder->Decode(&value, 1) != 1) return Corrupt("the page has too few values");
       total += value.len;
-      if (total > max_bytes) return ResourceExhausted("parquet page is larger than is allowed");
+      if (total > max_bytes) return ResourceExhausted("parquet page exceeds the size limit");
       if (i >= first && i - first < count) out->push_back(Buffer::CopyOf(ByteSpan(value.ptr, value.len)));
     }
     return decoder->values_left() == 0 ? OkStatus() : Corrupt("the page has too many values");

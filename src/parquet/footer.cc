@@ -28,7 +28,7 @@ class FooterDecoder {
     if (!reader_.done()) return reader_.Fail("parquet footer is shorter than its length", "footer");
     LS_TRY(CheckSchema());
     if (footer_.rows != rows_) {
-      return Fail("parquet row groups do not make up the rows of the file", "num_rows")
+      return Fail("parquet row groups do not add up to the file's row count", "num_rows")
           .With("rows", footer_.rows)
           .With("in_groups", rows_);
     }
@@ -95,7 +95,7 @@ class FooterDecoder {
       return reader_.Skip(field, "key_value_metadata");
     }));
     if (!footer_.keys.try_emplace(key, std::move(value)).second) {
-      return CorruptAt("parquet footer has a key twice", object_, "key_value_metadata", at).With("key", key);
+      return CorruptAt("parquet footer has a duplicate key", object_, "key_value_metadata", at).With("key", key);
     }
     return OkStatus();
   }
@@ -132,7 +132,7 @@ class FooterDecoder {
 
   Status CheckSchema() {
     if (elements_ != 2 || root_.children != 1 || column_.children != 0 || column_.name != kColumn) {
-      return Fail("parquet file has not the one column payload", "schema").With("elements", elements_);
+      return Fail("parquet file must have exactly one column, named payload", "schema").With("elements", elements_);
     }
     if (column_.type != kByteArray || column_.annotated) {
       return Fail("parquet column payload is not plain binary", "schema").With("type", column_.type);
@@ -158,7 +158,7 @@ class FooterDecoder {
         return ReadChunk(&chunk);
       });
     }));
-    if (columns != 1) return reader_.Fail("parquet row group has not one column", "columns").With("columns", columns);
+    if (columns != 1) return reader_.Fail("parquet row group must have exactly one column", "columns").With("columns", columns);
     LS_TRY(CheckChunk(chunk, &group));
     group.first_row = rows_;
     const std::int64_t rows = group.rows;
@@ -175,7 +175,7 @@ class FooterDecoder {
         case 1:
           return reader_.Fail("parquet column lies in another file", "file_path");
         case 3:
-          if (field.type != ThriftType::kStruct) return reader_.Fail("thrift value has another type", "meta_data");
+          if (field.type != ThriftType::kStruct) return reader_.Fail("thrift value has an unexpected type", "meta_data");
           return ReadChunkMetadata(chunk);
         case 4:
           return reader_.ReadInt64(field, "offset_index_offset", &chunk->index_offset);
@@ -226,12 +226,12 @@ class FooterDecoder {
         group->codec = static_cast<ParquetCodec>(chunk.codec);
         break;
       default:
-        return Unimplemented("parquet column has a codec that is not read")
+        return Unimplemented("parquet column uses an unsupported codec")
             .With("object", object_)
             .With("codec", chunk.codec);
     }
     if (group->rows < 0 || chunk.values != group->rows) {
-      return reader_.Fail("parquet column has not one value for each row", "num_values")
+      return reader_.Fail("parquet column must have one value per row", "num_values")
           .With("values", chunk.values)
           .With("rows", group->rows);
     }
@@ -275,12 +275,12 @@ Status AddPage(std::int64_t offset, std::int32_t length, std::int64_t first_row,
   const std::uint64_t from = pages->empty() ? group.chunk.offset : pages->back().range.end();
   if (length < 1 || std::cmp_less(offset, from) || std::cmp_greater(offset, group.chunk.end()) ||
       std::cmp_greater(length, group.chunk.end() - static_cast<std::uint64_t>(offset))) {
-    return reader.Fail("parquet page does not lie in its place of the column", "page_locations")
+    return reader.Fail("parquet page is outside its expected range in the column", "page_locations")
         .With("start", offset)
         .With("length", length);
   }
   if (pages->empty() ? first_row != 0 : first_row <= pages->back().first_row || first_row >= group.rows) {
-    return reader.Fail("parquet pages do not make up the rows of their group", "first_row_index")
+    return reader.Fail("parquet pages do not add up to the rows of their row group", "first_row_index")
         .With("first_row", first_row)
         .With("rows", group.rows);
   }
@@ -316,7 +316,7 @@ Result<std::vector<ParquetPageLocation>> DecodeParquetOffsetIndex(ByteSpan bytes
     });
   }));
   if (!reader.done()) return reader.Fail("parquet offset index is shorter than its length", "offset_index");
-  if (pages.empty() && group.rows > 0) return reader.Fail("parquet offset index names no pages", "page_locations");
+  if (pages.empty() && group.rows > 0) return reader.Fail("parquet offset index lists no pages", "page_locations");
   return pages;
 }
 

@@ -44,14 +44,14 @@ class PageHeaderDecoder {
     const std::uint64_t rest = bytes_.size() - header_.header_size;
     if (decoded_size_ < 0) return Fail("parquet page has no size", "uncompressed_page_size");
     if (stored_size_ < 0 || std::cmp_greater(stored_size_, rest)) {
-      return Fail("parquet page does not end within its column", "compressed_page_size")
+      return Fail("parquet page extends past the end of its column", "compressed_page_size")
           .With("size", stored_size_)
           .With("remaining", rest);
     }
     header_.decoded_size = static_cast<std::uint64_t>(decoded_size_);
     header_.stored_size = static_cast<std::uint64_t>(stored_size_);
     LS_TRY(CheckType());
-    if (values_ < 0) return Fail("parquet page has no count of its values", "num_values");
+    if (values_ < 0) return Fail("parquet page has no value count", "num_values");
     header_.values = values_;
     if (header_.type == ParquetPageType::kDataV2) LS_TRY(CheckVersion2());
     return header_;
@@ -79,7 +79,7 @@ class PageHeaderDecoder {
       case 5:
       case 7:
       case 8:
-        if (field.type != ThriftType::kStruct) return reader_.Fail("thrift value has another type", "page_header");
+        if (field.type != ThriftType::kStruct) return reader_.Fail("thrift value has an unexpected type", "page_header");
         kind_ = field.id;
         return reader_.ReadStruct("page_header", [&](ThriftField inner) {
           return field.id == 8 ? ReadVersion2(inner) : ReadVersion1(inner);
@@ -137,11 +137,11 @@ class PageHeaderDecoder {
   }
 
   Status CheckVersion2() {
-    if (rows_ != values_) return Fail("parquet page has not one value for each row", "num_rows").With("rows", rows_);
+    if (rows_ != values_) return Fail("parquet page must have one value per row", "num_rows").With("rows", rows_);
     if (nulls_ != 0) return Fail("parquet row has no payload", "num_nulls").With("nulls", nulls_);
     if (repetition_size_ != 0) return Fail("parquet column payload repeats", "repetition_levels_byte_length");
     if (level_size_ < 0 || std::cmp_greater(level_size_, std::min(header_.stored_size, header_.decoded_size))) {
-      return Fail("parquet levels do not end within their page", "definition_levels_byte_length")
+      return Fail("parquet levels extend past the end of their page", "definition_levels_byte_length")
           .With("size", level_size_);
     }
     header_.level_size = static_cast<std::uint64_t>(level_size_);
@@ -172,10 +172,10 @@ class PageBody {
 
   Status Open(const Buffer& stored) {
     if (header_.crc.has_value() && Crc32(stored.span()) != *header_.crc) {
-      return Fail("parquet page has another checksum than its header says", "crc");
+      return Fail("parquet page does not match its checksum", "crc");
     }
     if (header_.decoded_size > context_.max_page_bytes) {
-      return ResourceExhausted("parquet page is larger than is allowed")
+      return ResourceExhausted("parquet page exceeds the size limit")
           .With("object", context_.object)
           .With("offset", base_)
           .With("size", header_.decoded_size)
@@ -184,7 +184,7 @@ class PageBody {
     levels_ = stored.Slice(0, header_.level_size);
     LS_ASSIGN(values_, Decompress(stored.Slice(header_.level_size, stored.size() - header_.level_size)));
     if (header_.level_size + values_.size() != header_.decoded_size) {
-      return Fail("parquet page has another size than its header says", "uncompressed_page_size")
+      return Fail("parquet page does not match the size in its header", "uncompressed_page_size")
           .With("size", header_.level_size + values_.size())
           .With("expected", header_.decoded_size);
     }
@@ -202,7 +202,7 @@ class PageBody {
     if (header_.type == ParquetPageType::kData) {
       const std::size_t size = values_.size() < kLengthBytes ? 0 : LittleEndian32(values_.data());
       if (values_.size() < kLengthBytes || size > values_.size() - kLengthBytes) {
-        return Fail("parquet levels do not end within their page", "definition_levels");
+        return Fail("parquet levels extend past the end of their page", "definition_levels");
       }
       levels_ = values_.Slice(kLengthBytes, size);
       values_ = values_.Slice(kLengthBytes + size, values_.size() - kLengthBytes - size);
@@ -213,7 +213,7 @@ class PageBody {
       return !null;
     });
     if (null) return Fail("parquet row has no payload", "definition_levels");
-    return whole ? OkStatus() : Fail("parquet levels are not one for each row", "definition_levels");
+    return whole ? OkStatus() : Fail("parquet page must have one level per row", "definition_levels");
   }
 
   /// The values [first, first + count) of plain encoding; all of them are walked.
@@ -261,7 +261,7 @@ class PageBody {
   }
 
   Status BadEncoding(std::string_view field, std::int32_t encoding) const {
-    return Unimplemented("parquet page has an encoding that is not read")
+    return Unimplemented("parquet page uses an unsupported encoding")
         .With("object", context_.object)
         .With("field", field)
         .With("offset", base_)
@@ -273,14 +273,14 @@ class PageBody {
     return CorruptAt(sentence, context_.object, field, base_);
   }
   Status BadValues() const {
-    return Fail("parquet values are not one for each row", "values").With("rows", header_.values);
+    return Fail("parquet values do not match the row count", "values").With("rows", header_.values);
   }
 
   /// The deprecated level encoding: one bit per row, most significant first, without a length.
   Status CheckBitPackedLevels() {
     const auto rows = static_cast<std::size_t>(header_.values);
     const std::size_t size = (rows + 7) / 8;
-    if (size > values_.size()) return Fail("parquet levels do not end within their page", "definition_levels");
+    if (size > values_.size()) return Fail("parquet levels extend past the end of their page", "definition_levels");
     for (std::size_t row = 0; row < rows; ++row) {
       const bool present = (values_.data()[row / 8] & 0x80U >> row % 8) != 0;
       if (!present) return Fail("parquet row has no payload", "definition_levels");
@@ -298,7 +298,7 @@ class PageBody {
     Result<Buffer> plain = DecompressWith(context_.codec, stored.span(), limit);
     if (plain.ok()) return plain;
     if (plain.status().code() == StatusCode::kUnimplemented) return plain.status().With("object", context_.object);
-    return Fail("parquet page cannot be decompressed to the size that its header says", "page")
+    return Fail("parquet page cannot be decompressed to its declared size", "page")
         .With("reason", plain.status().message());
   }
 

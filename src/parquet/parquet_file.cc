@@ -37,7 +37,7 @@ Result<ParquetRange> FindFooter(std::string_view object, std::uint64_t file_size
     return CorruptAt("parquet footer is longer than its file", object, "footer_length", end).With("length", length);
   }
   if (length + kEndBytes > limits.max_tail_bytes) {
-    return ResourceExhausted("parquet footer is longer than is allowed")
+    return ResourceExhausted("parquet footer exceeds the size limit")
         .With("object", object)
         .With("length", length)
         .With("limit", limits.max_tail_bytes);
@@ -102,7 +102,7 @@ class PageWalk {
       LS_ASSIGN(const ParquetPageHeader header, ReadHeader());
       const std::uint64_t size = header.header_size + header.stored_size;
       if (!header.is_data() || size != page.range.length || header.values != next_row - page.first_row) {
-        return Fail("parquet page is not what the offset index says", "page_header", Offset())
+        return Fail("parquet page does not match the offset index", "page_header", Offset())
             .With("size", size)
             .With("expected_size", page.range.length)
             .With("rows", header.values)
@@ -130,7 +130,7 @@ class PageWalk {
 
   Result<std::vector<Buffer>> Finish() && {
     if (row_ != pages_.first_row + pages_.rows) {
-      return Fail("parquet pages do not make up the rows of their group", "num_values", pages_.data.offset)
+      return Fail("parquet pages do not add up to the rows of their row group", "num_values", pages_.data.offset)
           .With("rows", row_ - pages_.first_row)
           .With("expected", pages_.rows);
     }
@@ -158,7 +158,7 @@ class PageWalk {
   Status TakePage(const ParquetPageHeader& header) {
     std::int64_t end = 0;
     if (__builtin_add_overflow(row_, header.values, &end) || end > pages_.first_row + pages_.rows) {
-      return Fail("parquet pages do not make up the rows of their group", "num_values", Offset())
+      return Fail("parquet pages do not add up to the rows of their row group", "num_values", Offset())
           .With("rows", header.values);
     }
     const std::int64_t from = std::max(row_, first_);
@@ -266,14 +266,14 @@ Result<std::vector<Buffer>> ParquetFile::DecodeRows(const ParquetPages& pages, c
   // What FindRows would say of the same pages: nothing else is taken.
   LS_ASSIGN(const ParquetPages own, FindRows(pages.first_row, pages.rows, pages.data.length));
   if (own.first_row != pages.first_row || own.rows != pages.rows || own.data != pages.data) {
-    return InvalidArgument("pages are not of this parquet file").With("object", object_).With("row", pages.first_row);
+    return InvalidArgument("pages belong to another parquet file").With("object", object_).With("row", pages.first_row);
   }
   if (count < 0 || first < own.first_row || count > own.rows - (first - own.first_row)) {
     return InvalidArgument("rows do not lie in these pages").With("object", object_).With("row", first);
   }
   const std::uint64_t dictionary_bytes = own.dictionary.has_value() ? own.dictionary->length : 0;
   if (data.size() != own.data.length || dictionary.size() != dictionary_bytes) {
-    return CorruptAt("parquet range has another length than was asked for", object_, "range", own.data.offset)
+    return CorruptAt("parquet range does not have the requested length", object_, "range", own.data.offset)
         .With("size", data.size())
         .With("expected", own.data.length);
   }

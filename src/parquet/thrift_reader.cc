@@ -50,14 +50,14 @@ Result<ThriftReader::ListHeader> ThriftReader::ReadListHeader(std::string_view n
     LS_ASSIGN(list.size, reader_.ReadVarint64(name));
   }
   if (list.size > reader_.remaining()) {
-    return reader_.Fail("thrift list is longer than its bytes can be", name, at).With("size", list.size);
+    return reader_.Fail("thrift list is longer than the remaining input", name, at).With("size", list.size);
   }
   return list;
 }
 
 Status ThriftReader::Expect(ThriftField field, ThriftType type, std::string_view name) const {
   if (field.type == type) return OkStatus();
-  return reader_.Fail("thrift value has another type", name)
+  return reader_.Fail("thrift value has an unexpected type", name)
       .With("type", static_cast<int>(field.type))
       .With("expected", static_cast<int>(type));
 }

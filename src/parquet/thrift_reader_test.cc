@@ -72,17 +72,17 @@ TEST(ThriftReader, RefusesWhatBreaksTheForm) {
     const char* sentence;
   };
   const Case cases[] = {
-      {"", "field does not end within its bytes"},
+      {"", "field is truncated"},
       {"15", "varint is truncated or longer than 64 bits"},
-      {"1502", "field does not end within its bytes"},
+      {"1502", "field is truncated"},
       {"1e00", "thrift type is unknown"},
       {"1b0000", "thrift type is unknown"},
       {"050000", "thrift field number is out of range"},
       {"05feff0700", "thrift field number is out of range"},
-      {"19fcffffffff0f00", "thrift list is longer than its bytes can be"},
-      {"19f51000", "thrift list is longer than its bytes can be"},
+      {"19fcffffffff0f00", "thrift list is longer than the remaining input"},
+      {"19f51000", "thrift list is longer than the remaining input"},
       {"191e00", "thrift type is unknown"},
-      {"18ff0161", "field does not end within its bytes"},
+      {"18ff0161", "field is truncated"},
       {"1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c", "thrift value is nested too deeply"},
   };
   for (const Case& wrong : cases) {

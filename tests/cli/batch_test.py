@@ -45,7 +45,7 @@ class Inspect(harness.TestCase):
 
     def test_a_bad_one_is_shown_and_named(self):
         for name, said in (("control", "control batch"), ("transactional", "transactional batch"), ("crc", "checksum"),
-                           ("base-offset", "base_offset=10"), ("count", "record_count=4"), ("truncated", "cut off")):
+                           ("base-offset", "base_offset=10"), ("count", "record_count=4"), ("truncated", "batch is truncated")):
             with self.subTest(name):
                 code, shown, error = self.inspect(fixture("bad-" + name))
                 self.assertEqual(code, 5)

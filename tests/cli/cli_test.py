@@ -140,7 +140,7 @@ class Streams(harness.TestCase):
     def test_create_makes_the_deployment_and_says_so(self):
         made = self.command("stream", "create", "a", "--partitions", "2")
         self.assertEqual(made.returncode, 0, made.stderr)
-        self.assertIn(b"made a new deployment", made.stderr)
+        self.assertIn(b"created a new deployment", made.stderr)
         self.assertIn(b"default/a: 2 partitions", made.stdout.replace(b"created a", b"created default/a"))
         again = self.command("stream", "create", "ns/b", "--json")
         self.assertEqual((again.returncode, again.stderr), (0, b""))

@@ -212,7 +212,7 @@ class Compacted(TestCase):
         # The pages have a row more than the file counts.
         pages[1] = page([payloads[1], b"", b""], lambda data: gzip.compress(data, 1))
         self.put(unindexed(pages[:2], 3, codec=2), None)
-        self.damage("parquet pages do not make up the rows of their group")
+        self.damage("parquet pages do not add up to the rows of their row group")
 
 
 class CompactedDamage(TestCase):
@@ -316,7 +316,7 @@ class CompactedDamage(TestCase):
         for bad, said in ((data[:-1], "does not end with its magic"), (b"", "too short"), (data[:11], "too short"),
                           (b"x" + data[1:], "does not begin with its magic"),
                           (data[:-8] + b"\xff\xff\xff\x7fPAR1", "longer than its file"),
-                          (data.replace(b"\x18\x07payload", b"\x18\x07playoad"), "not the one column payload")):
+                          (data.replace(b"\x18\x07payload", b"\x18\x07playoad"), "one column, named payload")):
             with self.subTest(said=said):
                 self.put(bad, None)
                 shown = self.damage(said, f"object={self.file}")

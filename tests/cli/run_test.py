@@ -113,7 +113,7 @@ class Run(TestCase):
         for jobs in both:
             jobs.stop()
             self.assertEqual(jobs.process.returncode, 0, jobs.lines)
-            jobs.wait_for("background jobs have ended signal=15")
+            jobs.wait_for("maintenance has stopped signal=15")
         append.stdin.close()
         self.assertEqual(append.wait(harness.TIMEOUT), 0, append.stderr.read())
         self.assertEqual(self.ok("read", "busy").count(b"\n"), 201)

@@ -129,7 +129,7 @@ class Drop(harness.TestCase):
         report = json.loads(self.ok("stream", "purge", "s", "--json"))
         self.assertEqual(report, {"dropped_streams": 1, "finished_drops": 0, "partitions": 0, "late_logs": 0,
                                   "held": 0})
-        self.assertEqual(self.ok("stream", "purge"), b"1 dropped stream: finished 0 drops, removed what was left of 0 "
+        self.assertEqual(self.ok("stream", "purge"), b"1 dropped stream: finished 0 drops, removed the remains of 0 "
                                                      b"partitions, late writes in 0 logs\n")
 
 

@@ -24,7 +24,7 @@ Status KeepUp(Environment& environment, const UpkeepOptions& options) {
   const Status status = thread.Run(upkeep.Run(thread.context()));
   environment.EndMetrics();
   LS_TRY(status);
-  LogMessage(LogLevel::kInfo, fmt::format("background jobs have ended signal={}", thread.signal()));
+  LogMessage(LogLevel::kInfo, fmt::format("maintenance has stopped signal={}", thread.signal()));
   return OkStatus();
 }
 

@@ -149,7 +149,7 @@ Status Purge(Environment& environment, const StreamPurgeOptions& options) {
         .Add("held", JsonValue::Int(report.held));
     environment.out().Write(DumpJson(json) + "\n");
   } else {
-    environment.out().Write(fmt::format("{}: finished {}, removed what was left of {}, late writes in {}\n",
+    environment.out().Write(fmt::format("{}: finished {}, removed the remains of {}, late writes in {}\n",
                                         Counted(report.dropped_streams, "dropped stream"),
                                         Counted(report.finished_drops, "drop"), Counted(report.partitions, "partition"),
                                         Counted(report.late_logs, "log")));

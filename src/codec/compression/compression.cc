@@ -82,7 +82,7 @@ Status Compress(Compression compression, ByteSpan bytes, std::string* out) {
     case Compression::kZstd:
       return internal::CompressZstd(bytes, out);
   }
-  return Internal("there is no such compression");
+  return Internal("unknown compression codec");
 }
 
 Result<Buffer> Decompress(Compression compression, ByteSpan bytes, std::uint64_t limit) {
@@ -99,7 +99,7 @@ Result<Buffer> Decompress(Compression compression, ByteSpan bytes, std::uint64_t
     case Compression::kZstd:
       return internal::DecompressZstd(bytes, limit);
   }
-  return Internal("there is no such compression");
+  return Internal("unknown compression codec");
 }
 
 }  // namespace lakestream

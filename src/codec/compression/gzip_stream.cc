@@ -49,9 +49,9 @@ struct GzipWriter::State {
       out->append(output.data(), kOutputStep - stream.avail_out);
       if (code == Z_STREAM_END) return OkStatus();
       // Z_BUF_ERROR alone says that there was nothing to do.
-      if (code != Z_OK && code != Z_BUF_ERROR) return Internal("gzip did not take its input");
+      if (code != Z_OK && code != Z_BUF_ERROR) return Internal("gzip did not consume its input");
       if (stream.avail_out == 0) continue;
-      if (flush == Z_FINISH) return Internal("gzip did not end its output");
+      if (flush == Z_FINISH) return Internal("gzip did not finish its output");
       return OkStatus();
     }
   }
@@ -119,7 +119,7 @@ struct GzipReader::State {
       if (code == Z_MEM_ERROR) return internal::NoCodecMemory(Compression::kGzip);
       // Z_BUF_ERROR alone says that there was nothing to do.
       if (code != Z_OK && code != Z_BUF_ERROR) {
-        return internal::BadCompression(Compression::kGzip, stream.msg == nullptr ? "the input is no gzip" : stream.msg);
+        return internal::BadCompression(Compression::kGzip, stream.msg == nullptr ? "the input is not in gzip format" : stream.msg);
       }
       if (input->empty() && stream.avail_out > 0) return OkStatus();
     }

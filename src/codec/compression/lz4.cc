@@ -46,7 +46,7 @@ Status ReadHeader(LZ4F_dctx* context, ByteSpan bytes, std::uint64_t limit, std::
   *taken = bytes.size();
   const std::size_t code = LZ4F_getFrameInfo(context, &info, bytes.data(), taken);
   if (LZ4F_isError(code)) return BadCompression(kLz4, LZ4F_getErrorName(code));
-  if (info.frameType == LZ4F_skippableFrame) return BadCompression(kLz4, "the frame is one to skip");
+  if (info.frameType == LZ4F_skippableFrame) return BadCompression(kLz4, "the frame is a skippable frame");
   if (info.contentSize > limit || BlockBytes(info.blockSizeID) > std::max(limit, kSmallBlock)) {
     return TooMuchOutput(kLz4, limit);
   }

@@ -43,7 +43,7 @@ Result<std::vector<ByteSpan>> JavaBlocks(ByteSpan bytes) {
     const Result<ByteSpan> block = !length.ok() || *length < 0
                                        ? Result<ByteSpan>(Corrupt("no length"))
                                        : reader.ReadBytes(static_cast<std::uint64_t>(*length), "block");
-    if (!block.ok()) return BadCompression(kSnappy, "a block does not end within the input");
+    if (!block.ok()) return BadCompression(kSnappy, "a block is truncated");
     blocks.push_back(*block);
   }
   return blocks;
@@ -78,7 +78,7 @@ Status CompressSnappy(ByteSpan bytes, std::string* out) {
   std::size_t made = snappy_max_compressed_length(bytes.size());
   out->resize(before + made);
   if (snappy_compress(AsText(bytes).data(), bytes.size(), out->data() + before, &made) != SNAPPY_OK) {
-    return Internal("snappy did not take its own bound");
+    return Internal("snappy exceeded its own size bound");
   }
   out->resize(before + made);
   return OkStatus();

@@ -39,7 +39,7 @@ Status CompressZstd(ByteSpan bytes, std::string* out) {
 // a frame claims, up to 128 MiB, before it has read anything.
 Result<Buffer> DecompressZstd(ByteSpan bytes, std::uint64_t limit) {
   // No bytes are no frame.
-  if (bytes.empty()) return BadCompression(kZstd, "there are no bytes");
+  if (bytes.empty()) return BadCompression(kZstd, "the input is empty");
   const std::unique_ptr<ZSTD_DCtx, FreeContext> context(ZSTD_createDCtx());
   if (context == nullptr) return NoCodecMemory(kZstd);
   constexpr std::size_t kSmallest = 1024;

@@ -35,7 +35,7 @@ std::int64_t Int64(ByteSpan bytes, std::size_t at) { return static_cast<std::int
 
 Status DecodeAttributes(unsigned attributes, const BatchSource& source, std::size_t at, BatchHeader* header) {
   const unsigned codec = attributes & kCodecBits;
-  if (codec >= kCompressions) return Fail("there is no such compression", source, "attributes", at).With("codec", codec);
+  if (codec >= kCompressions) return Fail("unknown compression codec", source, "attributes", at).With("codec", codec);
   header->compression = static_cast<Compression>(codec);
   header->timestamp_type = (attributes & kLogAppendBit) != 0 ? TimestampType::kLogAppend : TimestampType::kCreateTime;
   return OkStatus();
@@ -81,17 +81,17 @@ std::string_view TimestampTypeName(TimestampType type) {
 }
 
 Result<BatchHeader> DecodeBatchHeader(ByteSpan bytes, const BatchSource& source) {
-  if (bytes.size() <= kMagicAt) return Fail("the batch is cut off", source, "batch_length", 0);
+  if (bytes.size() <= kMagicAt) return Fail("the batch is truncated", source, "batch_length", 0);
   const std::int32_t length = Int32(bytes, 8);
   const int magic = static_cast<std::int8_t>(bytes[kMagicAt]);
-  if (magic < 0 || magic > 2) return Fail("there is no such magic number", source, "magic", kMagicAt).With("magic", magic);
+  if (magic < 0 || magic > 2) return Fail("unknown magic number", source, "magic", kMagicAt).With("magic", magic);
   constexpr std::array<std::size_t, 3> kSmallest = {kMessage0Bytes, kMessage1Bytes, kBatchHeaderBytes};
   if (length < 0 || kLengthEnd + static_cast<std::size_t>(length) < kSmallest[static_cast<std::size_t>(magic)]) {
     return Fail("the batch is shorter than its header", source, "batch_length", 8).With("length", length);
   }
   const std::size_t size = kLengthEnd + static_cast<std::size_t>(length);
   if (size > bytes.size()) {
-    return Fail("the batch is cut off", source, "batch_length", 8).With("size", size).With("remaining", bytes.size());
+    return Fail("the batch is truncated", source, "batch_length", 8).With("size", size).With("remaining", bytes.size());
   }
   const ByteSpan batch = bytes.first(size);
   Result<BatchHeader> header = magic == 2 ? DecodeFields(batch, source) : DecodeMessage(batch, magic, source);

@@ -80,21 +80,21 @@ struct BadRecords {
 };
 
 const BadRecords kBad[] = {
-    {"", 1, "a number is cut off or too large", "field=length"},
-    {"12 00 02 00 02 6b 04 7676 00", 2, "a number is cut off or too large", "record=1"},
+    {"", 1, "a varint is truncated or too large", "field=length"},
+    {"12 00 02 00 02 6b 04 7676 00", 2, "a varint is truncated or too large", "record=1"},
     {"12 00 02 00 02 6b 04 7676 00 00", 1, "bytes follow the last record of a batch", "field=records"},
     {"14 00 02 00 02 6b 04 7676 00 00", 1, "bytes follow the last field of a record", "field=length"},
-    {"14 00 02 00 02 6b 04 7676 00", 1, "a record does not end within its batch", "length=10"},
-    {"01 00 02 00 02 6b 04 7676 00", 1, "a record does not end within its batch", "length=-1"},
-    {"12 00 02 02 02 6b 04 7676 00", 1, "the records of a batch must have one offset after another", "offset_delta=1"},
-    {"12 00 02 00 03 6b 04 7676 00", 1, "a field does not end within its record", "field=key"},
-    {"12 00 02 00 02 6b 80 7676 00", 1, "a field does not end within its record", "field=value"},
-    {"12 00 02 00 02 6b 04 7676 01", 1, "a count is below 0", "field=header_count"},
+    {"14 00 02 00 02 6b 04 7676 00", 1, "a record extends past the end of its batch", "length=10"},
+    {"01 00 02 00 02 6b 04 7676 00", 1, "a record extends past the end of its batch", "length=-1"},
+    {"12 00 02 02 02 6b 04 7676 00", 1, "the records of a batch must have consecutive offsets", "offset_delta=1"},
+    {"12 00 02 00 03 6b 04 7676 00", 1, "a field extends past the end of its record", "field=key"},
+    {"12 00 02 00 02 6b 80 7676 00", 1, "a field extends past the end of its record", "field=value"},
+    {"12 00 02 00 02 6b 04 7676 01", 1, "a count is negative", "field=header_count"},
     {"12 00 02 00 02 6b 02 76 02 01", 1, "the key of a header is null", "field=header_key"},
-    {"12 00 02 00 02 6b 02 76 02 04", 1, "a field does not end within its record", "field=header_key"},
-    {"12 00 02 00 02 6b 01 02 00 03", 1, "a field does not end within its record", "field=header_value"},
-    {"12 00 ffffffffffffffffff03 02 6b 04 7676 00", 1, "a number is cut off or too large", "field=timestamp_delta"},
-    {"1a 00 feffffffffffffffff01 00 01", 1, "a number is cut off or too large", "field=value"},
+    {"12 00 02 00 02 6b 02 76 02 04", 1, "a field extends past the end of its record", "field=header_key"},
+    {"12 00 02 00 02 6b 01 02 00 03", 1, "a field extends past the end of its record", "field=header_value"},
+    {"12 00 ffffffffffffffffff03 02 6b 04 7676 00", 1, "a varint is truncated or too large", "field=timestamp_delta"},
+    {"1a 00 feffffffffffffffff01 00 01", 1, "a varint is truncated or too large", "field=value"},
     {"1e 00 feffffffffffffffff01 00 01 01 00", 1, "a timestamp is too large", "field=timestamp_delta"},
 };
 
@@ -113,18 +113,18 @@ TEST(EntryPayload, EachBrokenRuleOfABatchIsNamed) {
   ExpectStatus(Check(good), StatusCode::kOk, {});
   ExpectStatus(Check(Batch("", 0)), StatusCode::kCorrupt, {"a batch must hold a record", "record_count=0"});
   ExpectStatus(Check(Batch("", -5)), StatusCode::kCorrupt, {"a batch must hold a record", "record_count=-5"});
-  ExpectStatus(Check(Batch("00", 1, "0005")), StatusCode::kCorrupt, {"there is no such compression", "codec=5"});
+  ExpectStatus(Check(Batch("00", 1, "0005")), StatusCode::kCorrupt, {"unknown compression codec", "codec=5"});
   std::string changed = good;
   changed[16] = 3;
-  ExpectStatus(Check(changed), StatusCode::kCorrupt, {"there is no such magic number", "offset=16", "magic=3"});
+  ExpectStatus(Check(changed), StatusCode::kCorrupt, {"unknown magic number", "offset=16", "magic=3"});
   changed[16] = -1;
-  ExpectStatus(Check(changed), StatusCode::kCorrupt, {"there is no such magic number", "magic=-1"});
+  ExpectStatus(Check(changed), StatusCode::kCorrupt, {"unknown magic number", "magic=-1"});
   changed = good;
   changed[11] = 48;
   ExpectStatus(Check(changed), StatusCode::kCorrupt, {"the batch is shorter than its header", "length=48"});
   changed[8] = -1;
   ExpectStatus(Check(changed), StatusCode::kCorrupt, {"the batch is shorter than its header", "length=-"});
-  ExpectStatus(Check(good + good.substr(0, 40)), StatusCode::kCorrupt, {"the batch is cut off", "offset=79", "batch=1"});
+  ExpectStatus(Check(good + good.substr(0, 40)), StatusCode::kCorrupt, {"the batch is truncated", "offset=79", "batch=1"});
 }
 
 TEST(EntryPayload, SaysHowFarItCame) {

@@ -71,7 +71,7 @@ const Invalid kInvalid[] = {
     {"bad-base-offset", "the base offset of a stored batch must be 0", "base_offset=10"},
     {"bad-count", "a batch must hold as many records as offsets", "record_count=4"},
     {"bad-crc", "the batch does not match its checksum", "field=crc"},
-    {"bad-truncated", "the batch is cut off", "field=batch_length"},
+    {"bad-truncated", "the batch is truncated", "field=batch_length"},
 };
 
 std::string Load(const std::string& name) {

@@ -48,7 +48,7 @@ Result<Message> ParseMessage(ByteSpan bytes, const BatchSource& source) {
   LS_ASSIGN(const ByteSpan kind, reader.ReadBytes(2, "magic"));
   message.magic = kind[0];
   message.attributes = kind[1];
-  if (message.magic > 1) return reader.Fail("there is no such magic number", "magic");
+  if (message.magic > 1) return reader.Fail("unknown magic number", "magic");
   if (message.magic == 1) {
     LS_ASSIGN(message.timestamp_ms, reader.ReadInt64("timestamp"));
   }

@@ -12,7 +12,7 @@
 namespace lakestream::kafka {
 namespace {
 
-constexpr std::string_view kCut = "a field does not end within its record";
+constexpr std::string_view kCut = "a field extends past the end of its record";
 
 /// Fields of one record. The first that is wrong is remembered, and all after it are empty.
 class FieldReader {
@@ -64,7 +64,7 @@ class FieldReader {
     } else {
       const std::size_t used = DecodeVarint(bytes_.subspan(at_, end_ - at_), max_bytes, limit, &value);
       if (used == 0) {
-        Fail("a number is cut off or too large", field);
+        Fail("a varint is truncated or too large", field);
         return 0;
       }
       at_ += used;
@@ -82,7 +82,7 @@ class FieldReader {
 void ReadHeaders(FieldReader& fields, std::int32_t limit, std::vector<RecordHeader>* headers) {
   headers->clear();
   const std::int32_t count = fields.Varint("header_count");
-  if (count < 0) return fields.Fail("a count is below 0", "header_count");
+  if (count < 0) return fields.Fail("a count is negative", "header_count");
   if (count > limit) return fields.Fail("a record has too many headers", "header_count");
   for (std::int32_t i = 0; i < count && !fields.failed(); ++i) {
     const std::optional<std::string_view> key = fields.Bytes("header_key");
@@ -143,7 +143,7 @@ Status RecordCursor::Next(Record* record) {
   const std::size_t begin = prefix.at();
   if (prefix.failed()) return Corrupted(prefix.sentence(), "length", at_);
   if (length < 0 || records_.size() - begin < static_cast<std::size_t>(length)) {
-    return Corrupted("a record does not end within its batch", "length", at_).With("length", length);
+    return Corrupted("a record extends past the end of its batch", "length", at_).With("length", length);
   }
   const std::size_t end = begin + static_cast<std::size_t>(length);
   FieldReader fields(records_, begin, end);
@@ -156,7 +156,7 @@ Status RecordCursor::Next(Record* record) {
   if (fields.failed()) return Corrupted(fields.sentence(), fields.failed_field(), fields.at());
   if (fields.at() != end) return Corrupted("bytes follow the last field of a record", "length", fields.at());
   if (offset_delta != next_) {
-    return Corrupted("the records of a batch must have one offset after another", "offset_delta", begin)
+    return Corrupted("the records of a batch must have consecutive offsets", "offset_delta", begin)
         .With("offset_delta", offset_delta);
   }
   record->timestamp_ms = header_.max_timestamp;

@@ -24,7 +24,7 @@ Task<Result<std::vector<ReadAnswer>>> FailFastStore::Read(OpContext context, std
     const std::lock_guard lock(mutex_);
     const auto failing = failing_until_.find(shard);
     if (failing != failing_until_.end() && runtime_.Now() < failing->second) {
-      co_return Unavailable("a metadata shard does not respond").With("shard", shard);
+      co_return Unavailable("a metadata shard is not responding").With("shard", shard);
     }
   }
   const OpContext limited = context.WithDeadline(runtime_.Now() + kPointReadTimeout);

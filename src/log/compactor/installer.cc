@@ -149,7 +149,7 @@ Task<How> Installer::GetKey(OpContext context) {
   if (answer->value.text() == installing_.value) co_return How::kKeyOurs;
   const Result<EntryIndexValue> index = DecodeEntryIndex(answer->value.span(), key);
   if (!index.ok() || index->file_type != FileType::kRaw) {
-    last_ = Corrupt("an index record is not what a compaction is to replace").With("object", key);
+    last_ = Corrupt("the index record to be replaced is not a valid RAW record").With("object", key);
     co_return How::kKeyForeign;
   }
   key_version_ = answer->version;

@@ -157,7 +157,7 @@ Task<Status> RangeSpool::BeginFile(OpContext context) {
   Task<Status> finish = FinishFile(context);
   LS_CO_TRY(co_await finish);
   if (files_begun_ == work_.names.size()) {
-    co_return Internal("a range needs more files than were named").With("log", work_.log.value());
+    co_return Internal("a range needs more files than were planned").With("log", work_.log.value());
   }
   std::string name = work_.names[files_begun_++];
   split_.BeginFile(name);

@@ -154,7 +154,7 @@ Result<SectionPiece> PieceOf(const WalHeader& header, const Buffer& bytes, std::
                              const WantedSection& wanted) {
   const WalSection* section = header.index.Find(wanted.log);
   if (section == nullptr) {
-    return Corrupt("a wal object has no section of the log whose index record names it")
+    return Corrupt("a wal object has no section for the log that references it")
         .With("object", wanted.index->location)
         .With("log", wanted.log.value());
   }

@@ -27,7 +27,7 @@ Task<Status> ProbeUntilFailure(Runtime& runtime, MetadataStore& meta, OpContext 
     const Result<ReadAnswer> read = co_await meta.Get(probe, partition, absent_key);
     if (read.ok() || !context.Check(runtime.Now()).ok()) continue;
     both->request_stop();
-    co_return Unavailable("a metadata shard does not respond")
+    co_return Unavailable("a metadata shard is not responding")
         .With("shard", meta.ShardIdOf(partition))
         .With("cause", read.status().message());
   }

@@ -36,7 +36,7 @@ Result<std::vector<Buffer>> DecodePages(const std::string& path, const Companion
     for (std::size_t i = 0; i < page.size(); ++i) {
       const LogEntryHeader header = rows.HeaderOf(static_cast<std::size_t>(one.first_row) + i);
       if (page[i].size() == static_cast<std::size_t>(header.entry_size)) continue;
-      return Corrupt("a compacted payload has another size than its row tells")
+      return Corrupt("a compacted payload's size does not match its companion row")
           .With("object", path)
           .With("field", "payload")
           .With("offset", header.offset.value())

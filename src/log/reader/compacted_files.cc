@@ -20,7 +20,7 @@ bool SameIgnoringCase(std::string_view a, std::string_view b) {
 Status CheckSerdeType(const ParquetFile& file, const CompactedPlace& place) {
   const std::string* const type = file.FindKey("entrySerDeType");
   if (type == nullptr) {
-    return Corrupt("a compacted file does not say what its payloads are")
+    return Corrupt("a compacted file does not declare its payload type")
         .With("object", place.path)
         .With("field", "entrySerDeType");
   }

@@ -86,13 +86,13 @@ Status CompactedPart::AppendTo(LogRead* read) {
   if (!read->entries.empty()) {
     // The record's own sizes do not tell where a file in its middle begins.
     if (first.offset != read->next) {
-      return Fail("a row does not begin where the entry before ends", "offset", first.offset)
+      return Fail("a companion row does not start at the end of the previous entry", "offset", first.offset)
           .With("expected", read->next.value());
     }
     const std::int64_t before = first.cumulative_size - first.entry_size;
     const std::int64_t expected = read->entries.back().header.cumulative_size;
     if (before != expected) {
-      return Fail("the sizes of a companion do not go on where the entry before ends", "cumulative_size", first.offset)
+      return Fail("a companion's cumulative sizes do not continue from the previous entry", "cumulative_size", first.offset)
           .With("before", before)
           .With("expected", expected);
     }

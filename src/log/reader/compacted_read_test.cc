@@ -236,24 +236,24 @@ TEST(CompactedRead, EachLieIsCorrupt) {
   };
   // Offsets.
   ExpectRefused(after([&](auto& d) { shift_offsets(d.files[0], -1); }, 6), StatusCode::kCorrupt,
-                {"begin elsewhere", "object=default/log-7/lks-1.index", "field=offset", "offset=5", "expected=6"});
+                {"do not begin", "object=default/log-7/lks-1.index", "field=offset", "offset=5", "expected=6"});
   ExpectRefused(after([&](auto& d) { shift_offsets(d.files[0], 1); }, 6), StatusCode::kCorrupt,
-                {"end elsewhere", "offset=31", "expected=30"});
+                {"do not end", "offset=31", "expected=30"});
   ExpectRefused(after([&](auto& d) { shift_offsets(d.files[1], 1); }, 30), StatusCode::kCorrupt,
-                {"begin elsewhere", "offset=31", "expected=30"});
+                {"do not begin", "offset=31", "expected=30"});
   ExpectRefused(after([](auto& d) { d.files[1].rows.pop_back(), d.files[1].payloads.pop_back(); }, 30),
-                StatusCode::kCorrupt, {"end elsewhere", "offset=39", "expected=42"});
+                StatusCode::kCorrupt, {"do not end", "offset=39", "expected=42"});
   ExpectRefused(after([](auto& d) { d.files[1].last_offset = Offset(44); }, 30), StatusCode::kCorrupt,
-                {"end elsewhere", "offset=42", "expected=45"});
+                {"do not end", "offset=42", "expected=45"});
   // Another number of records in the record.
-  ExpectRefused(after([](auto& d) { d.start = Offset(7); }, 7), StatusCode::kCorrupt, {"begin elsewhere"});
+  ExpectRefused(after([](auto& d) { d.start = Offset(7); }, 7), StatusCode::kCorrupt, {"do not begin"});
   // Sizes.
   ExpectRefused(after([&](auto& d) { shift_sizes(d.files[0], 1); }, 6), StatusCode::kCorrupt,
-                {"sizes", "begin elsewhere", "field=cumulative_size", "offset=6"});
-  ExpectRefused(after([&](auto& d) { shift_sizes(d.files[0], -1); }, 6), StatusCode::kCorrupt, {"begin elsewhere"});
+                {"sizes", "do not begin", "field=cumulative_size", "offset=6"});
+  ExpectRefused(after([&](auto& d) { shift_sizes(d.files[0], -1); }, 6), StatusCode::kCorrupt, {"do not begin"});
   ExpectRefused(after([&](auto& d) { shift_sizes(d.files[2], 1); }, 42), StatusCode::kCorrupt,
-                {"sizes", "end elsewhere", "object=default/log-7/lks-3.index", "offset=54"});
-  ExpectRefused(after([&](auto& d) { shift_sizes(d.files[1], 1000); }, 30), StatusCode::kCorrupt, {"end elsewhere"});
+                {"sizes", "do not end", "object=default/log-7/lks-3.index", "offset=54"});
+  ExpectRefused(after([&](auto& d) { shift_sizes(d.files[1], 1000); }, 30), StatusCode::kCorrupt, {"do not end"});
   // Rows.
   ExpectRefused(after([](auto& d) { d.files[1].payloads.pop_back(); }, 30), StatusCode::kCorrupt,
                 {"different row counts", "object=default/log-7/lks-2.parquet", "rows=5", "expected=6", "offset=30"});
@@ -261,9 +261,9 @@ TEST(CompactedRead, EachLieIsCorrupt) {
                 {"different row counts", "rows=7"});
   ExpectRefused(after([](auto& d) { d.files[1].payloads[3] = Buffer::CopyOf("longer than it was"); }, 36),
                 StatusCode::kCorrupt,
-                {"another size", "object=default/log-7/lks-2.parquet", "field=payload", "offset=36", "size=18"});
+                {"size does not match", "object=default/log-7/lks-2.parquet", "field=payload", "offset=36", "size=18"});
   ExpectRefused(after([](auto& d) { std::swap(d.files[1].payloads[3], d.files[1].payloads[4]); }, 36),
-                StatusCode::kCorrupt, {"another size", "offset=36"});
+                StatusCode::kCorrupt, {"size does not match", "offset=36"});
 }
 
 TEST(CompactedRead, ALieInTheMiddleShowsToWhoComesFromBefore) {

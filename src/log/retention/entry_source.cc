@@ -36,7 +36,7 @@ Task<Result<std::vector<LogEntryHeader>>> EntrySource::OfRaw(OpContext context, 
   const WalSection* const section = object->header.index.Find(log);
   const Status fits = section != nullptr
                           ? model::CheckSection(index, *section, object->header.payload_size)
-                          : Corrupt("a wal object has no section of the log whose index record names it")
+                          : Corrupt("a wal object has no section for the log that references it")
                                 .With("object", index.location)
                                 .With("log", log.value());
   if (!fits.ok()) {

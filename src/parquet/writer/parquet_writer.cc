@@ -50,18 +50,18 @@ bool IsAvroName(std::string_view name) {
 
 Status CheckOptions(const ParquetWriterOptions& options) {
   if (!IsAvroName(options.record_name)) {
-    return InvalidArgument("record name is no avro name").With("name", options.record_name);
+    return InvalidArgument("record name is not a valid Avro name").With("name", options.record_name);
   }
   if (options.entry_serde_type.empty()) return InvalidArgument("entry serde type is empty");
   if (options.page_bytes < 64 * kKiB || options.page_bytes > 256 * kKiB) {
-    return InvalidArgument("page bytes lie outside 64 KiB to 256 KiB").With("page_bytes", options.page_bytes);
+    return InvalidArgument("page size must be between 64 KiB and 256 KiB").With("page_bytes", options.page_bytes);
   }
   if (options.row_group_bytes < kMiB || options.row_group_bytes > 1024 * kMiB) {
-    return InvalidArgument("row group bytes lie outside 1 MiB to 1 GiB")
+    return InvalidArgument("row group size must be between 1 MiB and 1 GiB")
         .With("row_group_bytes", options.row_group_bytes);
   }
   if (options.zstd_level < 1 || options.zstd_level > 22) {
-    return InvalidArgument("zstd level lies outside 1 to 22").With("zstd_level", options.zstd_level);
+    return InvalidArgument("zstd level must be between 1 and 22").With("zstd_level", options.zstd_level);
   }
   return OkStatus();
 }
