@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+"""Draws the gateway's advantage over Apache Kafka as an SVG chart, from JSON files of compare.py."""
+
+import argparse
+import json
+import math
+import statistics
+from pathlib import Path
+from typing import NamedTuple
+
+
+class Row(NamedTuple):
+    label: str
+    figure: str
+    peer: str
+    unit: str
+    target: float
+    peer_figure: str = ""
+
+
+TUNED = "produce MiB/s, tuned client"
+CATCH_UP = "consume MiB/s, catch-up"
+ROWS = [
+    Row("Produce, default client*", "produce MiB/s, default client", "Kafka, fsync", "MiB/s", 3),
+    Row("Produce, tuned client*", TUNED, "Kafka, fsync", "MiB/s", 3),
+    Row("Produce, tuned client", TUNED, "Kafka", "MiB/s", 1),
+    Row("Consume the tail", "consume MiB/s, tail", "Kafka", "MiB/s", 1),
+    Row("Catch up from WAL objects", CATCH_UP, "Kafka", "MiB/s", 1),
+    Row("Catch up from Parquet", f"{CATCH_UP} from Parquet", "Kafka", "MiB/s", 1, CATCH_UP),
+    Row("CPU, default client*", "CPU s/GiB, produce, default client", "Kafka, fsync", "s/GiB", 2),
+    Row("CPU, tuned client*", "CPU s/GiB, produce, tuned client", "Kafka, fsync", "s/GiB", 2),
+    Row("End-to-end p99*", "end-to-end p99 ms at 2,000 records/s", "Kafka, fsync", "ms", 1),
+    Row("CPU per idle poll", "idle consumers: CPU us/poll", "Kafka", "µs", 2),
+    Row("Memory, idle", "resident MiB, idle", "Kafka", "MiB", 10),
+    Row("Memory, loaded", "resident MiB, peak after sustained", "Kafka", "MiB", 4),
+]
+WIDTH, TOP, ROW_HEIGHT, PARITY_X, DOUBLING = 720, 52, 22, 300, 62
+TICKS = (0.5, 1, 2, 4, 8, 16)
+
+
+def x_of(ratio: float) -> float:
+    return round(PARITY_X + DOUBLING * math.log2(min(max(ratio, 0.35), TICKS[-1])), 1)
+
+
+def text(x: float, y: float, content: str, anchor: str = "start") -> str:
+    return f'<text x="{x}" y="{y}" text-anchor="{anchor}">{content}</text>'
+
+
+def rounded(value: float) -> str:
+    return f"{value:,.0f}" if value >= 10 else f"{value:.1f}"
+
+
+def draw(figures: dict[str, dict[str, list[float]]]) -> str:
+    bottom = TOP + ROW_HEIGHT * len(ROWS)
+    shapes = [
+        f'<rect width="{WIDTH}" height="{bottom + 32}" fill="#fff"/>',
+        text(10, 20, "How many times better the gateway is than Apache Kafka 4.4"),
+        text(WIDTH - 10, TOP - 8, "gateway / Kafka", "end"),
+        text(10, bottom + 22, "* Kafka with an fsync per append. Black marks are targets; orange bars miss them."),
+    ]
+    for tick in TICKS:
+        shapes.append(f'<path d="M{x_of(tick)} {TOP}V{bottom}" stroke="{"#666" if tick == 1 else "#ddd"}"/>')
+        shapes.append(text(x_of(tick), TOP - 8, f"{tick}x", "middle"))
+    for i, row in enumerate(ROWS):
+        ours = statistics.median(figures[row.figure]["gateway"])
+        theirs = statistics.median(figures[row.peer_figure or row.figure][row.peer])
+        ratio = ours / theirs if row.unit == "MiB/s" else theirs / ours
+        y, color = TOP + i * ROW_HEIGHT, "#2b7bba" if ratio >= row.target else "#e08a1e"
+        shapes += [
+            text(10, y + 15, row.label),
+            f'<path d="M{PARITY_X} {y + 11}H{x_of(ratio)}" stroke="{color}" stroke-width="14"/>',
+            f'<path d="M{x_of(row.target)} {y + 2}v18" stroke="#000" stroke-width="2"/>',
+            text(max(x_of(ratio), x_of(row.target)) + 6, y + 15, f"{ratio:.{2 if ratio < 2 else 1}f}x"),
+            text(WIDTH - 10, y + 15, f"{rounded(ours)} / {rounded(theirs)} {row.unit}", "end"),
+        ]
+    size = f'width="{WIDTH}" height="{bottom + 32}"'
+    head = f'<svg xmlns="http://www.w3.org/2000/svg" {size} font-family="sans-serif" font-size="12">'
+    return "\n".join([head, *shapes, "</svg>"])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("results", nargs="+", type=Path, help="their measurements are pooled")
+    figures: dict[str, dict[str, list[float]]] = {}
+    for path in parser.parse_args().results:
+        for figure, by_broker in json.loads(path.read_text()).items():
+            for broker, values in by_broker.items():
+                figures.setdefault(figure, {}).setdefault(broker, []).extend(values)
+    print(draw(figures))
+
+
+if __name__ == "__main__":
+    main()
