@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/half_done.h"
 #include "base/try.h"
 #include "log/backup/root_copy.h"
 #include "log/deployment/deployment_stores.h"
@@ -51,10 +52,7 @@ class Move {
     LS_CO_TRY(co_await CopyNewObjects());
     LS_CO_ASSIGN(const VersionedRecord frozen, co_await Freeze());
     const Status switched = co_await Switch(frozen);
-    if (!switched.ok()) {
-      co_return Indeterminate("the move was interrupted, and the deployment is read-only until you run it again")
-          .With("cause", switched.message());
-    }
+    if (!switched.ok()) co_return LeftReadOnly(switched);
     MoveReport report;
     for (std::size_t i = 0; i < copies_.size(); ++i) {
       if (!copies_[i]) continue;
@@ -70,6 +68,11 @@ class Move {
   }
 
  private:
+  static Status LeftReadOnly(const Status& cause) {
+    return Indeterminate("the move was interrupted, and the deployment is read-only until you run it again")
+        .With("cause", cause.message());
+  }
+
   const StoreUrl& TargetUrl(std::size_t i) const { return i == 0 ? target_urls_.wal : target_urls_.compacted; }
   bool Moves(std::size_t i) const { return TargetUrl(i).Location() != source_.roots()[i]->url().Location(); }
 
@@ -142,13 +145,15 @@ class Move {
     frozen.record.moving = true;
     ++frozen.record.epoch;
     LS_CO_TRY(co_await Replace(frozen));
-    LS_CO_ASSIGN(VersionedRecord current, co_await RereadDeploymentRecord(meta_, context_));
+    const Result<VersionedRecord> reread = co_await RereadDeploymentRecord(meta_, context_);
+    if (!reread.ok()) co_return LeftReadOnly(reread.status());
+    VersionedRecord current = *reread;
     if (current.record != frozen.record) co_return Unavailable("another move of this deployment is running");
     const Status quiet = co_await CheckNoSessions();
     if (quiet.ok()) co_return current;
     current.record = before.record;
-    LS_CO_TRY(co_await Replace(current));
-    co_return quiet;
+    const Status undone = co_await Replace(current);
+    co_return undone.ok() ? quiet : LeftReadOnly(undone);
   }
 
   Task<Status> Switch(VersionedRecord frozen) {
@@ -193,7 +198,7 @@ Task<Result<MoveReport>> MoveDeployment(Runtime& runtime, OpContext context, Dep
   Move move(runtime, context, *stores, urls, target.s3);
   const Result<MoveReport> report = co_await move.Run();
   if (!report.ok()) co_return co_await stores->Abandon(report.status());
-  LS_CO_TRY(co_await stores->Stop(context));
+  LS_CO_TRY(HalfDone(co_await stores->Stop(context)));
   co_return report;
 }
 
