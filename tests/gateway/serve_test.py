@@ -44,7 +44,8 @@ class Serve(GatewayTest):
         gateway.run("backup", self.tmp / "backup")
         before = new_id()
         shutil.rmtree(self.tmp / "data" / "meta")
-        subprocess.run([LAKESTREAM, "restore", self.tmp / "backup", "--to", self.tmp / "data"], check=True, timeout=60)
+        restore = [LAKESTREAM, "restore", self.tmp / "backup", "--to", self.tmp / "data"]
+        subprocess.run(restore, check=True, capture_output=True, timeout=60)
         self.assertGreater(new_id(), before)
 
     def test_health_and_metrics(self):

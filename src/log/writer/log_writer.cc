@@ -123,10 +123,14 @@ void LogWriter::Parts::EnqueueLocked(PendingAppendPtr append) {
   const bool filled = full && bytes_before < options.target_object_bytes;
   const bool urgent = full && admission.under_pressure() && pacer.puts_in_flight() < options.max_puts_in_flight;
   const bool now_free = bytes_before < options.free_object_bytes && queue.ready_bytes() >= options.free_object_bytes;
-  if (entries_before == 0 || filled || urgent || now_free) KickFlusherLocked();
+  gatherer.OnQueued(admission.used());
+  if (entries_before == 0 || filled || urgent || now_free || gatherer.Completes(queue.ready_entries())) {
+    KickFlusherLocked();
+  }
 }
 
 void LogWriter::Parts::EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer) {
+  gatherer.OnEnded();
   if (append->rationed) admission.ReturnRation(*append);
   // The payload lives until its callback runs, so lagging callbacks must slow the callers down.
   if (!append->abandoned && append->callback != nullptr) append->unreleased = admission.CostOf(*append);
@@ -177,6 +181,7 @@ void LogWriter::Parts::StartFlushLocked(const model::FlushDecision& decision) {
     if (health.Check(shard, times.started)) UpdateSuspectsLocked();
   }
   pacer.StartFlush(decision, sections.size(), busiest, times.started);
+  gatherer.OnFlush(admission.used());
   if (admission.backlog() > 0) AdmitLocked();
   gate.Spawn(WriteFlush(std::move(sections), times));
 }
@@ -198,7 +203,15 @@ Task<void> LogWriter::Parts::Flusher() {
       situation.stopping = stopping;
       const auto oldest = queue.ready_logs() > 0 ? logs.find(queue.oldest_ready_log()) : logs.end();
       situation.index_behind = oldest != logs.end() && oldest->second.order.size() > 1;
+      std::optional<MonotonicTime> held;
+      if (options.free_object_bytes > 0 && queue.ready_bytes() >= options.free_object_bytes) {
+        const bool busy = pacer.puts_in_flight() > 0 || oldest != logs.end();
+        held = gatherer.HoldUntil(queue.ready_entries(), busy, situation.put_time, situation.now);
+      }
+      // Either way the object waits for one interval of the PUT budget at most.
+      situation.index_behind |= held.has_value();
       decision = pacer.Decide(queue, situation);
+      if (held) decision.at = std::min(decision.at, *held);
       if (decision.kind == Kind::kStart) StartFlushLocked(decision);
     }
     if (decision.kind == Kind::kStart) continue;

@@ -53,6 +53,25 @@ TEST_F(RemoteWriterTest, TenPutsPerSecondWhenEveryAppendHasItsOwnLog) {
   EXPECT_LE(s3_.writes, 20 * 10 + 1);
 }
 
+TEST_F(RemoteWriterTest, AClientsWindowOfFreeAppendsSharesOneObject) {
+  WriterOptions options;
+  options.put_budget_per_second = 1;
+  options.linger_max = 1s;
+  options.free_object_bytes = 8 << 10;
+  Open(options);
+  const Buffer payload = Bytes(64 << 10);
+  std::vector<SubmittedPtr> all;
+  for (int step = 0; step < 20'000 && all.size() < 50; ++step) {
+    if (all.size() < 5 || all[all.size() - 5]->result) all.push_back(Submit(0, payload));
+    RunFor(200us);
+  }
+  RunFor(1s);
+  ASSERT_EQ(all.size(), 50U);
+  for (const SubmittedPtr& append : all) EXPECT_EQ(append->code(), StatusCode::kOk);
+  EXPECT_LE(s3_.writes, 11) << "the first append goes alone; without gathering, every window takes two objects";
+  EXPECT_LT(all[45]->latency, DelayedObjectStore::kWriteLatency + 10ms);
+}
+
 TEST_F(RemoteWriterTest, HedgingHalvesTheTailForFewPuts) {
   Open(RemoteWriterOptions());
   s3_.slow_one_in = 100;

@@ -17,6 +17,7 @@
 #include "log/writer/section.h"
 #include "log/writer/shard_health.h"
 #include "log/writer/wal_uploader.h"
+#include "log/writer/window_gatherer.h"
 #include "runtime/gate.h"
 
 namespace lakestream {
@@ -58,6 +59,7 @@ struct LogWriter::Parts {
   AppendQueue queue;
   AdmissionQueue admission;
   FlushPacer pacer;
+  WindowGatherer gatherer;  ///< only delays objects of free_object_bytes or more
   std::map<LogId, LogState> logs;
   ShardHealth health;
   std::multiset<ShardId> slow_shards;  ///< once for each late LeaseGroup
