@@ -30,6 +30,8 @@ namespace {
 using Listeners = std::vector<std::unique_ptr<server::Listener>>;
 
 constexpr int kDefaultStatusPort = 9464;
+/// Half of the usual size, because a miss on a local disk costs little.
+constexpr std::int64_t kEmbeddedCacheBytes = 64 << 20;
 
 class GatewaySamples final : public server::MetricSink {
  public:
@@ -199,9 +201,10 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   open.callback_executor = [&executor = asio.runtime().executor](std::function<void()> work) {
     executor.Post(std::move(work));
   };
-  const std::int64_t direct_io_bytes = settings.Int("wal.direct.io.bytes", 1 << 20, 0, INT32_MAX);
+  const std::int64_t direct_io_bytes = settings.Int("wal.direct.io.bytes", 256 << 10, 0, INT32_MAX);
   LS_TRY(CheckSettings(asio.runtime(), settings, options));
-  environment.AdjustOptions([direct_io_bytes](DeploymentOptions& adjusted) {
+  environment.AdjustOptions([direct_io_bytes, embedded = !environment.ConfigFile()](DeploymentOptions& adjusted) {
+    if (embedded) adjusted.reader.cache_bytes = kEmbeddedCacheBytes;
     SuitKafkaClients(adjusted);
     adjusted.wal_direct_io_bytes = direct_io_bytes;
   });

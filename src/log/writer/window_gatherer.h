@@ -8,9 +8,9 @@
 
 namespace lakestream {
 
-/// Keeps a client's window of appends together in one object. Such a client sends more as soon as it gets responses. If a
-/// flush starts with the first of those appends, the window breaks into several small objects, each with its own syncs.
-/// Guarded by the writer's mutex.
+/// Keeps a client's window of appends together in one object. Such a client sends more as soon as it gets responses. If
+/// a flush starts with the first of those appends, the window breaks into several small objects, each with its own
+/// syncs. Guarded by the writer's mutex.
 class WindowGatherer {
  public:
   /// `open_bytes`: of all appends that are queued or in flight.
@@ -38,7 +38,8 @@ class WindowGatherer {
   }
 
  private:
-  /// Below this, the client wants low latency. Above the maximum, overlapping the transfers gains more than saving syncs.
+  /// Below this, the client wants low latency. Above the maximum, overlapping the transfers gains more than saving
+  /// syncs.
   static constexpr std::int64_t kMinWindowBytes = 64 << 10;
   static constexpr std::int64_t kMaxWindowBytes = 1 << 20;
   static constexpr Duration kMaxWait = std::chrono::milliseconds(2);
