@@ -69,7 +69,7 @@ def measure(partitions: int, fault: signal.Signals, gateways: int) -> tuple[int,
         seconds = time.monotonic() - signalled
         if successor is not victim:
             victim.process.wait()
-        return len(led), signalled - start, seconds
+    return len(led), signalled - start, seconds
 
 
 CASES = {"kill": (signal.SIGKILL, 2), "drain": (signal.SIGTERM, 2), "restart": (signal.SIGKILL, 1)}
