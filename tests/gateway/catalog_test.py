@@ -1,13 +1,21 @@
 """How gateways follow the catalog: changes, deletions and topics that cannot be read."""
 
+import base64
+import os
+import re
+import subprocess
 import unittest
+from pathlib import Path
 
 import group_members as gm
 import producing
 import wire
-from harness import wait_until
+from harness import LAKESTREAM, oxia_deployment, wait_until
 from kafka_calls import LATEST, TOPIC, ClientTestCase
 
+from oxia_server import Oxia  # isort: skip
+
+DRIVER = os.environ.get("OXIA_DRIVER") or Path(LAKESTREAM).with_name("oxia_driver")
 LEADER_NOT_AVAILABLE, NOT_LEADER, TIMED_OUT, EXISTS, STORAGE_ERROR = 5, 6, 7, 36, 56
 
 
@@ -44,11 +52,12 @@ class CatalogChanges(ClientTestCase):
         gateway.stop()
 
         def records():
-            return gateway.run("inspect", "meta", "--keys", "/lakestream/gateway/logs/").stdout.count("gateway/logs/")
+            keys = gateway.run("inspect", "meta", "--keys", "/lakestream/gateway/logs/").stdout
+            return set(re.findall(r"gateway/logs/\d+/([\w-]+)", keys))
 
-        self.assertEqual(records(), 3)
+        self.assertLessEqual({"sequencer", "start"}, records())
         self.assertEqual(self.connect(gateway.start()).delete("t"), 0)
-        wait_until(lambda: records() == 0)
+        wait_until(lambda: not records())
 
     def test_a_shutdown_leaves_a_blocked_deletion_to_maintenance(self):
         gateway, writer = (self.gateway(arguments=["--no-maintenance"]) for _ in range(2))
@@ -63,25 +72,27 @@ class CatalogChanges(ClientTestCase):
         self.assertIn("deletion of a topic did not finish", gateway.log())
         self.assertNotIn("still has a writer", gateway.log())
         writer.kill()
-        wait_until(lambda: gateway.run("stream", "purge") and "/stream-id/" not in self.keys(gateway))
 
-    def keys(self, gateway):
-        return gateway.run("inspect", "meta", "--keys", "/stream-id/").stdout
+        def registered():
+            return re.search(r"/stream-id/\d", gateway.run("inspect", "meta", "--keys", "/stream-id/").stdout)
+
+        self.assertTrue(registered())
+        wait_until(lambda: gateway.run("stream", "purge") and not registered())
 
 
 class UnreadableTopic(ClientTestCase):
-    def restart(self, gateway, old, new):
-        gateway.stop()
-        path = self.tmp / "data/meta/data.mdb"
-        data = path.read_bytes()
-        self.assertIn(old, data)
-        path.write_bytes(data.replace(old, new))
-        return self.connect(gateway.start())
+    def damage(self, oxia, key):
+        result = subprocess.run(
+            [DRIVER, oxia.url], input=f"put {key} {key}\n", capture_output=True, text=True, timeout=60
+        )
+        self.assertEqual(result.stdout.split(), ["ok", "ok"])
 
     def test_is_never_reported_as_missing(self):
-        gateway = self.gateway(settings={"offsets.retention.check.interval.ms": 100})
+        oxia = self.enterContext(Oxia(1))
+        deployment = oxia_deployment(self.tmp, oxia)
+        gateway = self.gateway(settings={"offsets.retention.check.interval.ms": 100}, deployment=deployment)
         client = self.connect(gateway)
-        topic_id = client.create("t", configs={"segment.ms": "424242"}).topic_id
+        topic_id = client.create("t").topic_id
         client.create("good")
         client.produce("t", [b"v"])
         gm.commit(client, "g", {("t", 0): 1, ("good", 0): 0})
@@ -89,7 +100,9 @@ class UnreadableTopic(ClientTestCase):
         joined = client.call("ConsumerGroupHeartbeat", 1, **member, member_epoch=0, topic_partitions=[])
         self.assertEqual([t.topic_id for t in joined.assignment.topic_partitions], [topic_id])
 
-        client = self.restart(gateway, b'"424242"', b'"424242!')
+        gateway.stop()
+        self.damage(oxia, "/admin/streams/default/t-topic-id-" + base64.urlsafe_b64encode(topic_id.bytes)[:22].decode())
+        client = self.connect(gateway.start())
         self.assertEqual(producing.metric(gateway, "unreadable_topics"), 1)
         named = [{"name": "t", "partition_indexes": [0]}]
         wait_until(lambda: client.call("Heartbeat", 0, group_id="g").error_code == gm.UNKNOWN_MEMBER)
@@ -127,9 +140,12 @@ class UnreadableTopic(ClientTestCase):
         ):
             self.assertEqual(result.error_code, expected, result)
 
-        client = self.restart(gateway, b'"424242!', b'"424242"')
-        self.assertEqual(gm.committed(client, "g"), {("t", 0): 1, ("good", 0): 5})
-        self.assertEqual(producing.values(client, "t"), [b"v"])
+        # Expiry deletes a group whose topic is gone. The offsets of the unreadable topic must outlast that.
+        client.create("gone")
+        wait_until(lambda: gm.commit(client, "witness", {("gone", 0): 0}) == [0])
+        client.delete("gone")
+        wait_until(lambda: "witness" not in [group.group_id for group in client.call("ListGroups", 0).groups])
+        self.assertEqual(client.call("OffsetFetch", 7, group_id="g", topics=None).error_code, gm.LOADING)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import unittest
 import group_members as gm
 import wire
 from group_members import GroupTestCase, commit, committed
-from harness import wait_until
+from harness import oxia_deployment, wait_until
 
 from oxia_server import Oxia  # isort: skip
 
@@ -142,10 +142,7 @@ class GroupsOnOxia(FailoverTestCase):
 
     def make_deployment(self):
         self.oxia = self.enterContext(Oxia(2))
-        config = self.tmp / "lake.toml"
-        roots = "".join(f'{root} = "file://{self.tmp}/{root}"\n' for root in ("wal", "compacted"))
-        config.write_text(f'metadata = "{self.oxia.url}"\n{roots}')
-        return config
+        return oxia_deployment(self.tmp, self.oxia)
 
     def test_paused_coordinator_cannot_overwrite_its_successor(self):
         stale = []

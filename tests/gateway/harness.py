@@ -164,6 +164,13 @@ def kcat(gateway, *arguments, input=None, check=True, timeout=60):
     return _run(["kcat", "-b", getattr(gateway, "address", gateway), *arguments], input, check, timeout=timeout)
 
 
+def oxia_deployment(folder, oxia):
+    """Writes the configuration of a deployment on Oxia whose objects are in `folder`, and returns its path."""
+    roots = "".join(f'{root} = "file://{folder}/{root}"\n' for root in ("wal", "compacted"))
+    (folder / "lake.toml").write_text(f'metadata = "{oxia.url}"\n{roots}')
+    return folder / "lake.toml"
+
+
 class GatewayTest(unittest.TestCase):
     def setUp(self):
         self.tmp = Path(tempfile.mkdtemp(prefix="lakestream-test-"))
