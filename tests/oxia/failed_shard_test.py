@@ -24,16 +24,25 @@ def record(partition, value):
 
 
 class OneShardDown(ClusterTestCase):
+    def start_cluster(self):
+        """Returns each shard's node. The coordinator sometimes puts all shards on one."""
+        for _ in range(20):
+            self.oxia = self.enterContext(OxiaCluster(shards=3, replication_factor=1))
+            nodes = [self.oxia.wait_for_leader(shard) for shard in range(3)]
+            if len(set(nodes)) > 1:
+                return nodes
+            self.oxia.close()
+        self.fail("the shards are always on one node")
+
     def create(self, partitions, tables="", **keys):
         """Creates the stream `s`. The node that is to fail is the one with the deployment record."""
-        self.oxia = self.enterContext(OxiaCluster(shards=3, replication_factor=1))
+        nodes = self.start_cluster()
         self.configure(self.oxia.url, tables, **keys)
         self.ok("stream", "create", "s", "--partitions", partitions)
         client = client_test.Client(self.oxia.url)
         self.addCleanup(client.close)
 
         self.shard_of = shard_of = lambda name: int(client(f"shard {name}").split()[1])
-        nodes = [self.oxia.wait_for_leader(shard) for shard in range(3)]
         self.victim = nodes[shard_of("/lakestream/deployment")]
         (stream,) = self.json_lines("stream", "describe", "s", "--json")
         self.shards = shards = [shard_of(partition["log_id"]) for partition in stream["partitions"]]
@@ -50,7 +59,7 @@ class OneShardDown(ClusterTestCase):
 
     def test_running_processes_go_on_with_the_other_shards(self):
         self.create(24, '[oxia]\nconnect_timeout = "3s"\n')
-        writer = self.spawn("append", "s", "--format", "json", "--partitioner", "input")
+        writer = self.spawn("append", "s", "--format", "json", "--partitioner", "input", "-q")
         follower = self.spawn("read", "s", "--follow")
         lines = queue.Queue()
         threading.Thread(target=lambda: [*map(lines.put, follower.stdout), lines.put(b"exited")], daemon=True).start()
