@@ -62,10 +62,14 @@ std::optional<std::vector<std::string>> CatalogChanges::Since(const CatalogChang
 
 Task<Status> AnnounceChanges(Runtime& runtime, MetadataStore& metadata, OpContext context,
                              std::vector<std::string> topics) {
-  if (!topics.empty() && topics.size() <= CatalogChanges::kMaxTopics && std::ranges::all_of(topics, CanBeListed)) {
-    // A conflict is not retried: in a burst of changes, one scan of all topics is the cheaper way.
+  // In a burst of changes, one scan of all topics is cheaper than further attempts.
+  constexpr int kAttempts = 2;
+  const bool listable =
+      !topics.empty() && topics.size() <= CatalogChanges::kMaxTopics && std::ranges::all_of(topics, CanBeListed);
+  for (int attempt = 0; listable && attempt < kAttempts; ++attempt) {
     const Status appended = co_await AppendChanges(metadata, context, topics);
     if (appended.ok()) co_return appended;
+    if (appended.code() != StatusCode::kPreconditionFailed) break;
   }
   CatalogChanges changes;
   changes.epoch = runtime.random.Uuid();

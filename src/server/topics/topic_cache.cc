@@ -230,6 +230,7 @@ Task<Status> TopicCache::Impl::RunRound(OpContext context, std::set<std::string>
   }
   const Status loaded = co_await LoadTopics(context, &changed);
   Publish(std::move(found));
+  loaded_ = true;
   LS_CO_TRY(loaded);
   synced_version_ = version;
   synced_changes_ = std::move(changes);
@@ -407,7 +408,7 @@ void TopicCache::Impl::Publish(Streams found) {
     }
     ++generation;
   }
-  if (!std::exchange(loaded_, true)) return;
+  if (!loaded_) return;
   for (const auto& [before, after] : changes) {
     for (const Observer& observer : observers) observer(before, after);
   }
