@@ -162,8 +162,10 @@ class Comparison:
 
     def s3(self) -> None:
         broker, _ = self.on_s3
-        loads = (("20 requests/s", "linger.ms=0", 20, 15), ("50 MiB/s", self.options.s3_client, 50 * RECORDS_PER_MIB, 10))
-        for label, client, rate, seconds in loads:
+        for label, client, rate, seconds in (
+            ("20 requests/s", "linger.ms=0", 20, 15),
+            ("50 MiB/s", self.options.s3_client, 50 * RECORDS_PER_MIB, 10),
+        ):
             # The first two seconds, in which the producer connects and claims its partitions, do not count.
             topic, records = broker.new_topic(32), int(rate * (2 + seconds * self.options.scale))
             with self.measured(f"S3 at {label}", broker):

@@ -175,8 +175,8 @@ class FetchTest(ClientTestCase):
 
 class FetchClusterTest(ClientTestCase):
     def test_stalled_readers_are_bounded_and_starve_nobody(self):
-        limits = {"fetch.memory.bytes": 2 << 20, "queued.max.response.bytes": 32 << 20}
-        gateway = self.gateway(settings={**limits, "message.max.bytes": 32 << 20, "socket.response.timeout.ms": FOREVER})
+        limits = {"fetch.memory.bytes": 2 << 20, "queued.max.response.bytes": 32 << 20, "message.max.bytes": 32 << 20}
+        gateway = self.gateway(settings={**limits, "socket.response.timeout.ms": FOREVER})
         client = self.connect(gateway)
         client.create("t")
         client.produce("t", [bytes(24 << 20)])  # far more than socket buffers take
