@@ -11,8 +11,9 @@ constexpr std::size_t kMinPartitionsToInterleave = 9;
 // Small enough for the WAL objects of one pass to stay in the reader's cache.
 constexpr double kMinPassBytes = 8 << 20;
 // Every read of a partition pays for its index lookups, so with thousands of partitions a pass has to be larger: each
-// gets this many sections on average, or this many bytes if that is less.
-constexpr double kSectionsPerSlice = 16;
+// gets this many sections on average, or this many bytes if that is less. With more, the directories of a pass over
+// 10,000 partitions would not fit in the reader's cache.
+constexpr double kSectionsPerSlice = 6;
 constexpr double kEfficientSliceBytes = 16 << 10;
 constexpr double kMaxCatchUp = 1024;
 // The index records of one WAL object are not all written at the same time.

@@ -63,7 +63,7 @@ Result<ExportDestination> OpenExportDestination(Environment& environment, std::s
 /// An export reads everything once, so large caches would only take memory.
 void LimitReaderMemoryForExport(DeploymentOptions& options) {
   options.reader.index_cache_age = Duration::zero();
-  options.reader.cache_bytes = std::min(options.reader.cache_bytes, std::int64_t{32} << 20);
+  options.reader.cache_bytes = std::min(options.reader.cache_bytes, std::int64_t{64} << 20);
   options.reader.read_ahead_bytes = std::min(options.reader.read_ahead_bytes, std::int64_t{24} << 20);
   // Buffers larger than a usual WAL object hold oversized records. In the heap they would stay resident after use.
   mallopt(M_MMAP_THRESHOLD, 10 << 20);

@@ -7,5 +7,5 @@ lakestream_library(log_reader
 lakestream_test(log_reader
   SOURCES compacted_cache_test.cc compacted_fixtures_test.cc compacted_read_test.cc compacted_rules_test.cc
     entry_metadata_test.cc fetch_cost_test.cc legacy_read_test.cc log_reader_test.cc read_many_test.cc tail_test.cc
-    time_seek_test.cc wal_object_cache_test.cc
+    time_seek_test.cc wal_directory_cache_test.cc wal_object_cache_test.cc
   DEPS log_reader meta_memory objstore_memory objstore_wrap parquet_writer runtime_sim)

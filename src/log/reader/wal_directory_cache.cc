@@ -41,12 +41,6 @@ FetchedObjectPtr CutDirectory(const FetchedObject& directory, LogId from, std::i
   return kept.sections.empty() ? nullptr : cut;
 }
 
-/// Whether a reader that goes through the logs in order has finished with the directory.
-bool HasPassed(const FetchedObject& directory, LogId log) {
-  const WalIndex& index = directory.header.index;
-  return index.by_log.size() > 1 && index.sections[index.by_log.back()].log <= log;
-}
-
 }  // namespace
 
 FetchedObjectPtr WalDirectoryCache::Find(const std::string& name, std::optional<LogId> log) {
@@ -56,19 +50,21 @@ FetchedObjectPtr WalDirectoryCache::Find(const std::string& name, std::optional<
     if (entry == nullptr || entry->directory == nullptr || !entry->directory->Covers(log)) continue;
     tier->entries.Touch(name, runtime_.Now());
     if (log) entry->log = *log;
+    entry->inserts_at_use = inserts_;
     ++hits_;
     return entry->directory;
   }
   return nullptr;
 }
 
-void WalDirectoryCache::AddLocked(Tier& tier, const std::string& name, FetchedObjectPtr directory, LogId log) {
+void WalDirectoryCache::AddLocked(Tier& tier, const std::string& name, FetchedObjectPtr directory, LogId log,
+                                  std::int64_t inserts_at_use) {
   std::int64_t bytes = kDirectoryOverheadBytes;
   if (directory != nullptr) {
     for (const WalSection& section : directory->header.index.sections) bytes += SectionMemory(section);
     bytes += static_cast<std::int64_t>(directory->header.legacy.size() * sizeof(LegacyWalEntry));
   }
-  tier.entries.Touch(name, runtime_.Now()) = Entry{std::move(directory), bytes, log};
+  tier.entries.Touch(name, runtime_.Now()) = Entry{std::move(directory), bytes, log, inserts_at_use};
   tier.bytes += bytes;
 }
 
@@ -90,31 +86,34 @@ void WalDirectoryCache::ShrinkLocked() {
   while (complete_.bytes + partial_.bytes > limit_) {
     const auto count = static_cast<std::int64_t>(complete_.entries.size() + partial_.entries.size());
     const std::int64_t fair_share = partial_limit / count;
+    // A reader that cycles through the cached objects returns to each before it has fetched them all again. Keeping
+    // the remains of objects that it has left behind would shrink the share of the others without end.
+    const auto abandoned = [&](const auto& item) {
+      return item.used < idle_before || inserts_ - item.value.inserts_at_use > count;
+    };
     const bool partial = !partial_.entries.empty() && (partial_.bytes > partial_limit || complete_.entries.empty() ||
-                                                       partial_.entries.oldest().used < idle_before);
+                                                       abandoned(partial_.entries.oldest()));
     Tier& tier = partial ? partial_ : complete_;
     const auto victim = tier.entries.PopOldest();
     const Entry& entry = victim.value;
     tier.bytes -= entry.bytes;
-    if (entry.directory == nullptr || victim.used < idle_before || (partial && entry.bytes <= fair_share)) continue;
-    // The remains of finished directories would add up, and shrink the share of those in use.
-    if (HasPassed(*entry.directory, entry.log)) continue;
+    if (entry.directory == nullptr || abandoned(victim) || (partial && entry.bytes <= fair_share)) continue;
     // Below the fair share, so that the next few objects do not force another cut.
     FetchedObjectPtr cut = CutDirectory(*entry.directory, entry.log, fair_share / 4 * 3);
-    if (cut != nullptr) AddLocked(partial_, victim.key, std::move(cut), entry.log);
+    if (cut != nullptr) AddLocked(partial_, victim.key, std::move(cut), entry.log, entry.inserts_at_use);
   }
 }
 
 void WalDirectoryCache::Insert(const std::string& name, FetchedObjectPtr directory, LogId log) {
   const std::lock_guard lock(mutex_);
   RemoveLocked(name);
-  AddLocked(complete_, name, std::move(directory), log);
+  AddLocked(complete_, name, std::move(directory), log, ++inserts_);
   ShrinkLocked();
 }
 
 void WalDirectoryCache::Forget(const std::string& name) {
   const std::lock_guard lock(mutex_);
-  if (RemoveLocked(name)) AddLocked(complete_, name, nullptr, LogId(0));
+  if (RemoveLocked(name)) AddLocked(complete_, name, nullptr, LogId(0), inserts_);
 }
 
 bool WalDirectoryCache::WasWhole(const std::string& name) {

@@ -56,13 +56,15 @@ class WalDirectoryCache {
     FetchedObjectPtr directory;  ///< null for a forgotten whole object
     std::int64_t bytes = 0;
     LogId log;  ///< read last
+    std::int64_t inserts_at_use = 0;
   };
   struct Tier {
     RecencyMap<std::string, Entry> entries;
     std::int64_t bytes = 0;
   };
 
-  void AddLocked(Tier& tier, const std::string& name, FetchedObjectPtr directory, LogId log);
+  void AddLocked(Tier& tier, const std::string& name, FetchedObjectPtr directory, LogId log,
+                 std::int64_t inserts_at_use);
   /// Returns whether the entry came from the whole object.
   bool RemoveLocked(const std::string& name);
   void ShrinkLocked();
@@ -73,6 +75,7 @@ class WalDirectoryCache {
   Tier complete_;
   Tier partial_;
   std::int64_t hits_ = 0;
+  std::int64_t inserts_ = 0;
 };
 
 }  // namespace lakestream

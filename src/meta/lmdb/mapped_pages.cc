@@ -15,7 +15,7 @@ namespace lakestream {
 namespace {
 
 constexpr std::uint32_t kAccessesPerResidencyCheck = 512;
-constexpr std::int64_t kMaxMappedGrowth = std::int64_t{48} << 20;
+constexpr std::int64_t kMaxMappedGrowth = std::int64_t{32} << 20;
 
 /// The process's resident pages that belong to files, in bytes; 0 without /proc.
 std::int64_t ResidentFileBytes() {
