@@ -340,7 +340,7 @@ TEST(ParquetFile, NamesWhatIsWrongWithTheOffsetIndex) {
     return file.Bytes() == truth.Bytes();
   }());
   ExpectLies(truth, {
-                        {"none", Locations({}), kCorrupt, {"names no pages"}},
+                        {"none", Locations({}), kCorrupt, {"lists no pages"}},
                         {"first row", Locations({{4, first, 1}, {4 + first, second, 2}}), kCorrupt, {"first_row=1"}},
                         {"same row", Locations({{4, first, 0}, {4 + first, second, 0}}), kCorrupt, {"first_row_index"}},
                         {"beyond rows", Locations({{4, first, 0}, {4 + first, second, 3}}), kCorrupt, {"first_row=3"}},
