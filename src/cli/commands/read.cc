@@ -291,18 +291,20 @@ class ReadRun {
   /// The stream's catalog records are spread over all metadata shards, so the reads must not wait for them.
   Status FindNewPartitions() {
     const MonotonicTime now = environment_.runtime().Now();
-    if (!growth_check_) {
+    // The last check decides whether the output is complete, so it must be new, and must succeed.
+    if (!growth_check_ || !following_) {
       if (options_.partition || (following_ && now < next_growth_check_)) return OkStatus();
       next_growth_check_ = now + kFollowWait;
       growth_check_ = environment_.catalog().LoadStream(stream_.id.ToString());
       growth_check_->WaitFor(kGrowthCheckWait);
     }
-    if (!growth_check_->Ready()) return OkStatus();
+    if (following_ && !growth_check_->Ready()) return OkStatus();
     const Result<StreamMetadata> found = std::move(*growth_check_).Get();
     growth_check_.reset();
     if (!found.ok()) {
       const StatusCode code = found.status().code();
-      return code == StatusCode::kUnavailable || code == StatusCode::kDeadlineExceeded ? OkStatus() : found.status();
+      const bool transient = code == StatusCode::kUnavailable || code == StatusCode::kDeadlineExceeded;
+      return following_ && transient ? OkStatus() : found.status();
     }
     StreamMetadata loaded = *found;
     const std::size_t known = stream_.logs.size();
