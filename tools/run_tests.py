@@ -85,7 +85,8 @@ def skipped_tests(report: Path) -> list[str]:
     for case in ElementTree.parse(report).iter("testcase"):
         output = case.findtext("system-out") or ""
         reasons = sorted(set(UNITTEST_SKIP.findall(output)))
-        reasons = reasons or re.findall(r"^OK \((skipped=\d+)", output, re.MULTILINE)  # unittest without -v
+        if not reasons and (counted := re.findall(r"^OK \((skipped=\d+)", output, re.MULTILINE)):  # unittest without -v
+            reasons = sorted(set(re.findall(r"SKIP: (.+)", output))) or counted
         if not reasons and (case.find("skipped") is not None or case.get("status") in ("notrun", "disabled")):
             found = SKIP_REASON.search(output)
             reasons = [" ".join((found[1] or found[2]).split()) if found else "no reason given"]

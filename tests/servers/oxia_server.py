@@ -12,7 +12,6 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable
@@ -21,7 +20,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from oxia_network import PeerNetwork
-from s3_server import SKIP_STATUS, make_certificate
+from s3_server import make_certificate, skip
 
 COORDINATOR = -1  # for kill, pause, resume and restart, in place of a node's number
 _PR_SET_PDEATHSIG = 1
@@ -80,11 +79,10 @@ class Oxia:
 
     @staticmethod
     def require() -> str:
-        """The launcher. If it is missing, exits with ctest's skip status, or with 1 when CI=true."""
+        """The launcher. Skips the test if it is missing."""
         program = shutil.which(os.environ.get("LAKESTREAM_OXIA") or str(_CACHE / "oxia/bin/oxia"))
         if program is None:
-            print("SKIP: oxia is not installed; to run this test: install Go or micromamba, then tools/setup.sh test")
-            sys.exit(1 if os.environ.get("CI") == "true" else SKIP_STATUS)
+            skip("oxia is not installed; to run this test: install Go or micromamba, then tools/setup.sh test")
         return program
 
     @property

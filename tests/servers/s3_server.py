@@ -15,10 +15,11 @@ import subprocess
 import sys
 import tempfile
 import time
+import unittest
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, NoReturn, TypeVar
 from xml.etree import ElementTree
 
 import s3_requests
@@ -29,6 +30,20 @@ _PR_SET_PDEATHSIG = 1
 _START_TIMEOUT_SECONDS = 120
 _CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "lakestream"
 _Self = TypeVar("_Self", bound="S3Server")
+
+
+class _Skipped(SystemExit, unittest.SkipTest):
+    """Skips the running unittest case, or else ends the script."""
+
+
+def skip(reason: str) -> NoReturn:
+    """Skips the test. With CI=true it fails instead."""
+    print(f"SKIP: {reason}", flush=True)
+    if os.environ.get("CI") == "true":
+        sys.exit(1)
+    skipped = _Skipped(reason)
+    skipped.code = SKIP_STATUS
+    raise skipped
 
 
 def make_certificate(directory: Path) -> tuple[Path, Path]:
@@ -78,11 +93,10 @@ class S3Server:
 
     @classmethod
     def require(cls) -> str:
-        """The program. If it is missing, exits with ctest's skip status, or with 1 when CI=true."""
+        """The program. Skips the test if it is missing."""
         program = cls.find()
         if program is None:
-            print(f"SKIP: {cls.name} is not installed; to run this test: {cls.install_hint}", flush=True)
-            sys.exit(1 if os.environ.get("CI") == "true" else SKIP_STATUS)
+            skip(f"{cls.name} is not installed; to run this test: {cls.install_hint}")
         return program
 
     def _command(self, data: Path) -> tuple[list[str], dict[str, str]]:
