@@ -120,11 +120,21 @@ class FaultLoop(history_loop.Loop):
         self.cluster.pause(leader)
         self.await_failover(leader)
         self.cluster.resume(leader)
+        self.restart_deposed(leader)
 
     def cut_off_leader(self, leader):
         self.cluster.cut_off(leader)
         self.await_failover(leader)
         self.cluster.heal()
+        self.restart_deposed(leader)
+
+    def restart_deposed(self, leader):
+        """Oxia 0.15 deadlocks a leader that is deposed while a session expires (docs/oxia.md), so the next fault would
+        cost the quorum. Clients first run beside the returned server for a while."""
+        self.await_progress()
+        time.sleep(1)
+        self.cluster.restart(leader)
+        self.await_progress()
 
     def kill_coordinator(self, leader):
         self.cluster.kill(COORDINATOR)
