@@ -15,6 +15,7 @@
 #include "log/reader/log_watch.h"
 #include "log/reader/missing_object.h"
 #include "log/reader/read_ahead.h"
+#include "log/reader/silent_shard.h"
 #include "log/reader/time_seek.h"
 #include "runtime/when_all.h"
 
@@ -110,6 +111,9 @@ struct LogReader::Parts {
   void Finish(const ReadTarget& target, const Status& status, const LogRead& read, bool more, bool many_logs);
   /// Steps R1 to R4 for one log, with new lookups where an object is missing or damaged. Sets `*more` as for Finish.
   Task<Result<LogRead>> ReadOne(OpContext context, ReadTarget target, model::ReadAllowance* total, bool* more);
+  /// `among_others`: as for LogWatch::LookUp.
+  Task<Result<std::vector<TargetRead>>> ReadMany(OpContext context, std::vector<ReadTarget> targets,
+                                                 std::int64_t max_bytes, bool among_others);
   /// Reads the targets that the batch could not serve, one by one, with what is left of `max_bytes`.
   Task<void> ReadAgain(OpContext context, const std::vector<ReadTarget>* targets, std::vector<std::size_t> again,
                        std::int64_t max_bytes, std::vector<TargetRead>* results);
@@ -241,8 +245,13 @@ Task<Result<LogRead>> LogReader::ReadOrAwait(OpContext context, LogId log, Offse
 
 Task<Result<std::vector<TargetRead>>> LogReader::ReadMany(OpContext context, std::vector<ReadTarget> targets,
                                                           std::int64_t max_bytes) {
+  return parts_->ReadMany(std::move(context), std::move(targets), max_bytes, false);
+}
+
+Task<Result<std::vector<TargetRead>>> LogReader::Parts::ReadMany(OpContext context, std::vector<ReadTarget> targets,
+                                                                 std::int64_t max_bytes, bool among_others) {
   LS_CO_TRY(CheckTargets(targets, max_bytes));
-  LS_CO_ASSIGN(const std::vector<Result<LogEnds>> ends, co_await parts_->watch.LookUp(context, &targets));
+  LS_CO_ASSIGN(const std::vector<Result<LogEnds>> ends, co_await watch.LookUp(context, &targets, among_others));
 
   std::vector<TargetRead> results;
   std::vector<std::optional<LogScan>> scans(targets.size());
@@ -261,12 +270,12 @@ Task<Result<std::vector<TargetRead>>> LogReader::ReadMany(OpContext context, std
     ready.push_back(&scans[i].emplace(targets[i].log, results[i].read.next, bounds, ends[i]->last));
   }
   model::ReadAllowance total(kNoBound, max_bytes);
-  co_await RunScans(context, parts_->caches, std::move(ready), &total);
+  co_await RunScans(context, caches, std::move(ready), &total);
 
   for (std::size_t i = 0; i < targets.size(); ++i) {
     if (!scans[i]) continue;
     LogScan& scan = *scans[i];
-    if (MayBeMissing(scan.status)) parts_->index.Forget(scan.log, scan.read.next);
+    if (MayBeMissing(scan.status)) index.Forget(scan.log, scan.read.next);
     if (!scan.read.entries.empty()) {
       results[i].read = std::move(scan.read);
     } else if (scan.at_end || MayBeMissing(scan.status) || LooksDamaged(scan.status)) {
@@ -275,11 +284,11 @@ Task<Result<std::vector<TargetRead>>> LogReader::ReadMany(OpContext context, std
       results[i].status = scan.status;
     }
   }
-  if (!again.empty()) co_await parts_->ReadAgain(context, &targets, std::move(again), max_bytes, &results);
+  if (!again.empty()) co_await ReadAgain(context, &targets, std::move(again), max_bytes, &results);
   for (std::size_t i = 0; i < targets.size(); ++i) {
     TargetRead& result = results[i];
     if (!result.read.entries.empty()) result.extent.end = std::max(result.extent.end, result.read.next);
-    parts_->Finish(targets[i], result.status, result.read, result.read.next < result.extent.end, targets.size() > 1);
+    Finish(targets[i], result.status, result.read, result.read.next < result.extent.end, targets.size() > 1);
   }
   co_return results;
 }
@@ -304,12 +313,14 @@ Task<Result<std::vector<TargetRead>>> LogReader::ReadManyOrAwait(OpContext conte
   std::vector<ReadTarget> ready;
   for (std::size_t i = 0; i < targets.size(); ++i) {
     results.push_back(Unread(targets[i], extents[i]));
-    if (!LogWatch::Ready(targets[i], extents[i])) continue;
+    if (!LogWatch::Ready(targets[i], extents[i]) || IsSilentShard(extents[i].status())) continue;
     positions.push_back(i);
     ready.push_back(targets[i]);
   }
   if (ready.empty()) co_return results;
-  LS_CO_ASSIGN(std::vector<TargetRead> read, co_await ReadMany(std::move(context), std::move(ready), max_bytes));
+  const bool among_others = parts_->watch.SpansShards(targets) && ready.size() < targets.size();
+  LS_CO_ASSIGN(std::vector<TargetRead> read,
+               co_await parts_->ReadMany(std::move(context), std::move(ready), max_bytes, among_others));
   for (std::size_t k = 0; k < positions.size(); ++k) results[positions[k]] = std::move(read[k]);
   co_return results;
 }

@@ -158,14 +158,15 @@ Task<Status> LogWatch::AwaitLookups(OpContext context, const std::vector<ShardLo
   co_return all_failed ? lookups->front().result.value().status : OkStatus();
 }
 
-Task<Result<std::vector<Result<LogEnds>>>> LogWatch::LookUp(OpContext context, const std::vector<ReadTarget>* targets) {
+Task<Result<std::vector<Result<LogEnds>>>> LogWatch::LookUp(OpContext context, const std::vector<ReadTarget>* targets,
+                                                            bool among_others) {
   std::vector<std::size_t> positions(targets->size());
   std::iota(positions.begin(), positions.end(), 0);
   const std::vector<ShardLookup> lookups =
-      co_await StartLookups(context, targets, std::move(positions), SpansShards(*targets));
+      co_await StartLookups(context, targets, std::move(positions), among_others || SpansShards(*targets));
   std::vector<Result<LogEnds>> ends(targets->size(), LogEnds());
   for (const Duration patience : {kShortPatience, kLongPatience}) {
-    LS_CO_TRY(co_await AwaitLookups(context, &lookups, patience, true));
+    LS_CO_TRY(co_await AwaitLookups(context, &lookups, patience, !among_others));
     bool readable = false;
     bool unknown = false;
     std::vector<std::size_t> silent;
@@ -226,6 +227,7 @@ Task<Status> LogWatch::Refresh(OpContext context, const std::vector<ReadTarget>*
   LS_CO_TRY(co_await AwaitLookups(context, &lookups, unknown ? kLongPatience : kShortPatience, whole));
   for (const ShardLookup& lookup : lookups) {
     const bool answered = lookup.result.IsSet();
+    const bool down = lookup.give_up != MonotonicTime::max() || lookup.silent_since + kLongPatience <= runtime_.Now();
     for (std::size_t k = 0; k < lookup.positions.size(); ++k) {
       const ReadTarget& target = (*targets)[lookup.positions[k]];
       Known& one = (*known)[lookup.positions[k]];
@@ -233,8 +235,8 @@ Task<Status> LogWatch::Refresh(OpContext context, const std::vector<ReadTarget>*
         one = lookup.result.value().known[k];
         continue;
       }
-      // Keeps the last known extent until the next poll.
-      if (one.at == MonotonicTime::min()) one.extent = SilentShard(target.log);
+      // During an election, the last known extent is kept until the next poll.
+      if (down || one.at == MonotonicTime::min()) one.extent = SilentShard(target.log);
       one.at = runtime_.Now();
       one.hint = meta_.ChangeHint(Partition::OfLog(target.log));
     }

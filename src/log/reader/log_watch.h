@@ -16,7 +16,8 @@ namespace lakestream {
 /// Remembers where logs ended, so that waiting for many logs costs store calls only for those that changed.
 ///
 /// A call whose logs span several shards looks each shard up on its own, in the background, and stops waiting for one
-/// that has been silent for too long. Its logs then get unavailable, or from Await their last known extent.
+/// that has been silent for too long. Its logs then get unavailable; from Await, after a few seconds of their last
+/// known extent.
 /// Thread safety: any thread.
 class LogWatch {
  public:
@@ -26,7 +27,9 @@ class LogWatch {
 
   /// As LogIndex::Ends with fences checked; remembers the results. A log on a silent shard gets SilentShard. That comes
   /// sooner if the log is known to have unread entries and another target can be read: the caller then comes back.
-  Task<Result<std::vector<Result<LogEnds>>>> LookUp(OpContext context, const std::vector<ReadTarget>* targets);
+  /// `among_others`: the caller also has logs on other shards, so even a single shard is not waited for.
+  Task<Result<std::vector<Result<LogEnds>>>> LookUp(OpContext context, const std::vector<ReadTarget>* targets,
+                                                    bool among_others);
 
   /// Waits until a target is ready or `wait_until` has come, and returns the last known extent of every target.
   Task<Result<std::vector<Result<LogExtent>>>> Await(OpContext context, const std::vector<ReadTarget>* targets,
@@ -34,6 +37,8 @@ class LogWatch {
 
   /// Whether a read of the target would return an entry or an error.
   static bool Ready(const ReadTarget& target, const Result<LogExtent>& extent);
+
+  bool SpansShards(const std::vector<ReadTarget>& targets) const;
 
   /// Records that this process reads the log. LookUp does so too.
   void NoteInterest(LogId log);
@@ -60,7 +65,6 @@ class LogWatch {
     MonotonicTime give_up = MonotonicTime::max();  ///< set if the shard's previous lookup failed
   };
 
-  bool SpansShards(const std::vector<ReadTarget>& targets) const;
   /// Starts lookups of the targets at `positions`, by shard if `split` is set. Otherwise it also waits for the result.
   Task<std::vector<ShardLookup>> StartLookups(OpContext context, const std::vector<ReadTarget>* targets,
                                               std::vector<std::size_t> positions, bool split);

@@ -314,6 +314,20 @@ TEST_F(ShardFailureTest, ALongPollSeesOtherLogsWhileAShardIsSilent) {
   EXPECT_LT(world_.sim.Now() - start, milliseconds(100));
 }
 
+TEST_F(ShardFailureTest, ALongPollReportsAShardThatStaysSilent) {
+  const auto poll = [this] {
+    return Texts(world_.sim.Run(reader_.ReadManyOrAwait(OpContext(), targets_, 1000, world_.sim.Now() + seconds(20))));
+  };
+  EXPECT_EQ(Read(), (Strings{"0:a ->1 [0,1)", "0:b ->1 [0,1)"}));
+  meta_.bad = ShardOf(targets_[1].log);
+  targets_[0].from = Offset(1);
+  // Only the silent shard's log is known to have entries. Its failure must not fail the call.
+  EXPECT_EQ(poll(), (Strings{"->1 [0,1)", "unavailable"}));
+  // Its last known end must not pass for the present one.
+  targets_[1].from = Offset(1);
+  EXPECT_EQ(poll(), (Strings{"->1 [0,1)", "unavailable"}));
+}
+
 TEST_F(ShardFailureTest, IndexScansAreBoundedByKey) {
   for (int i = 1; i < 300; ++i) world_.Append(LogId(0), std::to_string(i), {{i == 40 ? 5000 : 1, "x"}});
   ASSERT_TRUE(world_.sim.RunFor(seconds(5)).ok());
