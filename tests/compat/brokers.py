@@ -12,6 +12,8 @@ from pathlib import Path
 from apache_kafka import ApacheKafka, free_ports
 from harness import Gateway, wait_until
 
+import wire  # isort: skip
+
 USER, PASSWORD = "suite", "suite-password"
 SARAMA_PORT = 29090  # sarama's tests expect broker N at this port plus N
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -84,6 +86,15 @@ def _sarama_node(kind, node, first, folder):
     return ApacheKafka(settings, advertised=advertised, joins=first)
 
 
+def _coordinates(address, group):
+    with wire.Connection(address) as connection:
+        found = connection.call("FindCoordinator", 3, key=group)
+    if found.error_code:
+        return False
+    with wire.Connection(f"{found.host}:{found.port}") as connection:
+        return connection.call("OffsetFetch", 7, group_id=group, topics=None).error_code == 0
+
+
 @contextlib.contextmanager
 def sarama_cluster(kind, log, folder, toxiproxy):
     """Starts five brokers behind Toxiproxy, and yields the environment for sarama's tests."""
@@ -100,6 +111,8 @@ def sarama_cluster(kind, log, folder, toxiproxy):
             stack.callback(lambda b=broker, n=node: log.with_suffix(f".broker{n}.log").write_text(b.log()))
             proxy = {"name": f"kafka{node}", "listen": f"127.0.0.1:{SARAMA_PORT + node}", "upstream": broker.address}
             http("POST", url + "/proxies", proxy)
+        # Apache Kafka loads its 50 coordinators on first use, and the first tests do not wait for that.
+        wait_until(lambda: all(_coordinates(broker.address, chr(48 + n)) for n in range(50)), 120)
         stack.enter_context(_docker_compose(nodes, folder))
         yield {"TOXIPROXY_ADDR": url, "KAFKA_VERSION": "4.1.0", "PATH": f"{folder}:{os.environ['PATH']}"}
 

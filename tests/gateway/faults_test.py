@@ -150,7 +150,14 @@ class FaultsTestCase(GatewayTest):
 
     def pause_oxia_leader(self, choice):
         node = self.oxia.wait_for_leader(choice % 3)
-        self.fault("Oxia leader paused", lambda: self.oxia.pause(node), lambda: self.oxia.resume(node))
+
+        # Oxia 0.15 can deadlock a leader that is deposed while a session expires, and the node then never rejoins.
+        def resume_and_restart():
+            self.oxia.resume(node)
+            self.await_progress()
+            self.oxia.restart(node)
+
+        self.fault("Oxia leader paused", lambda: self.oxia.pause(node), resume_and_restart)
 
     def kill_oxia_coordinator(self, _):
         self.fault(
