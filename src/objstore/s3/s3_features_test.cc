@@ -108,15 +108,6 @@ TEST_F(S3FeatureTest, SendsPartsInParallelUpToALimit) {
   EXPECT_EQ(Wait(Open().Head(OpContext(), "k"))->size, (kMaxPartsInFlight + 2) * kUploadPartBytes);
 }
 
-TEST_F(S3FeatureTest, SendsASlowPartAgain) {
-  const std::string bytes = Pattern(2 * kUploadPartBytes + 1);
-  proxy_.AddFault({"hold", "PUT", "partNumber=1"});
-  ASSERT_TRUE(Succeeds(Upload(Open(), "k", bytes)));
-  EXPECT_EQ(proxy_.Count("PUT"), 4);
-  proxy_.Call("release");
-  EXPECT_TRUE(Read(Open(), "k") == bytes);
-}
-
 TEST_F(S3FeatureTest, RemovesOnlyItsOwnOldUploads) {
   ObjectStore& store = Open();
   prefix_ += "-neighbor";

@@ -14,11 +14,6 @@ namespace lakestream::s3 {
 namespace {
 
 constexpr std::size_t kMaxUploadParts = 10'000;
-/// A part is sent again once it has taken this many times as long as the upload's median part.
-constexpr int kSlowPartFactor = 3;
-constexpr Duration kMinSlowPartTime = std::chrono::milliseconds(400);
-constexpr std::size_t kPartsPerResend = 20;
-constexpr std::size_t kTimedParts = 16;
 
 Task<Status> AbortUpload(S3Client& client, OpContext context, std::string key, std::string upload_id) {
   S3Request request("DELETE", "s3:AbortMultipartUpload", std::move(key));
@@ -80,7 +75,6 @@ class S3Upload final : public ObjectUpload {
     std::size_t index = 0;
     S3Request request;
     std::optional<S3Call> call;  ///< empty before it is sent, and after a failure
-    MonotonicTime started{};
   };
 
   Status CheckOpen(const OpContext& context) const {
@@ -113,14 +107,12 @@ class S3Upload final : public ObjectUpload {
     if (HasPartToCut() && upload_id_.empty()) LS_CO_TRY(co_await CreateMultipart(context));
     while (true) {
       LS_CO_TRY(co_await CollectFinishedParts(context));
-      CancelSlowPart();
       // The limit holds back the caller. Once it has nothing more to append, waiting would save no memory.
       const std::size_t limit = sealed_ ? 2 * kMaxPartsInFlight : kMaxPartsInFlight;
       while (HasPartToCut() && pending_.size() < limit) CutPart();
       for (PendingPart& part : pending_) {
         if (part.call) continue;
         LS_CO_ASSIGN(part.call, co_await client_.Start(context, part.request));
-        part.started = client_.runtime().Now();
       }
       const bool wait = block == Block::kUntilDone ? !pending_.empty() : block == Block::kUntilRoom && HasPartToCut();
       if (!wait) co_return OkStatus();
@@ -128,28 +120,8 @@ class S3Upload final : public ObjectUpload {
     }
   }
 
-  /// Cancels a part that is far slower than the others, so that it is sent again on another connection.
-  void CancelSlowPart() {
-    if (!may_resend_ || part_times_.empty() || resent_ > parts_.size() / kPartsPerResend) return;
-    std::vector<Duration> times(part_times_.begin(), part_times_.end());
-    std::ranges::sort(times);
-    const Duration limit = std::max(kSlowPartFactor * times[times.size() / 2], kMinSlowPartTime);
-    for (PendingPart& part : pending_) {
-      if (!part.call || part.call->response.IsSet() || client_.runtime().Now() - part.started < limit) continue;
-      client_.Cancel(*std::exchange(part.call, std::nullopt));
-      ++resent_;
-      return;
-    }
-  }
-
-  void NotePartStored(const PendingPart& part, const S3Response& response) {
-    // The cancelled request may still replace the part. With a KMS key that would change its ETag, and fail Complete.
-    if (FieldValue(response.headers, "x-amz-server-side-encryption").starts_with("aws:kms")) may_resend_ = false;
-    if (part.request.body.size() < kUploadPartBytes) return;
-    part_times_.push_back(client_.runtime().Now() - part.started);
-    if (part_times_.size() > kTimedParts) part_times_.pop_front();
-  }
-
+  /// A slow part is not sent again. The first request could still arrive and replace the part during Complete, which
+  /// MinIO then fails with InvalidPart.
   Task<Status> WaitForAnyPart(OpContext context) {
     // Waits in short steps, so that one slow part does not leave the other connections idle.
     const OpContext step = context.WithDeadline(client_.runtime().Now() + std::chrono::milliseconds(10));
@@ -169,11 +141,9 @@ class S3Upload final : public ObjectUpload {
       const std::string etag = FieldValue(response.headers, "etag");
       if (response.status.ok() && !etag.empty()) {
         parts_[part->index].etag = etag;
-        NotePartStored(*part, response);
         part = pending_.erase(part);
         continue;
       }
-      may_resend_ = false;  // a struggling server needs no extra requests
       Status error = response.status;
       if (error.ok()) error = client_.WithLocation(Unavailable("response to UploadPart has no ETag"), key_);
       if (response.credentials_renewed) error = error.As(StatusCode::kUnavailable);
@@ -245,10 +215,7 @@ class S3Upload final : public ObjectUpload {
   std::list<PendingPart> pending_;
   std::vector<CompletedPart> parts_;
   std::uint64_t size_ = 0;
-  std::uint32_t crc32c_ = 0;         // of the parts cut so far
-  std::deque<Duration> part_times_;  // of the latest full parts
-  std::size_t resent_ = 0;
-  bool may_resend_ = true;
+  std::uint32_t crc32c_ = 0;  // of the parts cut so far
   Status deferred_error_;
   bool sealed_ = false;  // the last, short part may have been cut
   bool ended_ = false;
