@@ -146,8 +146,8 @@ class LogStorage {
   /// Reads many logs with one batch of metadata requests, and returns one result per request, in order.
   /// `limits.max_bytes` bounds the total, and earlier requests are served first; `limits.max_records` applies to each
   /// log. The call waits only while no log has an entry or an error.
-  /// A log whose metadata shard is slow or down gets unavailable; read it again. A result without entries is the end of
-  /// the log unless earlier requests used up `limits.max_bytes`, in which case `next_offset` is below `end_offset`.
+  /// A log whose metadata shard is silent gets unavailable or, with `max_wait`, an end that may be some seconds old.
+  /// No entries means the end of the log, unless `next_offset` is below `end_offset`: `limits.max_bytes` was used up.
   AsyncResult<std::vector<Result<ReadResult>>> ReadMany(std::vector<LogReadRequest> requests,
                                                         ReadLimits limits = ReadLimits()) const;
   /// Waits until a read at any of `positions` would return an entry or an error, and returns the indexes of those
