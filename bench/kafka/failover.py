@@ -9,6 +9,7 @@ import argparse
 import contextlib
 import signal
 import statistics
+import string
 import sys
 import time
 from pathlib import Path
@@ -19,57 +20,65 @@ import harness
 import producing
 import wire
 
-PRODUCER = 7
-# In a version 8 response without errors, each partition takes this many bytes after the topic's name.
-RESPONSE_HEADER, RESPONSE_PARTITION = 15, 36
+PRODUCER, TOPIC_PARTITIONS = 7, 10_000
+# The layout of a version 8 response without errors, for one topic whose name has one letter.
+FIRST_ERROR, PARTITION_BYTES = 19, 36
 
 
-def encoded(partitions: list[int], sequence: int) -> bytes:
+def encoded(topic: str, partitions: list[int], sequence: int) -> bytes:
     batches = dict.fromkeys(partitions, producing.numbered(PRODUCER, sequence))
-    return bytes(wire.encode("ProduceRequest", 8, producing.request("t", batches)))
+    return bytes(wire.encode("ProduceRequest", 8, producing.request(topic, batches)))
 
 
-def produce(gateway: Any, body: bytes, count: int, sequence: int) -> None:
-    """Repeats a request until all `count` partitions have stored it, each exactly once.
+def produce(gateway: Any, bodies: list[bytes], counts: list[int], sequence: int) -> None:
+    """Repeats the requests until each of their partitions has stored its batch, exactly once.
 
-    The response is not decoded, because that takes Python longer than the gateway needs for the request.
+    Responses are not decoded, because that takes Python longer than the gateway needs for the request.
     """
     expected = b"\0\0" + sequence.to_bytes(8, "big")  # no error, and the base offset
-    starts = range(RESPONSE_HEADER + 4, RESPONSE_HEADER + count * RESPONSE_PARTITION, RESPONSE_PARTITION)
     with wire.Connection(gateway.address) as connection:
 
         def stored() -> bool:
-            connection.send_body("Produce", 8, body)
-            frame = connection.receive_frame()
-            return all(frame[at : at + len(expected)] == expected for at in starts)
+            for body in bodies:
+                connection.send_body("Produce", 8, body)
+            frames = [connection.receive_frame() for _ in bodies]
+            return all(
+                frame.startswith(expected, FIRST_ERROR + index * PARTITION_BYTES)
+                for frame, count in zip(frames, counts, strict=True)
+                for index in range(count)
+            )
 
         harness.wait_until(stored, 60)
 
 
 def measure(partitions: int, fault: signal.Signals, gateways: int) -> tuple[int, float, float]:
-    """Returns how many partitions the victim led, and the seconds of a request to them without and with the fault."""
+    """Returns how many partitions the victim led, and the seconds to produce to them without and with the fault."""
     with contextlib.ExitStack() as stack:
         victim = successor = stack.enter_context(harness.Gateway())
         if gateways > 1:
             successor = stack.enter_context(harness.Gateway(deployment=victim.deployment))
             producing.await_cluster([victim, successor])
-        with wire.Connection(victim.address) as connection:
-            producing.create_topic(connection, "t", partitions)
-        led = [index for index, port in producing.leaders(successor, "t").items() if port == victim.port]
-        bodies = [encoded(led, sequence) for sequence in range(3)]
-        produce(victim, bodies[0], len(led), 0)
+        led: dict[str, list[int]] = {}
+        for first in range(0, partitions * gateways, TOPIC_PARTITIONS):
+            topic = string.ascii_lowercase[len(led)]
+            with wire.Connection(victim.address) as connection:
+                producing.create_topic(connection, topic, min(TOPIC_PARTITIONS, partitions * gateways - first))
+            led[topic] = [index for index, port in producing.leaders(successor, topic).items() if port == victim.port]
+        counts = [len(indexes) for indexes in led.values()]
+        bodies = [[encoded(topic, indexes, sequence) for topic, indexes in led.items()] for sequence in range(3)]
+        produce(victim, bodies[0], counts, 0)
         start = time.monotonic()
-        produce(victim, bodies[1], len(led), 1)
+        produce(victim, bodies[1], counts, 1)
         signalled = time.monotonic()
         victim.process.send_signal(fault)
         if successor is victim:
             victim.process.wait()
             victim.start()
-        produce(successor, bodies[2], len(led), 2)
+        produce(successor, bodies[2], counts, 2)
         seconds = time.monotonic() - signalled
         if successor is not victim:
             victim.process.wait()
-    return len(led), signalled - start, seconds
+    return sum(counts), signalled - start, seconds
 
 
 CASES = {"kill": (signal.SIGKILL, 2), "drain": (signal.SIGTERM, 2), "restart": (signal.SIGKILL, 1)}
@@ -80,7 +89,7 @@ def main() -> None:
     parser.add_argument(
         "--case", choices=CASES, action="append", help="one of two gateways, or a restart of the only one"
     )
-    parser.add_argument("--partitions", type=int, default=10_000)
+    parser.add_argument("--partitions", type=int, default=10_000, help="per gateway")
     parser.add_argument("--rounds", type=int, default=5)
     arguments = parser.parse_args()
     for case in arguments.case or CASES:
