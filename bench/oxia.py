@@ -187,8 +187,7 @@ def measure_leases(programs: Path) -> None:
         result = output_of(programs / "oxia_bench", "leases", os.environ["LAKESTREAM_DEPLOYMENT"], count)
     print(
         f"{result['leases']:,} leases: {result['resident_mib']} MiB resident, peak {result['peak_mib']} MiB; "
-        f"{verdict(result['leases'] == count and result['peak_mib'] <= 512)}\n"
-        f"fence reads in 3 s of idleness: {result['idle_fence_reads']}"
+        f"{verdict(result['leases'] == count and result['peak_mib'] <= 512)}"
     )
 
 

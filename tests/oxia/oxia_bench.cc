@@ -154,15 +154,12 @@ Status MeasureLeases(Runtime& runtime, const std::string& config, std::int64_t c
       if (status.ok()) status = one;
     }
   }
-  const LeaseStats busy = deployment->leases().stats();
-  if (status.ok()) status = Wait(SleepFor(runtime, OpContext(), std::chrono::seconds(3)));
-  const LeaseStats idle = deployment->leases().stats();
+  const std::int64_t held = deployment->leases().stats().held;
   const std::int64_t resident = StatusMib("VmRSS:");
   const std::int64_t peak = StatusMib("VmHWM:");
   const Status stopped = Wait(deployment->Stop(OpContext().WithDeadline(runtime.Now() + std::chrono::seconds(60))));
   LS_TRY(status);
-  fmt::print("{{\"leases\": {}, \"resident_mib\": {}, \"peak_mib\": {}, \"idle_fence_reads\": {}}}\n", idle.held,
-             resident, peak, idle.fence_reads - busy.fence_reads);
+  fmt::print("{{\"leases\": {}, \"resident_mib\": {}, \"peak_mib\": {}}}\n", held, resident, peak);
   return stopped;
 }
 
