@@ -1,9 +1,13 @@
 #include "objstore/local/direct_io.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <new>
@@ -14,7 +18,7 @@
 namespace lakestream {
 namespace {
 
-constexpr std::uint64_t kMaxStagingBytes = 2 << 20;
+constexpr std::uint64_t kStagingBytes = 2 << 20;
 
 /// Sets O_DIRECT on a file while it lives.
 class DirectMode {
@@ -35,14 +39,35 @@ class DirectMode {
   const bool enabled_;
 };
 
-/// Not from aligned_alloc, whose leftover pieces keep glibc from reusing the freed blocks.
-struct AlignedBytes {
-  explicit AlignedBytes(std::uint64_t size) : owner(new(std::nothrow) std::uint8_t[size + kDirectIoAlignment]) {
-    if (owner) data = owner.get() + (-reinterpret_cast<std::uintptr_t>(owner.get()) % kDirectIoAlignment);
+/// One huge page, where the kernel grants it. Heap memory is scattered over small pages, and a device that takes few
+/// segments in a request, such as a virtio disk, then gets a request for each.
+class Staging {
+ public:
+  Staging() {
+    for (std::atomic<std::uint8_t*>& spare : spares_) {
+      if (data_ == nullptr) data_ = spare.exchange(nullptr);
+    }
+    if (data_ != nullptr) return;
+    data_ = static_cast<std::uint8_t*>(std::aligned_alloc(kStagingBytes, kStagingBytes));
+    if (data_ == nullptr) return;
+    ::madvise(data_, kStagingBytes, MADV_DONTNEED);  // drops the small pages that the heap had here
+    ::madvise(data_, kStagingBytes, MADV_HUGEPAGE);
+  }
+  Staging(const Staging&) = delete;
+  Staging& operator=(const Staging&) = delete;
+  ~Staging() {
+    for (std::atomic<std::uint8_t*>& spare : spares_) {
+      if (data_ != nullptr) data_ = spare.exchange(data_);
+    }
+    std::free(data_);
   }
 
-  std::shared_ptr<std::uint8_t[]> owner;
-  std::uint8_t* data = nullptr;
+  /// Null if there is no memory.
+  std::uint8_t* data() const { return data_; }
+
+ private:
+  static inline std::array<std::atomic<std::uint8_t*>, 8> spares_{};
+  std::uint8_t* data_ = nullptr;
 };
 
 }  // namespace
@@ -50,22 +75,22 @@ struct AlignedBytes {
 std::uint64_t WriteDirect(int fd, std::uint64_t offset, const BufferChain& bytes) {
   const std::uint64_t total = bytes.size() - bytes.size() % kDirectIoAlignment;
   const DirectMode mode(fd);
-  const AlignedBytes staging(std::min(total, kMaxStagingBytes));
-  if (!mode.enabled() || staging.data == nullptr) return 0;
+  const Staging staging;
+  if (!mode.enabled() || staging.data() == nullptr) return 0;
   auto next_part = bytes.parts().begin();
   ByteSpan rest;
   std::uint64_t done = 0;
   while (done < total) {
-    const std::uint64_t length = std::min(total - done, kMaxStagingBytes);
+    const std::uint64_t length = std::min(total - done, kStagingBytes);
     for (std::uint64_t filled = 0; filled < length;) {
       if (rest.empty()) rest = (next_part++)->span();
       const std::size_t piece = std::min<std::uint64_t>(rest.size(), length - filled);
-      std::memcpy(staging.data + filled, rest.data(), piece);
+      std::memcpy(staging.data() + filled, rest.data(), piece);
       rest = rest.subspan(piece);
       filled += piece;
     }
     const ssize_t written =
-        Uninterrupted([&] { return ::pwrite(fd, staging.data, length, static_cast<off_t>(offset + done)); });
+        Uninterrupted([&] { return ::pwrite(fd, staging.data(), length, static_cast<off_t>(offset + done)); });
     if (std::cmp_not_equal(written, length)) break;
     done += length;
   }
@@ -73,13 +98,20 @@ std::uint64_t WriteDirect(int fd, std::uint64_t offset, const BufferChain& bytes
 }
 
 std::optional<Buffer> ReadDirect(int fd, std::uint64_t offset, std::uint64_t length) {
-  const std::uint64_t padded = (length + kDirectIoAlignment - 1) / kDirectIoAlignment * kDirectIoAlignment;
   const DirectMode mode(fd);
-  AlignedBytes memory(padded);
-  if (!mode.enabled() || memory.data == nullptr) return std::nullopt;
-  const ssize_t got = Uninterrupted([&] { return ::pread(fd, memory.data, padded, static_cast<off_t>(offset)); });
-  if (std::cmp_less(got, length)) return std::nullopt;
-  return Buffer::Share(std::move(memory.owner), ByteSpan(memory.data, length));
+  const Staging staging;
+  std::shared_ptr<std::uint8_t[]> bytes(new (std::nothrow) std::uint8_t[length]);
+  if (!mode.enabled() || staging.data() == nullptr || bytes == nullptr) return std::nullopt;
+  for (std::uint64_t done = 0; done < length; done += kStagingBytes) {
+    const std::uint64_t piece = std::min(length - done, kStagingBytes);
+    const std::uint64_t padded = (piece + kDirectIoAlignment - 1) / kDirectIoAlignment * kDirectIoAlignment;
+    const ssize_t got =
+        Uninterrupted([&] { return ::pread(fd, staging.data(), padded, static_cast<off_t>(offset + done)); });
+    if (std::cmp_less(got, piece)) return std::nullopt;
+    std::memcpy(bytes.get() + done, staging.data(), piece);
+  }
+  const ByteSpan span(bytes.get(), length);
+  return Buffer::Share(std::move(bytes), span);
 }
 
 }  // namespace lakestream
