@@ -1,6 +1,6 @@
 #include "bench/append_load.h"
 
-#include <optional>
+#include <memory>
 #include <utility>
 
 namespace lakestream::bench {
@@ -8,11 +8,6 @@ namespace {
 
 // What a log has behind a failed entry fails with it, so that numbers and offsets stay the same.
 constexpr CallerId kCaller = 1;
-
-/// An append that is under way; it takes itself away when it has ended.
-struct Slot {
-  std::optional<internal::Root> root;
-};
 
 }  // namespace
 
@@ -24,12 +19,19 @@ AppendLoad::AppendLoad(LogWriter& writer, std::vector<LogId> logs, std::size_t p
       source_(payload_bytes),
       numbers_(logs_.size()) {}
 
-internal::Root AppendLoad::One(AppendRequest request, std::int64_t number) {
-  const LogId log = request.log;
-  Task<Result<LogEntryHeader>> append = writer_.Append(OpContext(), std::move(request));
-  const Result<LogEntryHeader> answer = co_await append;
-  Judge(answer, log, number);
-}
+class AppendLoad::Acknowledgement final : public AppendCallback {
+ public:
+  Acknowledgement(AppendLoad& load, LogId log, std::int64_t number) : load_(load), log_(log), number_(number) {}
+  void OnAppendDone(Result<LogEntryHeader> result) override {
+    load_.Judge(result, log_, number_);
+    load_.Ended();
+  }
+
+ private:
+  AppendLoad& load_;
+  const LogId log_;
+  const std::int64_t number_;
+};
 
 void AppendLoad::Judge(const Result<LogEntryHeader>& answer, LogId log, std::int64_t number) {
   const bool right = answer.ok() && answer->offset == Offset(number) && answer->number_of_records == 1 &&
@@ -57,12 +59,10 @@ void AppendLoad::Start() {
   request.payload = source_.Make(request.log, number);
   next_log_ = next_log_ + 1 == logs_.size() ? 0 : next_log_ + 1;
   ++total_;
-  Slot* const slot = new Slot;
-  slot->root.emplace(One(std::move(request), number));
-  slot->root->Start([this, slot] {
-    delete slot;
-    Ended();
-  });
+  // As the library and the gateway do. Awaiting LogWriter::Append would add two coroutine frames for each entry.
+  const auto done = std::make_shared<Acknowledgement>(*this, request.log, number);
+  const Result<AppendTicket> ticket = writer_.Submit(OpContext(), std::move(request), done);
+  if (!ticket.ok()) done->OnAppendDone(ticket.status());
 }
 
 Status AppendLoad::RunWhile(const std::function<bool()>& more) {

@@ -9,7 +9,6 @@
 #include "bench/payloads.h"
 #include "lakestream/status.h"
 #include "log/writer/log_writer.h"
-#include "runtime/root.h"
 
 namespace lakestream::bench {
 
@@ -33,7 +32,8 @@ class AppendLoad {
   std::int64_t entries(std::size_t place) const { return numbers_[place]; }
 
  private:
-  internal::Root One(AppendRequest request, std::int64_t number);
+  class Acknowledgement;
+
   void Start();
   void Judge(const Result<LogEntryHeader>& answer, LogId log, std::int64_t number);
   void Ended();
