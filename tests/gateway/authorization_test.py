@@ -70,7 +70,7 @@ def topic_rows(topic_id):
     describe = {"resources": [{**config, "configuration_keys": None}]}
     broker = {"resources": [{"resource_type": 4, "resource_name": "0", "configuration_keys": None}]}
     alter = {"resources": [{**config, "configs": [{"name": "retention.ms", "value": "-1"}]}], "validate_only": True}
-    cleaner = {"resource_type": 4, "resource_name": "", "configs": [{"name": "log.cleaner.backoff.ms", "value": "9"}]}
+    cleaner = {"resource_type": 4, "resource_name": "0", "configs": [{"name": "log.cleaner.backoff.ms", "value": "9"}]}
     alter_broker = {"resources": [cleaner], "validate_only": True}
     feature = {"feature_updates": [{"feature": "unknown", "max_version_level": 1}]}
     return [
