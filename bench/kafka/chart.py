@@ -32,7 +32,8 @@ ROWS = [
     Row("End-to-end p99*", "end-to-end p99 ms at 2,000 records/s", "Kafka, fsync", "ms", 1),
     Row("CPU per idle poll", "idle consumers: CPU us/poll", "Kafka", "µs", 2),
     Row("Memory, idle", "resident MiB, idle", "Kafka", "MiB", 10),
-    Row("Memory, loaded", "resident MiB, peak after sustained", "Kafka", "MiB", 4),
+    Row("Peak memory, produce", "resident MiB, peak after produce", "Kafka", "MiB", 4),
+    Row("Peak memory, consume", "resident MiB, peak after consume", "Kafka", "MiB", 4),
 ]
 WIDTH, TOP, ROW_HEIGHT, PARITY_X, DOUBLING = 720, 52, 22, 300, 62
 TICKS = (0.5, 1, 2, 4, 8, 16)

@@ -36,8 +36,7 @@ KAFKA_SETTINGS = {"log.segment.delete.delay.ms": 0}
 GATEWAY_SETTINGS = {"num.network.threads": None, "group.initial.rebalance.delay.ms": 0}
 RECORDS_PER_MIB = (1 << 20) // load.RECORD_BYTES
 RECORDS_PER_GIB = 1024 * RECORDS_PER_MIB
-PARTS = ["produce", "consume", "latency", "idle", "s3", "partitions", "requests", "sustained"]
-SINGLE_ROUND = {"requests", "sustained"}
+PARTS = ["produce", "consume", "latency", "idle", "s3", "partitions", "requests"]
 
 
 def metric(broker: Broker, *prefixes: str) -> float:
@@ -228,31 +227,16 @@ class Comparison:
                 self.driver.verify(broker, topic, records)
             broker.delete_topic(topic)
 
-    def sustained(self) -> None:
-        """Loads both brokers at once, for long enough that the gateway compacts meanwhile."""
-        brokers, rate = self.local_brokers(fsync=False), 32 * RECORDS_PER_MIB
-        topics, records = [broker.new_topic(2) for broker in brokers], 110 * rate
-        commands = []
-        for broker, topic in zip(brokers, topics, strict=True):
-            commands.append(self.driver.produce(broker, topic, records, TUNED_CLIENT, rate))
-            commands.append(self.driver.consume(broker, topic, records))
-        self.driver.run(*commands)
-        if not any(Path(brokers[0].server.deployment).glob("compacted/**/*.parquet")):
-            raise RuntimeError("the gateway did not compact")
-        for broker, topic in zip(brokers, topics, strict=True):
-            self.driver.verify(broker, topic, records)
-            broker.delete_topic(topic)
-
     def run(self, parts: list[str]) -> None:
         for part in parts:
-            for round_number in [0] if part in SINGLE_ROUND else range(-self.options.warm_up, self.options.rounds):
+            for round_number in [0] if part == "requests" else range(-self.options.warm_up, self.options.rounds):
                 self.warm = round_number >= 0
                 getattr(self, part)()
             while self.lasting_topics:
                 _, (broker, topic, records) = self.lasting_topics.popitem()
                 self.driver.verify(broker, topic, records)
                 broker.delete_topic(topic)
-            if part in ("produce", "consume", "sustained"):
+            if part in ("produce", "consume"):
                 for broker in self.brokers[:2]:
                     self.record(f"resident MiB, peak after {part}", broker, broker.memory_mib("VmHWM"))
 
@@ -267,7 +251,7 @@ class Comparison:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(PARTS)} (default: all)")
-    parser.add_argument("--rounds", type=int, default=5, help="of each part but requests and sustained")
+    parser.add_argument("--rounds", type=int, default=5, help="of each part but requests")
     parser.add_argument("--warm-up", type=int, default=1, help="rounds of each part that do not count")
     parser.add_argument("--scale", type=float, default=1, help="multiplies sizes and durations")
     parser.add_argument("--s3-client", default=S3_CLIENT, help="producer properties for throughput on S3")
