@@ -12,3 +12,4 @@ endforeach()
 lakestream_test(legacy
   SOURCES legacy_test.cc
   DEPS api log_deployment log_fsck log_inspect)
+target_compile_definitions(legacy_test PRIVATE LAKESTREAM_COMMAND="$<TARGET_FILE:lakestream>")

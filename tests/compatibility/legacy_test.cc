@@ -1,5 +1,8 @@
 // A deployment of format version 1 or 2, imported from the Java implementation's fixture.
 
+#include <sys/wait.h>
+
+#include <cstdlib>
 #include <iterator>
 
 #include "api/testing/api_fixture.h"
@@ -88,6 +91,18 @@ class LegacyDeployment : public testing::TestWithParam<int> {
     return findings;
   }
 
+  /// Runs the command on the deployment, and returns what it printed.
+  std::string Run(const std::string& arguments, int expected_status = 0) {
+    const std::string output = folder_.path() + "/output";
+    const std::string command =
+        "'" LAKESTREAM_COMMAND "' " + arguments + " --deployment '" + path_ + "' </dev/null >'" + output + "' 2>&1";
+    const int status = std::system(command.c_str());
+    std::ifstream file(output, std::ios::binary);
+    std::string text(std::istreambuf_iterator<char>(file), {});
+    EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == expected_status) << arguments << ": " << status << text;
+    return text;
+  }
+
   const TempDirectory folder_;
   const std::string path_ = folder_.path() + "/legacy";
 };
@@ -104,6 +119,17 @@ TEST_P(LegacyDeployment, IsReadButNotChanged) {
     EXPECT_NE(refused.message().find("format version 1 or 2"), std::string_view::npos) << refused.ToString();
   }
   EXPECT_EQ(Check(), Texts());
+}
+
+TEST_P(LegacyDeployment, IsReadByTheCommand) {
+  Import();
+  const std::string payloads = Fixture("object.wal").substr(8 + 4 * 32);
+  EXPECT_EQ(Run("read s"), payloads.substr(0, 5) + "\n" + payloads.substr(8, 300) + "\n");
+  const std::string last_key = IndexKey{kLog, Offset(6), 305}.Encode();
+  EXPECT_NE(Run("inspect index " + last_key).find("a-loc-with-dashes"), std::string::npos);
+  Run("inspect wal 2023/a-loc-with-dashes");
+  Run("fsck --deep");
+  EXPECT_NE(Run("trim s --partition 0 --before 2", 1).find("format version 1 or 2"), std::string::npos);
 }
 
 TEST_P(LegacyDeployment, FsckFindsARecordOfAMissingEntry) {
