@@ -38,7 +38,7 @@ class Compact(TestCase):
         before = self.ok("read", "s", "--format", "json")
         self.assertEqual(self.kinds(), ["RAW"] * 6)
 
-        self.assertIn("s/0: compact: a small range costs nothing", self.compact("--now", "--dry-run"))
+        self.assertIn("s/0: compact: ranges of any size are to be compacted now", self.compact("--now", "--dry-run"))
         text = self.compact("--now")
         self.assertRegex(text, r"s/0: compacted 0 to 1000: \d+ entr\w+ of .* into 1 file of .* \(at once\)")
         self.assertRegex(text, r"\n2 logs: 4 ranges compacted, .* into 4 files of ")
