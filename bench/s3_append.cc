@@ -109,14 +109,14 @@ Status RunS3PutRate(const BenchOptions& options, BenchReport* report) {
     LS_TRY(lab->CallProxy("reset"));
     const std::int64_t appends = Scaled(options, 2000, 20);
     const std::int64_t objects_before = (*deployment)->writer().stats().objects;
-    LS_ASSIGN(const std::vector<double> latencies, AppendAtRate(*lab, *deployment, logs, 100, appends, report));
-    const double elapsed = static_cast<double>(appends - 1) / 100 + latencies.back();
+    LS_TRY(AppendAtRate(*lab, *deployment, logs, 100, appends, report).status());
+    const double elapsed = static_cast<double>(appends) / 100;
     LS_ASSIGN(const std::int64_t puts, lab->Count("PUT"));
     report->AtMost(fmt::format("PUT/s at 100 appends/s, logs: {}", count), static_cast<double>(puts) / elapsed, 10, "");
     const std::int64_t objects = (*deployment)->writer().stats().objects - objects_before;
     report->Note(fmt::format("{} PUTs for {} objects in {:.2f} s", puts, objects, elapsed));
   }
-  report->Note("from the first append of an idle writer to the last acknowledgement; hedged PUTs are included");
+  report->Note("from an idle writer, so the burst of the PUT budget and hedged PUTs are included");
   return OkStatus();
 }
 
