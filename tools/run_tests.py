@@ -5,6 +5,7 @@ import argparse
 import os
 import random
 import re
+import shutil
 import subprocess
 import sys
 import time
@@ -24,6 +25,7 @@ SANITIZER_OPTIONS = {
     "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:die_after_fork=0",
 }
 SYMBOLIZER = "/usr/bin/llvm-symbolizer-16"
+SANITIZER_FINDING = re.compile(r"(?:ERROR|WARNING|FATAL): \w+Sanitizer:|runtime error:")
 # How gtest, unittest and plain scripts report a skip.
 SKIP_REASON = re.compile(r": Skipped\n(.+?)(?:\n\s*\n|\n\[)|(?:^|\n)SKIP(?:PED)?: ([^\n]+)", re.DOTALL)
 UNITTEST_SKIP = re.compile(r"\.\.\. skipped ['\"](.*)['\"]$", re.MULTILINE)
@@ -67,13 +69,14 @@ def build(preset: str, *targets: str) -> None:
     run("cmake", "--build", f"build/{preset}", "-j", JOBS, "--target", *targets)
 
 
-def launcher(preset: str) -> list[str]:
-    """The command prefix that programs of a preset need."""
+def launcher(preset: str, reports: Path | None = None) -> list[str]:
+    """The command prefix that programs of a preset need. Sanitizers write to files in `reports`, or to stderr."""
     if preset == "release":
         return []
-    symbolizer = f":external_symbolizer_path={SYMBOLIZER}" if preset != "asan" and Path(SYMBOLIZER).exists() else ""
+    common = f":external_symbolizer_path={SYMBOLIZER}" if preset != "asan" and Path(SYMBOLIZER).exists() else ""
+    common += f":log_exe_name=1:log_path={reports}/report" if reports else ""
     # The caller's options come last, so they win.
-    prefix = ["env", *(f"{k}={v}{symbolizer}:{os.environ.get(k, '')}" for k, v in SANITIZER_OPTIONS.items())]
+    prefix = ["env", *(f"{k}={v}{common}:{os.environ.get(k, '')}" for k, v in SANITIZER_OPTIONS.items())]
     # With more than 28 bits of address randomization, mappings can collide with the sanitizers' shadow memory.
     no_aslr = ["setarch", "--addr-no-randomize"]
     return no_aslr + prefix if subprocess.call([*no_aslr, "true"], stderr=subprocess.DEVNULL) == 0 else prefix
@@ -106,11 +109,28 @@ def check_skips(report: Path) -> None:
         raise Failed("with CI=true, only the skips in tests/allowed_skips.txt are accepted")
 
 
+def check_sanitizer_reports(folder: Path) -> None:
+    """A test cannot notice the report of a process that it kills, or that it expects to fail."""
+    texts = {path: path.read_text(errors="replace") for path in sorted(folder.iterdir())}
+    findings = [path for path, text in texts.items() if SANITIZER_FINDING.search(text)]
+    for path in findings[:10]:
+        print(f"\n{path}:\n{texts[path]}")
+    if findings:
+        raise Failed(f"{len(findings)} sanitizer reports are in {folder}")
+
+
 def ctest(preset: str, folder: str, *selection: str) -> None:
     report = ROOT / "build" / preset / "ctest.xml"
+    sanitizer_reports = ROOT / "build" / preset / "sanitizer-reports"
+    shutil.rmtree(sanitizer_reports, ignore_errors=True)
+    sanitizer_reports.mkdir()
     options = ["-j", JOBS, "--output-on-failure", "--timeout", "300", "--no-tests=error"]
     options += ["--output-junit", str(report), "--test-output-size-passed", "1000000"]
-    run(*launcher(preset), "ctest", "--test-dir", f"build/{preset}/{folder}", *options, *selection)
+    prefix = launcher(preset, sanitizer_reports)
+    try:
+        run(*prefix, "ctest", "--test-dir", f"build/{preset}/{folder}", *options, *selection)
+    finally:
+        check_sanitizer_reports(sanitizer_reports)
     check_skips(report)
 
 

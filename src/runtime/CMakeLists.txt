@@ -24,5 +24,6 @@ if(LAKESTREAM_TESTS AND "${CMAKE_CXX_FLAGS}" MATCHES "-fsanitize=thread")
   lakestream_link(runtime_planted_race PRIVATE runtime)
   add_test(NAME runtime_planted_race COMMAND runtime_planted_race)
   set_tests_properties(runtime_planted_race PROPERTIES
-    LABELS tsan TIMEOUT 60 PASS_REGULAR_EXPRESSION "WARNING: ThreadSanitizer: data race")
+    LABELS tsan TIMEOUT 60 PASS_REGULAR_EXPRESSION "WARNING: ThreadSanitizer: data race"
+    ENVIRONMENT_MODIFICATION TSAN_OPTIONS=string_append::log_path=stderr)
 endif()

@@ -2,8 +2,10 @@
 
 import json
 import os
+import signal
 import subprocess
 import sys
+import time
 import unittest
 
 import harness
@@ -51,6 +53,20 @@ class ConcurrentChanges(harness.TestCase):
         for reader in readers:
             self.assertEqual(reader.wait(harness.TIMEOUT), 1)
             self.assertIn(b"the stream was dropped", reader.stderr.read())
+
+    def test_until_includes_a_partition_that_was_added_just_before_the_end(self):
+        self.ok("stream", "create", "s")
+        self.ok("append", "s", stdin=b"0\n")
+        until = int(time.time() * 1000) + 3000
+        reader = self.start("read", "s", "--follow", "--until", until)
+        first = reader.stdout.readline()
+        reader.send_signal(signal.SIGSTOP)
+        self.ok("stream", "grow", "s", "--partitions", "2")
+        self.ok("append", "s", "--partition", "1", stdin=b"1\n")
+        time.sleep(max(0, until / 1000 - time.time()))
+        reader.send_signal(signal.SIGCONT)
+        self.assertEqual(first + reader.stdout.read(), self.ok("read", "s", "--until", until))
+        self.assertEqual(reader.wait(harness.TIMEOUT), 0)
 
     def test_a_start_offset_does_not_apply_to_new_partitions(self):
         self.ok("stream", "create", "s")

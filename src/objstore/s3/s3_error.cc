@@ -70,6 +70,8 @@ Status ServerError(const HttpResponse& response, const ErrorDocument& document, 
   if (MeansNoSuchObject(code, context.action)) return NotFound("no such object");
   if (code == "NoSuchBucket") return InvalidArgument("bucket does not exist; create it, or correct the URL");
   if (code == "NoSuchUpload") return Unavailable("multipart upload no longer exists");
+  // MinIO reports this while a late duplicate of a retried part is replacing that part.
+  if (code == "InvalidPart") return Unavailable("a part of the multipart upload is missing or being replaced");
   if (status == 412) return AlreadyExists("object already exists");
   if (IsOneOf(code, {"ConditionalRequestConflict", "OperationAborted"})) {
     return Unavailable("a concurrent request conflicted with this one");

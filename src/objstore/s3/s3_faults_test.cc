@@ -239,6 +239,14 @@ TEST_F(S3FaultTest, UploadSurvivesAFaultInEveryStep) {
   EXPECT_TRUE(Read(Open(), "k") == bytes);
 }
 
+TEST_F(S3FaultTest, PartThatIsReplacedDuringCompletion) {
+  const std::string bytes = Pattern(kUploadPartBytes + 1);
+  proxy_.AddFault({"respond", "POST", "uploadId", 1, 400, {}, "<Error><Code>InvalidPart</Code></Error>"});
+  ASSERT_TRUE(Succeeds(Upload(OpenRetrying(), "k", bytes)));
+  EXPECT_EQ(proxy_.Count("faults"), 1);
+  EXPECT_TRUE(Read(Open(), "k") == bytes);
+}
+
 TEST_F(S3FaultTest, DamagedResponsesAreCorrupt) {
   ObjectStore& store = Open();
   ASSERT_TRUE(Succeeds(Create(store, "k", "0123456789")));
