@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import functools
 import itertools
 import os
 import random
@@ -19,6 +20,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[1:1] = [str(ROOT / "tests" / folder) for folder in ("gateway", "compat", "servers")]
 import apache_kafka  # noqa: E402
+import producing  # noqa: E402
 import wire  # noqa: E402
 
 RECORD_BYTES = 1024
@@ -41,8 +43,7 @@ class Broker:
         return str(self.server.address)
 
     def cpu_seconds(self) -> float:
-        fields = Path(f"/proc/{self.server.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        return cpu_seconds(self.server.process.pid)
 
     def memory_mib(self, kind: str = "VmRSS") -> float:
         status = Path(f"/proc/{self.server.process.pid}/status").read_text()
@@ -75,6 +76,11 @@ class Broker:
     def delete_topic(self, name: str) -> None:
         with wire.Connection(self.address, timeout=300) as connection:
             connection.call("DeleteTopics", 5, topic_names=[name], timeout_ms=300_000)
+
+
+def cpu_seconds(pid: int) -> float:
+    fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def number(pattern: str, text: str) -> float:
@@ -137,6 +143,47 @@ def produced_mib_per_second(output: str) -> float:
 def consumed_mib_per_second(output: str) -> float:
     """The column fetch.MB.sec, which leaves out joining the group."""
     return number(r"^\d{4}-(?:[^,]+, ){8}([\d.]+),", output)
+
+
+class PreparedProducer:
+    """An idempotent producer that encodes its requests in advance, so that its own speed does not count.
+
+    A request has one batch for each of 100 partitions, and five requests are in flight, as with the Java client.
+    """
+
+    BATCH_RECORDS, REQUEST_BATCHES, IN_FLIGHT = 15, 100, 5
+
+    def __init__(self, broker: Broker, topic: str, partitions: int, payloads: Path, records: int) -> None:
+        self.broker = broker
+        with wire.Connection(broker.address) as connection:
+            producer = connection.call("InitProducerId", 4, transactional_id=None, producer_id=-1, producer_epoch=-1)
+        values = payloads.read_bytes().split(b"\n")[: self.BATCH_RECORDS]
+
+        @functools.cache
+        def batch(turn: int) -> Any:
+            return wire.batch(values, producer_id=producer.producer_id, epoch=0, sequence=turn * self.BATCH_RECORDS)
+
+        self.bodies = []
+        for first in range(0, records // self.BATCH_RECORDS, self.REQUEST_BATCHES):
+            batches = {n % partitions: batch(n // partitions) for n in range(first, first + self.REQUEST_BATCHES)}
+            self.bodies.append(wire.encode("ProduceRequest", 8, producing.request(topic, batches)))
+        self.records = len(self.bodies) * self.REQUEST_BATCHES * self.BATCH_RECORDS
+
+    def run(self) -> float:
+        """Returns MiB/s."""
+        with wire.Connection(self.broker.address) as connection:
+            began, frames = time.monotonic(), []
+            for index, body in enumerate(self.bodies):
+                if index >= self.IN_FLIGHT:
+                    frames.append(connection.receive_frame())
+                connection.send_body("Produce", 8, body)
+            frames += [connection.receive_frame() for _ in self.bodies[len(frames) :]]
+            seconds = time.monotonic() - began
+        for frame in frames:
+            (response,) = wire.decode("ProduceResponse", 8, frame[4:]).responses
+            if errors := {partition.error_code for partition in response.partition_responses} - {0}:
+                raise RuntimeError(f"a prepared request failed with the error codes {errors}")
+        return self.records * RECORD_BYTES / (1 << 20) / seconds
 
 
 def poll_idly(broker: Broker, topic: str, consumers: int, seconds: float) -> int:
