@@ -153,6 +153,8 @@ class ConsumerGroupClients(GroupTestCase):
                 self.produce(partition, expected[-1:])
             wait_until(lambda: sum(len(c.values) for c in consumers) >= len(expected))
 
+        # If a rebalance interrupts an offset reset, librdkafka 2.16 repeats it later and reads records again.
+        commit(self.c, "g", {("t", partition): 0 for partition in range(6)})
         consumers = [self.consumer(**MODERN), self.consumer(["^t$"], **MODERN)]
         self.await_shares(consumers, [3, 3])
         produce_and_await(consumers)
