@@ -15,7 +15,7 @@ LogChange::Kind KindOfRecordKey(const std::string& key, LogId log) {
   return key == CompactionCursorKey(log) ? LogChange::Kind::kCursor : LogChange::Kind::kLease;
 }
 
-std::optional<IndexRecord> DecodeIndexRecord(const MetadataRecord& record) {
+std::optional<IndexRecord> IndexRecordOf(const MetadataRecord& record) {
   const Result<IndexKey> key = IndexKey::Decode(record.key);
   const Result<EntryIndexValue> value = DecodeEntryIndex(record.value.span(), record.key);
   if (!key.ok() || !value.ok()) return std::nullopt;
@@ -66,7 +66,7 @@ const std::string* OwnerOf(const CompactionRecord& record) {
 LogChange LogChange::Of(const MetadataChange& change) {
   const MetadataRecord& record = change.record;
   LogChange read = OfKey(record.key);
-  if (read.kind == LogChange::Kind::kIndex) read.index = DecodeIndexRecord(record);
+  if (read.kind == LogChange::Kind::kIndex) read.index = IndexRecordOf(record);
   if (change.removed) return read;
   if (read.kind == LogChange::Kind::kMarker) {
     const Result<Offset> marker = DecodeTrimMarker(record.value.text(), record.key);

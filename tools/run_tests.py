@@ -22,7 +22,7 @@ SANITIZER_OPTIONS = {
     ":strict_string_checks=1",
     "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
     # Kill tests start threads in a forked child.
-    "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:die_after_fork=0",
+    "TSAN_OPTIONS": f"halt_on_error=1:second_deadlock_stack=1:die_after_fork=0:suppressions={ROOT}/tools/tsan.supp",
 }
 SYMBOLIZER = "/usr/bin/llvm-symbolizer-16"
 SANITIZER_FINDING = re.compile(r"(?:ERROR|WARNING|FATAL): \w+Sanitizer:|runtime error:")

@@ -94,7 +94,8 @@ def kafka_python(run):
     report = run.folder / "report.xml"
     with brokers.single(run.kind, run.log) as broker:
         environment = os.environ | {
-            "PYTHONPATH": ":".join(paths),
+            "PYTHONPATH": ":".join([*paths, str(Path(__file__).resolve().parent)]),
+            "PYTEST_PLUGINS": "kpy_plugin",
             "PYTHONDONTWRITEBYTECODE": "1",
             "KAFKA_ROOT": str(run.folder),
             "KAFKA_URI": f"kafka://{broker.address}",
