@@ -7,7 +7,7 @@
 #       seeds     the simulator and the store comparisons on fresh seeds; LAKESTREAM_SEED=N repeats a run
 #       mutants   the simulator must detect each violation of a protocol rule
 #       asan      g++ with ASan and UBSan
-#       tsan      clang with TSan, on the tests labelled "tsan"
+#       tsan      clang with TSan, on the tests labelled "tsan", the gateway, export and the S3 and Oxia clients
 #       clang     clang with ASan and all UBSan checks
 #       traces    a fresh seed must give the same simulator trace with each compiler
 #       fuzz      live fuzzing of every target

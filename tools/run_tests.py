@@ -24,6 +24,8 @@ SANITIZER_OPTIONS = {
     # Kill tests start threads in a forked child.
     "TSAN_OPTIONS": f"halt_on_error=1:second_deadlock_stack=1:die_after_fork=0:suppressions={ROOT}/tools/tsan.supp",
 }
+# By default TSan runs all tests of these folders, besides those labelled "tsan".
+THREADED_FOLDERS = ["src/export", "src/meta/oxia", "src/objstore/s3", "src/server", "tests/gateway", "tests/oxia"]
 SYMBOLIZER = "/usr/bin/llvm-symbolizer-16"
 SANITIZER_FINDING = re.compile(r"(?:ERROR|WARNING|FATAL): \w+Sanitizer:|runtime error:")
 # How gtest, unittest and plain scripts report a skip.
@@ -151,7 +153,7 @@ def sanitize(preset: str, folders: list[str]) -> None:
         labelled = [path.parent for path in lists if re.search(r"LABELS[^)]*\btsan\b", path.read_text())]
         build(preset, *(f"{folder}/all" for folder in labelled))
         ctest(preset, "src", "-L", "^tsan$", *selection)
-        return
+        folders = THREADED_FOLDERS
     build(preset, *([f"{folder}/all" for folder in folders] or ["all"]))
     for folder in folders or [""]:
         ctest(preset, folder, *selection)

@@ -312,7 +312,7 @@ class CoreTransport final : public GrpcTransport {
       const grpc_event event =
           Grpc().grpc_completion_queue_next(queue_, TimespecOf(next_tick - clock_.Monotonic()), nullptr);
       if (event.type == GRPC_QUEUE_SHUTDOWN) return;
-      if (event.type == GRPC_OP_COMPLETE) Dispatch(*static_cast<CallState::Tag*>(event.tag), event.success != 0);
+      if (event.type == GRPC_OP_COMPLETE) Dispatch(static_cast<CallState::Tag*>(event.tag), event.success != 0);
       if (clock_.Monotonic() < next_tick) continue;
       next_tick = clock_.Monotonic() + kTickInterval;
       if (!options_.token_file.empty() && ++ticks % 20 == 0) RereadToken();
@@ -321,8 +321,9 @@ class CoreTransport final : public GrpcTransport {
     }
   }
 
-  void Dispatch(CallState::Tag tag, bool success) {
+  void Dispatch(const CallState::Tag* completed, bool success) {
     const std::lock_guard lock(mutex_);
+    const CallState::Tag tag = *completed;  // under the lock, because TSan cannot see the ordering of gRPC's queue
     tag.state->Complete(tag.step, success);
     if (tag.state->pending > 0) return;
     tag.state->Release();
