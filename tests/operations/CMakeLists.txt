@@ -9,3 +9,6 @@ foreach(name doctor oxia)
   set_tests_properties(operations.${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600
     ENVIRONMENT "LAKESTREAM_CLOCK=$<TARGET_FILE:fault_clock>")
 endforeach()
+# It uses gRPC with TLS; see tests/oxia.
+set_tests_properties(operations.oxia PROPERTIES
+  ENVIRONMENT_MODIFICATION TSAN_OPTIONS=string_append::ignore_noninstrumented_modules=1)
