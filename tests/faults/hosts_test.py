@@ -97,6 +97,14 @@ class Hosts(harness.TestCase):
         self.assertEqual({path.stat().st_uid for path in pathlib.Path(self.deployment).rglob("*")}, {ALICE["user"]})
         self.use("s", prefix=prefix, **ALICE)
 
+    def test_root_writes_into_a_directory_that_another_thread_has_just_created(self):
+        prefix = self.prepare_users(ALICE["user"], ALICE["group"], 0o700)
+        self.succeeds("stream", "create", "s", prefix=prefix, **ALICE)
+        not_given_away = pathlib.Path(self.deployment, "compacted/default")
+        not_given_away.mkdir()
+        self.use("s", **ROOT)
+        self.assertEqual({path.stat().st_uid for path in not_given_away.rglob("*")}, {ALICE["user"]})
+
     def test_two_containers_that_are_each_pid_1(self):
         container = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
         if subprocess.run([*container, "true"], capture_output=True, check=False).returncode != 0:

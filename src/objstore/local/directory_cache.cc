@@ -27,9 +27,9 @@ std::string LastSegment(const std::string& path) {
   return slash == std::string::npos ? path : path.substr(slash + 1);
 }
 
-Result<UniqueFd> MakeAndOpen(int parent, const std::string& path) {
+Result<UniqueFd> MakeAndOpen(int root, int parent, const std::string& path) {
   const std::string name = LastSegment(path);
-  if (const int error = CreateSharedDirectory(parent, name, 0777); error != 0) {
+  if (const int error = CreateSharedDirectory(parent, name, 0777, root); error != 0) {
     if (error == ENOENT) return NotFound("a directory was removed").With("path", path);
     return WriteError(error, "the directory could not be made", path);
   }
@@ -86,7 +86,7 @@ Result<DirectoryCache::Directory> DirectoryCache::Ensure(const std::string& path
   }
   std::vector<std::pair<std::string, Directory>> chain = {{at, known}};
   for (auto next = missing.rbegin(); next != missing.rend(); ++next) {
-    LS_ASSIGN(UniqueFd made, MakeAndOpen(chain.back().second->get(), *next));
+    LS_ASSIGN(UniqueFd made, MakeAndOpen(root(), chain.back().second->get(), *next));
     chain.emplace_back(*next, std::make_shared<const UniqueFd>(std::move(made)));
   }
   // Bottom to top: a name is durable only below durable names.

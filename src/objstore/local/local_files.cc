@@ -118,7 +118,10 @@ Result<ObjectLeftovers> LocalFiles::RemoveLeftovers(WallTime before) {
 Result<LocalFiles::Draft> LocalFiles::Begin(const std::string& key, const std::string& temp_name) {
   for (bool again = false;; again = true) {
     Result<Draft> draft = TryBegin(key, temp_name);
-    if (draft.ok()) return draft;
+    if (draft.ok()) {
+      InheritAccess(draft->file.fd(), directories_.root());
+      return draft;
+    }
     const Status status = draft.status();
     if (status.code() != StatusCode::kNotFound) return Explain(status);
     if (again) return Explain(status.As(StatusCode::kUnavailable));
@@ -148,7 +151,7 @@ Status LocalFiles::StoreChecksum(const Draft& draft, const std::string& key) {
   LS_ASSIGN(const bool done, SetChecksumAttribute(draft.file.fd(), draft.file.checksum(), key));
   if (done || !checksum_side_files_) return OkStatus();
   LS_ASSIGN(const ino_t inode, draft.file.inode());
-  LS_TRY(AppendSideFile(draft.directory->get(), NameOf(key), draft.file.checksum(), inode));
+  LS_TRY(AppendSideFile(directories_.root(), draft.directory->get(), NameOf(key), draft.file.checksum(), inode));
   ++side_files_;
   return OkStatus();
 }

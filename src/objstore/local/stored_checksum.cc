@@ -71,9 +71,9 @@ Result<bool> SetChecksumAttribute(int fd, ObjectChecksum checksum, const std::st
   }
 }
 
-Status AppendSideFile(int directory, const std::string& name, const ObjectChecksum& checksum, ino_t inode) {
+Status AppendSideFile(int root, int directory, const std::string& name, const ObjectChecksum& checksum, ino_t inode) {
   const std::string side = name + std::string(kSideFileSuffix);
-  CreateSharedFile(directory, side, 0666);
+  CreateSharedFile(directory, side, 0666, root);
   const UniqueFd fd = OpenAt(directory, side, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, 0666);
   if (!fd.valid()) return ErrnoStatus(errno, "the checksum file could not be opened", side);
   // It begins with an end of line: what a crash left half-written before it stays a line of its own.

@@ -16,7 +16,6 @@
 
 #include "objstore/local/direct_io.h"
 #include "objstore/local/write_error.h"
-#include "runtime/posix/shared_access.h"
 
 namespace lakestream {
 namespace {
@@ -35,10 +34,7 @@ bool MeansNoHardLinks(int error) { return error == EPERM || error == EOPNOTSUPP 
 
 Result<TempFile> TempFile::CreateUnnamed(int directory, const std::string& key) {
   UniqueFd fd = OpenAt(directory, ".", O_TMPFILE | O_RDWR, 0666);
-  if (fd.valid()) {
-    InheritAccess(fd.get(), directory);
-    return TempFile(std::move(fd), -1, std::string(), key);
-  }
+  if (fd.valid()) return TempFile(std::move(fd), -1, std::string(), key);
   const int error = errno;
   // ext4 says EPERM of a directory that was removed, others ENOENT.
   struct stat about;
@@ -55,7 +51,6 @@ Result<TempFile> TempFile::CreateUnnamed(int directory, const std::string& key) 
 Result<TempFile> TempFile::CreateNamed(int directory, std::string name, const std::string& key) {
   UniqueFd fd = OpenAt(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, 0666);
   if (!fd.valid()) return WriteError(errno, "the temporary file could not be made", key);
-  InheritAccess(fd.get(), directory);
   return TempFile(std::move(fd), directory, std::move(name), key);
 }
 

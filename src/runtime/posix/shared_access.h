@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <optional>
 #include <string>
 
 #include "runtime/posix/posix.h"
@@ -27,16 +28,17 @@ inline void InheritAccess(int fd, int directory) {
 }
 
 /// Creates an empty file with InheritAccess unless the name exists. Failures show when the caller opens it.
-inline void CreateSharedFile(int directory, const std::string& name, int mode) {
+/// In a tree, pass its `root`: another thread may have created `directory`, and not yet have changed its owner.
+inline void CreateSharedFile(int directory, const std::string& name, int mode, std::optional<int> root = {}) {
   const UniqueFd file = OpenAt(directory, name, O_WRONLY | O_CREAT | O_EXCL, mode);
-  if (file.valid()) InheritAccess(file.get(), directory);
+  if (file.valid()) InheritAccess(file.get(), root.value_or(directory));
 }
 
 /// mkdirat with InheritAccess. Returns 0 if the directory exists afterwards, else the error number.
-inline int CreateSharedDirectory(int directory, const std::string& name, mode_t mode) {
+inline int CreateSharedDirectory(int directory, const std::string& name, mode_t mode, std::optional<int> root = {}) {
   if (::mkdirat(directory, name.c_str(), mode) != 0) return errno == EEXIST ? 0 : errno;
   const UniqueFd made = OpenAt(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
-  if (made.valid()) InheritAccess(made.get(), directory);
+  if (made.valid()) InheritAccess(made.get(), root.value_or(directory));
   return 0;
 }
 
