@@ -25,5 +25,5 @@ if(LAKESTREAM_TESTS AND "${CMAKE_CXX_FLAGS}" MATCHES "-fsanitize=thread")
   add_test(NAME runtime_planted_race COMMAND runtime_planted_race)
   set_tests_properties(runtime_planted_race PROPERTIES
     LABELS tsan TIMEOUT 60 PASS_REGULAR_EXPRESSION "WARNING: ThreadSanitizer: data race"
-    ENVIRONMENT_MODIFICATION TSAN_OPTIONS=string_append::log_path=stderr)
+    ENVIRONMENT_MODIFICATION "TSAN_OPTIONS=string_append::log_path=stderr;UBSAN_OPTIONS=string_append::log_path=stderr")
 endif()
