@@ -4,12 +4,14 @@
 
 #include "codec/byte_writer.h"
 #include "codec/crc32c.h"
+#include "fuzz/fuzz_run.h"
 #include "fuzz/fuzz_target.h"
 
 namespace lakestream {
 
 // An input is a record without its checksum, which a fuzzer would not guess.
 void FuzzOne(ByteSpan input) {
+  AllowDecompressedBytes(kMaxCursorBitmapBytes);
   (void)DecodeCursorRecord(input, "cursor");
   std::string sealed(AsText(input));
   AppendBigEndian(sealed, Crc32c(input), 4);
