@@ -23,7 +23,7 @@ BUILD = ROOT / "build" / "fuzz"
 MIN_EXECUTIONS = 10_000
 MAX_INPUT_BYTES = 8 * 1024  # what is longer in a corpus is cut; the test Fuzz.TARGET takes it whole
 # A slow target may take so many times its seconds to come to MIN_EXECUTIONS.
-PATIENCE = 20
+PATIENCE = 10
 SHOWN_BYTES = 8 * 1024  # of an input that crashes
 SANITIZERS = {
     "ASAN_OPTIONS": "detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=16",
