@@ -46,7 +46,7 @@ const MutantRegistration kRegistered[] = {
                         Rule::kMissingFileIsLookedUpAgain, "trimmed_reads", {"nothing_corrupt"}, 60}),
     MutantRegistration({"row_off_by_one", "the row before the wanted one is read",
                         Rule::kRowHoldsItsOffset, "compact_append",
-                        {"monotonic_readers", "no_phantom", "nothing_corrupt", "one_value_per_offset"}, 20}),
+                        {"monotonic_readers", "no_phantom", "nothing_corrupt", "one_value_per_offset"}, 200}),
 };
 
 }  // namespace
