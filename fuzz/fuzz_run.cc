@@ -75,12 +75,6 @@ bool FuzzAnswer(const char* decoder, const Status& status, std::initializer_list
   return false;
 }
 
-namespace {
-std::size_t decompressed_bytes = 0;
-}  // namespace
-
-void AllowDecompressedBytes(std::size_t bytes) { decompressed_bytes = bytes; }
-
 void RunFuzzInput(ByteSpan input) {
   ++GetState().executions;
 #ifdef LAKESTREAM_WITH_ASAN
@@ -90,7 +84,7 @@ void RunFuzzInput(ByteSpan input) {
   measuring = true;
   FuzzOne(input);
   measuring = false;
-  LS_INVARIANT(largest_allocation <= FuzzAllocationLimit(input.size()) + decompressed_bytes,
+  LS_INVARIANT(largest_allocation <= FuzzAllocationLimit(input.size()),
                "an input of " + std::to_string(input.size()) + " bytes led to an allocation of " +
                    std::to_string(largest_allocation));
 }

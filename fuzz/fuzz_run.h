@@ -14,9 +14,6 @@ namespace lakestream {
 /// decompressors.
 constexpr std::size_t FuzzAllocationLimit(std::size_t input_bytes) { return (std::size_t{256} << 10) + 600 * input_bytes; }
 
-/// Raises that limit for a decoder that decompresses, up to a stated size, whatever the size of its input.
-void AllowDecompressedBytes(std::size_t bytes);
-
 /// Runs FuzzOne. In a build with AddressSanitizer, ends the process when one allocation was above the limit.
 void RunFuzzInput(ByteSpan input);
 

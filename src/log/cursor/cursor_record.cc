@@ -28,14 +28,14 @@ Result<std::string> ReadSized(ByteReader& reader, std::string_view field) {
   return std::string(AsText(bytes));
 }
 
-Result<OffsetSet> ReadIndividual(ByteReader& reader) {
+Result<OffsetSet> ReadIndividual(ByteReader& reader, std::size_t max_bytes) {
   LS_ASSIGN(const ByteSpan codec, reader.ReadBytes(1, "compression"));
   const auto compression = static_cast<Compression>(codec[0]);
   if (compression != Compression::kNone && compression != Compression::kZstd) {
     return reader.Fail("unknown compression", "compression");
   }
   LS_ASSIGN(const ByteSpan stored, reader.ReadBytes(reader.remaining(), "bitmap"));
-  const Result<Buffer> bytes = Decompress(compression, stored, kMaxCursorBitmapBytes);
+  const Result<Buffer> bytes = Decompress(compression, stored, max_bytes);
   if (!bytes.ok()) return bytes.status().As(StatusCode::kCorrupt).With("object", reader.object());
   ByteReader bitmap(bytes->span(), reader.object());
   LS_ASSIGN(OffsetSet set, OffsetSet::Decode(bitmap));
@@ -97,7 +97,7 @@ Result<Buffer> EncodeCursorRecord(std::string_view holder, const CursorState& st
   return Buffer(std::move(out));
 }
 
-Result<CursorRecord> DecodeCursorRecord(ByteSpan value, std::string_view object) {
+Result<CursorRecord> DecodeCursorRecord(ByteSpan value, std::string_view object, std::size_t max_bitmap_bytes) {
   if (value.size() < kChecksumBytes) return CorruptAt("cursor record is truncated", object, "checksum", 0);
   const ByteSpan body = value.first(value.size() - kChecksumBytes);
   ByteReader trailer(value.last(kChecksumBytes), object, body.size());
@@ -123,7 +123,7 @@ Result<CursorRecord> DecodeCursorRecord(ByteSpan value, std::string_view object)
     LS_ASSIGN(std::string name, ReadSized(reader, "property_name"));
     LS_ASSIGN(record.state.properties[std::move(name)], reader.ReadInt64("property_value"));
   }
-  LS_ASSIGN(record.state.individual, ReadIndividual(reader));
+  LS_ASSIGN(record.state.individual, ReadIndividual(reader, max_bitmap_bytes));
   return record;
 }
 

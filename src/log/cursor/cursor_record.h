@@ -40,6 +40,7 @@ Status CheckCursorProperties(const std::map<std::string, std::int64_t>& properti
 /// Errors: resource_exhausted, if the bitmap exceeds kMaxCursorBitmapBytes.
 Result<Buffer> EncodeCursorRecord(std::string_view holder, const CursorState& state);
 /// `object` is the record's key, for messages. Errors: corrupt, unimplemented (a newer version).
-Result<CursorRecord> DecodeCursorRecord(ByteSpan value, std::string_view object);
+Result<CursorRecord> DecodeCursorRecord(ByteSpan value, std::string_view object,
+                                        std::size_t max_bitmap_bytes = kMaxCursorBitmapBytes);
 
 }  // namespace lakestream

@@ -4,18 +4,17 @@
 
 #include "codec/byte_writer.h"
 #include "codec/crc32c.h"
-#include "fuzz/fuzz_run.h"
 #include "fuzz/fuzz_target.h"
 
 namespace lakestream {
 
 // An input is a record without its checksum, which a fuzzer would not guess.
 void FuzzOne(ByteSpan input) {
-  AllowDecompressedBytes(kMaxCursorBitmapBytes);
-  (void)DecodeCursorRecord(input, "cursor");
+  constexpr std::size_t kMaxBitmapBytes = 64 << 10;  // a few compressed bytes can expand to any limit
+  (void)DecodeCursorRecord(input, "cursor", kMaxBitmapBytes);
   std::string sealed(AsText(input));
   AppendBigEndian(sealed, Crc32c(input), 4);
-  Result<CursorRecord> record = DecodeCursorRecord(AsBytes(sealed), "cursor");
+  Result<CursorRecord> record = DecodeCursorRecord(AsBytes(sealed), "cursor", kMaxBitmapBytes);
   if (!FuzzAnswer("cursor_record", record.status(), {StatusCode::kCorrupt, StatusCode::kUnimplemented}, {"object="}))
     return;
 
