@@ -12,6 +12,7 @@ packages='
 run    g++                  compiler of the release build
 run    cmake                build description
 run    ninja-build          build tool
+run    ccache               repeated builds; adding it later would recompile everything
 run    liblmdb-dev          metadata store of embedded deployments
 run    libfmt-dev           text formatting
 run    libisal-dev          CRC-32C
@@ -42,7 +43,6 @@ test   maven                fetches that library
 test   prometheus           evaluates what the dashboard asks; its service is not used
 test   kcat                 a Kafka client
 test   openssl              makes certificates for the TLS tests
-test   ccache               repeated builds
 test   mold                 links the test programs
 test   pkgconf              builds an example against the installed library
 test   dpkg-dev             computes the dependencies of the .deb
