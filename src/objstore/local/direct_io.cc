@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <new>
@@ -39,6 +38,19 @@ class DirectMode {
   const bool enabled_;
 };
 
+/// Null if there is no memory. Not from the heap: aligned blocks fragment it, and the advice would outlive the block.
+std::uint8_t* MapHugePage() {
+  std::size_t space = 2 * kStagingBytes;
+  void* const mapping = ::mmap(nullptr, space, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (mapping == MAP_FAILED) return nullptr;
+  void* aligned = mapping;
+  auto* const page = static_cast<std::uint8_t*>(std::align(kStagingBytes, kStagingBytes, aligned, space));
+  if (page != mapping) ::munmap(mapping, 2 * kStagingBytes - space);
+  ::munmap(page + kStagingBytes, space - kStagingBytes);
+  ::madvise(page, kStagingBytes, MADV_HUGEPAGE);
+  return page;
+}
+
 /// One huge page, where the kernel grants it. Heap memory is scattered over small pages, and a device that takes few
 /// segments in a request, such as a virtio disk, then gets a request for each.
 class Staging {
@@ -47,11 +59,7 @@ class Staging {
     for (std::atomic<std::uint8_t*>& spare : spares_) {
       if (data_ == nullptr) data_ = spare.exchange(nullptr);
     }
-    if (data_ != nullptr) return;
-    data_ = static_cast<std::uint8_t*>(std::aligned_alloc(kStagingBytes, kStagingBytes));
-    if (data_ == nullptr) return;
-    ::madvise(data_, kStagingBytes, MADV_DONTNEED);  // drops the small pages that the heap had here
-    ::madvise(data_, kStagingBytes, MADV_HUGEPAGE);
+    if (data_ == nullptr) data_ = MapHugePage();
   }
   Staging(const Staging&) = delete;
   Staging& operator=(const Staging&) = delete;
@@ -59,7 +67,7 @@ class Staging {
     for (std::atomic<std::uint8_t*>& spare : spares_) {
       if (data_ != nullptr) data_ = spare.exchange(data_);
     }
-    std::free(data_);
+    if (data_ != nullptr) ::munmap(data_, kStagingBytes);
   }
 
   /// Null if there is no memory.
