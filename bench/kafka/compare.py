@@ -36,6 +36,8 @@ KAFKA_SETTINGS = {"log.segment.delete.delay.ms": 0}
 GATEWAY_SETTINGS = {"num.network.threads": None, "group.initial.rebalance.delay.ms": 0}
 RECORDS_PER_MIB = (1 << 20) // load.RECORD_BYTES
 RECORDS_PER_GIB = 1024 * RECORDS_PER_MIB
+ROOTS = ("wal", "compacted")
+INDEX_CACHE_SECONDS = 10  # for this long after a compaction, a gateway may still read the WAL objects
 PARTS = ["produce", "consume", "latency", "idle", "s3", "partitions", "requests"]
 
 
@@ -48,6 +50,22 @@ def metric(broker: Broker, *prefixes: str) -> float:
 
 def wal_puts(broker: Broker) -> float:
     return metric(broker, "lakestream_writer_objects_total", "lakestream_writer_hedged_puts_total")
+
+
+@contextlib.contextmanager
+def reading_parquet(broker: Broker) -> Iterator[None]:
+    """Fails unless the gateway reads compacted files, and no WAL objects."""
+
+    def bytes_read() -> list[float]:
+        samples = broker.server.metrics()
+        return [samples.get(f'lakestream_objects_bytes_total{{root="{root}",op="get"}}', 0) for root in ROOTS]
+
+    time.sleep(INDEX_CACHE_SECONDS)
+    before = bytes_read()
+    yield
+    wal, compacted = (now - earlier for now, earlier in zip(bytes_read(), before, strict=True))
+    if wal or not compacted:
+        raise RuntimeError(f"the gateway read {wal:.0f} bytes of WAL objects and {compacted:.0f} of compacted files")
 
 
 class Comparison:
@@ -96,7 +114,7 @@ class Comparison:
         server = self.stack.enter_context(s3_server.Minio())
         proxy = self.stack.enter_context(s3_proxy.S3Proxy(server.endpoint, latency=True))
         config = self.folder / "lake.toml"
-        roots = "".join(f'{root} = "{server.url(root, proxy.endpoint)}"\n' for root in ("wal", "compacted"))
+        roots = "".join(f'{root} = "{server.url(root, proxy.endpoint)}"\n' for root in ROOTS)
         config.write_text(f'metadata = "lmdb://{self.folder}/metadata"\n{roots}')
         gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=config, env=server.environment())
         return Broker("gateway", self.stack.enter_context(gateway)), proxy
@@ -132,7 +150,8 @@ class Comparison:
             self.catch_up("catch-up", broker, topic, records)
             if broker.name == "gateway":
                 self.compact("compaction", broker, records)
-                self.catch_up("catch-up from Parquet", broker, topic, records)
+                with reading_parquet(broker):
+                    self.catch_up("catch-up from Parquet", broker, topic, records)
             self.driver.verify(broker, topic, records)
             broker.delete_topic(topic)
 
@@ -229,7 +248,7 @@ class Comparison:
             if mib_per_second == 100:  # enough for files of about the size that a lasting load produces
                 with self.s3_requests("compaction", records):
                     self.compact("S3, compaction", broker, records)
-                with self.s3_requests("reading Parquet", records):
+                with reading_parquet(broker), self.s3_requests("reading Parquet", records):
                     self.driver.verify(broker, topic, records)
             else:
                 self.driver.verify(broker, topic, records)
