@@ -152,7 +152,8 @@ def sanitize(preset: str, folders: list[str]) -> None:
         lists = sorted(Path("src").rglob("CMakeLists.txt"))
         labelled = [path.parent for path in lists if re.search(r"LABELS[^)]*\btsan\b", path.read_text())]
         build(preset, *(f"{folder}/all" for folder in labelled))
-        ctest(preset, "src", "-L", "^tsan$", *selection)
+        for path in labelled:
+            ctest(preset, str(path), "-L", "^tsan$", *selection)
         folders = THREADED_FOLDERS
     build(preset, *([f"{folder}/all" for folder in folders] or ["all"]))
     for folder in folders or [""]:
