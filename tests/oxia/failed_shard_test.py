@@ -116,9 +116,9 @@ class OneShardDown(ClusterTestCase):
 
     def test_an_export_waits_for_a_silent_shard(self):
         proxy = self.enterContext(S3Proxy(self.s3.endpoint))
-        # More partitions than one read takes.
-        self.create(300, '[oxia]\nconnect_timeout = "60s"\n', wal=self.s3.url(f"{self.prefix}/wal", proxy.endpoint))
-        records = b"".join(record(i, str(i)) for i in range(300))
+        self.create(1000, '[oxia]\nconnect_timeout = "60s"\n', wal=self.s3.url(f"{self.prefix}/wal", proxy.endpoint))
+        self.assertGreater(len(self.affected), 256, "the first read could finish the failing node's partitions")
+        records = b"".join(record(i, str(i)) for i in range(1000))
         self.ok("append", "s", "--format", "json", "--partitioner", "input", stdin=records)
         proxy.add_fault("hold", method="GET", contains=f"{self.prefix}/wal/", count=-1)
         export = self.spawn("export", "s", f"{self.folder}/table", "--value", "text", "--json")
@@ -132,7 +132,7 @@ class OneShardDown(ClusterTestCase):
         self.oxia.resume(self.victim)
         output, _ = export.communicate(timeout=PATIENCE_SECONDS)
         self.assertEqual(export.returncode, 0)
-        self.assertEqual(json.loads(output.splitlines()[-1])["records"], 300)
+        self.assertEqual(json.loads(output.splitlines()[-1])["records"], 1000)
 
 
 if __name__ == "__main__":
