@@ -27,8 +27,9 @@ class Hosts(harness.TestCase):
         self.binary = harness.BINARY
 
     def attempt(self, *arguments, stdin=b"", prefix=(), **how):
+        # Other users may not reach the folder for sanitizer reports, which clang takes from either variable.
         return subprocess.run([*prefix, self.binary, *arguments], input=stdin, capture_output=True, cwd="/",
-                              env=harness.environment(ASAN_OPTIONS="detect_leaks=0",
+                              env=harness.environment(ASAN_OPTIONS="detect_leaks=0", UBSAN_OPTIONS="halt_on_error=1",
                                                       LAKESTREAM_DEPLOYMENT=self.deployment),
                               timeout=harness.TIMEOUT, check=False, **how)
 

@@ -5,6 +5,7 @@ import socket
 import subprocess
 import unittest
 import urllib.error
+from pathlib import Path
 
 import wire
 from harness import LAKESTREAM, Gateway, GatewayTest, kcat, wait_until
@@ -61,7 +62,7 @@ class Serve(GatewayTest):
     def test_an_idle_gateway_is_small(self):
         gateway = self.gateway()
         kcat(gateway, "-L")
-        if "libasan" not in subprocess.run(["ldd", LAKESTREAM], capture_output=True, text=True).stdout:
+        if b"__asan_init" not in Path(LAKESTREAM).read_bytes():
             self.assertLess(gateway.memory_mib("RssAnon"), 50)
 
     def test_advertised_address(self):
