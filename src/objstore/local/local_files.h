@@ -60,6 +60,7 @@ class LocalFiles {
   /// Removes temporary files that were last written before.
   Result<ObjectLeftovers> RemoveLeftovers(WallTime before);
 
+  int root() const { return directories_.root(); }
   LocalObjectStoreCounters counters() const;
 
   /// True for the store's own names: no object has them.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "objstore/local/dated_directories.h"
 
 namespace lakestream {
 namespace {
@@ -176,7 +177,12 @@ Task<Result<std::unique_ptr<ObjectUpload>>> LocalObjectStore::StartUpload(OpCont
 }
 
 Task<Result<ObjectLeftovers>> LocalObjectStore::RemoveLeftovers(OpContext context, WallTime before) {
-  std::function<Result<ObjectLeftovers>()> work = [files = files_, before] { return files->RemoveLeftovers(before); };
+  // After an hour without a change, no writer names its objects after that directory's hour any more.
+  const WallTime idle_since = runtime_.clock.Wall() - std::chrono::hours(1);
+  std::function<Result<ObjectLeftovers>()> work = [files = files_, before, idle_since] {
+    RemoveEmptyDatedDirectories(files->root(), idle_since);
+    return files->RemoveLeftovers(before);
+  };
   Task<Result<ObjectLeftovers>> run =
       Blocking<Result<ObjectLeftovers>>(runtime_, std::move(context), std::move(work));
   co_return co_await run;

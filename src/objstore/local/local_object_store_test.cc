@@ -185,6 +185,21 @@ TEST_F(LocalObjectStoreTest, LeftoversAreTempFilesThatNobodyWritesAnyMore) {
   EXPECT_EQ(Wait(store->Head(OpContext(), "ended")).status().code(), StatusCode::kNotFound);
 }
 
+TEST_F(LocalObjectStoreTest, EmptyDirectoriesOfPastHoursAreLeftovers) {
+  const auto store = Open(directory_.path());
+  const std::string day = directory_.path() + "/2026/01/02/";
+  for (const std::string hour : {"03", "04", "05"}) ASSERT_TRUE(Put(*store, "2026/01/02/" + hour + "/k", "x").ok());
+  ASSERT_TRUE(Wait(store->Delete(OpContext(), {"2026/01/02/03/k", "2026/01/02/05/k"})).ok());
+  fs::create_directory(day + "other");
+  for (const std::string old : {"03", "04", "other"}) {
+    fs::last_write_time(day + old, fs::file_time_type::clock::now() - std::chrono::minutes(61));
+  }
+  ASSERT_TRUE(Wait(store->RemoveLeftovers(OpContext(), WallTime())).ok());
+  EXPECT_FALSE(fs::exists(day + "03"));
+  for (const std::string kept : {"04/k", "05", "other"}) EXPECT_TRUE(fs::exists(day + kept)) << kept;
+  EXPECT_TRUE(Put(*store, "2026/01/02/03/again", "x").ok());
+}
+
 TEST_F(LocalObjectStoreTest, AbandonedUploadsLeaveNoFile) {
   for (const bool named : {false, true}) {
     const auto store = Open(directory_.path(), named);
