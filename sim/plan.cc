@@ -100,10 +100,15 @@ void SwarmCompaction(Plan& plan, Random& random, unsigned troubles) {
 /// What DrawNasty made of the times would leave no time to collect anything.
 void FitCollection(Plan& plan) {
   DeploymentTimes& times = plan.writer.times;
-  times.publish_deadline = std::min<Duration>(times.publish_deadline, plan.collector.grace / 20);
-  times.index_deadline = std::min<Duration>(times.index_deadline, plan.collector.grace / 20);
-  times.grace = plan.collector.grace;
-  plan.reader.index_cache_age = std::min<Duration>(plan.reader.index_cache_age, times.grace / 3);
+  if (plan.collector.full_grace) {
+    // The shortest period that a deployment accepts, which readers' caches may outlast.
+    times = DeploymentTimes{plan.collector.grace, plan.collector.grace, *plan.collector.full_grace};
+  } else {
+    times.publish_deadline = std::min<Duration>(times.publish_deadline, plan.collector.grace / 20);
+    times.index_deadline = std::min<Duration>(times.index_deadline, plan.collector.grace / 20);
+    times.grace = plan.collector.grace;
+    plan.reader.index_cache_age = std::min<Duration>(plan.reader.index_cache_age, times.grace / 3);
+  }
   if (plan.guarded) {
     plan.collector.boot_id = "boot";
     return;

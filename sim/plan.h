@@ -115,7 +115,7 @@ struct Plan {
   ReaderOptions reader;
   CompactorOptions compactor;  ///< its settle_time is the writer's
   Duration compaction_pause{std::chrono::seconds(2)};  ///< between the passes of one compactor, at most
-  CollectorOptions collector;  ///< its grace is the writer's
+  CollectorOptions collector;  ///< its full grace is the writer's
   Duration collection_pause{std::chrono::seconds(20)};  ///< between the passes of one collector, at most
   model::RetentionRules retention;
   RetainerOptions retainer;  ///< its settle_time is the writer's

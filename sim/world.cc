@@ -39,6 +39,7 @@ World::World(SimScheduler& scheduler, const Plan& plan)
       gate_(far_.runtime) {
   evidence_.guarded_writes = plan.guarded;
   evidence_.times = plan.writer.times;
+  if (plan.collector.full_grace) evidence_.short_grace = plan.collector.grace;
   // An entry that is larger than all the memory is alone under way.
   evidence_.most_under_way = std::max(plan.writer.max_queued_bytes, plan.max_payload + kMostAroundAnEntry);
   const MetadataFaultRates& meta = plan.metadata;

@@ -70,7 +70,7 @@ class Walk {
     if (began == began_.end()) {
       return fmt::format("{} is collected by {} at {}, in no pass", event.object, event.process, event.place);
     }
-    const Duration grace = evidence_.times.grace;
+    const Duration grace = evidence_.CollectionGrace();
     MonotonicTime eligible = MonotonicTime::min();
     if (const auto written = written_.find(event.object); written != written_.end()) eligible = written->second + grace;
     if (const std::optional<MonotonicTime> since = view_.NamelessSince(event.object)) {

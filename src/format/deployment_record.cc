@@ -49,6 +49,9 @@ Status CheckRecord(const DeploymentRecord& r) {
         .With("publish_deadline_ms", r.publish_deadline_ms)
         .With("index_deadline_ms", r.index_deadline_ms);
   }
+  if (r.short_grace_ms && *r.short_grace_ms < r.publish_deadline_ms) {
+    return bad("short grace is below the publish deadline", "short_grace_ms").With("value", *r.short_grace_ms);
+  }
   if (r.metadata_shards < 1 || r.metadata_shards > kMaxShards) {
     return bad("shard count is out of range", "metadata_shards").With("value", r.metadata_shards);
   }
@@ -77,6 +80,16 @@ Status TakeOwnership(JsonFields& fields, DeploymentRecord& r) {
 }
 
 }  // namespace
+
+bool HasLocalRoots(const DeploymentRecord& record) {
+  const auto local = [](std::string_view root) { return !root.starts_with("s3://") && !root.starts_with("memory:"); };
+  return local(record.wal_root) && local(record.compacted_root);
+}
+
+std::int64_t GraceMsAt(const DeploymentRecord& record, std::int64_t now_ms) {
+  if (!record.short_grace_ms || now_ms < record.short_grace_from_ms || !HasLocalRoots(record)) return record.grace_ms;
+  return std::min(record.grace_ms, *record.short_grace_ms);
+}
 
 Status CheckMaintenance(const DeploymentRecord& record) {
   if (record.maintenance) return OkStatus();
@@ -109,6 +122,8 @@ Result<std::string> EncodeDeploymentRecord(const DeploymentRecord& r) {
   if (r.adopted) json.Add("adopted", JsonValue::Bool(true));
   if (!r.maintenance) json.Add("maintenance", JsonValue::Bool(false));
   if (r.separate_catalog) json.Add("separate_catalog", JsonValue::Bool(true));
+  if (r.short_grace_ms) json.Add("short_grace_ms", JsonValue::Int(*r.short_grace_ms));
+  if (r.short_grace_from_ms != 0) json.Add("short_grace_from_ms", JsonValue::Int(r.short_grace_from_ms));
   for (const JsonMember& member : r.unknown) json.Add(member.name, member.value);
   std::string text = DumpJson(json);
   const Result<DeploymentRecord> again = DecodeDeploymentRecord(text);
@@ -144,6 +159,9 @@ Result<DeploymentRecord> DecodeDeploymentRecord(std::string_view value) {
   LS_ASSIGN(r.adopted, fields.TakeOptionalBool("adopted", false));
   LS_ASSIGN(r.maintenance, fields.TakeOptionalBool("maintenance", true));
   LS_ASSIGN(r.separate_catalog, fields.TakeOptionalBool("separate_catalog", false));
+  LS_ASSIGN(r.short_grace_ms, fields.TakeOptionalInt("short_grace_ms", 1, kMaxMillis));
+  LS_ASSIGN(const std::optional<std::int64_t> from_ms, fields.TakeOptionalInt("short_grace_from_ms", 0, kMaxMillis));
+  r.short_grace_from_ms = from_ms.value_or(0);
   r.unknown = fields.TakeRest();
   LS_TRY(CheckRecord(r));
   return r;

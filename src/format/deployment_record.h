@@ -46,9 +46,20 @@ struct DeploymentRecord {
   bool adopted = false;           ///< created by another implementation
   bool maintenance = true;        ///< false: nothing may be compacted, trimmed or deleted
   bool separate_catalog = false;  ///< the stream catalog is in another metadata store
+  /// Replaces grace_ms for garbage collection, from short_grace_from_ms on and while both roots are local. At least
+  /// publish_deadline_ms. Only with LMDB (docs/adr/0027).
+  std::optional<std::int64_t> short_grace_ms;
+  std::int64_t short_grace_from_ms = 0;  ///< since the Unix epoch
   std::vector<JsonMember> unknown;            ///< fields of later releases; kept and written last
   friend bool operator==(const DeploymentRecord&, const DeploymentRecord&) = default;
 };
+
+inline constexpr std::int64_t kDefaultShortGraceMs = 30'000;
+
+/// Whether both roots are directories.
+bool HasLocalRoots(const DeploymentRecord& record);
+/// The grace period of garbage collection at this time.
+std::int64_t GraceMsAt(const DeploymentRecord& record, std::int64_t now_ms);
 
 /// Fails with permission_denied if maintenance is turned off.
 Status CheckMaintenance(const DeploymentRecord& record);

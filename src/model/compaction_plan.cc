@@ -207,6 +207,7 @@ void CompactionPlan::JudgeOpen(std::optional<std::int64_t> last_created_ms, std:
 }
 
 bool CompactionPlan::PinsMore() const {
+  if (options_.due_through_ms && first_created_ms_ <= *options_.due_through_ms) return true;
   return pinned_byte_seconds_ >= options_.small_range_cost;
 }
 

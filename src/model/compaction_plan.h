@@ -50,6 +50,8 @@ struct CompactionOptions {
   Duration settle_time = std::chrono::seconds(60);
   Duration idle_close = std::chrono::hours(1);  ///< a log is idle after this at the earliest
   std::int64_t small_range_cost = kSmallRangeCost;  ///< what a range pins may cost so much, in byte-seconds; 0: close any at once
+  /// A range whose first record was created by this time closes as if it pinned too much.
+  std::optional<std::int64_t> due_through_ms;
 };
 
 struct CompactionSituation {

@@ -44,7 +44,7 @@ bool VisitSchedule::Visited(LogId log, std::uint64_t digest, std::optional<Monot
   State& state = found->second;
   const bool changed = std::exchange(state.digest, digest) != digest;
   state.due = due.value_or(MonotonicTime::max());
-  state.doublings = changed || !state.hinted ? 0 : std::min(state.doublings + 1, kMaxDoublings);
+  state.doublings = changed || !state.hinted ? 0 : std::min(state.doublings + 1, max_doublings_);
   // Half an interval less allows for jitter. The limit prevents overflow.
   const Duration interval = std::min<Duration>(every_, std::chrono::hours(24));
   state.ignore_hints_until = now + interval * (1 << state.doublings) - interval / 2;
@@ -54,6 +54,11 @@ bool VisitSchedule::Visited(LogId log, std::uint64_t digest, std::optional<Monot
 void VisitSchedule::TrustNextHint(LogId log) {
   const auto found = logs_.find(log);
   if (found != logs_.end()) found->second.ignore_hints_until = MonotonicTime::min();
+}
+
+void VisitSchedule::MakeDue(LogId log) {
+  const auto found = logs_.find(log);
+  if (found != logs_.end()) found->second.due = MonotonicTime::min();
 }
 
 }  // namespace lakestream::model

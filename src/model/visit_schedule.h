@@ -29,7 +29,8 @@ class VisitSchedule {
   };
 
   /// `every`: the interval between passes.
-  explicit VisitSchedule(Duration every) : every_(every) {}
+  explicit VisitSchedule(Duration every, int max_doublings = kMaxDoublings)
+      : every_(every), max_doublings_(max_doublings) {}
 
   /// Returns ascending indexes into `logs`, and forgets all other logs. A chosen log stays due until Visited is called.
   std::vector<std::size_t> Choose(std::span<const Candidate> logs, MonotonicTime now);
@@ -38,6 +39,8 @@ class VisitSchedule {
   bool Visited(LogId log, std::uint64_t digest, std::optional<MonotonicTime> due, MonotonicTime now);
   /// The log is known to have changed, so its next hint counts.
   void TrustNextHint(LogId log);
+  /// Makes the next pass visit the log.
+  void MakeDue(LogId log);
 
  private:
   struct State {
@@ -53,6 +56,7 @@ class VisitSchedule {
   };
 
   const Duration every_;
+  const int max_doublings_;
   std::uint64_t pass_ = 0;
   std::unordered_map<LogId, State> logs_;
 };

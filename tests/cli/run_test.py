@@ -102,7 +102,7 @@ class Run(TestCase):
             append.stdin.flush()
         self.assertEqual(self.ok("read", "old", "--format", "json"), before)
         for jobs in both:
-            jobs.wait_for("background jobs run compact_every=50ms retain_every=70ms gc_every=10m", "level=info")
+            jobs.wait_for("background jobs run compact_every=50ms retain_every=70ms gc_every=auto", "level=info")
         # Each of them had its hand in it, or at least looked: neither waits for the other.
         done = [line for jobs in both for line in jobs.lines if " job=compaction " in line and "level=info" in line]
         self.assertGreaterEqual(sum(number(line, "compacted") for line in done), 2)

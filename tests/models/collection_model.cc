@@ -23,7 +23,9 @@ constexpr std::uint8_t kNever = 0xff;
 constexpr char kLost[] = "an acknowledged entry is lost";
 constexpr char kNamedDeleted[] = "an object is deleted while a record names it";
 constexpr char kTooSoon[] = "an object is deleted less than the grace after its last name went";
+constexpr char kFalseDamage[] = "a reader reports an object as missing that no record references";
 
+enum Reader : std::uint8_t { kReaderIdle, kResolved, kMissed, kReaderDone };
 enum Writer : std::uint8_t { kBegin, kPut, kChecked, kCommitted, kLookedAt, kDone };
 enum Name : std::uint8_t { kNotYet, kNamed, kRemoved };
 enum Step : std::uint8_t { kIdle, kStarted, kListed, kScanned, kDeleting };
@@ -46,6 +48,7 @@ struct State {
   std::uint8_t exists;
   std::uint8_t candidate_since;
   std::uint8_t acknowledged;
+  std::uint8_t reader;
   std::array<Pass, 2> passes;
 };
 
@@ -59,9 +62,12 @@ enum Label : std::uint16_t {
   kWriterLooks,
   kWriterReportsDamage,
   kCompactorRemoves,
+  kReaderResolves,
+  kReaderGets,
+  kReaderJudges,
   kCollector,  // and, for the second one, the same again
 };
-constexpr std::array<const char*, 9> kNames = {
+constexpr std::array<const char*, 12> kNames = {
     "time goes on",
     "writer: PUT",
     "writer: index put commits",
@@ -71,6 +77,9 @@ constexpr std::array<const char*, 9> kNames = {
     "writer: the object is still there",
     "writer: late answer, damage",
     "compactor: removes the record that names it",
+    "reader: reads the index record",
+    "reader: GET",
+    "reader: decides whether the missing object is damage",
 };
 constexpr std::array<const char*, 6> kSteps = {"starts",  "lists",      "scans the index", "ends: candidate or named",
                                                "deletes", "ends: garbage"};
@@ -112,6 +121,7 @@ class Model {
       Reach(next, kTick);
     }
     WriterSteps(s);
+    if (rules_.short_grace) ReaderStep(s);
     if (s.name == kNamed) {
       State next = s;
       next.name = kRemoved;
@@ -119,6 +129,22 @@ class Model {
       Reach(next, kCompactorRemoves);
     }
     for (int i = 0; i < rules_.collectors; ++i) CollectorStep(s, i);
+  }
+
+  void ReaderStep(const State& s) {
+    State next = s;
+    if (s.reader == kReaderIdle && s.name == kNamed) {
+      next.reader = kResolved;
+      Reach(next, kReaderResolves);
+    } else if (s.reader == kResolved) {
+      next.reader = s.exists != 0 ? kReaderDone : kMissed;
+      Reach(next, kReaderGets);
+    } else if (s.reader == kMissed) {
+      next.reader = kReaderDone;
+      const std::uint32_t reached = Reach(next, kReaderJudges);
+      if (s.name == kNamed) explorer_.BadAt(kNamedDeleted, reached);
+      if (s.name != kNamed && !rules_.reader_looks_again) explorer_.BadAt(kFalseDamage, reached);
+    }
   }
 
   void WriterSteps(const State& s) {
@@ -132,7 +158,7 @@ class Model {
         Reach(next, kWriterPuts);
         break;
       case kPut:
-        if (age > kPublishDeadline) {
+        if (rules_.deadline_within_grace && age > (rules_.short_grace ? kGrace : kPublishDeadline)) {
           next.writer = kDone;
           Reach(next, kWriterGivesUp);
         } else if (rules_.atomic_age_check) {
@@ -146,7 +172,7 @@ class Model {
         Commit(next);
         break;
       case kCommitted:
-        if (rules_.late_answers_are_damage ? 2 * age < kGrace : age <= 2 * kPublishDeadline) {
+        if (rules_.short_grace || (rules_.late_answers_are_damage ? 2 * age < kGrace : age <= 2 * kPublishDeadline)) {
           Acknowledge(next);
         } else if (rules_.late_answers_are_damage || s.exists == 0) {
           next.writer = kDone;
@@ -180,6 +206,9 @@ class Model {
     State next = s;
     Pass& pass = next.passes[static_cast<std::size_t>(number)];
     const int label = kCollector + number * kStepsOfACollector;
+    // A pass starts and ends by writing a record.
+    const bool locked = rules_.check_holds_lock && s.writer == kChecked;
+    if (locked && (pass.step == kIdle || pass.step == kScanned)) return;
     switch (pass.step) {
       case kIdle:
         if (pass.made >= (number == 0 ? rules_.passes : 1)) return;
@@ -250,6 +279,13 @@ class Model {
   Explorer<State> explorer_;
 };
 
+CollectionRules ShortGraceOnLmdb() {
+  CollectionRules rules;
+  rules.short_grace = rules.check_holds_lock = true;
+  rules.atomic_age_check = false;
+  return rules;
+}
+
 }  // namespace
 
 ModelResult ExploreCollection(const CollectionRules& rules, std::size_t most_states, const std::string& until) {
@@ -273,6 +309,7 @@ const std::vector<SafeCollection>& AllSafeCollections() {
     SafeCollection late{"collection_late_requests", CollectionRules(), {kNamedDeleted, kTooSoon}};
     late.rules.atomic_age_check = false;
     safe.push_back(late);
+    safe.push_back(SafeCollection{"collection_short_grace", ShortGraceOnLmdb(), {}});
     return safe;
   }();
   return all;
@@ -293,6 +330,15 @@ const std::vector<WeakerCollection>& WeakerCollections() {
     add("one_pass", "what a pass finds, a later one deletes", kTooSoon).later_pass_deletes = false;
     add("no_wait", "a candidate waits for the grace", kTooSoon).waits_for_the_grace = false;
     add("unscanned", "a pass that has not read everything deletes nothing", kLost).listed_is_scanned = false;
+    const auto add_short = [&add](std::string_view name, std::string_view without, std::string_view breaks)
+        -> CollectionRules& {
+      CollectionRules& rules = add(name, without, breaks) = ShortGraceOnLmdb();
+      rules.collectors = 1;
+      return rules;
+    };
+    add_short("short_unguarded", "a short grace period needs a guarded commit", kLost).check_holds_lock = false;
+    add_short("short_below_deadline", "it is at least the publish deadline", kLost).deadline_within_grace = false;
+    add_short("short_one_lookup", "a reader looks up a missing object again", kFalseDamage).reader_looks_again = false;
     return weaker;
   }();
   return all;

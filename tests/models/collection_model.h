@@ -16,6 +16,10 @@ struct CollectionRules {
   int passes = 2;
 
   bool lists_first = true;       ///< otherwise the index is scanned before the objects are listed
+  /// The publish deadline is the whole grace period, every committed put is acknowledged, and there is a slow reader.
+  bool short_grace = false;
+  /// Without atomic_age_check: the writer can pause between its check and its commit, but holds the write lock.
+  bool check_holds_lock = false;
 
   // What a weaker rule does instead.
   bool candidates_are_old = true;    ///< otherwise whatever nothing names is a candidate, however young
@@ -23,6 +27,8 @@ struct CollectionRules {
   bool waits_for_the_grace = true;   ///< otherwise the next pass deletes it
   bool listed_is_scanned = true;     ///< a pass that fails to scan the index deletes nothing
   bool late_answers_are_damage = true;  ///< otherwise a writer asks whether the object is there, and acknowledges
+  bool deadline_within_grace = true;    ///< otherwise an object of any age is published
+  bool reader_looks_again = true;       ///< otherwise a missing object is reported as damage at once
 };
 
 /// A writer and a compactor that may stand still anywhere, collectors that may, one object, and time that goes on in

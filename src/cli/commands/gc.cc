@@ -248,7 +248,8 @@ Result<int> Collect(Environment& environment, const GcCommandOptions& options) {
   const std::unique_ptr<Collector> collector = deployment->MakeCollector(deployment->DefaultCollectorOptions());
   if (!options.explain.empty()) return Explain(environment, *collector, options);
   if (!options.dry_run) LS_TRY(deployment->CheckMaintenanceAllowed());
-  GcRun run(environment, *collector, options, deployment->options().times.grace);
+  LS_ASSIGN(const CollectorOptions current, Wait(collector->CurrentOptions(OpContext())));
+  GcRun run(environment, *collector, options, current.grace);
   return run.Run();
 }
 
@@ -265,8 +266,8 @@ int RunGc(Environment& environment, const GcCommandOptions& options) {
 void DefineGc(Command& root) {
   Command& command = root.Subcommand("gc", "Delete unreferenced objects");
   command.Details(
-      "One pass marks unreferenced objects. A later pass deletes them once the deployment's grace period (default: 24 "
-      "hours) has passed.");
+      "One pass marks unreferenced objects. A later pass deletes them once the deployment's grace period has passed; see "
+      "\"lakestream grace\".");
   command.Examples("  lakestream gc --watch\n  lakestream gc --explain wal/2026/11/30/14/0022-...\n");
   GcCommandOptions& options = command.Runs(RunGc);
   command.Flag("--dry-run", &options.dry_run, "Print what would be deleted and change nothing");

@@ -16,10 +16,9 @@ Status KeepUp(Environment& environment, const UpkeepOptions& options) {
   LS_TRY(deployment->CheckMaintenanceAllowed());
   Upkeep upkeep(environment.runtime(), *deployment, options);
   CommandThread thread(environment);
-  const Duration usual = UsualCollectionPause(deployment->options().times.grace);
   LogMessage(LogLevel::kInfo, fmt::format("background jobs run compact_every={} retain_every={} gc_every={}",
                                    FormatDuration(options.compact_every), FormatDuration(options.retain_every),
-                                   FormatDuration(options.collect_every.value_or(usual))));
+                                   options.collect_every ? FormatDuration(*options.collect_every) : "auto"));
   LS_TRY(environment.ServeMetrics(*deployment, &upkeep));
   const Status status = thread.Run(upkeep.Run(thread.context()));
   environment.EndMetrics();
@@ -60,7 +59,7 @@ void DefineRun(Command& root) {
   UpkeepOptions& upkeep = options.upkeep;
   every("--compact-every", &upkeep.compact_every, "compaction", FormatDuration(upkeep.compact_every));
   every("--retain-every", &upkeep.retain_every, "retention", FormatDuration(upkeep.retain_every));
-  every("--gc-every", &upkeep.collect_every, "garbage collection", "grace/10 up to 10m; on S3 grace/4");
+  every("--gc-every", &upkeep.collect_every, "garbage collection", "follows the grace period");
   command.MetricsFlag();
   command.LoggingFlags(LogLevel::kInfo);
 }

@@ -281,6 +281,8 @@ Task<Result<CompactionTotals>> Compactor::Pass(OpContext context, std::vector<Lo
   co_return run.totals;
 }
 
+void Compactor::Expedite(std::map<LogId, std::int64_t> through_ms) { impl_->shared.plans.Expedite(std::move(through_ms)); }
+
 Task<Status> Compactor::Stop(OpContext context) {
   impl_->stop.request_stop();
   LS_CO_ASSIGN(const AsyncMutex::Lock nobody_passes, co_await impl_->passing.Acquire(context));

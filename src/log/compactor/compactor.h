@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -158,6 +159,10 @@ class Compactor {
   /// outcomes for the logs that were done; unavailable or fenced (no session). A log without an outcome is as it was,
   /// or in the hands of this compactor's session: its next pass, or another compactor after Stop, goes on with it.
   Task<Result<CompactionTotals>> Pass(OpContext context, std::vector<LogId> logs, CompactionObserver observer);
+
+  /// Until the next call, passes compact the records that these logs got by these times, however small the ranges are.
+  /// Call it between passes.
+  void Expedite(std::map<LogId, std::int64_t> through_ms);
 
   /// Ends the pass under way at its next step, waits for it, and closes the session: others take over at once what it
   /// left. Where the store cannot close it now, it is asked again until the context ends. Errors: of closing the session,

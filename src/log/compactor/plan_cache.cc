@@ -47,6 +47,18 @@ void PlanCache::Put(LogId log, Entry entry) {
   entries_.insert_or_assign(log, std::move(entry));
 }
 
+void PlanCache::Expedite(std::map<LogId, std::int64_t> through_ms) {
+  const std::lock_guard lock(mutex_);
+  expedited_ = std::move(through_ms);
+  for (const auto& [log, ms] : expedited_) entries_.erase(log);
+}
+
+std::optional<std::int64_t> PlanCache::DueThrough(LogId log) {
+  const std::lock_guard lock(mutex_);
+  const auto found = expedited_.find(log);
+  return found == expedited_.end() ? std::nullopt : std::optional(found->second);
+}
+
 Task<Result<LogPlan>> PlanCache::Plan(MetadataStore& meta, OpContext context, LogId log, CompactionLook look,
                                       model::CompactionOptions options, std::int64_t now_ms) {
   std::optional<Entry> cached = Take(log);
@@ -64,6 +76,7 @@ Task<Result<LogPlan>> PlanCache::Plan(MetadataStore& meta, OpContext context, Lo
       co_return plan;
     }
   }
+  options.due_through_ms = DueThrough(log);
   Entry entry;
   entry.record_version = look.version;
   entry.trim_marker = look.trim_marker;

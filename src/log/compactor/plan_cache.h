@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <unordered_map>
@@ -12,12 +13,15 @@ namespace lakestream {
 
 /// Spares the planner from scanning a long open range again in every pass. A decision to do nothing is reused while
 /// the log is unchanged and not yet due, or while the range has grown by less than a quarter in size and age. That can
-/// delay a compaction by a quarter of its range's age; it never starts one. Thread safety: any thread.
+/// delay a compaction by a quarter of its range's age; only Expedite starts one.
+/// Thread safety: any thread.
 class PlanCache {
  public:
   /// As PlanLog.
   Task<Result<LogPlan>> Plan(MetadataStore& meta, OpContext context, LogId log, CompactionLook look,
                              model::CompactionOptions options, std::int64_t now_ms);
+  /// Replaces the logs that are planned with a CompactionOptions::due_through_ms.
+  void Expedite(std::map<LogId, std::int64_t> through_ms);
 
  private:
   struct Entry {
@@ -33,9 +37,11 @@ class PlanCache {
 
   std::optional<Entry> Take(LogId log);
   void Put(LogId log, Entry entry);
+  std::optional<std::int64_t> DueThrough(LogId log);
 
   std::mutex mutex_;
   std::unordered_map<LogId, Entry> entries_;
+  std::map<LogId, std::int64_t> expedited_;
 };
 
 }  // namespace lakestream

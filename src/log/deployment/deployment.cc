@@ -193,6 +193,7 @@ CollectorOptions Deployment::DefaultCollectorOptions() const {
   CollectorOptions options;
   options.grace = parts_->options.times.grace;
   if (parts_->stores->lmdb() != nullptr) options.boot_id = BootId();
+  options.allow_short_grace = parts_->stores->lmdb() != nullptr && HasLocalRoots(record()) && !parts_->options.explicit_grace;
   return IsRemote(parts_->stores->urls()) ? ForRemoteStore(options) : options;
 }
 

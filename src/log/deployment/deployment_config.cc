@@ -258,6 +258,7 @@ Result<DeploymentOptions> ParseDeploymentConfig(std::string_view text, std::stri
                        {{"publish_deadline", &options.times.publish_deadline},
                         {"index_deadline", &options.times.index_deadline},
                         {"grace", &options.times.grace}}));
+    options.explicit_grace = times->contains("grace");
   }
   if (const toml::table* writer = root["writer"].as_table()) LS_TRY(FillWriter(reader, *writer, options.writer));
   if (const toml::table* table = root["reader"].as_table()) LS_TRY(FillReader(reader, *table, options.reader));

@@ -44,10 +44,11 @@ struct DeploymentOptions {
   int format_version = kFormatVersion;
   /// For compaction's temporary files. By default the compacted root if it is local, else the metadata directory.
   std::string scratch_directory;
-  bool create = false;         ///< create the deployment if there is none; any number of processes may race
-  bool read_only = false;      ///< refuse every change to objects and records; overrides `create`
-  bool check_metadata = true;  ///< false opens even damaged metadata, for inspection; nothing may be written then
-  DeploymentTimes times;       ///< for a new deployment only
+  bool create = false;          ///< create the deployment if there is none; any number of processes may race
+  bool read_only = false;       ///< refuse every change to objects and records; overrides `create`
+  bool check_metadata = true;   ///< false opens even damaged metadata, for inspection; nothing may be written then
+  DeploymentTimes times;        ///< for a new deployment only
+  bool explicit_grace = false;  ///< the configuration sets times.grace, which rules out a short grace period
   std::string compactor_family = std::string(kCompactorFamily);  ///< for a new deployment only
   WriterOptions writer;                                          ///< its times are taken from the deployment record
   ReaderOptions reader;

@@ -1,5 +1,6 @@
 #include "log/deployment/deployment_stores.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -80,6 +81,10 @@ Result<DeploymentRecord> NewDeploymentRecord(Runtime& runtime, const DeploymentO
   record.index_deadline_ms = ToMillis(options.times.index_deadline);
   record.compactor_family = options.compactor_family;
   if (urls.metadata.kind == StoreUrl::Kind::kOxia) record.settle_time_ms = ToMillis(options.writer.settle_time);
+  const bool default_grace = !options.explicit_grace && options.times.grace == DeploymentTimes().grace;
+  if (default_grace && urls.metadata.kind == StoreUrl::Kind::kLmdb && HasLocalRoots(record)) {
+    record.short_grace_ms = std::max(kDefaultShortGraceMs, record.publish_deadline_ms);
+  }
   LS_TRY(EncodeDeploymentRecord(record).status());
   return record;
 }

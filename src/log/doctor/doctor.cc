@@ -15,6 +15,7 @@
 #include "log/deployment/adoption.h"
 #include "log/deployment/oxia_connection.h"
 #include "log/deployment/root_claim.h"
+#include "log/deployment/short_grace.h"
 #include "log/doctor/probes.h"
 #include "log/holds/holds.h"
 #include "runtime/when_all.h"
@@ -175,6 +176,10 @@ class Doctor {
     if (record.adopted && record.format_version == kFormatVersion) co_await CheckUrsaStores();
     if (stores_->foreign()) co_return;
     co_await CheckMaintenanceCanRun();
+    if (const std::optional<std::string> advice = ShortGraceAdvice(options_, record)) {
+      const std::string period = FormatDuration(std::chrono::milliseconds(record.grace_ms));
+      deployment_.Add("grace", Health::kWarning, "deleted data stays on disk for at least " + period, *advice);
+    }
     for (std::size_t i = 0; i < roots_.size(); ++i) {
       const Status owned = co_await CheckOwnership(i);
       if (!owned.ok()) root_lists_[i].Fail("owner", owned, "check the URL and this host's permissions");

@@ -105,7 +105,7 @@ Task<Status> CollectionPass::Begin() {
     const WallTime clock = object_clocks_[static_cast<std::size_t>(root)];
     // The store's time was anywhere within its resolution.
     const WallTime nearest = std::clamp(report_.started, clock, clock + TimeResolution(root));
-    if (model::ClocksAgree(report_.started, nearest, options_.grace)) continue;
+    if (model::ClocksAgree(report_.started, nearest, FullGrace())) continue;
     const Status apart = Unavailable("the clocks of the stores do not agree; nothing is collected until they do")
                              .With("root", ObjectRootName(root))
                              .With("object_store_ms", ToMillis(clock))
@@ -128,7 +128,10 @@ Task<Result<WallTime>> CollectionPass::AskClock(ObjectRoot root) {
   const std::string key = CollectionProbeName(parts_.runtime.random.Uuid());
   const BufferChain bytes(Buffer::CopyOf("what time is it?\n"));
   Task<Status> put = Store(root).Put(context_, key, bytes, PutMode::kCreate);
-  LS_CO_TRY(co_await put);
+  const Status written = co_await put;
+  // Collection is what empties a full disk, and a local disk has the clock of this machine.
+  if (written.code() == StatusCode::kResourceExhausted && options_.full_grace) co_return parts_.runtime.clock.Wall();
+  LS_CO_TRY(written);
   Task<Result<ObjectInfo>> head = Store(root).Head(context_, key);
   LS_CO_ASSIGN(const ObjectInfo info, co_await head);
   std::vector<std::string> keys(1, key);
@@ -476,7 +479,7 @@ void CollectionPass::Tell(const CollectionCandidate& candidate, CollectedOutcome
 /// Holds do not matter here: what was not completed is no object, and no record can ever name it.
 Task<Status> CollectionPass::RemoveLeftovers() {
   for (const ObjectRoot root : {ObjectRoot::kCompacted, ObjectRoot::kWal}) {
-    const WallTime before = object_clocks_[static_cast<std::size_t>(root)] - options_.grace - TimeResolution(root);
+    const WallTime before = object_clocks_[static_cast<std::size_t>(root)] - FullGrace() - TimeResolution(root);
     Task<Result<ObjectLeftovers>> remove = Store(root).RemoveLeftovers(context_, before);
     LS_CO_ASSIGN(const ObjectLeftovers removed, co_await remove);
     Found(root).leftovers.objects = removed.uploads;
@@ -502,7 +505,7 @@ Task<Status> CollectionPass::Tidy() {
     for (const MetadataRecord& record : page.records) {
       const std::optional<std::int64_t> number = NumberOfCollectionPassKey(record.key);
       if (!number) continue;
-      const bool given_up = report_.started - WallTimeFromMillis(record.created_ms) > options_.grace;
+      const bool given_up = report_.started - WallTimeFromMillis(record.created_ms) > FullGrace();
       const bool superseded = base_.result && *number == base_.result->pass;
       if (!superseded && !given_up) {
         oldest = std::min(oldest, *number);

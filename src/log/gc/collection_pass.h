@@ -83,6 +83,7 @@ class CollectionPass {
   Duration TimeResolution(ObjectRoot root) const {
     return (root == ObjectRoot::kWal ? parts_.wal : parts_.compacted).capabilities().time_resolution;
   }
+  Duration FullGrace() const { return options_.full_grace.value_or(options_.grace); }
   Duration AgeOf(ObjectRoot root, const ObjectInfo& info) const;
   Duration WaitedSince(WallTime since) const;
   std::optional<BootStamp> StampNow() const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "format/deployment_record.h"
 #include "log/catalog/catalog_sweep.h"
 #include "log/gc/collection_pass.h"
 #include "log/gc/explanation.h"
@@ -37,20 +38,32 @@ std::string_view CollectedOutcomeName(CollectedOutcome outcome) {
   return "unknown";
 }
 
-Task<Result<CollectionReport>> Collector::Pass(OpContext context, CollectionObserver observer) {
+Task<Result<CollectorOptions>> Collector::CurrentOptions(OpContext context) const {
   LS_CO_TRY(CheckOptions(options_));
-  CollectionPass pass(parts_, options_, std::move(context), std::move(observer), /*dry_run=*/false);
+  if (!options_.allow_short_grace) co_return options_;
+  const std::string key(kDeploymentKey);
+  LS_CO_ASSIGN(const ReadAnswer stored, co_await parts_.meta.Get(std::move(context), Partition::OfKey(key), key));
+  if (!stored) co_return options_;
+  LS_CO_ASSIGN(const DeploymentRecord record, DecodeDeploymentRecord(stored->value.text()));
+  const Duration grace = std::chrono::milliseconds(GraceMsAt(record, ToMillis(parts_.runtime.clock.Wall())));
+  if (grace >= options_.grace) co_return options_;
+  co_return WithShortGrace(options_, grace);
+}
+
+Task<Result<CollectionReport>> Collector::Pass(OpContext context, CollectionObserver observer) {
+  LS_CO_ASSIGN(const CollectorOptions options, co_await CurrentOptions(context));
+  CollectionPass pass(parts_, options, std::move(context), std::move(observer), /*dry_run=*/false);
   Task<Result<CollectionReport>> run = pass.Run();
   co_return co_await run;
 }
 
 Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext context, CollectionObserver observer) {
-  LS_CO_TRY(CheckOptions(options_));
+  LS_CO_ASSIGN(const CollectorOptions options, co_await CurrentOptions(context));
   std::optional<CollectionReport> report;
-  CollectionPass pass(parts_, options_, context, std::move(observer), /*dry_run=*/false);
+  CollectionPass pass(parts_, options, context, std::move(observer), /*dry_run=*/false);
   if (sweeps_ == nullptr) sweeps_ = std::make_shared<SweepSchedule>();
   pass.SweepBy(sweeps_.get());
-  const Duration interval = std::max(options_.shared_interval, paced_interval_);
+  const Duration interval = std::max(options.shared_interval, std::min(paced_interval_, options.grace / 4));
   if (interval > Duration::zero()) {
     const std::string behind_all = CollectionPassKey(std::numeric_limits<std::int64_t>::max());
     // Read first, so that it is no newer than `last`.
@@ -81,21 +94,21 @@ Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext con
   if (options_.records_per_second > 0) {
     // A compaction record is scanned twice, and its log's fence is read.
     const std::int64_t records = report->index_records + 3 * report->compaction_records;
-    paced_interval_ = std::min<Duration>(std::chrono::seconds(records / options_.records_per_second), options_.grace / 4);
+    paced_interval_ = std::chrono::seconds(records / options_.records_per_second);
   }
   co_return report;
 }
 
 Task<Result<CollectionReport>> Collector::DryRun(OpContext context, CollectionObserver observer) {
-  LS_CO_TRY(CheckOptions(options_));
-  CollectionPass pass(parts_, options_, std::move(context), std::move(observer), /*dry_run=*/true);
+  LS_CO_ASSIGN(const CollectorOptions options, co_await CurrentOptions(context));
+  CollectionPass pass(parts_, options, std::move(context), std::move(observer), /*dry_run=*/true);
   Task<Result<CollectionReport>> run = pass.Run();
   co_return co_await run;
 }
 
 Task<Result<ObjectOutlook>> Collector::Explain(OpContext context, std::string object) {
-  LS_CO_TRY(CheckOptions(options_));
-  Task<Result<ObjectOutlook>> explain = ExplainObject(parts_, options_, std::move(context), std::move(object));
+  LS_CO_ASSIGN(const CollectorOptions options, co_await CurrentOptions(context));
+  Task<Result<ObjectOutlook>> explain = ExplainObject(parts_, options, std::move(context), std::move(object));
   co_return co_await explain;
 }
 

@@ -23,6 +23,10 @@ class SweepSchedule;
 
 struct CollectorOptions {
   Duration grace = std::chrono::hours(24);  ///< the deployment's own; greater than 0
+  /// The deployment record's short grace period applies, if it has one. Each pass reads the record.
+  bool allow_short_grace = false;
+  /// Set while `grace` is a short one: the period that still applies to unfinished uploads, unfinished passes and clocks.
+  std::optional<Duration> full_grace;
   /// Names the boot whose time Clock::Boot tells, for a deployment whose processes all run in one; else empty. Waiting is
   /// told by the smaller of the two clocks then.
   std::string boot_id;
@@ -42,6 +46,15 @@ inline CollectorOptions ForRemoteStore(CollectorOptions options) {
   options.deletes_at_once = 1000;
   options.lists_at_once = 8;
   options.shared_interval = options.grace / 4;
+  return options;
+}
+
+/// Applies a short grace period (docs/adr/0027), with which deletion must keep pace with a writer of small files.
+inline CollectorOptions WithShortGrace(CollectorOptions options, Duration grace) {
+  options.full_grace = options.grace;
+  options.grace = grace;
+  options.deletes_per_second = 100'000;
+  options.deletes_at_once = 1000;
   return options;
 }
 
@@ -141,6 +154,8 @@ class Collector {
   Task<Result<CollectionReport>> DryRun(OpContext context, CollectionObserver observer);
   /// One object: "wal/" or "compacted/" and its key there. Writes nothing. Errors: invalid_argument (another form).
   Task<Result<ObjectOutlook>> Explain(OpContext context, std::string object);
+  /// The options of a pass that starts now. Errors: invalid_argument; as the metadata store's.
+  Task<Result<CollectorOptions>> CurrentOptions(OpContext context) const;
 
  private:
   CollectorParts parts_;

@@ -11,6 +11,8 @@ namespace lakestream {
 namespace {
 
 constexpr int kKeysPerList = 1000;
+/// Each page of a directory reads the whole directory.
+constexpr int kFilesPerList = 10'000;
 /// An hour at 10 PUTs a second is 36 pages.
 constexpr std::size_t kMaxBufferedPages = 40;
 constexpr std::size_t kHourPrefixSize = sizeof("yyyy/MM/dd/HH") - 1;
@@ -60,7 +62,8 @@ Task<Status> ObjectLister::ListHours(WallTime first_hour) {
 }
 
 Task<Result<std::vector<ObjectInfo>>> ObjectLister::NextAlone() {
-  LS_CO_ASSIGN(ListPage page, co_await store_.List(context_, "", *cursor_, kKeysPerList));
+  const int limit = store_.capabilities().keys_are_paths ? kFilesPerList : kKeysPerList;
+  LS_CO_ASSIGN(ListPage page, co_await store_.List(context_, "", *cursor_, limit));
   cursor_ = std::move(page.next);
   if (cursor_ && hours_at_once_ > 1 && !page.objects.empty()) {
     // A page that spans several hours means that a request for each hour would mostly be wasted.

@@ -81,4 +81,9 @@ void DueLogs::TrustNextHint(LogId log) {
   schedule_.TrustNextHint(log);
 }
 
+void DueLogs::MakeDue(LogId log) {
+  const std::lock_guard lock(mutex_);
+  schedule_.MakeDue(log);
+}
+
 }  // namespace lakestream

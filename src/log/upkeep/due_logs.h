@@ -22,9 +22,9 @@ class DueLogs {
     std::int64_t owned = 0;  ///< logs in the share, due or not
   };
 
-  /// `runtime` and `meta` outlive this. `every`: the job's interval.
-  DueLogs(Runtime& runtime, MetadataStore& meta, Duration every)
-      : runtime_(runtime), meta_(meta), every_(every), schedule_(every) {}
+  /// `runtime` and `meta` outlive this. `every` and `max_doublings`: as for model::VisitSchedule.
+  DueLogs(Runtime& runtime, MetadataStore& meta, Duration every, int max_doublings)
+      : runtime_(runtime), meta_(meta), every_(every), schedule_(every, max_doublings) {}
 
   /// Makes no store calls. A chosen log stays due until its outcome is noted.
   Chosen Choose(const std::vector<StreamCache::StreamPtr>& streams, const LogShare& share);
@@ -32,6 +32,7 @@ class DueLogs {
   bool Note(const CompactionOutcome& outcome);
   void Note(const RetentionOutcome& outcome);
   void TrustNextHint(LogId log);
+  void MakeDue(LogId log);
 
   Duration every() const { return every_; }
 

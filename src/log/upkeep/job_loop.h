@@ -3,6 +3,8 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <mutex>
+#include <stop_token>
 #include <string>
 
 #include "base/histogram.h"
@@ -33,16 +35,25 @@ class JobLoop {
   /// and tried again. Errors: fenced, of a pass: this process must not go on.
   Task<Status> Run(OpContext context);
 
+  /// Changes the interval from the next pause on. Wake also ends the current pause.
+  void SetInterval(Duration every) { every_ = every; }
+  void Wake();
+
   const std::string& name() const { return name_; }
   JobStats stats() const;
 
  private:
   double Draw();
+  model::JobPace Pace() const;
+  Task<void> Pause(OpContext context, Duration pause);
 
   Runtime& runtime_;
   const std::string name_;
   const model::JobPace pace_;
   const Pass pass_;
+  std::atomic<Duration> every_;
+  std::mutex mutex_;
+  std::stop_source wake_;  ///< guarded by mutex_
   std::atomic<std::int64_t> failed_{0};
   Histogram done_;
   std::atomic<MonotonicTime> last_success_;

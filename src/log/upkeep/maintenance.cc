@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <set>
@@ -18,6 +19,7 @@
 #include "log/upkeep/membership.h"
 #include "log/upkeep/rounds.h"
 #include "log/upkeep/stream_cache.h"
+#include "log/upkeep/wal_survey.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -28,6 +30,16 @@ constexpr Duration kShutdownTimeout = std::chrono::seconds(10);
 constexpr Duration kMinCollectionDeadline = std::chrono::hours(6);
 constexpr Duration kShardTimeout = std::chrono::seconds(5);
 constexpr int kCollectedRecordsPerSecond = 20;
+
+// With a short grace period, these intervals add up to the time until space is free (docs/gc.md).
+constexpr Duration kGracePoll = std::chrono::seconds(10);
+constexpr Duration kMaxCatalogAge = std::chrono::seconds(30);
+constexpr Duration kSurveyInterval = std::chrono::seconds(45);
+constexpr Duration kMaxShortCollectionPause = std::chrono::seconds(40);
+/// A job that scans everything pauses this many times as long as it ran.
+constexpr int kPausePerScan = 20;
+/// Visits to logs are cheap on a local store, so false hints are ignored only briefly there.
+constexpr int kLocalCompactionDoublings = 2;
 
 /// The group of logs that starts at index `from`.
 std::vector<NamedLog> GroupAt(const std::vector<NamedLog>& logs, std::size_t from) {
@@ -86,8 +98,12 @@ struct Maintenance::Impl {
         collector(std::move(parts.collector)),
         members(runtime, meta, parts.sessions, options.compact_every, options.retain_every),
         streams(runtime, meta, parts.catalog),
-        to_compact(runtime, meta, options.compact_every),
-        to_retain(runtime, meta, options.retain_every) {
+        to_compact(runtime, meta, options.compact_every,
+                   parts.local_wal != nullptr ? kLocalCompactionDoublings : model::VisitSchedule::kMaxDoublings),
+        to_retain(runtime, meta, options.retain_every,
+                  parts.local_wal != nullptr ? 0 : model::VisitSchedule::kMaxDoublings),
+        paces_collection(!options.collect_every) {
+    if (parts.local_wal != nullptr) survey.emplace(meta, *parts.local_wal);
     if (compactor != nullptr) AddJob("compaction", Every(options.compact_every), &Impl::Compact);
     AddJob("retention", Every(options.retain_every), &Impl::Retain);
     AddJob("collection", Every(options.collect_every.value_or(UsualCollectionPause(grace))), &Impl::Collect);
@@ -108,6 +124,9 @@ struct Maintenance::Impl {
   Task<Status> RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round, PassTally* tally);
   Task<Status> UseCurrentConfigs(OpContext context, std::vector<NamedLog>* logs);
   Task<Result<model::PassEnd>> Collect(OpContext context, const JobLoop& job);
+  void PaceCollection(const CollectionReport& report, Duration took);
+  Task<Status> ExpediteIfDue(OpContext context);
+  Task<Status> FollowGrace(OpContext context);
   Task<Status> Run(OpContext context);
   UpkeepStats Stats() const;
 
@@ -121,7 +140,11 @@ struct Maintenance::Impl {
   StreamCache streams;
   DueLogs to_compact;
   DueLogs to_retain;
-  std::vector<std::unique_ptr<JobLoop>> jobs;
+  const bool paces_collection;
+  std::optional<WalSurvey> survey;  ///< set if the deployment may have a short grace period
+  MonotonicTime next_survey = MonotonicTime::min();
+  std::atomic<Duration> short_grace{Duration::zero()};  ///< 0 while there is none
+  std::vector<std::unique_ptr<JobLoop>> jobs;           ///< collection is the last
   std::set<std::pair<LogId, Offset>> quarantines_reported;
 
   mutable std::mutex mutex;  ///< guards what follows
@@ -167,6 +190,17 @@ void Maintenance::Impl::Report(const NamedLog& log, const CompactionOutcome& out
   }
 }
 
+Task<Status> Maintenance::Impl::ExpediteIfDue(OpContext context) {
+  const MonotonicTime started = runtime.Now();
+  if (!survey || short_grace.load() == Duration::zero() || started < next_survey) co_return OkStatus();
+  auto due = co_await survey->Run(std::move(context), ToMillis(runtime.clock.Wall()));
+  next_survey = started + std::clamp((runtime.Now() - started) * kPausePerScan, kSurveyInterval, 2 * kSurveyInterval);
+  LS_CO_TRY(due.status());
+  for (const auto& entry : *due) to_compact.MakeDue(entry.first);
+  compactor->Expedite(*std::move(due));
+  co_return OkStatus();
+}
+
 Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
   PassTally tally;
@@ -177,6 +211,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const
   };
   Task<Status> refresh = streams.RefreshIfDue(context, to_compact.every(), WarnOfDamage(job));
   const Status listed = co_await refresh;
+  const Status surveyed = co_await ExpediteIfDue(context);
   const DueLogs::Chosen due = to_compact.Choose(streams.streams(), members.CompactionShare());
   CompactionRound round;
   Status passed;
@@ -200,6 +235,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const
                       totals.payload_bytes, round.files, totals.file_bytes, totals.objects_read));
   if (round.more) co_return model::PassEnd::kMore;
   LS_CO_TRY(listed);
+  LS_CO_TRY(surveyed);
   co_return model::PassEnd::kDone;
 }
 
@@ -310,6 +346,36 @@ void Maintenance::Impl::NoteCollected(const CollectionReport& report) {
   holds = static_cast<std::int64_t>(report.holds.size());
 }
 
+/// With a short grace period, passes are frequent only while they are cheap and have garbage to expect.
+void Maintenance::Impl::PaceCollection(const CollectionReport& report, Duration took) {
+  if (!paces_collection) return;
+  Duration pause = UsualCollectionPause(grace);
+  if (const Duration period = short_grace; period > Duration::zero()) {
+    const bool idle = !report.next && report.wal.young.objects + report.compacted.young.objects == 0;
+    const Duration shortest = std::min(pause, period / 3);
+    const Duration longest = std::max(shortest, std::min(kMaxShortCollectionPause, 2 * period));
+    pause = idle ? longest : std::clamp(took * kPausePerScan, shortest, longest);
+  }
+  jobs.back()->SetInterval(pause);
+}
+
+/// An operator can change the period at any time, and a change can take effect later.
+Task<Status> Maintenance::Impl::FollowGrace(OpContext context) {
+  for (Status slept; slept.ok();) {
+    const Result<CollectorOptions> current = co_await collector->CurrentOptions(context);
+    const Duration period = current.ok() && current->full_grace ? current->grace : Duration::zero();
+    if (current.ok() && short_grace.exchange(period) != period) {
+      streams.LimitAge(period > Duration::zero() ? kMaxCatalogAge : Duration::max());
+      if (paces_collection && period > Duration::zero()) {
+        jobs.back()->SetInterval(std::min(period / 3, kMaxShortCollectionPause));
+        jobs.back()->Wake();
+      }
+    }
+    slept = co_await SleepFor(runtime, context, kGracePoll);
+  }
+  co_return OkStatus();
+}
+
 Task<Result<model::PassEnd>> Maintenance::Impl::Collect(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
   const CollectionObserver observer = [](const CollectedObject& object) {
@@ -323,6 +389,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Collect(OpContext context, const
   if (!made) co_return model::PassEnd::kDone;
   const CollectionReport& report = *made;
   NoteCollected(report);
+  PaceCollection(report, runtime.Now() - started);
   if (!report.sweep_status.ok()) {
     LogMessage(LogLevel::kWarning, "cleanup of dropped streams failed", report.sweep_status);
   }
@@ -350,6 +417,7 @@ Task<Status> Maintenance::Impl::Run(OpContext context) {
   std::vector<Task<Status>> running;
   for (const auto& job : jobs) running.push_back(RunJob(job.get(), context.WithCancel(all.get_token()), &all));
   running.push_back(members.Run(context.WithCancel(all.get_token())));
+  if (survey) running.push_back(FollowGrace(context.WithCancel(all.get_token())));
   Task<std::vector<Status>> run = WhenAll(runtime, std::move(running));
   const std::vector<Status> ended = co_await run;
   const OpContext shutdown = OpContext().WithDeadline(runtime.Now() + kShutdownTimeout);

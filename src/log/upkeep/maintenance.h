@@ -16,6 +16,8 @@ struct MaintenanceParts {
   std::unique_ptr<Retainer> retainer;
   std::unique_ptr<Collector> collector;
   Duration grace;
+  /// The WAL root, if the deployment may have a short grace period. The jobs then follow that period.
+  ObjectStore* local_wal = nullptr;
 };
 
 /// Adapt the options of a job to running in the background.

@@ -142,7 +142,7 @@ Task<Status> StreamCache::RefreshIfDue(OpContext context, Duration every, Damage
   // After a failure, streams may be missing, so the next attempt comes sooner.
   const Duration interval =
       std::min(every / kListedRecordsPerPass * listed_records_, failure_.ok() ? kMaxListingInterval : every);
-  if (refreshed_at_ && runtime_.Now() - *refreshed_at_ < interval) co_return failure_;
+  if (refreshed_at_ && runtime_.Now() - *refreshed_at_ < std::min(interval, max_age_.load())) co_return failure_;
   Listing listing;
   listing.context = std::move(context);
   failure_ = co_await Refresh(&listing, std::move(damaged));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -35,6 +36,9 @@ class StreamCache {
   Task<Status> RefreshIfDue(OpContext context, Duration every, DamagedStreamSink damaged);
   std::vector<StreamPtr> streams() const;
 
+  /// From now on a refresh is due after this time, however large the catalog is.
+  void LimitAge(Duration age) { max_age_ = age; }
+
   /// `cached` if its config is unchanged, otherwise the stream as it is now. Errors: as CatalogStore::LoadStream.
   Task<Result<StreamPtr>> Current(OpContext context, StreamPtr cached);
 
@@ -56,6 +60,7 @@ class StreamCache {
   MetadataStore& meta_;
   CatalogStore& catalog_;
 
+  std::atomic<Duration> max_age_{Duration::max()};
   AsyncMutex refreshing_;  ///< guards the three members below
   std::optional<MonotonicTime> refreshed_at_;
   std::int64_t listed_records_ = 0;

@@ -6,6 +6,7 @@
 #include "base/logging.h"
 #include "log/catalog/catalog_homes.h"
 #include "log/compactor/fail_fast_store.h"
+#include "log/deployment/short_grace.h"
 #include "log/upkeep/maintenance.h"
 
 namespace lakestream {
@@ -42,6 +43,10 @@ Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) 
                          std::make_unique<Retainer>(retaining, deployment.DefaultRetainerOptions()),
                          deployment.MakeCollector(ForMaintenance(deployment.DefaultCollectorOptions(), options)),
                          deployment.options().times.grace};
+  if (deployment.DefaultCollectorOptions().allow_short_grace) parts.local_wal = &deployment.wal();
+  if (const std::optional<std::string> advice = ShortGraceAdvice(deployment.options(), deployment.record())) {
+    LogMessage(LogLevel::kInfo, "the grace period is " + FormatDuration(parts.grace) + "; " + *advice);
+  }
   impl_->jobs.emplace(std::move(parts), options);
 }
 

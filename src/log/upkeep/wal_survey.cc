@@ -1,0 +1,151 @@
+#include "log/upkeep/wal_survey.h"
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+#include <utility>
+
+#include "base/try.h"
+#include "format/collection_records.h"
+#include "format/entry_index.h"
+#include "format/index_key.h"
+#include "format/wal_object.h"
+
+namespace lakestream {
+namespace {
+
+constexpr int kSurveyPageSize = 1000;
+/// Busy logs are compacted sooner than this anyway, so their objects need not be read.
+constexpr std::int64_t kMinSurveyedAgeMs = 30'000;
+/// The index records of one object are not all created in the same millisecond.
+constexpr std::int64_t kCreationSpreadMs = 1000;
+constexpr std::uint64_t kFirstHeaderBytes = 4096;
+constexpr std::size_t kMaxCachedSections = 4'000'000;
+
+}  // namespace
+
+struct WalSurvey::Scan {
+  struct Log {
+    bool trimmed = false;
+    std::int64_t first_created_ms = 0;
+    std::string first_object;
+    double objects = 0;  ///< a shared object counts by this log's share of its bytes
+  };
+  struct SharedObject {
+    std::int64_t created_ms = 0;  ///< of its latest record
+    std::int64_t payload_bytes = 0;
+    std::int64_t referenced_bytes = 0;
+  };
+
+  /// Records that cannot be decoded are left to garbage collection and fsck, which report them.
+  void Add(const MetadataRecord& record) {
+    const Result<IndexKey> key = IndexKey::Decode(record.key);
+    if (!key.ok()) return;
+    const Result<EntryIndexValue> index = DecodeEntryIndex(record.value.span(), record.key);
+    if (!index.ok()) return;
+    const auto [place, is_first] = logs.try_emplace(key->log);
+    Log& log = place->second;
+    if (is_first) log = Log{key->end.value() > index->message_count, record.created_ms, index->location, 0};
+    if (index->file_type != FileType::kRaw) return;
+    if (index->entry_size_bytes >= index->file_size) {
+      log.objects += 1;
+      return;
+    }
+    log.objects += static_cast<double>(index->entry_size_bytes) / static_cast<double>(index->file_size);
+    if (std::cmp_greater_equal(shared.size(), 2 * kMaxReferencedObjects) && !shared.contains(index->location)) return;
+    SharedObject& object = shared[index->location];
+    object.created_ms = std::max(object.created_ms, record.created_ms);
+    object.payload_bytes = index->file_size;
+    object.referenced_bytes += index->entry_size_bytes;
+  }
+
+  /// True if the log was deleted, or if it was trimmed and now starts after the object.
+  bool IsDead(LogId id, const std::string& name, const SharedObject& object) const {
+    const auto found = logs.find(id);
+    if (found == logs.end()) return true;
+    const Log& log = found->second;
+    return log.trimmed && log.first_created_ms >= object.created_ms - kCreationSpreadMs && log.first_object != name;
+  }
+
+  /// The logs that reference at least half of the average, if all together reference too many objects.
+  std::map<LogId, std::int64_t> Crowded(std::int64_t max_objects, std::int64_t now_ms) const {
+    double total = 0;
+    double uncompacted = 0;
+    for (const auto& [id, log] : logs) {
+      total += log.objects;
+      uncompacted += log.objects > 0 ? 1 : 0;
+    }
+    std::map<LogId, std::int64_t> due;
+    if (total <= static_cast<double>(max_objects)) return due;
+    for (const auto& [id, log] : logs) {
+      if (log.objects >= total / uncompacted / 2) due[id] = now_ms - kMinSurveyedAgeMs;
+    }
+    return due;
+  }
+
+  std::map<LogId, Log> logs;
+  std::map<std::string, SharedObject> shared;
+};
+
+Task<Status> WalSurvey::ScanIndex(OpContext context, Scan* scan) {
+  const KeyBounds bounds = MarkedIndexKeys();
+  const KeyRange range{std::nullopt, bounds.first, bounds.end};
+  std::optional<std::string> cursor = "";
+  while (cursor) {
+    LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, kSurveyPageSize));
+    for (const MetadataRecord& record : page.records) scan->Add(record);
+    cursor = std::move(page.next);
+  }
+  co_return OkStatus();
+}
+
+Task<Result<std::vector<LogId>>> WalSurvey::ReadLogsOf(OpContext context, std::string object,
+                                                       std::int64_t payload_bytes) {
+  ByteRange range{0, kFirstHeaderBytes};
+  LS_CO_ASSIGN(Buffer bytes, co_await wal_.Get(context, object, range));
+  if (bytes.size() < sizeof(std::int32_t)) co_return Corrupt("the WAL object is truncated");
+  LS_CO_ASSIGN(const std::uint64_t size, WalHeaderSize(bytes.span(), std::numeric_limits<std::int32_t>::max(), object));
+  if (size > bytes.size()) {
+    range = ByteRange{0, size};
+    LS_CO_ASSIGN(bytes, co_await wal_.Get(context, object, range));
+  }
+  if (size > bytes.size()) co_return Corrupt("the WAL object is truncated");
+  LS_CO_ASSIGN(const WalHeader header,
+               DecodeWalHeader(bytes.span(), size + static_cast<std::uint64_t>(payload_bytes), object));
+  std::vector<LogId> logs;
+  logs.reserve(header.index.sections.size());
+  for (const WalSection& section : header.index.sections) logs.push_back(section.log);
+  co_return logs;
+}
+
+Task<Result<std::map<LogId, std::int64_t>>> WalSurvey::Run(OpContext context, std::int64_t now_ms) {
+  Scan scan;
+  LS_CO_TRY(co_await ScanIndex(context, &scan));
+  std::map<LogId, std::int64_t> due = scan.Crowded(max_objects_, now_ms);
+  std::unordered_map<std::string, std::vector<LogId>> known;
+  known.swap(logs_of_);
+  std::size_t cached_sections = 0;
+  for (const auto& entry : scan.shared) {
+    const std::string& name = entry.first;
+    const Scan::SharedObject& object = entry.second;
+    if (object.referenced_bytes >= object.payload_bytes || now_ms - object.created_ms < kMinSurveyedAgeMs) continue;
+    std::vector<LogId> logs = std::move(known[name]);
+    if (logs.empty()) {
+      Result<std::vector<LogId>> read = co_await ReadLogsOf(context, name, object.payload_bytes);
+      // The compactor reports an object that cannot be read.
+      if (!read.ok()) continue;
+      logs = *std::move(read);
+    }
+    const auto is_dead = [&](LogId log) { return scan.IsDead(log, name, object); };
+    if (std::any_of(logs.begin(), logs.end(), is_dead)) {
+      for (const LogId log : logs) {
+        if (!is_dead(log)) due[log] = std::max(due[log], object.created_ms);
+      }
+    }
+    cached_sections += logs.size();
+    if (cached_sections <= kMaxCachedSections) logs_of_.emplace(name, std::move(logs));
+  }
+  co_return due;
+}
+
+}  // namespace lakestream

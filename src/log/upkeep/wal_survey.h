@@ -1,0 +1,43 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "lakestream/types.h"
+#include "meta/metadata_store.h"
+#include "objstore/object_store.h"
+
+namespace lakestream {
+
+/// Finds the logs that must be compacted early to free a local disk (docs/adr/0027):
+///  - those that keep a WAL object alive which also holds deleted or trimmed entries of another log;
+///  - while the index references too many WAL objects, those that reference the most.
+/// A wrong result only changes when a log is compacted. Thread safety: none.
+class WalSurvey {
+ public:
+  static constexpr std::int64_t kMaxReferencedObjects = 100'000;
+
+  /// The stores outlive this.
+  WalSurvey(MetadataStore& meta, ObjectStore& wal, std::int64_t max_objects = kMaxReferencedObjects)
+      : meta_(meta), wal_(wal), max_objects_(max_objects) {}
+
+  /// Scans the index. Returns those logs, each with the creation time of the last record to compact.
+  Task<Result<std::map<LogId, std::int64_t>>> Run(OpContext context, std::int64_t now_ms);
+
+ private:
+  struct Scan;
+
+  Task<Status> ScanIndex(OpContext context, Scan* scan);
+  Task<Result<std::vector<LogId>>> ReadLogsOf(OpContext context, std::string object, std::int64_t payload_bytes);
+
+  MetadataStore& meta_;
+  ObjectStore& wal_;
+  const std::int64_t max_objects_;
+  /// The logs in each shared object that the last run examined, so that an object is read only once.
+  std::unordered_map<std::string, std::vector<LogId>> logs_of_;
+};
+
+}  // namespace lakestream
