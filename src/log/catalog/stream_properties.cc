@@ -45,7 +45,9 @@ Task<Result<StreamProperties>> PropertySetting::Run(OpContext context) {
           .With("asked", *change_.revision);
     }
     LS_CO_ASSIGN(const bool differs, Apply(config->record));
-    if (!differs) co_return Told(*config, false);
+    // Writing the same properties changes the version, which stops an earlier write with an unknown outcome.
+    const bool skip = !differs && (change_.source_revision || access_.meta().capabilities().definite_answers);
+    if (skip) co_return Told(*config, false);
     Task<Result<SwapOutcome>> write = Write(context, config->record, config->version);
     LS_CO_ASSIGN(const SwapOutcome written, co_await write);
     if (written == SwapOutcome::kDone) {
@@ -53,7 +55,7 @@ Task<Result<StreamProperties>> PropertySetting::Run(OpContext context) {
       const Result<std::optional<StoredConfig>> now = co_await again;
       // Somebody else's later change, or none that can be read: this one was made.
       if (now.ok() && *now && (*now)->record == config->record) config->version = (*now)->version;
-      co_return Told(*config, true);
+      co_return Told(*config, differs);
     }
     // Made again, it might undo what others have made of it meanwhile.
     if (written == SwapOutcome::kUnknown) {

@@ -111,6 +111,22 @@ TEST(Properties, WhatOthersChangedSinceIsNotUndone) {
   }
 }
 
+TEST(Properties, SettingTheStoredValueStopsALateChange) {
+  CatalogWorld world;
+  ASSERT_TRUE(world.Create("orders", 1, {{"a", "kept"}}).ok());
+  MetadataFaultPlan plan(world.sim.runtime());
+  FaultMetadataStore faulty(world.sim.runtime(), world.meta, plan);
+  CatalogStore catalog(world.sim.runtime(), faulty);
+  plan.OnNext(MetadataOp::kCompareAndSet, "", MetadataFault::ApplyLate(std::chrono::seconds(60)));
+  const OpContext brief = OpContext().WithDeadline(world.sim.runtime().Now() + std::chrono::seconds(1));
+  EXPECT_EQ(world.sim.Run(catalog.SetProperties(brief, kOrders, One("a", "late"))).status().code(),
+            StatusCode::kIndeterminate);
+  EXPECT_FALSE(world.sim.Run(catalog.SetProperties(OpContext(), kOrders, One("a", "kept"))).value().changed);
+  EXPECT_TRUE(world.sim.Run(SleepFor(world.sim.runtime(), OpContext(), std::chrono::seconds(120))).ok());
+  EXPECT_EQ(world.Load("orders")->properties.at("a"), "kept");
+  EXPECT_TRUE(world.sim.Run(faulty.Stop()).ok());
+}
+
 TEST(Properties, LostAnswersAreResolved) {
   for (const bool applied : {true, false}) {
     for (const bool with_revision : {true, false}) {

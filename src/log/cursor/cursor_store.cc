@@ -143,8 +143,13 @@ Task<Status> CursorStore::Delete(OpContext context, LogId log, std::string name)
   while (true) {
     const Result<ReadAnswer> found = co_await attempts.Read();
     if (!found.ok()) co_return attempts.Fail(found.status());
-    if (!*found || (*found)->value == tombstone) co_return OkStatus();
-    const Result<std::optional<std::int64_t>> written = co_await attempts.Write(tombstone, (*found)->version);
+    // Otherwise a new tombstone stops an earlier claim with an unknown outcome, which would bring the cursor back.
+    const bool absent = !*found || (*found)->value == tombstone;
+    if (absent && meta_.capabilities().definite_answers) co_return OkStatus();
+    std::optional<std::int64_t> version;
+    if (*found) version = (*found)->version;
+    const Result<std::optional<std::int64_t>> written = co_await attempts.Write(tombstone, version);
+    if (absent && written.status().code() == StatusCode::kFenced) co_return OkStatus();  // the log is deleted
     if (!written.ok()) co_return attempts.Fail(written.status());
     if (*written) co_return OkStatus();
   }

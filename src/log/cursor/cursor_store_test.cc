@@ -72,6 +72,18 @@ TEST_F(CursorStoreTest, ALateWriteCannotUndoALaterOne) {
   EXPECT_EQ(StoredMark(), 2);
 }
 
+TEST_F(CursorStoreTest, ALateClaimCannotUndoADeletion) {
+  // The first claim creates the record, and the second replaces a tombstone.
+  for (const MetadataOp write : {MetadataOp::kCreateIfAbsent, MetadataOp::kCompareAndSet}) {
+    plan_.OnNext(write, kCursorPrefix, MetadataFault::ApplyLate(seconds(60)));
+    plan_.OnNth(MetadataOp::kRead, kCursorPrefix, 2, MetadataFault::FailUnavailable());
+    EXPECT_EQ(Claim(first_).status().code(), StatusCode::kIndeterminate);
+    EXPECT_TRUE(sim_.Run(first_.Delete(OpContext(), log_, "c")).ok());
+    LetLateWritesLand();
+    EXPECT_TRUE(sim_.Run(second_.List(OpContext(), log_)).value().empty());
+  }
+}
+
 TEST_F(CursorStoreTest, ADisplacedHoldersLateWriteOrDeletionHasNoEffect) {
   for (const bool deletion : {false, true}) {
     ClaimedCursor earlier = Claim(first_).value();

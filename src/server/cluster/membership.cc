@@ -189,7 +189,8 @@ class Membership::Impl {
     LS_CO_ASSIGN(std::vector<NodeRecord> nodes, co_await ReadNodes(context));
     const auto is_self = [this](const NodeRecord& record) { return record.instance == self_.instance; };
     Status registered;
-    if (!session_ || !session_->ProvablyAlive() || std::ranges::none_of(nodes, is_self)) {
+    // A registration with an unknown outcome can add a second record, whose partitions nobody would serve.
+    if (!session_ || !session_->ProvablyAlive() || std::ranges::count_if(nodes, is_self) != 1) {
       registered = co_await Register(context, nodes);
       LS_CO_ASSIGN(nodes, co_await ReadNodes(context));
     }

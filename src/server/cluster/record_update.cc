@@ -33,7 +33,8 @@ Task<Status> UpdateRecord(Runtime& runtime, MetadataStore& metadata, OpContext o
     const std::string_view before = current ? current->value.text() : std::string_view();
     Task<Result<std::string>> editing = RunBlocking(runtime, [&edit, before] { return edit(before); });
     LS_CO_ASSIGN(std::string after, co_await editing);
-    if (after == before) co_return OkStatus();
+    // Writing the same value changes the version, which stops an earlier write with an unknown outcome.
+    if (after == before && (after.empty() || metadata.capabilities().definite_answers)) co_return OkStatus();
     const Status written = co_await ReplaceRecord(metadata, op, key, current, Buffer(std::move(after)));
     if (written.code() != StatusCode::kAlreadyExists && written.code() != StatusCode::kPreconditionFailed) {
       co_return written;

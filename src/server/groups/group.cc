@@ -134,7 +134,7 @@ ErrorCode Group::Commit(Step& step, const MemberRef& from, bool knows_epochs, Co
   if (error != ErrorCode::kNone) return error;
   for (auto& [partition, offset] : commits) {
     const CommittedOffset* stored = offsets_.Find(partition);
-    if (stored != nullptr && Repeats(step, *stored, offset)) continue;
+    if (stored != nullptr && offsets_.Rewritten(partition) && Repeats(step, *stored, offset)) continue;
     offset.commit_ms = step.wall_ms;
     offsets_.Put(partition, std::move(offset));
   }

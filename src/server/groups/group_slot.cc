@@ -36,6 +36,7 @@ struct GroupSlot::Entry {
 
   bool changed = false;
   bool writing = false;
+  bool membership_written = false;  // since the group was loaded
   std::vector<std::pair<Ticket, Outcome>> replies;  // for the next round
   std::map<Ticket, Future<Outcome>> waiting;
 
@@ -115,7 +116,7 @@ std::optional<Future<Outcome>> GroupSlot::Apply(Entry& entry, const GroupOperati
   if (operation.apply) operation.apply(entry.group, step);
   entry.damaged = entry.damaged && entry.group.exists();
   Absorb(entry, step);
-  const bool committed = entry.group.offsets().dirty() && !entry.group.offsets().empty();
+  const bool committed = operation.by_consumer && !entry.group.offsets().empty();
   entry.keep_until = std::max(entry.keep_until, step.now + (committed ? kKeepAfterCommit : kKeepAfterRead));
 
   std::optional<Future<Outcome>> outcome;
@@ -204,7 +205,10 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
   Absorb(entry, step);
 
   if (entry.dirty()) {
+    // An earlier deletion with an unknown outcome could otherwise still remove the group, and with it these offsets.
+    if (group.offsets().dirty() && !entry.membership_written) entry.changed = true;
     if (std::exchange(entry.changed, false)) {
+      entry.membership_written = true;
       std::optional<std::string>& body = round.writes[kMembershipRecord];
       if (group.exists()) body = EncodeGroupBody(entry.id, group);
     }

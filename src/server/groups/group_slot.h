@@ -46,6 +46,8 @@ struct GroupOperation {
   /// Called after `apply`, without the lock.
   std::function<void()> applied = nullptr;
   bool accepts_damaged = false;
+  /// The request is from one of the group's consumers, not from a client that inspects or manages it.
+  bool by_consumer = false;
 };
 
 /// Coordinates the groups of one slot for as long as this gateway holds its claim.

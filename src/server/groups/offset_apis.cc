@@ -91,6 +91,7 @@ Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestC
   const MemberRef from{request.member_id, request.group_instance_id, request.generation_id_or_member_epoch};
   ErrorCode verdict = ErrorCode::kNone;
   GroupOperation operation;
+  operation.by_consumer = true;
   operation.apply = [&](Group& group, Step& step) {
     verdict = group.Commit(step, from, context.version() >= 9, std::move(commits));
   };
@@ -250,7 +251,12 @@ void DeleteOffsets(Coordinator& coordinator, const RequestContext& context, cons
     for (const auto& partition : topic.partitions) {
       ErrorCode error = found.ErrorOf(partition.partition_index);
       if (error == ErrorCode::kNone && in_use) error = ErrorCode::kGroupSubscribedToTopic;
-      if (error == ErrorCode::kNone) group.offsets().Erase({found.topic->id, partition.partition_index});
+      if (error == ErrorCode::kNone) {
+        const TopicPartition key{found.topic->id, partition.partition_index};
+        // A commit with an unknown outcome may be about to add it.
+        if (group.offsets().Find(key) == nullptr) group.offsets().RewriteRestored();
+        group.offsets().Erase(key);
+      }
       out.partitions.push_back({partition.partition_index, error});
     }
   }

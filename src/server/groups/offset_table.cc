@@ -13,7 +13,7 @@ void OffsetTable::Put(const TopicPartition& partition, CommittedOffset offset) {
     while (pages_[it->second].size() >= kPageSize) ++it->second;
   }
   pages_[it->second][partition] = std::move(offset);
-  dirty_.insert(it->second);
+  MarkDirty(it->second);
   changed_.push_back(partition);
 }
 
@@ -21,7 +21,7 @@ void OffsetTable::Erase(const TopicPartition& partition) {
   const auto it = page_of_.find(partition);
   if (it == page_of_.end()) return;
   pages_[it->second].erase(partition);
-  dirty_.insert(it->second);
+  MarkDirty(it->second);
   changed_.push_back(partition);
   page_of_.erase(it);
 }
@@ -39,7 +39,7 @@ void OffsetTable::Clear() {
   page_of_.clear();
   for (auto& [number, page] : pages_) {
     page.clear();
-    dirty_.insert(number);
+    MarkDirty(number);
   }
 }
 
@@ -53,6 +53,12 @@ void OffsetTable::Restore(std::int32_t number, OffsetPage page) {
     page_of_[partition] = number;
   }
   pages_[number] = std::move(page);
+  restored_.insert(number);
+}
+
+void OffsetTable::MarkDirty(std::int32_t number) {
+  dirty_.insert(number);
+  restored_.erase(number);
 }
 
 }  // namespace lakestream::server::groups

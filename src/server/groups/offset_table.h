@@ -33,6 +33,11 @@ class OffsetTable {
 
   const CommittedOffset* Find(const TopicPartition& partition) const;
   void Put(const TopicPartition& partition, CommittedOffset offset);
+  /// Whether the partition's page has changed since it was restored. Until it has, an earlier write with an unknown
+  /// outcome can still replace the stored page. Requires: the partition has an offset.
+  bool Rewritten(const TopicPartition& partition) const { return !restored_.contains(page_of_.at(partition)); }
+  /// Marks every page dirty that has not changed since it was restored.
+  void RewriteRestored() { dirty_.merge(std::exchange(restored_, {})); }
   void Erase(const TopicPartition& partition);
   void EraseIf(const std::function<bool(const TopicPartition&, const CommittedOffset&)>& predicate);
   void Clear();
@@ -50,9 +55,12 @@ class OffsetTable {
   std::vector<TopicPartition> TakeChanged() { return std::exchange(changed_, {}); }
 
  private:
+  void MarkDirty(std::int32_t number);
+
   std::map<std::int32_t, OffsetPage> pages_;
   std::map<TopicPartition, std::int32_t> page_of_;
   std::set<std::int32_t> dirty_;
+  std::set<std::int32_t> restored_;
   std::vector<TopicPartition> changed_;
 };
 

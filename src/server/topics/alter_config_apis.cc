@@ -124,6 +124,7 @@ Task<AdminResult> AlterTopic(TopicAdmin& admin, OpContext op, const ResourceChan
 Task<AdminResult> AlterBroker(TopicAdmin& admin, OpContext op, const ResourceChange* resource, AlterMode mode) {
   const std::shared_ptr<const TopicConfigs> configs = admin.cache.configs();
   AdminResult applied;
+  bool only_checked = false;
   const RecordEdit edit = [&](std::string_view value) -> Result<std::string> {
     Result<BrokerConfigs> stored = BrokerConfigs::Decode(value);
     // Gateways ignore a damaged record, so replacing it loses nothing.
@@ -135,15 +136,15 @@ Task<AdminResult> AlterBroker(TopicAdmin& admin, OpContext op, const ResourceCha
       applied = ApplyBrokerChange(*configs, config, properties);
       if (!applied.ok()) break;
     }
-    return applied.ok() && !mode.validate_only ? stored->Encode() : std::string(value);
+    only_checked = !applied.ok() || mode.validate_only;
+    if (only_checked) return Cancelled("there is nothing to store");
+    return stored->Encode();
   };
   GatewayContext& gateway = admin.gateway;
   Status status = co_await UpdateRecord(gateway.runtime, gateway.metadata, op, std::string(kBrokerConfigsKey), edit);
-  if (!applied.ok()) co_return applied;
+  if (only_checked) co_return applied;
   const std::vector<std::string> everything;
-  if (status.ok() && !mode.validate_only) {
-    status = co_await AnnounceChanges(gateway.runtime, gateway.metadata, op, everything);
-  }
+  if (status.ok()) status = co_await AnnounceChanges(gateway.runtime, gateway.metadata, op, everything);
   co_return AdminResult::OfStore(status);
 }
 

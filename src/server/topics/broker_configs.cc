@@ -26,7 +26,6 @@ std::string BrokerConfigs::Encode() const {
   for (const auto& [name, values] : resources) {
     if (!values.empty()) all.Add(name, ToJson(StringMap(values.begin(), values.end())));
   }
-  if (all.members.empty()) return "";
   return DumpJson(JsonValue::Object().Add("version", JsonValue::Int(1)).Add("resources", std::move(all)));
 }
 

@@ -18,7 +18,7 @@ struct BrokerConfigs {
 
   /// An empty value has no configs. Errors: corrupt; unimplemented if a newer release wrote it.
   static Result<BrokerConfigs> Decode(std::string_view value);
-  /// Empty if there are no configs.
+  /// Never empty: a late write could create a record again that was deleted.
   std::string Encode() const;
 };
 
