@@ -87,6 +87,7 @@ servers='
 cluster minio     micromamba  minio-server=2025.01.20.14.49.07
 cluster oxia      go-build    tests/servers/oxia
 long   versitygw  go          github.com/versity/versitygw/cmd/versitygw@v1.8.0
+long   weed      micromamba  seaweedfs=4.18
 '
 
 # set  suite or client              needs; tests/compat/install.sh fetches it

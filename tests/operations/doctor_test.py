@@ -105,7 +105,7 @@ class Doctor(ClusterTestCase):
         self.create()
         proxy = self.enterContext(S3Proxy(self.s3.endpoint))
         self.configure(self.oxia.url, wal=self.s3.url(f"{self.prefix}/wal", proxy.endpoint))
-        proxy.add_fault("replace", method="PUT", count=-1, status=200, headers={"ETag": '"0"'})
+        proxy.ignore_headers(["if-none-match"], self.s3.credentials.secret_key)
         self.assertEqual(problems(self.doctor(1)), {"wal.conditional_write"})
 
     def test_slow_stores(self):

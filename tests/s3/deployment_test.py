@@ -139,18 +139,6 @@ class OnS3(harness.TestCase):
                 proxy.add_fault("hold", method="GET")
                 self.assertEqual(self.ok("read", "s"), lines(0, 10))
 
-    def test_a_deep_check_verifies_objects_that_it_reads_in_ranges(self):
-        self.ok("stream", "create", "s", "--binding", "raw")
-        self.ok("append", "s", "--raw", stdin=bytes(3 << 20))
-        with S3Proxy(self.server.endpoint) as proxy:
-            self.deployment = self.config("first", endpoint=proxy.endpoint, extra="[s3]\nget_hedge_percent = 0\n")
-            [key] = self.objects("wal")
-            proxy.add_fault("pass", method="GET", contains=key, count=2)
-            proxy.add_fault("corrupt", method="GET", contains=key)
-            result = self.command("fsck", "--deep")
-        self.assertEqual(result.returncode, 5, result.stdout)
-        self.assertIn(b"does not match its checksum", result.stdout)
-
     def as_user(self, credentials, *arguments, stdin=b""):
         return harness.run(*arguments, "--deployment", self.deployment, stdin=stdin,
                            env=self.server.environment(credentials))

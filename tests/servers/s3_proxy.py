@@ -18,9 +18,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import s3_requests
 from http_stream import Head, Stream
 
-_ACTIONS = "respond replace reset_request drop_response reset_response corrupt delay hold pass".split()
+_ACTIONS = "respond replace reset_request corrupt_request drop_response reset_response corrupt drip delay hold pass"
+_DRIPS = 8
 
 
 @dataclass(frozen=True)
@@ -48,7 +50,34 @@ class Fault:
     status: int = 200  # respond, replace
     headers: dict[str, str] = field(default_factory=dict)  # respond, replace
     body: str = ""  # respond, replace
-    seconds: float = 0  # delay
+    seconds: float = 0  # delay, respond, drip
+    with_header: str = ""  # a header that the request must have
+    offset: int = -1  # corrupt, corrupt_request: of the byte in the body
+
+    def matches(self, request: Head) -> bool:
+        method, target = request.words[:2]
+        has_header = not self.with_header or self.with_header in request.headers
+        return self.count != 0 and self.method in ("", method) and self.contains in target and has_header
+
+
+def _flip(body: bytes, offset: int) -> bytes:
+    changed = bytearray(body)
+    changed[offset % len(body)] ^= 1
+    return bytes(changed)
+
+
+def _without_headers(request: Head, prefixes: tuple[str, ...], secret_key: str) -> None:
+    """Removes the headers and the payload's SHA-256, and signs the request again."""
+    fields = dict(part.strip().split("=", 1) for part in request.headers["authorization"].split(" ", 1)[1].split(","))
+    access_key, *scope = fields["Credential"].split("/")
+    request.headers = {name: value for name, value in request.headers.items() if not name.startswith(prefixes)}
+    request.headers["x-amz-content-sha256"] = "UNSIGNED-PAYLOAD"
+    signed = {name: request.headers[name] for name in fields["SignedHeaders"].split(";") if name in request.headers}
+    path, _, query = request.words[1].partition("?")
+    credentials = s3_requests.Credentials(access_key, secret_key)
+    request.headers["authorization"] = s3_requests.authorization(
+        [request.words[0], path, query], signed, credentials, scope
+    )
 
 
 def _respond(client: Stream, request: Head, status: int, headers: dict[str, str], body: bytes) -> None:
@@ -68,6 +97,7 @@ class S3Proxy:
         self._latency = Latency() if latency else NO_LATENCY
         self._lock = threading.Lock()
         self._faults: list[Fault] = []
+        self._ignored: tuple[tuple[str, ...], str] | None = None
         self._counts: Counter[str] = Counter()
         self._sequence: Counter[bool] = Counter()
         self._log: deque[dict[str, Any]] = deque(maxlen=1000)
@@ -88,10 +118,14 @@ class S3Proxy:
         self._latency = Latency(**changes) if enabled else NO_LATENCY
 
     def add_fault(self, action: str, **fields: Any) -> None:
-        if action not in _ACTIONS:
+        if action not in _ACTIONS.split():
             raise ValueError(f"unknown action {action}")
         with self._lock:
             self._faults.append(Fault(action, **fields))
+
+    def ignore_headers(self, prefixes: list[str], secret_key: str) -> None:
+        """Makes the server behave like one that ignores these request headers. Survives reset()."""
+        self._ignored = (tuple(prefixes), secret_key)
 
     def stall(self) -> None:
         """Holds every new request, with its body unread, until resume()."""
@@ -175,15 +209,19 @@ class S3Proxy:
                     client.socket.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
                 if fault.action == "respond":
                     entry["body"] = client.read(request.length)[:4096].decode("latin-1")
+                    time.sleep(fault.seconds)
                     _respond(client, request, fault.status, fault.headers, fault.body.encode())
                     continue
+                # MinIO refuses a batch delete without a checksum.
+                if self._ignored and not request.words[1].endswith("?delete="):
+                    _without_headers(request, *self._ignored)
                 if server is not None and not server.is_open():
                     server.close()
                     server = None
                 server = server or Stream(socket.create_connection(self._upstream))
                 delay_ms = latency.get_ms if request.words[0] in ("GET", "HEAD") else latency.put_ms
                 self._forward_request(client, server, request, fault, latency)
-                respond_at = time.monotonic() + delay_ms / 1000 + fault.seconds
+                respond_at = time.monotonic() + delay_ms / 1000 + (fault.seconds if fault.action == "delay" else 0)
                 self._forward_response(client, server, request, fault, latency, respond_at)
         except OSError:
             client.reset()
@@ -215,7 +253,7 @@ class S3Proxy:
                 factor = latency.slow_factor
                 latency = Latency(latency.put_ms * factor, latency.get_ms * factor, latency.mib_per_second / factor)
             for fault in self._faults:
-                if fault.count != 0 and fault.method in ("", method) and fault.contains in target:
+                if fault.matches(request):
                     fault.count -= 1
                     self._counts["faults"] += fault.action != "pass"
                     return dataclasses.replace(fault), latency, entry
@@ -229,6 +267,8 @@ class S3Proxy:
                 self._counts["held"] += 1
             released.wait()
             server.socket.sendall(request.encode() + body)
+        elif fault.action == "corrupt_request":
+            server.socket.sendall(request.encode() + _flip(client.read(request.length), fault.offset))
         elif fault.action == "reset_request":
             client.read(request.length // 4)
             raise ConnectionAbortedError
@@ -258,7 +298,7 @@ class S3Proxy:
             body = server.read_chunked()
             length = len(body)
             response.headers["content-length"] = str(length)
-        elif fault.action in ("reset_response", "corrupt", "replace"):
+        elif fault.action in ("reset_response", "corrupt", "replace", "drip"):
             body = server.read(length)
         time.sleep(max(0.0, respond_at - time.monotonic()))
         if fault.action == "drop_response":
@@ -274,7 +314,14 @@ class S3Proxy:
             client.socket.sendall(response.encode() + body[: length // 2])
             raise ConnectionAbortedError
         elif fault.action == "corrupt" and body:
-            client.socket.sendall(response.encode() + body[:-1] + bytes([body[-1] ^ 1]))
+            client.socket.sendall(response.encode() + _flip(body, fault.offset))
+        elif fault.action == "drip":
+            response.headers["content-length"] = str(length + _DRIPS)
+            client.socket.sendall(response.encode())
+            for _ in range(_DRIPS):
+                time.sleep(fault.seconds)
+                client.socket.sendall(b" ")
+            client.socket.sendall(body)
         else:
             client.socket.sendall(response.encode() + body)
         if response.headers.get("connection") == "close":

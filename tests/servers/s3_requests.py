@@ -30,7 +30,8 @@ class Response:
     body: bytes
 
 
-def _authorization(request: list[str], headers: dict[str, str], credentials: Credentials, scope: list[str]) -> str:
+def authorization(request: list[str], headers: dict[str, str], credentials: Credentials, scope: list[str]) -> str:
+    """`request` is the method, the encoded path and the canonical query."""
     names = sorted(headers)
     lines = [f"{name}:{headers[name]}" for name in names]
     canonical = "\n".join([*request, *lines, "", ";".join(names), headers["x-amz-content-sha256"]])
@@ -66,7 +67,7 @@ def send(
     path = urllib.parse.quote(path)
     query_text = urllib.parse.urlencode(sorted((query or {}).items()), quote_via=urllib.parse.quote)
     scope = [now[:8], "us-east-1", service, "aws4_request"]
-    signed["authorization"] = _authorization([method, path, query_text], signed, credentials, scope)
+    signed["authorization"] = authorization([method, path, query_text], signed, credentials, scope)
     connection = http.client.HTTPConnection(url.netloc, timeout=60)
     if url.scheme == "https":
         context = ssl.create_default_context(cafile=ca_bundle)

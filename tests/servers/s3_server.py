@@ -86,7 +86,7 @@ class S3Server:
 
     @classmethod
     def find(cls) -> str | None:
-        """The program: $LAKESTREAM_MINIO (or _VERSITYGW), the project's cache folder, then PATH."""
+        """The program: $LAKESTREAM_MINIO (or _VERSITYGW, _WEED), the project's cache folder, then PATH."""
         cached = _CACHE / cls.name / "bin" / cls.name
         chosen = os.environ.get(f"LAKESTREAM_{cls.name.upper()}")
         return shutil.which(chosen) if chosen else shutil.which(str(cached)) or shutil.which(cls.name)
@@ -260,3 +260,33 @@ class Versitygw(S3Server):
         command = [self.program, "--port", f"127.0.0.1:{self.port}", "--keep-alive", "--quiet"]
         command += ["--cert", self.ca_bundle, "--key", str(self.directory / "key.pem"), "posix", str(data)]
         return command, {"ROOT_ACCESS_KEY": self.credentials.access_key, "ROOT_SECRET_KEY": self.credentials.secret_key}
+
+
+class Seaweedfs(S3Server):
+    """A third implementation, which ignores x-amz-checksum headers and lists uploads without their age."""
+
+    name = "weed"
+    install_hint = f"micromamba create -y -p {_CACHE / 'weed'} -c conda-forge seaweedfs=4.18"
+    _grpc_ports: dict[str, int]
+
+    def _command(self, data: Path) -> tuple[list[str], dict[str, str]]:
+        keys = {"accessKey": self.credentials.access_key, "secretKey": self.credentials.secret_key}
+        identity = {"name": "test", "credentials": [keys], "actions": ["Admin", "Read", "List", "Write"]}
+        config = self.directory / "s3.json"
+        config.write_text(json.dumps({"identities": [identity]}))
+        command = [self.program, f"-logdir={self.directory}", "server", f"-dir={data}"]
+        command += ["-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none"]
+        command += ["-master.volumeSizeLimitMB=64", "-volume.max=1000", "-volume.minFreeSpace=0"]
+        command += ["-s3", f"-s3.config={config}", "-s3.ip.bind=127.0.0.1", f"-s3.port={self.port}"]
+        command += ["-s3.port.iceberg=0", *(f"-{s}.port={_free_port()}" for s in ("master", "volume", "filer"))]
+        self._grpc_ports = {service: _free_port() for service in ("master", "volume", "filer", "s3")}
+        command += [f"-{service}.port.grpc={port}" for service, port in self._grpc_ports.items()]
+        command += [f"-{service}.localSocket={self.directory}/{service}.sock" for service in ("filer", "s3")]
+        return command, {}
+
+    def kill(self) -> None:
+        running = self._process is not None
+        super().kill()
+        # The server has no option for the place of these sockets.
+        for service, port in self._grpc_ports.items() if running else ():
+            Path(f"/tmp/seaweedfs-{service}-grpc-{port}.sock").unlink(missing_ok=True)

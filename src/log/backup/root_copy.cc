@@ -9,6 +9,7 @@
 #include "codec/crc32c.h"
 #include "format/collection_records.h"
 #include "log/deployment/owner_marker.h"
+#include "objstore/lost_upload.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -40,8 +41,11 @@ Task<Status> RootCopy::Pass(OpContext context) {
         bytes += pending[i].size;
       }
       const std::vector<Status> results = co_await WhenAll(runtime_, std::move(copies));
-      for (const Status& result : results) {
+      for (Status result : results) {
         const ObjectInfo& copy = pending[next++];
+        // A checksum also fails after one bad response.
+        if (result.code() == StatusCode::kCorrupt || IsLostUpload(result))
+          result = co_await CopyObject(context, copy.key);
         if (result.code() == StatusCode::kNotFound) continue;
         LS_CO_TRY(result);
         copied_.insert(copy.key);

@@ -12,6 +12,7 @@
 #include "log/compactor/log_job.h"
 #include "log/compactor/log_planner.h"
 #include "log/compactor/shard_watch.h"
+#include "objstore/lost_upload.h"
 #include "runtime/semaphore.h"
 #include "runtime/when_all.h"
 
@@ -166,12 +167,13 @@ void Compactor::Impl::Tell(const LogJob& job, Run* run) {
   if (outcome.kind != CompactionOutcome::Kind::kStuck) {
     left_alone.erase(outcome.log);
   } else {
+    // Only the first of several lost uploads in a row is started again at once.
+    outcome.again_at_once = job.again_at_once() || (IsLostUpload(outcome.status) && !left_alone.contains(outcome.log));
     LeftAlone& entry = left_alone[outcome.log];
     const Duration longer = entry.wait == Duration(0) ? shared.options.retry_first : entry.wait * 2;
-    entry.wait = job.again_at_once() ? Duration(0) : std::min(longer, shared.options.retry_most);
+    entry.wait = outcome.again_at_once ? Duration(0) : std::min(longer, shared.options.retry_most);
     entry.until = runtime.Now() + entry.wait;
     outcome.retry_at = entry.until;
-    outcome.again_at_once = job.again_at_once();
   }
   if (run->observer) run->observer(outcome);
 }

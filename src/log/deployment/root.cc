@@ -20,7 +20,7 @@ constexpr std::uint64_t kMaxMarkerBytes = 16 << 10;
 
 /// Blocks.
 Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUrl& url, bool create,
-                                                 std::int64_t direct_io_bytes) {
+                                                 std::int64_t direct_io_bytes, const RemoteOptions& options) {
   if (url.kind == StoreUrl::Kind::kMemory) {
     return std::unique_ptr<ObjectStore>(std::make_unique<MemoryObjectStore>(runtime));
   }
@@ -28,6 +28,7 @@ Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUr
     LS_ASSIGN(S3Url s3_url, ParseS3Url(url.s3_url));
     // The path decides, so that a root can be opened on a shorter prefix with the same options.
     s3_url.prefix = url.path.substr(std::min(url.path.size(), s3_url.bucket.size() + 2));
+    s3_url.list_timeout = options.request_timeout;
     LS_ASSIGN(std::unique_ptr<S3ObjectStore> store, S3ObjectStore::Open(runtime, std::move(s3_url)));
     return std::unique_ptr<ObjectStore>(std::move(store));
   }
@@ -80,7 +81,9 @@ RetryStack::RetryStack(Runtime& runtime, ObjectStore& inner, const StoreUrl& url
 
 Task<Result<std::unique_ptr<Root>>> Root::Open(Runtime& runtime, StoreUrl url, RemoteOptions options, bool create,
                                                std::int64_t direct_io_bytes) {
-  auto open = [&runtime, url, create, direct_io_bytes] { return OpenBackend(runtime, url, create, direct_io_bytes); };
+  auto open = [&runtime, url, create, direct_io_bytes, options] {
+    return OpenBackend(runtime, url, create, direct_io_bytes, options);
+  };
   Task<Result<std::unique_ptr<ObjectStore>>> opening = RunBlocking(runtime, std::move(open));
   LS_CO_ASSIGN(std::unique_ptr<ObjectStore> backend, co_await opening);
   co_return std::make_unique<Root>(runtime, std::move(url), std::move(backend), options);

@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "format/collection_records.h"
+#include "log/doctor/s3_checks.h"
 #include "model/collection.h"
 
 namespace lakestream {
@@ -56,14 +57,9 @@ class ObjectProbe {
       const Status deleted = co_await store_.Delete(Context(), written_);
       if (status.ok()) status = deleted;
     }
-    if (!status.ok()) {
-      list_.Fail("write", status,
-                 root_.url().kind == StoreUrl::Kind::kS3
-                     ? "grant s3:PutObject, s3:GetObject and s3:DeleteObject on the prefix, or pass --read-only"
-                     : "check the directory's permissions and free space, or pass --read-only");
-      co_return;
-    }
+    if (!status.ok()) co_return list_.Fail("write", status, WriteRemedy(status.code()));
     list_.Add("write", Health::kOk, "objects can be written, read and deleted");
+    if (root_.url().kind == StoreUrl::Kind::kS3) co_await CheckS3Server(runtime_, root_, limits_, list_);
     ReportClock(list_, offset_, limits_.grace);
     const std::string latency = fmt::format("PUT {:.1f} ms, GET {:.1f} ms (median of {})", Milliseconds(Median(puts_)),
                                             Milliseconds(Median(gets_)), kLatencySamples);
@@ -73,6 +69,16 @@ class ObjectProbe {
 
  private:
   OpContext Context() const { return OpContext().WithDeadline(runtime_.Now() + limits_.timeout); }
+
+  std::string_view WriteRemedy(StatusCode code) const {
+    if (root_.url().kind != StoreUrl::Kind::kS3) {
+      return "check the directory's permissions and free space, or pass --read-only";
+    }
+    if (code == StatusCode::kUnimplemented || code == StatusCode::kInvalidArgument) {
+      return "the server may refuse a header; try checksums=false or conditional_writes=false in the URL";
+    }
+    return "grant s3:PutObject, s3:GetObject and s3:DeleteObject on the prefix, or pass --read-only";
+  }
 
   Task<Status> Measure() {
     for (int i = 0; i < kLatencySamples; ++i) {
@@ -105,7 +111,8 @@ class ObjectProbe {
     }
     LS_CO_TRY(again);
     list_.Add("conditional_write", Health::kFailed, "a create-only write replaced an existing object",
-              "use a server that honors If-None-Match on PUT, and no proxy that strips it");
+              "the server or a proxy ignores If-None-Match; set conditional_writes=false in the URL, which looks "
+              "before each write, so that two processes that create the same object at once can both succeed");
     co_return OkStatus();
   }
 

@@ -208,6 +208,10 @@ Task<Status> CheckCompactedRecord(FsckJob& job, MetadataRecord stored) {
   for (std::size_t i = 0; i < record->files->files.size(); ++i) {
     Task<FileLook> look = LookAtFile(job, key.log, record, i, before);
     FileLook looked = co_await look;
+    // One bad response must not be reported as damage.
+    if (SaysOfTheObject(looked.mismatch.code()) || SaysOfTheObject(looked.damaged.code())) {
+      looked = co_await LookAtFile(job, key.log, record, i, before);
+    }
     before = looked.rows;
     if (i == 0 && looked.rows && looked.rows->start() > record->span.start) {
       Task<Status> left_out = CheckLeftOut(job, key.log, record, stored.version, looked.rows->start());

@@ -81,6 +81,13 @@ Task<Result<Looked>> LookAt(FsckJob& job, ObjectInfo info) {
   co_return looked;
 }
 
+/// One bad response must not be reported as damage.
+Task<Result<Looked>> LookAgainIfDamaged(FsckJob& job, ObjectInfo info) {
+  Result<Looked> looked = co_await LookAt(job, info);
+  if (!looked.ok() || (looked->unreadable.ok() && looked->damaged.ok())) co_return looked;
+  co_return co_await LookAt(job, std::move(info));
+}
+
 void Take(FsckJob& job, const ObjectInfo& info, const Looked& looked) {
   if (looked.gone) return;
   ++job.totals.objects;
@@ -105,7 +112,7 @@ Task<Status> LookAtAll(FsckJob& job, std::vector<ObjectInfo> objects) {
   for (std::size_t from = 0; from < objects.size(); from += kObjectsAtOnce) {
     std::vector<Task<Result<Looked>>> tasks;
     for (std::size_t i = from; i < std::min(objects.size(), from + kObjectsAtOnce); ++i) {
-      tasks.push_back(LookAt(job, objects[i]));
+      tasks.push_back(LookAgainIfDamaged(job, objects[i]));
     }
     const std::vector<Result<Looked>> looked = co_await WhenAll(job.runtime, std::move(tasks));
     for (std::size_t i = 0; i < looked.size(); ++i) {

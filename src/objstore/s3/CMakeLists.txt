@@ -4,9 +4,10 @@ find_package(pugixml REQUIRED)
 find_package(nlohmann_json 3 REQUIRED)
 
 lakestream_library(objstore_s3
-  SOURCES aws_config.cc credential_cache.cc credential_chain.cc credential_json.cc credential_process.cc
-    http_client.cc http_text.cc http_transfer.cc s3_client.cc s3_error.cc s3_list.cc s3_object.cc s3_object_store.cc
-    s3_upload.cc s3_url.cc s3_xml.cc sigv4.cc
+  SOURCES aws_config.cc aws_endpoints.cc credential_cache.cc credential_chain.cc credential_json.cc
+    credential_process.cc http_client.cc http_text.cc http_transfer.cc s3_checksum.cc s3_client.cc s3_error.cc
+    s3_leftovers.cc s3_list.cc s3_object.cc s3_object_store.cc s3_probe.cc s3_read.cc s3_upload.cc s3_url.cc s3_xml.cc
+    sigv4.cc
   DEPS objstore
   PRIVATE_DEPS runtime_posix CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json)
 

@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "base/try.h"
+#include "objstore/s3/aws_endpoints.h"
 #include "runtime/posix/posix.h"
 
 namespace lakestream::s3 {
@@ -21,8 +22,16 @@ std::string FirstNonEmpty(std::initializer_list<std::string> values) {
   return {};
 }
 
-/// A missing file has no sections.
-Result<IniSections> LoadIniFile(const Environment& environment, std::string_view variable, const char* default_path) {
+/// True if the file's directory cannot be entered, as after a change of user that keeps HOME. A file that is known to
+/// exist may select an identity, so it is passed over only for keys that take precedence anyway.
+bool MaySkipUnreadable(const std::string& path, const Environment& environment) {
+  const int needed = FieldValue(environment, "AWS_ACCESS_KEY_ID").empty() ? F_OK : R_OK;
+  return ::faccessat(AT_FDCWD, path.c_str(), needed, AT_EACCESS) != 0 && errno == EACCES;
+}
+
+/// A missing file has no sections, nor has a default file that is out of reach.
+Result<IniSections> LoadIniFile(AwsConfig& config, std::string_view variable, const char* default_path) {
+  const Environment& environment = config.environment;
   std::string path = FirstNonEmpty({FieldValue(environment, variable), default_path});
   if (path.starts_with("~/")) {
     const std::string home = FieldValue(environment, "HOME");
@@ -31,7 +40,11 @@ Result<IniSections> LoadIniFile(const Environment& environment, std::string_view
   }
   const Result<std::string> text = ReadConfigFile(path);
   if (text.status().code() == StatusCode::kNotFound) return IniSections();
-  if (!text.ok()) return text.status();
+  if (!text.ok()) {
+    if (!config.Variable(variable).empty() || !MaySkipUnreadable(path, environment)) return text.status();
+    config.unreadable_file = path;
+    return IniSections();
+  }
   Result<IniSections> sections = ParseAwsIni(*text);
   if (!sections.ok()) return sections.status().With("path", path);
   return sections;
@@ -120,8 +133,8 @@ Result<std::string> ReadConfigFile(const std::string& path) {
 Result<AwsConfig> AwsConfig::Load(const Environment& environment, const std::string& profile_override) {
   AwsConfig config;
   config.environment = environment;
-  LS_ASSIGN(const IniSections settings, LoadIniFile(environment, "AWS_CONFIG_FILE", "~/.aws/config"));
-  LS_ASSIGN(const IniSections keys, LoadIniFile(environment, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"));
+  LS_ASSIGN(const IniSections settings, LoadIniFile(config, "AWS_CONFIG_FILE", "~/.aws/config"));
+  LS_ASSIGN(const IniSections keys, LoadIniFile(config, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"));
   for (const auto& [section, fields] : settings) {
     const std::string profile = section == "default" ? section : SectionName(section, "profile");
     const std::string services = SectionName(section, "services");
@@ -136,8 +149,9 @@ Result<AwsConfig> AwsConfig::Load(const Environment& environment, const std::str
   if (const auto found = config.profiles.find(config.profile_name); found != config.profiles.end()) {
     config.profile = found->second;
   } else if (config.profile_name != "default") {
-    return InvalidArgument("AWS profile not found; check AWS_PROFILE, ~/.aws/config and ~/.aws/credentials")
-        .With("profile", config.profile_name);
+    return config.WithUnreadableFile(
+        InvalidArgument("AWS profile not found; check AWS_PROFILE, ~/.aws/config and ~/.aws/credentials")
+            .With("profile", config.profile_name));
   }
   return config;
 }
@@ -157,8 +171,24 @@ std::string AwsConfig::ConfiguredEndpoint(const std::string& service) const {
                         FieldValue(profile, "endpoint_url")});
 }
 
-std::string DefaultEndpoint(const std::string& service, const std::string& region) {
-  return "https://" + service + "." + region + (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+Result<std::string> AwsConfig::Endpoint(const std::string& service, const std::string& region,
+                                        const std::string& custom) const {
+  EndpointVariant variant;
+  variant.fips = AsciiLower(Setting("AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint")) == "true";
+  std::string dual_stack = Setting("AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint");
+  if (dual_stack.empty()) dual_stack = FieldValue(profile, service + ".use_dualstack_endpoint");
+  variant.dual_stack = AsciiLower(dual_stack) == "true";
+  if (custom.empty()) return AwsEndpoint(service, region, variant);
+  const std::string host = ParseHttpEndpoint(custom).value_or(HttpEndpoint()).host;
+  if (variant.fips && IsAmazonS3Host(host) && !host.starts_with("s3-fips.")) {
+    return InvalidArgument("AWS_USE_FIPS_ENDPOINT is set, but the configured endpoint is not FIPS; remove one of them")
+        .With("endpoint", custom);
+  }
+  return custom;
+}
+
+Status AwsConfig::WithUnreadableFile(const Status& error) const {
+  return unreadable_file.empty() ? error : error.With("unreadable_file", unreadable_file);
 }
 
 Result<BucketAddress> ResolveBucketAddress(const S3Url& url, const AwsConfig& config) {
@@ -173,22 +203,27 @@ Result<BucketAddress> ResolveBucketAddress(const S3Url& url, const AwsConfig& co
     return InvalidArgument("cannot read the CA bundle; check AWS_CA_BUNDLE").With("path", address.ca_bundle);
   }
   const std::string custom = FirstNonEmpty({url.endpoint, config.ConfiguredEndpoint("s3")});
-  const std::optional<HttpEndpoint> endpoint =
-      ParseHttpEndpoint(custom.empty() ? DefaultEndpoint("s3", address.region) : custom);
+  LS_ASSIGN(const std::string chosen, config.Endpoint("s3", address.region, custom));
+  const std::optional<HttpEndpoint> endpoint = ParseHttpEndpoint(chosen);
   if (!endpoint) {
     return InvalidArgument("S3 endpoint must be http://HOST[:PORT] or https://HOST[:PORT]; check AWS_ENDPOINT_URL");
   }
   address.endpoint = *endpoint;
 
+  const bool amazon = custom.empty() || IsAmazonS3Host(endpoint->host);
   bool virtual_host = url.addressing == S3Addressing::kVirtualHost;
   if (url.addressing == S3Addressing::kAuto) {
     const std::string style = FieldValue(config.profile, "s3.addressing_style");
     // A dot in the bucket name would not match the server's wildcard certificate.
-    virtual_host = style == "virtual" || (style != "path" && custom.empty());
+    virtual_host = style == "virtual" || (style != "path" && amazon);
     virtual_host = virtual_host && IsHostLabel(url.bucket) && !endpoint->is_ip_address();
   }
   if (virtual_host && endpoint->is_ip_address()) {
     return InvalidArgument("addressing=virtual needs an endpoint with a host name").With("endpoint", custom);
+  }
+  if (!virtual_host && amazon && endpoint->host.starts_with("s3-fips.")) {
+    return InvalidArgument("S3's FIPS endpoints need virtual-host style and a bucket name without dots")
+        .With("bucket", url.bucket);
   }
   address.authority = virtual_host ? url.bucket + "." + endpoint->authority : endpoint->authority;
   address.base_path = virtual_host ? endpoint->path : endpoint->path + "/" + url.bucket;

@@ -30,7 +30,8 @@ struct AwsConfig {
   IniSections profiles;
   IniSections services;
   std::string profile_name;
-  Fields profile;  ///< the selected profile
+  Fields profile;               ///< the selected profile
+  std::string unreadable_file;  ///< a default file that was skipped because access to it was denied
 
   /// Reads the files. `profile_override` takes precedence over AWS_PROFILE. Errors: invalid_argument.
   static Result<AwsConfig> Load(const Environment& environment, const std::string& profile_override);
@@ -40,10 +41,11 @@ struct AwsConfig {
   std::string Setting(std::string_view variable, std::string_view setting) const;
   /// The configured endpoint of "s3" or "sts", or empty.
   std::string ConfiguredEndpoint(const std::string& service) const;
+  /// `custom` if it is not empty, else AWS's endpoint with the FIPS and dual-stack settings. Errors: invalid_argument.
+  Result<std::string> Endpoint(const std::string& service, const std::string& region, const std::string& custom) const;
+  /// Adds `unreadable_file`, if any, to an error that it may explain.
+  Status WithUnreadableFile(const Status& error) const;
 };
-
-/// AWS's public endpoint of a service in a region.
-std::string DefaultEndpoint(const std::string& service, const std::string& region);
 
 /// Where and how requests for a bucket are sent.
 struct BucketAddress {

@@ -80,6 +80,45 @@ TEST(BucketAddressing, ChoosesTheStyle) {
   EXPECT_TRUE(Resolve("s3://bucket?endpoint=http://127.0.0.1&addressing=virtual").starts_with("invalid_argument"));
 }
 
+TEST(BucketAddressing, UsesVirtualHostsOnlyForAmazonS3) {
+  for (const std::string host : {"s3-fips.us-east-2.amazonaws.com", "s3-fips.dualstack.us-east-2.amazonaws.com",
+                                 "s3.amazonaws.com", "s3.cn-north-1.amazonaws.com.cn"}) {
+    EXPECT_EQ(Resolve("s3://bucket?endpoint=https://" + host), "us-east-1 https://bucket." + host);
+  }
+  for (const std::string host : {"s3.us-east-1.elb.amazonaws.com", "s3-lb.amazonaws.com", "s3.amazonaws.com.test"}) {
+    EXPECT_EQ(Resolve("s3://bucket?endpoint=https://" + host), "us-east-1 https://" + host + "/bucket");
+  }
+  const Environment fips = {{"AWS_USE_FIPS_ENDPOINT", "true"}};
+  for (const char* url : {"s3://a.b.c", "s3://bucket?addressing=path", "s3://bucket?region=cn-north-1",
+                          "s3://bucket?endpoint=https://s3.us-east-1.amazonaws.com"}) {
+    const std::string result = Resolve(url, fips);
+    EXPECT_TRUE(result.starts_with("invalid_argument") && result.find("FIPS") != std::string::npos) << result;
+  }
+  EXPECT_EQ(Resolve("s3://bucket?endpoint=http://own", fips), "us-east-1 http://own/bucket");
+}
+
+TEST(AwsEndpoints, FollowThePartitionAndTheSettings) {
+  struct Case {
+    std::string region, fips, dual_stack, s3, sts;
+  };
+  const std::vector<Case> cases = {
+      {"us-east-2", "True", "", "s3-fips.us-east-2.amazonaws.com", "sts-fips.us-east-2.amazonaws.com"},
+      {"us-east-2", "false", "true", "s3.dualstack.us-east-2.amazonaws.com", "sts.us-east-2.api.aws"},
+      {"us-east-2", "true", "true", "s3-fips.dualstack.us-east-2.amazonaws.com", "sts-fips.us-east-2.api.aws"},
+      {"us-gov-west-1", "true", "", "s3-fips.us-gov-west-1.amazonaws.com", "sts.us-gov-west-1.amazonaws.com"},
+      {"eusc-de-east-1", "", "", "s3.eusc-de-east-1.amazonaws.eu", "sts.eusc-de-east-1.amazonaws.eu"},
+      {"us-iso-east-1", "", "", "s3.us-iso-east-1.c2s.ic.gov", "sts.us-iso-east-1.c2s.ic.gov"},
+      {"us-isob-east-1", "", "", "s3.us-isob-east-1.sc2s.sgov.gov", "sts.us-isob-east-1.sc2s.sgov.gov"},
+      {"eu-isoe-west-1", "", "", "s3.eu-isoe-west-1.cloud.adc-e.uk", "sts.eu-isoe-west-1.cloud.adc-e.uk"},
+      {"us-isof-south-1", "", "", "s3.us-isof-south-1.csp.hci.ic.gov", "sts.us-isof-south-1.csp.hci.ic.gov"},
+  };
+  for (const Case& c : cases) {
+    const Environment environment = {{"AWS_USE_FIPS_ENDPOINT", c.fips}, {"AWS_USE_DUALSTACK_ENDPOINT", c.dual_stack}};
+    EXPECT_EQ(Resolve("s3://bucket?region=" + c.region, environment), c.region + " https://bucket." + c.s3);
+    EXPECT_EQ(AwsConfig::Load(environment, "")->Endpoint("sts", c.region, "").value(), "https://" + c.sts);
+  }
+}
+
 TEST(BucketAddressing, UrlBeatsEnvironmentBeatsProfile) {
   const TempDirectory home;
   std::filesystem::create_directory(home.path() + "/.aws");

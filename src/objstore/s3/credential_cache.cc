@@ -20,7 +20,9 @@ constexpr Duration kFailedRefreshInterval = std::chrono::seconds(10);
 CredentialCache::CredentialCache(Runtime& runtime, Fetch fetch) : runtime_(runtime), fetch_(std::move(fetch)) {}
 
 bool CredentialCache::UsableLocked(WallTime now) const {
-  return current_ != nullptr && now < current_->expiration.value_or(WallTime::max());
+  if (current_ == nullptr) return false;
+  const WallTime expiration = current_->expiration.value_or(WallTime::max());
+  return now < expiration || (current_->usable_when_expired && last_fetch_ >= expiration);
 }
 
 std::shared_ptr<Event> CredentialCache::StartFetchLocked(WallTime now) {
@@ -36,7 +38,8 @@ std::shared_ptr<Event> CredentialCache::StartFetchLocked(WallTime now) {
 void CredentialCache::RunFetch(const std::stop_token& cancel) {
   Result<Credentials> fetched = fetch_(cancel);
   const WallTime now = runtime_.clock.Wall();
-  if (fetched.ok() && fetched->expiration.value_or(WallTime::max()) <= now) {
+  const bool expired = fetched.ok() && fetched->expiration.value_or(WallTime::max()) <= now;
+  if (expired && !fetched->usable_when_expired) {
     fetched = PermissionDenied("AWS credentials have expired; renew them, and check this machine's clock")
                   .With("credentials", fetched->source);
   }
@@ -49,6 +52,7 @@ void CredentialCache::RunFetch(const std::stop_token& cancel) {
     if (fetched.ok()) {
       const std::optional<WallTime> expiration = fetched->expiration;
       refresh_at_ = expiration ? *expiration - std::min(kRefreshMargin, (*expiration - now) / 2) : WallTime::max();
+      if (expired) refresh_at_ = now + kFailedRefreshInterval;
       current_ = std::make_shared<const Credentials>(*fetched);
     } else if (current_ != nullptr) {
       // The source has worked before, so callers should retry.

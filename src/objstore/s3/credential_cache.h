@@ -24,7 +24,8 @@ class CredentialCache {
 
   CredentialCache(Runtime& runtime, Fetch fetch);
 
-  /// Credentials that have not expired. Errors: those of the fetch, cancelled, deadline_exceeded.
+  /// Credentials that have not expired, or an instance's if renewing them has failed.
+  /// Errors: those of the fetch, cancelled, deadline_exceeded.
   Task<Result<CredentialsPtr>> Get(OpContext context);
 
   /// After the server has rejected these credentials: different ones, or null if the source has none.

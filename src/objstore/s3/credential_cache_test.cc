@@ -20,7 +20,8 @@ class CredentialCacheTest : public testing::Test {
     permits_.acquire();
     const int number = ++fetches_;
     if (failing_) return PermissionDenied("source failed");
-    return Credentials{std::to_string(number), "secret", "", world_.Wall() + minutes(lifetime_minutes_), "test"};
+    return Credentials{
+        std::to_string(number), "secret", "", world_.Wall() + minutes(lifetime_minutes_), "test", instance_};
   }
   std::string KeyId() {
     const Result<CredentialsPtr> credentials = Wait(cache_.Get(OpContext()));
@@ -32,6 +33,7 @@ class CredentialCacheTest : public testing::Test {
   std::atomic<int> fetches_ = 0;
   std::atomic<int> lifetime_minutes_ = 60;
   std::atomic<bool> failing_ = false;
+  std::atomic<bool> instance_ = false;
   CredentialCache cache_{world_.runtime, [this](const std::stop_token&) { return Fetch(); }};
 };
 
@@ -72,6 +74,18 @@ TEST_F(CredentialCacheTest, FailedRefreshKeepsValidCredentialsButNotExpiredOnes)
   failing_ = false;
   world_.Advance(minutes(1));
   EXPECT_EQ(KeyId(), "4");
+}
+
+TEST_F(CredentialCacheTest, ExpiredInstanceCredentialsAreUsedOnlyIfRenewalFails) {
+  permits_.release(100);
+  instance_ = true;
+  EXPECT_EQ(KeyId(), "1");
+  world_.Advance(minutes(61));
+  EXPECT_EQ(KeyId(), "2");
+  failing_ = true;
+  world_.Advance(minutes(61));
+  EXPECT_EQ(KeyId(), "2");
+  EXPECT_EQ(fetches_, 3);
 }
 
 TEST_F(CredentialCacheTest, FailingSourceIsNotCalledForEveryRequest) {

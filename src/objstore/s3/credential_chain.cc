@@ -1,5 +1,9 @@
 #include "objstore/s3/credential_chain.h"
 
+#include <algorithm>
+#include <condition_variable>
+#include <initializer_list>
+#include <mutex>
 #include <utility>
 
 #include "base/try.h"
@@ -12,6 +16,17 @@ namespace {
 using std::chrono::seconds;
 
 constexpr int kMaxRoleChainLength = 8;
+constexpr int kMaxAgentAttempts = 3;
+constexpr Duration kAgentBackoff = std::chrono::milliseconds(200);
+
+bool HasAnySetting(const Fields& profile, std::initializer_list<const char*> settings) {
+  return std::ranges::any_of(settings, [&profile](const char* setting) { return profile.contains(setting); });
+}
+
+/// Whether the profile's credentials come from "aws sso login" or "aws login".
+bool NeedsLogin(const Fields& profile) {
+  return HasAnySetting(profile, {"sso_session", "sso_start_url", "sso_account_id", "sso_role_name", "login_session"});
+}
 
 Result<Credentials> FromSource(Result<Credentials> credentials, const std::string& source) {
   if (!credentials.ok()) return credentials.status().With("credentials", source);
@@ -41,12 +56,6 @@ Result<std::string> ReadTokenFile(const std::string& path) {
   return std::string(TrimSpace(*text));
 }
 
-Status NoCredentials() {
-  return PermissionDenied(
-      "no AWS credentials found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or run with an IAM "
-      "role");
-}
-
 class CredentialChain {
  public:
   CredentialChain(const AwsConfig& config, std::string region, HttpClient& http, const Clock& clock,
@@ -65,9 +74,14 @@ class CredentialChain {
                            {"web_identity_token_file", Variable("AWS_WEB_IDENTITY_TOKEN_FILE")}};
       return FromSource(AssumeRoleWithWebIdentity(role), "web identity");
     }
-    for (const char* setting : {"role_arn", "aws_access_key_id", "aws_secret_access_key", "credential_process",
-                                "sso_session", "sso_start_url"}) {
-      if (config_.profile.contains(setting)) return FromProfile(config_.profile_name, 0);
+    if (NeedsLogin(config_.profile) ||
+        HasAnySetting(config_.profile,
+                      {"role_arn", "aws_access_key_id", "aws_secret_access_key", "credential_process"})) {
+      return FromProfile(config_.profile_name, 0);
+    }
+    if (HasAnySetting(config_.profile, {"source_profile", "web_identity_token_file"})) {
+      return InvalidArgument("a profile with source_profile or web_identity_token_file needs role_arn")
+          .With("profile", config_.profile_name);
     }
     LS_ASSIGN(const std::string container_url, ContainerCredentialsUrl(config_.environment));
     if (!container_url.empty()) return FromSource(FromContainer(), "container endpoint");
@@ -76,6 +90,17 @@ class CredentialChain {
 
  private:
   std::string Variable(std::string_view name) const { return config_.Variable(name); }
+
+  Status NoCredentials() const {
+    if (config_.profile_name != "default") {
+      const Status none = PermissionDenied(
+          "no AWS credentials found; add keys, role_arn or credential_process to the profile, or run with an IAM role");
+      return config_.WithUnreadableFile(none.With("profile", config_.profile_name));
+    }
+    return config_.WithUnreadableFile(PermissionDenied(
+        "no AWS credentials found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or run with an IAM "
+        "role"));
+  }
 
   Result<Credentials> FromEnvironment() const {
     return FromSource(KeysIn(config_.environment, "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"),
@@ -97,9 +122,9 @@ class CredentialChain {
       return FromSource(CallSts("AssumeRole", profile, Fields(), &caller), source);
     }
     if (!has_keys && profile.contains("credential_process")) return FromSource(FromProcess(profile), source);
-    if (!has_keys && (profile.contains("sso_session") || profile.contains("sso_start_url"))) {
+    if (!has_keys && NeedsLogin(profile)) {
       return PermissionDenied(
-                 "SSO profiles are not supported directly; use another profile with credential_process = aws "
+                 "SSO and login profiles are not supported directly; use another profile with credential_process = aws "
                  "configure export-credentials --profile NAME --format process")
           .With("profile", name);
     }
@@ -134,9 +159,8 @@ class CredentialChain {
 
   /// The request is unsigned if `caller` is null.
   Result<Credentials> CallSts(const char* action, const Fields& role, Fields form, const Credentials* caller) {
-    const std::string configured = config_.ConfiguredEndpoint("sts");
-    const std::optional<HttpEndpoint> endpoint =
-        ParseHttpEndpoint(configured.empty() ? DefaultEndpoint("sts", region_) : configured);
+    LS_ASSIGN(const std::string url, config_.Endpoint("sts", region_, config_.ConfiguredEndpoint("sts")));
+    const std::optional<HttpEndpoint> endpoint = ParseHttpEndpoint(url);
     if (!endpoint) return InvalidArgument("invalid STS endpoint; check AWS_ENDPOINT_URL_STS");
     const std::string session = FieldValue(role, "role_session_name");
     form["Action"] = action;
@@ -174,7 +198,7 @@ class CredentialChain {
     if (!token.empty()) request.headers["authorization"] = token;
     request.bypass_proxy = request.url.starts_with("http://");
     request.connect_timeout = seconds(2);
-    LS_ASSIGN(const Buffer body, BodyOf(Send(std::move(request))));
+    LS_ASSIGN(const Buffer body, BodyOf(SendToAgent(request)));
     return ParseJsonCredentials(body.text(), false);
   }
 
@@ -192,13 +216,15 @@ class CredentialChain {
     HttpRequest request;
     request.bypass_proxy = true;
     // Outside EC2 nothing responds, and the user is waiting for an error message.
-    const std::uint64_t timeout =
-        ParseUnsigned(config_.Setting("AWS_METADATA_SERVICE_TIMEOUT", "metadata_service_timeout")).value_or(2);
-    request.total_timeout = seconds(std::clamp<std::int64_t>(static_cast<std::int64_t>(timeout), 1, 60));
+    // All attempts together stay below the default timeout of an S3 request.
+    request.total_timeout = std::chrono::milliseconds(1600);
+    if (const auto set = ParseUnsigned(config_.Setting("AWS_METADATA_SERVICE_TIMEOUT", "metadata_service_timeout"))) {
+      request.total_timeout = seconds(static_cast<std::int64_t>(std::clamp<std::uint64_t>(*set, 1, 60)));
+    }
     request.method = "PUT";
     request.url = endpoint->origin() + "/latest/api/token";
     request.headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "60"}};
-    const HttpResponse token = Send(request);
+    const HttpResponse token = SendToAgent(request);
     if (!token.error.ok()) return NoCredentials().With("instance_metadata", token.error.message());
     return FromSource(ReadInstanceRole(std::move(request), endpoint->origin(), token), "instance metadata");
   }
@@ -209,14 +235,28 @@ class CredentialChain {
     request.method = "GET";
     request.url = origin + "/latest/meta-data/iam/security-credentials/";
     request.headers = {{"x-aws-ec2-metadata-token", std::string(token.text())}};
-    const HttpResponse roles = Send(request);
+    const HttpResponse roles = SendToAgent(request);
     if (roles.status == 404) return PermissionDenied("the EC2 instance has no IAM role; attach an instance profile");
     LS_ASSIGN(const Buffer names, BodyOf(roles));
     const std::string_view role = TrimSpace(names.text().substr(0, names.text().find('\n')));
     if (!IsHeaderSafe(role)) return PermissionDenied("instance metadata returned an invalid role name");
     request.url += role;
-    LS_ASSIGN(const Buffer body, BodyOf(Send(std::move(request))));
-    return ParseJsonCredentials(body.text(), false);
+    LS_ASSIGN(const Buffer body, BodyOf(SendToAgent(request)));
+    LS_ASSIGN(Credentials credentials, ParseJsonCredentials(body.text(), false));
+    credentials.usable_when_expired = true;
+    return credentials;
+  }
+
+  /// The container and instance agents fail in many ways while they start, so every failure is retried.
+  HttpResponse SendToAgent(const HttpRequest& request) {
+    for (int attempt = 1;; ++attempt) {
+      HttpResponse response = Send(request);
+      const bool succeeded = response.error.ok() && response.status == 200;
+      if (succeeded || attempt == kMaxAgentAttempts || cancel_.stop_requested()) return response;
+      std::mutex mutex;
+      std::unique_lock lock(mutex);
+      std::condition_variable_any().wait_for(lock, cancel_, kAgentBackoff * attempt, [] { return false; });
+    }
   }
 
   HttpResponse Send(HttpRequest request) {

@@ -124,7 +124,10 @@ TEST_F(CredentialChainTest, ContainerEndpoint) {
   proxy_.AddFault({"respond", "GET", "/v1/credentials", 1, 200, {}, Json(real_)});
   EXPECT_TRUE(Succeeds(Create(Open(), "k", "x")));
   EXPECT_EQ(FieldValue(proxy_.Requests().at(0).headers, "authorization"), "from the file");
-  proxy_.AddFault({"respond", "GET", "/v1/credentials", 1, 500});
+  proxy_.AddFault({"respond", "GET", "/v1/credentials", 1, 400});
+  proxy_.AddFault({"respond", "GET", "/v1/credentials", 1, 200, {}, Json(real_)});
+  EXPECT_EQ(FetchKeyId(), real_.access_key_id);
+  proxy_.AddFault({"respond", "GET", "/v1/credentials", 3, 500});
   EXPECT_TRUE(FailsWith(Fetch().status(), StatusCode::kUnavailable, "container endpoint"));
 }
 
@@ -140,12 +143,40 @@ TEST_F(CredentialChainTest, InstanceMetadata) {
   EXPECT_EQ(requests[2].target, "/latest/meta-data/iam/security-credentials/my-role");
   for (const std::size_t i : {1, 2}) EXPECT_EQ(FieldValue(requests[i].headers, "x-aws-ec2-metadata-token"), "session");
 
-  proxy_.AddFault({"respond", "GET", "/security-credentials/", 1, 404});
+  proxy_.AddFault({"respond", "GET", "/security-credentials/", 3, 404});
   EXPECT_TRUE(FailsWith(Fetch().status(), StatusCode::kPermissionDenied, "no IAM role"));
   proxy_.Call("reset");
-  proxy_.AddFault({"hold", "PUT"});
+  proxy_.AddFault({"hold", "PUT", "", -1});
   environment_["AWS_METADATA_SERVICE_TIMEOUT"] = "1";
   EXPECT_TRUE(FailsWith(Fetch().status(), StatusCode::kPermissionDenied, "no AWS credentials found"));
+}
+
+TEST_F(CredentialChainTest, ExpiredInstanceCredentialsAreLeftToTheServer) {
+  environment_.erase("AWS_EC2_METADATA_DISABLED");
+  std::string expired = Json(real_);
+  expired.replace(expired.find("2100-01-01"), 4, "2020");
+  proxy_.AddFault({"respond", "PUT", "/latest/api/token", 1, 503});
+  proxy_.AddFault({"respond", "PUT", "/latest/api/token", -1, 200, {}, "session"});
+  proxy_.AddFault({"respond", "GET", "/security-credentials/my-role", -1, 200, {}, expired});
+  proxy_.AddFault({"respond", "GET", "/security-credentials/", -1, 200, {}, "my-role"});
+  ObjectStore& store = Open();
+  EXPECT_TRUE(Succeeds(Create(store, "a", "x")));
+  proxy_.AddFault({"respond", "PUT", "/b", 1, 400, {}, "<Error><Code>ExpiredToken</Code></Error>"});
+  EXPECT_TRUE(FailsWith(Create(store, "b", "x"), StatusCode::kUnavailable, "expired"));
+}
+
+TEST_F(CredentialChainTest, UnsupportedProfilesDoNotFallThroughToAnotherIdentity) {
+  environment_["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = proxy_.endpoint() + "/v1/credentials";
+  proxy_.AddFault({"respond", "GET", "/v1/credentials", -1, 200, {}, Json(real_)});
+  for (const std::string setting : {"login_session", "sso_account_id", "sso_role_name"}) {
+    SetConfig("[default]\n" + setting + " = x\n");
+    EXPECT_TRUE(FailsWith(Fetch().status(), StatusCode::kPermissionDenied, "export-credentials")) << setting;
+  }
+  for (const std::string setting : {"source_profile", "web_identity_token_file"}) {
+    SetConfig("[default]\n" + setting + " = x\n");
+    EXPECT_TRUE(FailsWith(Fetch().status(), StatusCode::kInvalidArgument, "needs role_arn")) << setting;
+  }
+  EXPECT_EQ(proxy_.Count("requests"), 0);
 }
 
 TEST_F(CredentialChainTest, RejectedCredentialsAreReplaced) {

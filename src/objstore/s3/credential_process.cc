@@ -31,7 +31,7 @@ Result<pid_t> SpawnShell(std::string command, int output) {
   sigset_t signals;
   sigemptyset(&signals);
   posix_spawnattr_setsigmask(&attributes, &signals);
-  sigaddset(&signals, SIGPIPE);
+  for (const int signal : {SIGPIPE, SIGTTIN, SIGTTOU}) sigaddset(&signals, signal);
   posix_spawnattr_setsigdefault(&attributes, &signals);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
 
@@ -59,6 +59,13 @@ void ReadAvailable(UniqueFd& input, std::string& output) {
   }
 }
 
+/// The kernel stops a background process group when one of its members reads the terminal or changes its modes.
+bool WaitsForTerminal(pid_t child) {
+  siginfo_t info{};
+  if (::waitid(P_PID, static_cast<id_t>(child), &info, WSTOPPED | WNOHANG) != 0 || info.si_pid == 0) return false;
+  return info.si_status == SIGTTIN || info.si_status == SIGTTOU;
+}
+
 }  // namespace
 
 Result<std::string> RunCredentialProcess(const std::string& command, Duration timeout, const std::stop_token& cancel) {
@@ -79,6 +86,10 @@ Result<std::string> RunCredentialProcess(const std::string& command, Duration ti
       failure = Cancelled("credential_process was cancelled");
     } else if (std::chrono::steady_clock::now() > deadline) {
       failure = PermissionDenied("credential_process timed out").With("timeout", FormatDuration(timeout));
+    } else if (WaitsForTerminal(child)) {
+      failure = PermissionDenied(
+          "credential_process cannot prompt on the terminal; run its command once by hand so that it caches a session, "
+          "or put the credentials in the environment with \"aws configure export-credentials --format env\"");
     } else if (output.size() > kMaxProcessOutputBytes) {
       failure = PermissionDenied("credential_process printed more than 1 MiB");
     }

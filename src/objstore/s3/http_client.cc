@@ -50,8 +50,9 @@ class HttpClient::Impl {
       while (const CURLMsg* message = curl_multi_info_read(multi_, &count)) {
         if (message->msg == CURLMSG_DONE) End(ids_.at(message->easy_handle), message->data.result);
       }
-      constexpr int kMaxPollMillis = 60'000;
-      curl_multi_poll(multi_, nullptr, 0, kMaxPollMillis, nullptr);
+      // A transfer notices a stall only when curl_multi_perform runs.
+      const int poll_millis = active_.empty() ? 60'000 : 1000;
+      curl_multi_poll(multi_, nullptr, 0, poll_millis, nullptr);
     }
     while (!active_.empty()) End(active_.begin()->first, CURLE_ABORTED_BY_CALLBACK);
     // Closing a TLS connection writes to it, so it must happen on this thread, where SIGPIPE is blocked.

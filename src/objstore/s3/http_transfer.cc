@@ -55,8 +55,9 @@ CURLcode HttpTransfer::Prepare(const std::string& ca_bundle) {
   set(CURLOPT_MAXAGE_CONN, kMaxIdleSeconds);
   set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(ToMillis(request_.connect_timeout)));
   set(CURLOPT_TIMEOUT_MS, static_cast<long>(ToMillis(request_.total_timeout)));
-  set(CURLOPT_LOW_SPEED_LIMIT, 1L);
-  set(CURLOPT_LOW_SPEED_TIME, static_cast<long>(ToMillis(request_.stall_timeout) / 1000));
+  set(CURLOPT_NOPROGRESS, 0L);
+  set(CURLOPT_XFERINFOFUNCTION, &OnProgress);
+  set(CURLOPT_XFERINFODATA, this);
   set(CURLOPT_PREREQFUNCTION, &OnConnected);
   set(CURLOPT_PREREQDATA, this);
   set(CURLOPT_HEADERFUNCTION, &OnHeader);
@@ -129,6 +130,7 @@ std::size_t HttpTransfer::OnHeader(char* data, std::size_t, std::size_t size, vo
   const std::size_t colon = line.find(':');
   if (line.starts_with("HTTP/")) {
     headers.clear();
+    transfer.moved_at_ = std::chrono::steady_clock::now();
     // A server that rejects a request without reading its body closes the connection, often without saying so. The
     // next write on that connection would be indeterminate.
     const bool rejected = line.size() > 9 && line[9] >= '3';
@@ -137,6 +139,16 @@ std::size_t HttpTransfer::OnHeader(char* data, std::size_t, std::size_t size, vo
     headers[AsciiLower(line.substr(0, colon))] = TrimSpace(line.substr(colon + 1));
   }
   return size;
+}
+
+// libcurl's own limit is a rate of at least one byte per second, but S3 keeps a slow CompleteMultipartUpload alive
+// with less.
+int HttpTransfer::OnProgress(void* self, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent) {
+  HttpTransfer& transfer = *static_cast<HttpTransfer*>(self);
+  const auto now = std::chrono::steady_clock::now();
+  if (std::exchange(transfer.moved_bytes_, received + sent) != received + sent) transfer.moved_at_ = now;
+  transfer.stalled_ = now - transfer.moved_at_ > transfer.request_.stall_timeout;
+  return transfer.stalled_ ? 1 : 0;
 }
 
 std::size_t HttpTransfer::OnWrite(char* data, std::size_t, std::size_t size, void* self) {
@@ -155,7 +167,9 @@ Status HttpTransfer::ErrorOf(CURLcode result) const {
   const char* cause = error_text_[0] != '\0' ? error_text_.data() : curl_easy_strerror(result);
   switch (result) {
     case CURLE_OK: return OkStatus();
-    case CURLE_ABORTED_BY_CALLBACK: return Cancelled("request was cancelled");
+    case CURLE_ABORTED_BY_CALLBACK:
+      if (!stalled_) return Cancelled("request was cancelled");
+      return Unavailable("request timed out").With("silent_for", FormatDuration(request_.stall_timeout));
     case CURLE_PEER_FAILED_VERIFICATION:
       return InvalidArgument(
                  "cannot verify the server's TLS certificate; check the endpoint's host name, or set AWS_CA_BUNDLE to "

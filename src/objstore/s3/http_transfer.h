@@ -3,6 +3,7 @@
 #include <curl/curl.h>
 
 #include <array>
+#include <chrono>
 #include <string>
 
 #include "objstore/s3/http_client.h"
@@ -28,6 +29,7 @@ class HttpTransfer {
   static std::size_t OnRead(char* out, std::size_t, std::size_t capacity, void* self);
   static int OnSeek(void* self, curl_off_t offset, int origin);
   static std::size_t OnHeader(char* data, std::size_t, std::size_t size, void* self);
+  static int OnProgress(void* self, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent);
   static std::size_t OnWrite(char* data, std::size_t, std::size_t size, void* self);
 
   bool AddHeader(const std::string& line);
@@ -41,6 +43,9 @@ class HttpTransfer {
   std::array<char, CURL_ERROR_SIZE> error_text_{};
   std::size_t part_ = 0;  // read position in the request body
   std::size_t part_offset_ = 0;
+  curl_off_t moved_bytes_ = 0;
+  std::chrono::steady_clock::time_point moved_at_ = std::chrono::steady_clock::now();
+  bool stalled_ = false;
   HttpResponse response_;
   std::string body_;
 };

@@ -1,11 +1,10 @@
 #include "objstore/s3/s3_client.h"
 
-#include <array>
+#include <algorithm>
 #include <limits>
 #include <utility>
 
 #include "base/try.h"
-#include "codec/base64.h"
 #include "objstore/s3/credential_chain.h"
 #include "objstore/s3/s3_error.h"
 
@@ -16,20 +15,6 @@ constexpr std::size_t kMaxInlineHashBytes = std::size_t{256} << 10;
 constexpr std::size_t kMinExpectContinueBytes = std::size_t{256} << 10;
 
 }  // namespace
-
-std::string EncodeCrc32c(std::uint32_t crc32c) {
-  std::array<std::uint8_t, 4> big_endian{};
-  for (std::size_t i = 0; i < 4; ++i) big_endian[i] = static_cast<std::uint8_t>(crc32c >> (24 - 8 * i));
-  return Base64Encode(big_endian);
-}
-
-std::optional<std::uint32_t> DecodeCrc32c(std::string_view text) {
-  const Result<std::string> bytes = Base64Decode(text);
-  if (!bytes.ok() || bytes->size() != 4) return std::nullopt;
-  std::uint32_t crc32c = 0;
-  for (const std::uint8_t byte : AsBytes(*bytes)) crc32c = crc32c << 8 | byte;
-  return crc32c;
-}
 
 Result<std::unique_ptr<S3Client>> S3Client::Open(Runtime& runtime, S3Url url, const Environment& environment) {
   LS_ASSIGN(const AwsConfig config, AwsConfig::Load(environment, url.profile));
@@ -63,17 +48,24 @@ void S3Client::AddEncryptionHeaders(Fields& headers) const {
 }
 
 Task<std::string> S3Client::PayloadHash(BufferChain body, bool has_checksum) {
-  // The signed CRC catches damage, and TLS or loopback rules out tampering, so SHA-256 would only cost CPU.
+  // The signed checksum catches damage, and TLS or loopback rules out tampering, so SHA-256 would only cost CPU.
   if (has_checksum && (address_.endpoint.tls || address_.endpoint.is_loopback())) co_return "UNSIGNED-PAYLOAD";
   if (body.size() <= kMaxInlineHashBytes) co_return Sha256Hex(body);
   Task<std::string> hash = RunBlocking(runtime_, [body] { return Sha256Hex(body); });
   co_return co_await hash;
 }
 
+Task<std::string> S3Client::Md5Of(BufferChain bytes) {
+  if (bytes.size() <= kMaxInlineHashBytes) co_return Md5(bytes);
+  Task<std::string> hash = RunBlocking(runtime_, [bytes] { return Md5(bytes); });
+  co_return co_await hash;
+}
+
 Task<Result<S3Call>> S3Client::Start(OpContext context, S3Request request) {
   LS_CO_TRY(context.Check(runtime_.Now()));
   const bool put = std::string_view(request.method) == "PUT";
-  const std::string payload_hash = co_await PayloadHash(request.body, put && request.headers.contains(kCrc32cHeader));
+  const bool has_checksum = request.headers.contains(kCrc32cHeader) || request.headers.contains(kMd5Header);
+  const std::string payload_hash = co_await PayloadHash(request.body, put && has_checksum && url_.checksums);
   LS_CO_ASSIGN(CredentialsPtr credentials, co_await credentials_.Get(context));
   LS_CO_TRY(context.Check(runtime_.Now()));
 
@@ -92,6 +84,7 @@ Task<Result<S3Call>> S3Client::Start(OpContext context, S3Request request) {
   // round trip, so it is done only while writes are not known to work.
   http.expect_continue = request.body.size() >= kMinExpectContinueBytes && !last_put_succeeded_;
   http.body = std::move(request.body);
+  http.stall_timeout = std::max(http.stall_timeout, request.patience);
   if (request.returns_object) http.max_response_bytes = std::numeric_limits<std::size_t>::max();
 
   const Future<HttpResponse> response(runtime_.executor);
@@ -115,7 +108,9 @@ S3Response S3Client::Interpret(const S3Request& request, const S3Call& call) {
                                   runtime_.clock.Wall()};
     response.status = WithLocation(StatusOfFailure(http, document.value_or(ErrorDocument()), context), request.key);
   }
-  if (response.status.ok() || response.error_code == "NoSuchKey") bucket_seen_ = true;
+  if (response.status.ok() || response.error_code == "NoSuchKey") traits_.bucket_exists = true;
+  if (response.status.ok() && http.headers.contains("x-amz-request-id")) traits_.sends_request_ids = true;
+  if (response.status.ok() && HasServerChecksum(http.headers)) traits_.returns_checksums = true;
   const bool abandoned = !complete && http.error.code() != StatusCode::kUnavailable;
   if (std::string_view(request.method) == "PUT" && !abandoned) last_put_succeeded_ = response.status.ok();
   response.headers = std::move(http.headers);
@@ -128,6 +123,11 @@ Task<S3Response> S3Client::Finish(OpContext context, S3Request request, S3Call c
   if (response.status.code() == StatusCode::kPermissionDenied && IsStaleCredentialsCode(response.error_code)) {
     const CredentialsPtr renewed = co_await credentials_.Replace(std::move(context), call.credentials);
     response.credentials_renewed = renewed != nullptr;
+    // They were used only because the instance's credential service is out, and it will be back.
+    const Credentials& used = *call.credentials;
+    if (used.usable_when_expired && used.expiration.value_or(WallTime::max()) <= runtime_.clock.Wall()) {
+      response.status = response.status.As(StatusCode::kUnavailable);
+    }
   }
   co_return response;
 }

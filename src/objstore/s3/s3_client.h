@@ -8,17 +8,28 @@
 #include "objstore/s3/aws_config.h"
 #include "objstore/s3/credential_cache.h"
 #include "objstore/s3/http_client.h"
+#include "objstore/s3/s3_checksum.h"
 #include "objstore/s3/s3_url.h"
 #include "runtime/runtime.h"
+#include "runtime/semaphore.h"
 
 namespace lakestream::s3 {
 
-inline constexpr const char* kCrc32cHeader = "x-amz-checksum-crc32c";
+/// What a multipart upload asks the server to verify, from the most to the least.
+enum class MultipartChecksum : std::uint8_t { kFullObject, kParts, kNone };
 
-/// The base64 form that S3 uses.
-std::string EncodeCrc32c(std::uint32_t crc32c);
-/// Empty for anything else, such as the composite checksum of a multipart upload ("...-3").
-std::optional<std::uint32_t> DecodeCrc32c(std::string_view text);
+/// What responses have shown about the server.
+struct ServerTraits {
+  explicit ServerTraits(Runtime& runtime) : asking(runtime) {}
+
+  AsyncMutex asking;  ///< so that concurrent reads share the HEAD of asked_for_checksum
+  std::atomic<bool> bucket_exists = false;
+  std::atomic<bool> sends_request_ids = false;
+  std::atomic<bool> returns_checksums = false;
+  std::atomic<bool> asked_for_checksum = false;  ///< a HEAD has been sent to find out returns_checksums
+  std::atomic<bool> ignores_crc32c = false;      ///< it accepted a PUT without repeating the checksum
+  std::atomic<MultipartChecksum> multipart_checksum = MultipartChecksum::kFullObject;  ///< the most it has not refused
+};
 
 struct S3Request {
   S3Request(const char* http_method, const char* iam_action, std::string full_key)
@@ -32,6 +43,7 @@ struct S3Request {
   BufferChain body;
   bool mutates = false;         ///< success changes what readers see, so a lost response is indeterminate
   bool returns_object = false;  ///< the response body is object data, not XML
+  Duration patience{};          ///< the server may be silent for this long, if that is above the usual limit
 };
 
 struct S3Response {
@@ -69,9 +81,11 @@ class S3Client {
   Status WithLocation(const Status& status, std::string_view key) const;
   /// Adds the headers for server-side encryption to a request that creates an object.
   void AddEncryptionHeaders(Fields& headers) const;
-  /// Whether a response has shown that the bucket exists.
-  bool bucket_seen() const { return bucket_seen_; }
+  /// The raw digest, computed off the executor if the bytes are many. Empty if OpenSSL has MD5 disabled.
+  Task<std::string> Md5Of(BufferChain bytes);
+  ServerTraits& traits() { return traits_; }
   const std::string& region() const { return address_.region; }
+  bool uses_tls() const { return address_.endpoint.tls; }
   const S3Url& url() const { return url_; }
   /// The URL's prefix followed by "/", or empty.
   const std::string& key_prefix() const { return key_prefix_; }
@@ -90,7 +104,7 @@ class S3Client {
   const BucketAddress address_;
   const std::unique_ptr<HttpClient> http_;
   CredentialCache credentials_;  // uses http_
-  std::atomic<bool> bucket_seen_ = false;
+  ServerTraits traits_{runtime_};
   std::atomic<bool> last_put_succeeded_ = false;
 };
 

@@ -31,6 +31,7 @@ ObjectStoreBackend ServerBackend() {
             S3Url url;
             url.bucket = MakeTestBucket(runtime);
             url.endpoint = TestServerVariable("ENDPOINT");
+            url.list_timeout = std::chrono::minutes(1);
             return std::make_unique<FileBackedServer>(S3ObjectStore::Open(runtime, url).value());
           }};
 }

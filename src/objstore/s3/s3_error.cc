@@ -16,6 +16,15 @@ bool IsOneOf(std::string_view code, std::initializer_list<std::string_view> code
   return std::find(codes.begin(), codes.end(), code) != codes.end();
 }
 
+bool IsRegionCode(std::string_view code) {
+  return IsOneOf(code, {"AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException"});
+}
+
+bool IsDamagedBodyCode(std::string_view code) {
+  return IsOneOf(code, {"RequestTimeout", "IncompleteBody", "BadDigest", "XAmzContentChecksumMismatch",
+                        "XAmzContentSHA256Mismatch"});
+}
+
 Duration RetryAfter(const HttpResponse& response) {
   const std::uint64_t seconds = ParseUnsigned(FieldValue(response.headers, "retry-after")).value_or(0);
   return std::chrono::seconds(std::min(seconds, kMaxRetryAfterSeconds));
@@ -48,9 +57,7 @@ std::optional<Status> RegionError(const HttpResponse& response, const ErrorDocum
   const bool redirect = response.status >= 300 && response.status < 400;
   std::string region = FieldValue(response.headers, "x-amz-bucket-region");
   if (region.empty()) region = document.region;
-  const bool rejected =
-      IsOneOf(document.code, {"AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException"});
-  if ((redirect || rejected) && !region.empty() && region != context.region) {
+  if ((redirect || IsRegionCode(document.code)) && !region.empty() && region != context.region) {
     return InvalidArgument("bucket is in another region; set region= in the URL, or AWS_REGION")
         .With("bucket_region", region.substr(0, kMaxQuotedBytes))
         .With("configured_region", context.region);
@@ -76,10 +83,7 @@ Status ServerError(const HttpResponse& response, const ErrorDocument& document, 
   if (IsOneOf(code, {"ConditionalRequestConflict", "OperationAborted"})) {
     return Unavailable("a concurrent request conflicted with this one");
   }
-  if (status == 408 || IsOneOf(code, {"RequestTimeout", "IncompleteBody", "BadDigest", "XAmzContentChecksumMismatch",
-                                      "XAmzContentSHA256Mismatch"})) {
-    return Unavailable("request body did not arrive intact");
-  }
+  if (status == 408 || IsDamagedBodyCode(code)) return Unavailable("request body did not arrive intact");
   if (code == "XMinioServerNotInitialized") return Unavailable("server is starting");
   if (status == 507 || code.ends_with("QuotaExceeded")) return ResourceExhausted("object store is out of space");
   if (status == 501 || code == "NotImplemented") {
@@ -131,6 +135,14 @@ bool MeansNoSuchObject(std::string_view code, std::string_view action) {
   // Servers that store objects as files refuse path segments over 255 bytes, so no such object can exist.
   const bool impossible_key = code == "XMinioInvalidObjectName" || code == "KeyTooLongError";
   return code == "NoSuchKey" || (impossible_key && (action == "s3:GetObject" || action == "s3:DeleteObject"));
+}
+
+bool MayRefuseChecksum(int http_status, std::string_view code) {
+  // Servers do not agree on a code for it, so this rules out the codes that have another meaning.
+  const bool other_cause = IsRegionCode(code) || IsDamagedBodyCode(code) || IsStaleCredentialsCode(code) ||
+                           code.starts_with("KMS.") || code.starts_with("XMinio") || code.ends_with("QuotaExceeded") ||
+                           IsOneOf(code, {"InvalidPart", "KeyTooLongError", "ThrottlingException"});
+  return http_status == 501 || (http_status == 400 && !other_cause);
 }
 
 bool IsStaleCredentialsCode(std::string_view code) {

@@ -23,6 +23,9 @@ Status StatusOfFailure(const HttpResponse& response, const ErrorDocument& docume
 
 bool MeansNoSuchObject(std::string_view code, std::string_view action);
 
+/// Whether a response with this status and error code may be the refusal of a checksum header.
+bool MayRefuseChecksum(int http_status, std::string_view code);
+
 /// Whether newer credentials from the same source could fix an error with this code.
 bool IsStaleCredentialsCode(std::string_view code);
 

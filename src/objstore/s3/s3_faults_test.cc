@@ -1,5 +1,6 @@
 #include <future>
 
+#include "objstore/lost_upload.h"
 #include "objstore/s3/s3_upload.h"
 #include "objstore/s3/testing/s3_server_fixture.h"
 #include "objstore/throttle.h"
@@ -86,7 +87,7 @@ TEST_F(S3FaultTest, WebServerIsNotMistakenForS3) {
   proxy_.Call("reset");
   proxy_.AddFault({"respond", "", "", -1, 200, {}, "<html>welcome</html>"});
   EXPECT_TRUE(FailsWith(Create(Open(), "k", "x"), StatusCode::kIndeterminate, "check that the endpoint is S3"));
-  EXPECT_TRUE(FailsWith(Wait(Open().List(OpContext(), "", "", 1)).status(), StatusCode::kCorrupt));
+  EXPECT_TRUE(FailsWith(Wait(Open().List(OpContext(), "", "", 1)).status(), StatusCode::kUnavailable, "malformed"));
 }
 
 TEST_F(S3FaultTest, DeniedAccess) {
@@ -247,18 +248,29 @@ TEST_F(S3FaultTest, PartThatIsReplacedDuringCompletion) {
   EXPECT_TRUE(Read(Open(), "k") == bytes);
 }
 
-TEST_F(S3FaultTest, DamagedResponsesAreCorrupt) {
+TEST_F(S3FaultTest, BadResponsesAreNotDamage) {
   ObjectStore& store = Open();
   ASSERT_TRUE(Succeeds(Create(store, "k", "0123456789")));
   proxy_.AddFault({"corrupt", "GET"});
-  EXPECT_TRUE(FailsWith(Wait(store.Get(OpContext(), "k", ByteRange())).status(), StatusCode::kCorrupt, "CRC-32C"));
+  EXPECT_EQ(Read(store, "k"), "0123456789");
   for (const char* range : {"bytes 3-5/10", "bytes 2-3/10", "bytes 2-4/3", "nonsense"}) {
     proxy_.AddFault({"respond", "GET", "", 1, 206, {{"content-range", range}}, "abc"});
-    EXPECT_TRUE(FailsWith(Wait(store.Get(OpContext(), "k", {2, 3})).status(), StatusCode::kCorrupt)) << range;
+    EXPECT_TRUE(Read(store, "k", {2, 3}).starts_with("unavailable")) << range;
   }
-  proxy_.AddFault(
-      {"respond", "GET", "", 1, 206, {{"content-range", "bytes 0-2/3"}, {"x-amz-checksum-crc32c", "AAAAAA=="}}, "abc"});
-  EXPECT_TRUE(FailsWith(Wait(store.Get(OpContext(), "k", {0, 100})).status(), StatusCode::kCorrupt, "CRC-32C"));
+  proxy_.AddFault({"respond", "GET", "", 1, 416, {{"content-range", "bytes */10"}}});
+  EXPECT_TRUE(Read(store, "k", {2, 3}).starts_with("unavailable"));
+  for (const char* body : {"abc", "abd"}) {
+    proxy_.AddFault({"respond", "GET", "", 1, 200, {{"x-amz-checksum-crc32c", "AAAAAA=="}}, body});
+  }
+  EXPECT_TRUE(Read(store, "k").starts_with("unavailable: two reads"));
+  proxy_.AddFault({"respond", "HEAD"});
+  EXPECT_TRUE(FailsWith(Wait(store.Head(OpContext(), "k")).status(), StatusCode::kUnavailable, "Last-Modified"));
+  // A load balancer's 404 is not a missing object.
+  proxy_.AddFault({"respond", "HEAD", "", 1, 404});
+  EXPECT_TRUE(Succeeds(Wait(store.Head(OpContext(), "k")).status()));
+  // The same wrong bytes twice are what is stored.
+  proxy_.AddFault({"corrupt", "GET", "", 2});
+  EXPECT_TRUE(Read(store, "k").starts_with("corrupt: object does not match its CRC-32C"));
   // A server may ignore the range.
   proxy_.AddFault({"respond", "GET", "", 1, 200, {}, "0123456789"});
   EXPECT_EQ(Read(store, "k", {2, 3}), "234");
@@ -277,12 +289,89 @@ TEST_F(S3FaultTest, ListingsThatCouldHideObjectsAreRefused) {
   };
   const std::string last = "<IsTruncated>false</IsTruncated>";
   const std::string more = "<IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken>";
-  EXPECT_TRUE(FailsWith(list({"a"}, "").status(), StatusCode::kCorrupt, "IsTruncated"));
-  EXPECT_TRUE(FailsWith(list({"a"}, "<IsTruncated>true</IsTruncated>").status(), StatusCode::kCorrupt));
-  EXPECT_TRUE(FailsWith(list({}, more).status(), StatusCode::kCorrupt, "repeated"));
+  EXPECT_TRUE(FailsWith(list({"a"}, "").status(), StatusCode::kUnavailable, "IsTruncated"));
+  EXPECT_TRUE(FailsWith(list({"a"}, "<IsTruncated>true</IsTruncated>").status(), StatusCode::kUnavailable));
+  EXPECT_TRUE(FailsWith(list({}, more).status(), StatusCode::kUnavailable, "repeated"));
   EXPECT_TRUE(FailsWith(list({"b", "a"}, more).status(), StatusCode::kUnimplemented, "order"));
   EXPECT_EQ(list({"b", "a"}, last)->objects.at(0).key, "a");
   EXPECT_EQ(list({"", "a", "folder/"}, last)->objects.size(), 1u);
+}
+
+TEST_F(S3FaultTest, ListingResumesFromItsLastPage) {
+  const auto page = [&](const std::string& key, const std::string& end) {
+    return "<ListBucketResult><Contents><Key>" + prefix_ + "/" + key +
+           "</Key><Size>1</Size><LastModified>2020-01-01T00:00:00Z</LastModified></Contents>" + end +
+           "</ListBucketResult>";
+  };
+  const std::string more = "<IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken>";
+  proxy_.AddFault({"hold", "GET", "token=t"});
+  proxy_.AddFault({"respond", "GET", "token=t", 1, 500});
+  proxy_.AddFault({"respond", "GET", "token=t", 1, 200, {}, "<ListBucketResult><Con"});
+  proxy_.AddFault({"respond", "GET", "token=t", -1, 200, {}, page("b", "<IsTruncated>false</IsTruncated>")});
+  proxy_.AddFault({"respond", "GET", "", -1, 200, {}, page("a", more)});
+  options_.timeout.request = std::chrono::seconds(1);
+  const ListPage listed = Wait(OpenRetrying().List(OpContext(), "", "", 10)).value();
+  ASSERT_EQ(listed.objects.size(), 2u);
+  EXPECT_EQ(listed.objects[0].key + listed.objects[1].key, "ab");
+  bool resumed = false;
+  for (const ProxyRequest& request : proxy_.Requests()) {
+    const bool has_token = request.target.find("token=t") != std::string::npos;
+    EXPECT_TRUE(has_token || !resumed);
+    resumed = has_token;
+  }
+}
+
+TEST_F(S3FaultTest, ConflictDuringCompletionIsNotRetriedOnTheSameUpload) {
+  proxy_.AddFault(
+      {"respond", "POST", "uploadId", 1, 409, {}, "<Error><Code>ConditionalRequestConflict</Code></Error>"});
+  EXPECT_TRUE(IsLostUpload(Upload(OpenRetrying(), "k", Pattern(kUploadPartBytes + 1))));
+  EXPECT_EQ(proxy_.Count("POST"), 2);
+}
+
+TEST_F(S3FaultTest, LostCompletionWithoutChecksumsIsResolvedOnlyForItsOwnObject) {
+  ObjectStore& store = OpenRetrying("&checksums=false");
+  const std::string bytes = Pattern(kUploadPartBytes + 1);
+  proxy_.AddFault({"replace", "POST", "uploadId", 1, 500});
+  EXPECT_TRUE(Succeeds(Upload(store, "k", bytes)));
+  proxy_.AddFault({"replace", "POST", "uploadId", 1, 500});
+  EXPECT_TRUE(FailsWith(Upload(store, "k", std::string(bytes.size(), 'x')), StatusCode::kIndeterminate));
+  EXPECT_TRUE(Read(store, "k") == bytes);
+}
+
+TEST_F(S3FaultTest, LostResponseDoesNotVouchForDamagedBytes) {
+  // The server has stored the declared CRC of "123456789" with other bytes.
+  const Fields headers = {{"x-amz-meta-lakestream-crc32c", "4waSgw=="},
+                          {"last-modified", "Fri, 24 May 2013 00:00:00 GMT"}};
+  proxy_.AddFault({"respond", "PUT", "", 1, 500});
+  proxy_.AddFault({"respond", "", "", -1, 200, headers, "123456780"});
+  EXPECT_TRUE(FailsWith(Create(OpenRetrying(), "k", "123456789"), StatusCode::kIndeterminate));
+}
+
+TEST_F(S3FaultTest, UploadsWithoutAStartTimeAreAgedByTheirParts) {
+  std::string uploads = "<ListMultipartUploadsResult><IsTruncated>false</IsTruncated>";
+  for (const std::string year : {"2020", "2200", "none"}) {
+    uploads.append("<Upload><Key>").append(prefix_).append("/k</Key><UploadId>").append(year);
+    uploads += "</UploadId></Upload>";
+    const std::string part = "<Part><Size>7</Size><LastModified>" + year + "-01-01T00:00:00Z</LastModified></Part>";
+    const std::string parts = "<ListPartsResult><IsTruncated>false</IsTruncated>" + part + "</ListPartsResult>";
+    proxy_.AddFault({"respond", "GET", "uploadId=" + year, 1, 200, {}, parts});
+  }
+  proxy_.AddFault({"respond", "GET", "uploads", 1, 200, {}, uploads + "</ListMultipartUploadsResult>"});
+  proxy_.AddFault({"respond", "DELETE", "uploadId=2020", 1, 204});
+  const ObjectLeftovers removed = Wait(Open().RemoveLeftovers(OpContext(), world_.Wall())).value();
+  EXPECT_EQ(removed.uploads, 1);
+  EXPECT_EQ(removed.bytes, 7);
+  EXPECT_EQ(proxy_.Count("DELETE"), 1);
+  EXPECT_EQ(proxy_.Count("faults"), 5);
+}
+
+TEST_F(S3FaultTest, SilentServerIsAStall) {
+  proxy_.AddFault({"hold", "GET"});
+  HttpRequest request;
+  request.url = proxy_.endpoint() + "/";
+  request.stall_timeout = std::chrono::milliseconds(100);
+  const HttpResponse response = HttpClient::Create("").value()->SendBlocking(request, std::stop_token());
+  EXPECT_TRUE(FailsWith(response.error, StatusCode::kUnavailable, "silent_for"));
 }
 
 TEST_F(S3FaultTest, RestartedServerLosesNothing) {

@@ -1,3 +1,5 @@
+#include <random>
+
 #include "codec/crc32c.h"
 #include "objstore/s3/s3_upload.h"
 #include "objstore/s3/testing/s3_server_fixture.h"
@@ -26,6 +28,69 @@ TEST_F(S3FeatureTest, ReadsATailInOneRequest) {
   EXPECT_EQ(tail.bytes.text(), "6789");
   EXPECT_EQ(tail.object_size, 10u);
   EXPECT_EQ(proxy_.Count("requests"), 2);
+}
+
+TEST_F(S3FeatureTest, StoresChecksumsInUserMetadata) {
+  ASSERT_TRUE(Succeeds(Create(Open(), "small", "123456789")));
+  ASSERT_TRUE(Succeeds(Create(Open(), "blocks", std::string(65'536, '\0') + "123456789")));
+  const std::vector<ProxyRequest> puts = proxy_.Requests();
+  ASSERT_EQ(puts.size(), 2u);
+  EXPECT_EQ(FieldValue(puts[0].headers, "x-amz-meta-lakestream-crc32c"), "4waSgw==");
+  EXPECT_FALSE(puts[0].headers.contains("x-amz-meta-lakestream-crc32c-64k"));
+  EXPECT_EQ(FieldValue(puts[1].headers, "x-amz-meta-lakestream-crc32c-64k"), "csDEpOMGkoM=");
+}
+
+TEST_F(S3FeatureTest, VerifiesEveryRangeWithOneRequest) {
+  std::mt19937_64 random(1);
+  for (const std::size_t size : {1, 65'535, 65'536, 65'537, 131'072, 300'001, 16 << 20}) {
+    const std::string key = std::to_string(size);
+    const std::string bytes = Pattern(size);
+    ASSERT_TRUE(Succeeds(Create(Open(), key, bytes)));
+    ObjectStore& reader = Open();
+    for (int i = 0; i < 12; ++i) {
+      const std::uint64_t offset = random() % size;
+      const std::uint64_t length = 1 + random() % 140'000;
+      const int damaged = i % 2;
+      proxy_.Call("reset");
+      proxy_.AddFault({"corrupt", "GET", "", damaged});
+      EXPECT_TRUE(Read(reader, key, {offset, length}) == bytes.substr(offset, length)) << size << " " << offset;
+      proxy_.AddFault({"corrupt", "GET", "", damaged});
+      const ObjectTail tail = Wait(reader.GetTail(OpContext(), key, length)).value();
+      EXPECT_TRUE(tail.bytes.text() == bytes.substr(size - std::min(size, length))) << size << " " << length;
+      EXPECT_EQ(proxy_.Count("requests"), 2 + 2 * damaged);
+    }
+  }
+}
+
+TEST_F(S3FeatureTest, SmallRangesAreExactOnlyOverTlsToAServerWithChecksums) {
+  const std::string bytes = Pattern(300'000);
+  ASSERT_TRUE(Succeeds(Create(Open(), "k", bytes)));
+  environment_["AWS_CA_BUNDLE"] = TestServerVariable("TLS_CERTIFICATE");
+  const std::string tls = Url(TestServerVariable("TLS_PROXY"));
+  const auto requested = [&](const std::string& url, std::uint64_t length) {
+    EXPECT_TRUE(Read(OpenUrl(url), "k", {70'000, length}) == bytes.substr(70'000, length));
+    return FieldValue(proxy_.Requests().back().headers, "range");
+  };
+  EXPECT_EQ(requested(tls, 10), "bytes=70000-70009");
+  EXPECT_EQ(requested(tls, 131'072), "bytes=65536-262143");
+  EXPECT_EQ(requested(tls + "&checksums=false", 10), "bytes=65536-131071");
+  EXPECT_EQ(requested(Url(proxy_.endpoint()), 10), "bytes=65536-131071");
+}
+
+TEST_F(S3FeatureTest, RangesOfMultipartObjectsCostOneHeadPerProcess) {
+  const std::string bytes = Pattern(kUploadPartBytes + 1);
+  ASSERT_TRUE(Succeeds(Upload(Open(), "k", bytes)));
+  proxy_.Call("reset");
+  ObjectStore& reader = Open();
+  std::vector<Task<Result<Buffer>>> reads;
+  for (std::uint64_t i = 1; i <= 5; ++i) reads.push_back(reader.Get(OpContext(), "k", {i << 20, 2000}));
+  std::size_t offset = 0;
+  for (const Result<Buffer>& read : Wait(WhenAll(world_.runtime, std::move(reads)))) {
+    offset += 1 << 20;
+    EXPECT_TRUE(read->text() == bytes.substr(offset, 2000));
+  }
+  EXPECT_EQ(proxy_.Count("GET"), 5);
+  EXPECT_EQ(proxy_.Count("HEAD"), 1);
 }
 
 TEST_F(S3FeatureTest, KeepsToItsPrefix) {

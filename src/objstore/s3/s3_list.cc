@@ -7,11 +7,16 @@
 #include "codec/utf8.h"
 #include "objstore/s3/s3_object.h"
 #include "objstore/s3/s3_xml.h"
+#include "objstore/throttle.h"
 
 namespace lakestream::s3 {
 namespace {
 
 constexpr std::size_t kMaxKeysPerList = 1000;
+/// Ends a listing that a broken server would continue for ever.
+constexpr int kMaxRequestsPerList = 100'000;
+constexpr int kMaxPageAttempts = 8;
+constexpr Duration kFirstPageBackoff = std::chrono::milliseconds(50);
 
 /// The longest start of the text that servers accept as a prefix or marker. The contract allows any bytes there, but
 /// servers reject invalid UTF-8, and some reject "//" and ".." too. A shorter bound lists more, which is filtered.
@@ -34,6 +39,32 @@ std::string AcceptedBound(std::string_view text) {
 
 bool KeyIsLess(const ObjectInfo& a, const ObjectInfo& b) { return a.key < b.key; }
 
+Task<Result<ObjectListing>> FetchPageOnce(S3Client& client, OpContext context, const S3Request& request) {
+  const MonotonicTime deadline = client.runtime().Now() + request.patience;
+  const S3Response response = co_await client.Send(context.WithDeadline(deadline), request);
+  if (response.status.code() == StatusCode::kDeadlineExceeded && deadline < context.deadline) {
+    co_return Unavailable("object store did not respond to a listing in time; if it is slow, raise s3.request_timeout")
+        .With("timeout", FormatDuration(request.patience))
+        .With("cause", response.status.message());
+  }
+  LS_CO_TRY(response.status);
+  Result<ObjectListing> listing = ParseObjectListing(response.body.text());
+  if (!listing.ok()) co_return client.WithLocation(listing.status(), "");
+  co_return listing;
+}
+
+/// A retry by the caller would start from the first page again, so later pages are retried here.
+Task<Result<ObjectListing>> FetchPage(S3Client& client, OpContext context, const S3Request& request) {
+  const int attempts = request.query.contains("continuation-token") ? kMaxPageAttempts : 1;
+  Duration backoff = kFirstPageBackoff;
+  for (int attempt = 1;; ++attempt, backoff *= 2) {
+    Result<ObjectListing> listing = co_await FetchPageOnce(client, context, request);
+    if (listing.status().code() != StatusCode::kUnavailable || attempt == attempts) co_return listing;
+    const Duration wait = backoff + ThrottleDelay(listing.status()).value_or(Duration::zero());
+    LS_CO_TRY(co_await SleepFor(client.runtime(), context, wait));
+  }
+}
+
 }  // namespace
 
 Task<Result<ListPage>> ListObjects(S3Client& client, OpContext context, std::string prefix, std::string start_after,
@@ -53,14 +84,18 @@ Task<Result<ListPage>> ListObjects(S3Client& client, OpContext context, std::str
   const auto wanted = static_cast<std::size_t>(limit);
   bool more = true;
   bool filtered = false;
-  while (more && page.objects.size() < wanted + (filtered ? 1 : 0)) {
+  for (int requests = 0; more && page.objects.size() < wanted + (filtered ? 1 : 0); ++requests) {
     // One extra key shows whether this is the last page.
     const std::size_t count = filtered ? kMaxKeysPerList : std::min(wanted - page.objects.size() + 1, kMaxKeysPerList);
     request.query["max-keys"] = std::to_string(count);
-    const S3Response response = co_await client.Send(context, request);
-    LS_CO_TRY(response.status);
-    Result<ObjectListing> listing = ParseObjectListing(response.body.text());
-    if (!listing.ok()) co_return client.WithLocation(listing.status(), "");
+    request.patience = client.url().list_timeout * (count == kMaxKeysPerList ? 2 : 1);
+    Result<ObjectListing> listing = co_await FetchPage(client, context, request);
+    const bool out_of_time = requests > 0 && listing.status().code() == StatusCode::kDeadlineExceeded;
+    if (out_of_time || requests == kMaxRequestsPerList) {
+      const Status slow = out_of_time ? DeadlineExceeded(kSlowListingMessage) : ResourceExhausted(kSlowListingMessage);
+      co_return client.WithLocation(slow.With("requests", requests).With("keys", page.objects.size()), "");
+    }
+    LS_CO_TRY(listing.status());
     for (ObjectInfo& object : listing->objects) {
       const bool matches = object.key.starts_with(prefix) && object.key > start_after;
       if (matches) object.key.erase(0, root.size());
@@ -72,7 +107,7 @@ Task<Result<ListPage>> ListObjects(S3Client& client, OpContext context, std::str
     }
     more = !listing->continuation_token.empty();
     if (more && listing->continuation_token == FieldValue(request.query, "continuation-token")) {
-      co_return client.WithLocation(Corrupt("server repeated a continuation token"), "");
+      co_return client.WithLocation(Unavailable("server repeated a continuation token"), "");
     }
     request.query["continuation-token"] = listing->continuation_token;
   }

@@ -1,76 +1,44 @@
 #include "objstore/s3/s3_object.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/try.h"
 #include "codec/base64.h"
 #include "objstore/chain_crc32c.h"
 #include "objstore/s3/s3_error.h"
+#include "objstore/s3/s3_read.h"
 
 namespace lakestream::s3 {
 namespace {
 
-// With checksums=false the CRC travels as user metadata, so that a lost response can still be resolved.
-constexpr const char* kCrc32cMetadataHeader = "x-amz-meta-lakestream-crc32c";
 constexpr std::size_t kMaxKeysPerDelete = 1000;
-// Far beyond any object, and within the signed 64-bit integers that servers parse ranges into.
-constexpr std::uint64_t kMaxRangeOffset = std::uint64_t{1} << 60;
+constexpr int kMaxRewrites = 2;
 
-std::optional<std::uint32_t> ObjectCrc32c(const Fields& headers) {
-  const std::optional<std::uint32_t> crc32c = DecodeCrc32c(FieldValue(headers, kCrc32cHeader));
-  if (crc32c && FieldValue(headers, "x-amz-checksum-type") != "COMPOSITE") return crc32c;
-  return DecodeCrc32c(FieldValue(headers, kCrc32cMetadataHeader));
+/// Whether the object that `put` wrote has its bytes. An error if the object is not the one that `put` wrote.
+Task<Result<bool>> ReadsBackIntact(S3Client& client, OpContext context, const S3Request& put) {
+  const S3Response stored = co_await client.Send(std::move(context), ReadRequest(client, "GET", put.key, ""));
+  LS_CO_TRY(stored.status);
+  const std::string crc32c = FieldValue(put.headers, kCrc32cMetadata);
+  if (stored.body.size() == put.body.size() && EncodeCrc32c(Crc32c(stored.body.span())) == crc32c) co_return true;
+  if (FieldValue(stored.headers, kCrc32cMetadata) == crc32c) co_return false;
+  co_return client.WithLocation(Unavailable("server accepted a PUT, but returns another object"), put.key);
 }
 
-S3Request ReadRequest(const S3Client& client, const char* method, const std::string& key, const std::string& range) {
-  S3Request request(method, "s3:GetObject", key);
-  request.returns_object = true;
-  if (!range.empty()) request.headers["range"] = "bytes=" + range;
-  // A range from the start may turn out to be the whole object, for which the server can have a checksum.
-  if (client.url().checksums && (range.empty() || range.starts_with("0-"))) {
-    request.headers["x-amz-checksum-mode"] = "ENABLED";
-  }
-  return request;
-}
-
-Status VerifyWholeObject(const S3Response& response) {
-  const std::optional<std::uint32_t> expected = ObjectCrc32c(response.headers);
-  if (!expected || *expected == Crc32c(response.body.span())) return OkStatus();
-  return Corrupt("object does not match its CRC-32C").With("size", response.body.size());
-}
-
-/// The part of the object that a successful GET returned. A server may ignore Range and send all of it.
-Result<ContentRange> ReceivedRange(const S3Response& response) {
-  const std::uint64_t size = response.body.size();
-  if (response.http_status == 200) {
-    // Without a length, a connection that closes early would look like the end of the object.
-    if (!response.headers.contains("content-length") && !response.headers.contains("transfer-encoding")) {
-      return Unavailable("response has no Content-Length");
+/// For a successful PUT whose response did not repeat the CRC-32C. Replaces an object that was damaged on its way.
+Task<Status> ConfirmPut(S3Client& client, OpContext context, S3Request put, std::string md5, S3Response response) {
+  if (md5.empty()) md5 = co_await client.Md5Of(put.body);
+  put.headers.erase(kCrc32cHeader);
+  AddMd5Header(put.headers, md5);
+  for (int rewrites = 0; !EtagIsMd5(response.headers, md5); ++rewrites) {
+    LS_CO_ASSIGN(const bool intact, co_await ReadsBackIntact(client, context, put));
+    if (intact) break;
+    if (rewrites == kMaxRewrites) {
+      co_return client.WithLocation(Unavailable("server keeps storing other bytes than were sent"), put.key);
     }
-    LS_TRY(VerifyWholeObject(response));
-    return ContentRange{0, size, size};
+    response = co_await SendCreation(client, context, put, PutMode::kOverwrite);
+    LS_CO_TRY(response.status);
   }
-  const std::string header = FieldValue(response.headers, "content-range");
-  // MinIO reports the suffix of an empty object as "bytes 0--1/0".
-  if (size == 0 && header.ends_with("/0")) return ContentRange();
-  const std::optional<ContentRange> range = ParseContentRange(header);
-  if (!range || range->length != size) {
-    return Corrupt("response does not match its Content-Range").With("content_range", header).With("size", size);
-  }
-  if (range->length == range->object_size) LS_TRY(VerifyWholeObject(response));
-  return *range;
-}
-
-/// The requested bytes, cut at the end of the object.
-Result<Buffer> SliceResponse(const Buffer& body, const ContentRange& received, std::uint64_t offset,
-                             std::uint64_t length) {
-  if (offset >= received.object_size) return Buffer();
-  length = std::min(length, received.object_size - offset);
-  if (offset < received.first || offset + length > received.first + received.length) {
-    return Corrupt("server returned a different range").With("offset", offset).With("returned_offset", received.first);
-  }
-  return body.Slice(offset - received.first, length);
+  co_return OkStatus();
 }
 
 Task<Status> DeleteOne(S3Client& client, OpContext context, std::string key) {
@@ -88,11 +56,8 @@ Task<Status> DeleteBatch(S3Client& client, OpContext context, std::vector<std::s
   const Buffer body(MakeDeleteRequest(keys));
   request.body = BufferChain(body);
   // Every server accepts Content-MD5 here; only recent ones accept a CRC instead.
-  if (const std::string md5 = Md5(body.text()); !md5.empty()) {
-    request.headers["content-md5"] = Base64Encode(AsBytes(md5));
-  } else {
-    request.headers[kCrc32cHeader] = EncodeCrc32c(Crc32c(body.span()));
-  }
+  AddMd5Header(request.headers, Md5(request.body));
+  if (!request.headers.contains(kMd5Header)) request.headers[kCrc32cHeader] = EncodeCrc32c(Crc32c(body.span()));
   const S3Response response = co_await client.Send(std::move(context), std::move(request));
   LS_CO_TRY(response.status);
   const Result<std::vector<ErrorDocument>> errors = ParseDeleteResult(response.body.text());
@@ -110,17 +75,8 @@ Task<Status> DeleteBatch(S3Client& client, OpContext context, std::vector<std::s
 
 }  // namespace
 
-std::optional<ContentRange> ParseContentRange(std::string_view header) {
-  if (!header.starts_with("bytes ")) return std::nullopt;
-  header.remove_prefix(6);
-  const std::size_t dash = header.find('-');
-  const std::size_t slash = header.find('/');
-  if (slash == std::string_view::npos || dash > slash) return std::nullopt;
-  const std::optional<std::uint64_t> first = ParseUnsigned(header.substr(0, dash));
-  const std::optional<std::uint64_t> last = ParseUnsigned(header.substr(dash + 1, slash - dash - 1));
-  const std::optional<std::uint64_t> size = ParseUnsigned(header.substr(slash + 1));
-  if (!first || !last || !size || *first > *last || *last >= *size) return std::nullopt;
-  return ContentRange{*first, *last - *first + 1, *size};
+void AddMd5Header(Fields& headers, std::string_view md5) {
+  if (!md5.empty()) headers[kMd5Header] = Base64Encode(AsBytes(md5));
 }
 
 Task<S3Response> SendCreation(S3Client& client, OpContext context, S3Request request, PutMode mode) {
@@ -139,72 +95,33 @@ Task<S3Response> SendCreation(S3Client& client, OpContext context, S3Request req
 
 Task<Status> PutObject(S3Client& client, OpContext context, std::string key, BufferChain bytes, PutMode mode) {
   S3Request request("PUT", "s3:PutObject", key);
-  request.headers[client.url().checksums ? kCrc32cHeader : kCrc32cMetadataHeader] = EncodeCrc32c(ChainCrc32c(bytes));
+  request.headers = ChecksumMetadata(bytes);
   request.body = std::move(bytes);
   client.AddEncryptionHeaders(request.headers);
-  const S3Response response = co_await SendCreation(client, std::move(context), std::move(request), mode);
+  const std::string crc32c = FieldValue(request.headers, kCrc32cMetadata);
+  // Only one of the two is sent: MD5 is slow, and some servers refuse a request with both.
+  const bool send_crc32c = client.url().checksums && !client.traits().ignores_crc32c;
+  std::string md5;
+  if (send_crc32c) {
+    request.headers[kCrc32cHeader] = crc32c;
+  } else {
+    md5 = co_await client.Md5Of(request.body);
+    AddMd5Header(request.headers, md5);
+  }
+  S3Response response = co_await SendCreation(client, context, request, mode);
+  if (send_crc32c && response.http_status == 400 && MayRefuseChecksum(response.http_status, response.error_code)) {
+    co_return response.status.With("remedy", "try checksums=false or conditional_writes=false in the URL");
+  }
   LS_CO_TRY(response.status);
   // Any web server can say 200 OK. Data must not be acknowledged on that alone.
   if (!response.headers.contains("etag")) {
     co_return client.WithLocation(Indeterminate("response to PUT has no ETag; check that the endpoint is S3"), key);
   }
-  co_return OkStatus();
-}
-
-Task<Result<ObjectInfo>> HeadObject(S3Client& client, OpContext context, std::string key) {
-  const S3Request request = ReadRequest(client, "HEAD", key, "");
-  S3Response response = co_await client.Send(context, request);
-  if (response.http_status == 404 && client.bucket_seen())
-    co_return client.WithLocation(NotFound("no such object"), key);
-  if (response.http_status >= 300 && response.http_status < 500 && response.status.code() != StatusCode::kUnavailable) {
-    // A response to HEAD has no body, so only a GET can tell a missing key from a missing bucket, or name the cause.
-    const S3Response probe = co_await client.Send(context, ReadRequest(client, "GET", key, "0-0"));
-    if (!probe.status.ok() && probe.http_status != 416) co_return probe.status;
-    response = co_await client.Send(std::move(context), request);
-    if (response.http_status == 404) co_return client.WithLocation(NotFound("no such object"), key);
-  }
-  LS_CO_TRY(response.status);
-  const std::optional<std::uint64_t> size = ParseUnsigned(FieldValue(response.headers, "content-length"));
-  const std::optional<WallTime> modified = ParseHttpDate(FieldValue(response.headers, "last-modified"));
-  if (!size || !modified) {
-    co_return client.WithLocation(Corrupt("response to HEAD lacks a valid Content-Length or Last-Modified"), key);
-  }
-  co_return ObjectInfo{std::move(key), *size, ObjectCrc32c(response.headers), *modified};
-}
-
-Task<Result<Buffer>> GetObject(S3Client& client, OpContext context, std::string key, ByteRange range) {
-  const std::uint64_t length = std::min(range.length.value_or(kMaxRangeOffset), kMaxRangeOffset);
-  if (length == 0 || range.offset >= kMaxRangeOffset) {
-    const Result<ObjectInfo> info = co_await HeadObject(client, std::move(context), std::move(key));
-    if (!info.ok()) co_return info.status();
-    co_return Buffer();
-  }
-  std::string header;
-  if (range.offset > 0 || length < kMaxRangeOffset) header = std::to_string(range.offset) + "-";
-  if (length < kMaxRangeOffset) header += std::to_string(range.offset + length - 1);
-  const S3Response response = co_await client.Send(std::move(context), ReadRequest(client, "GET", key, header));
-  if (response.http_status == 416) co_return Buffer();
-  LS_CO_TRY(response.status);
-  const Result<ContentRange> received = ReceivedRange(response);
-  if (!received.ok()) co_return client.WithLocation(received.status(), key);
-  Result<Buffer> bytes = SliceResponse(response.body, *received, range.offset, length);
-  if (!bytes.ok()) co_return client.WithLocation(bytes.status(), key);
-  co_return bytes;
-}
-
-Task<Result<ObjectTail>> GetObjectTail(S3Client& client, OpContext context, std::string key, std::uint64_t length) {
-  // A suffix of no bytes is not a valid range.
-  const std::string header =
-      std::string("-").append(std::to_string(std::clamp<std::uint64_t>(length, 1, kMaxRangeOffset)));
-  const S3Response response = co_await client.Send(std::move(context), ReadRequest(client, "GET", key, header));
-  if (response.http_status == 416) co_return ObjectTail();
-  LS_CO_TRY(response.status);
-  const Result<ContentRange> received = ReceivedRange(response);
-  if (!received.ok()) co_return client.WithLocation(received.status(), key);
-  length = std::min(length, received->object_size);
-  const Result<Buffer> bytes = SliceResponse(response.body, *received, received->object_size - length, length);
-  if (!bytes.ok()) co_return client.WithLocation(bytes.status(), key);
-  co_return ObjectTail{*bytes, received->object_size};
+  if (FieldValue(response.headers, kCrc32cHeader) == crc32c) co_return OkStatus();
+  client.traits().ignores_crc32c = true;
+  const Status confirmed =
+      co_await ConfirmPut(client, std::move(context), std::move(request), md5, std::move(response));
+  co_return confirmed.ok() ? confirmed : confirmed.As(StatusCode::kIndeterminate);
 }
 
 Task<Status> DeleteObjects(S3Client& client, OpContext context, std::vector<std::string> keys) {

@@ -5,8 +5,10 @@
 #include "base/try.h"
 #include "codec/utf8.h"
 #include "objstore/s3/s3_client.h"
+#include "objstore/s3/s3_leftovers.h"
 #include "objstore/s3/s3_list.h"
 #include "objstore/s3/s3_object.h"
+#include "objstore/s3/s3_read.h"
 #include "objstore/s3/s3_upload.h"
 
 namespace lakestream {
@@ -77,7 +79,8 @@ Task<Result<ObjectLeftovers>> S3ObjectStore::RemoveLeftovers(OpContext context, 
 
 ObjectStoreCapabilities S3ObjectStore::capabilities() const {
   ObjectStoreCapabilities capabilities;
-  capabilities.keeps_crc32c = client_->url().checksums;
+  // A whole object without a checksum is read twice. A range is verified only if its object has block checksums.
+  capabilities.keeps_crc32c = true;
   capabilities.unverified_ranges = true;
   capabilities.lists_without_crc32c = true;
   capabilities.buffers_uploads = true;

@@ -14,8 +14,8 @@ namespace s3 {
 class S3Client;
 }
 
-/// Objects under a prefix of an S3 bucket. Each call makes one attempt: wrap the store in RemoteObjectStore for
-/// timeouts, retries and hedging. The prefix counts towards the key limit of 1,024 bytes.
+/// Objects under a prefix of an S3 bucket. Each call but List makes one attempt: wrap the store in RemoteObjectStore
+/// for timeouts, retries and hedging. The prefix counts towards the key limit of 1,024 bytes.
 ///
 /// Needs a runtime with real threads. Destroy it after its calls and uploads, and before the runtime.
 /// Thread safety: any thread.
@@ -37,6 +37,9 @@ class S3ObjectStore final : public ObjectStore {
   Task<Result<std::unique_ptr<ObjectUpload>>> StartUpload(OpContext context, std::string key, PutMode mode) override;
   Task<Result<ObjectLeftovers>> RemoveLeftovers(OpContext context, WallTime before) override;
   ObjectStoreCapabilities capabilities() const override;
+
+  /// For the probes in s3_probe.h.
+  s3::S3Client& client() { return *client_; }
 
  private:
   explicit S3ObjectStore(std::unique_ptr<s3::S3Client> client);

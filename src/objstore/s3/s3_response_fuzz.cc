@@ -2,7 +2,7 @@
 #include "objstore/s3/aws_config.h"
 #include "objstore/s3/credential_chain.h"
 #include "objstore/s3/s3_error.h"
-#include "objstore/s3/s3_object.h"
+#include "objstore/s3/s3_read.h"
 #include "objstore/s3/s3_xml.h"
 
 namespace lakestream {
@@ -29,11 +29,11 @@ void FuzzOne(ByteSpan input) {
   const std::string_view text = AsText(input);
   FuzzErrorDocument(text);
   const Result<s3::ObjectListing> objects = s3::ParseObjectListing(text);
-  if (FuzzAnswer("object listing", objects.status(), {StatusCode::kCorrupt})) {
+  if (FuzzAnswer("object listing", objects.status(), {StatusCode::kUnavailable})) {
     for (const ObjectInfo& object : objects->objects) LS_INVARIANT(!object.key.empty(), "an object has a key");
   }
   const Result<s3::UploadListing> uploads = s3::ParseUploadListing(text);
-  if (FuzzAnswer("upload listing", uploads.status(), {StatusCode::kCorrupt})) {
+  if (FuzzAnswer("upload listing", uploads.status(), {StatusCode::kUnavailable})) {
     for (const s3::OpenUpload& upload : uploads->uploads) LS_INVARIANT(!upload.id.empty(), "an upload has an id");
   }
   const std::optional<s3::ContentRange> range = s3::ParseContentRange(text);
@@ -44,7 +44,7 @@ void FuzzOne(ByteSpan input) {
   if (FuzzAnswer("url", url.status(), {StatusCode::kInvalidArgument})) {
     LS_INVARIANT(s3::IsHeaderSafe(url->bucket + url->region + url->endpoint + url->kms_key_id), "these go in headers");
   }
-  FuzzAnswer("sts credentials", s3::ParseStsCredentials(text).status(), {StatusCode::kCorrupt});
+  FuzzAnswer("sts credentials", s3::ParseStsCredentials(text).status(), {StatusCode::kUnavailable});
   FuzzAnswer("json credentials", s3::ParseJsonCredentials(text, true).status(), {StatusCode::kPermissionDenied});
   FuzzAnswer("config file", s3::ParseAwsIni(text).status(), {StatusCode::kInvalidArgument});
   FuzzAnswer("http date", s3::ParseHttpDate(text).has_value());

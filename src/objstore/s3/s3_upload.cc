@@ -7,7 +7,11 @@
 
 #include "base/try.h"
 #include "objstore/chain_crc32c.h"
+#include "objstore/lost_upload.h"
+#include "objstore/s3/s3_error.h"
+#include "objstore/s3/s3_leftovers.h"
 #include "objstore/s3/s3_object.h"
+#include "objstore/s3/s3_read.h"
 #include "objstore/s3/s3_xml.h"
 
 namespace lakestream::s3 {
@@ -15,16 +19,14 @@ namespace {
 
 constexpr std::size_t kMaxUploadParts = 10'000;
 
-Task<Status> AbortUpload(S3Client& client, OpContext context, std::string key, std::string upload_id) {
-  S3Request request("DELETE", "s3:AbortMultipartUpload", std::move(key));
-  request.query["uploadId"] = std::move(upload_id);
-  const S3Response response = co_await client.Send(std::move(context), std::move(request));
-  co_return response.error_code == "NoSuchUpload" ? OkStatus() : response.status;
+MultipartChecksum Weaker(MultipartChecksum checksum) {
+  return checksum == MultipartChecksum::kFullObject ? MultipartChecksum::kParts : MultipartChecksum::kNone;
 }
 
 class S3Upload final : public ObjectUpload {
  public:
-  S3Upload(S3Client& client, std::string key, PutMode mode) : client_(client), key_(std::move(key)), mode_(mode) {}
+  S3Upload(S3Client& client, std::string key, PutMode mode, std::size_t max_put_bytes)
+      : client_(client), key_(std::move(key)), mode_(mode), max_put_bytes_(max_put_bytes) {}
   ~S3Upload() override { CancelParts(); }
 
   Task<Status> Append(OpContext context, BufferChain bytes) override {
@@ -44,14 +46,21 @@ class S3Upload final : public ObjectUpload {
 
   Task<Status> Complete(OpContext context) override {
     LS_CO_TRY(CheckOpen(context));
-    if (size_ <= kUploadPartBytes) {
+    if (size_ <= max_put_bytes_) {
       BufferChain bytes;
       for (const Buffer& part : buffered_) bytes.Append(part);
       LS_CO_TRY(co_await PutObject(client_, std::move(context), key_, std::move(bytes), mode_));
     } else {
       sealed_ = true;
-      LS_CO_TRY(co_await SendParts(context, Block::kUntilDone));
-      LS_CO_TRY(co_await CompleteMultipart(std::move(context)));
+      if (completion_sent_ && !completed_) LS_CO_TRY(co_await LookForOwnObject(context));
+      if (!completed_) {
+        LS_CO_TRY(co_await SendParts(context, Block::kUntilDone));
+        LS_CO_TRY(co_await CompleteMultipart(context));
+      }
+      if (unconfirmed_parts_) {
+        const Status verified = co_await ReadBack(std::move(context));
+        if (!verified.ok()) co_return completed_ ? verified.As(StatusCode::kIndeterminate) : verified;
+      }
     }
     upload_id_.clear();
     End();
@@ -75,6 +84,7 @@ class S3Upload final : public ObjectUpload {
     std::size_t index = 0;
     S3Request request;
     std::optional<S3Call> call;  ///< empty before it is sent, and after a failure
+    std::string md5;             ///< raw; computed only when it is needed
   };
 
   Status CheckOpen(const OpContext& context) const {
@@ -99,6 +109,7 @@ class S3Upload final : public ObjectUpload {
   bool HasPartToCut() const { return buffered_bytes_ > (sealed_ ? 0 : kUploadPartBytes); }
 
   Task<Status> SendParts(OpContext context, Block block) {
+    LS_CO_TRY(lost_);
     const Status deferred = std::exchange(deferred_error_, OkStatus());
     // These two belonged to the context of the earlier call.
     if (deferred.code() != StatusCode::kCancelled && deferred.code() != StatusCode::kDeadlineExceeded) {
@@ -112,6 +123,10 @@ class S3Upload final : public ObjectUpload {
       while (HasPartToCut() && pending_.size() < limit) CutPart();
       for (PendingPart& part : pending_) {
         if (part.call) continue;
+        if (checksum_ == MultipartChecksum::kNone && part.md5.empty()) {
+          part.md5 = co_await client_.Md5Of(part.request.body);
+          AddMd5Header(part.request.headers, part.md5);
+        }
         LS_CO_ASSIGN(part.call, co_await client_.Start(context, part.request));
       }
       const bool wait = block == Block::kUntilDone ? !pending_.empty() : block == Block::kUntilRoom && HasPartToCut();
@@ -141,16 +156,44 @@ class S3Upload final : public ObjectUpload {
       const std::string etag = FieldValue(response.headers, "etag");
       if (response.status.ok() && !etag.empty()) {
         parts_[part->index].etag = etag;
-        part = pending_.erase(part);
+        const bool done = co_await ConfirmPart(*part, response);
+        part = done ? pending_.erase(part) : std::next(part);
         continue;
       }
-      Status error = response.status;
+      Status error = FailureOf(response);
       if (error.ok()) error = client_.WithLocation(Unavailable("response to UploadPart has no ETag"), key_);
       if (response.credentials_renewed) error = error.As(StatusCode::kUnavailable);
       if (first_error.ok()) first_error = error;
       ++part;
     }
-    co_return first_error;
+    co_return lost_.ok() ? first_error : lost_;
+  }
+
+  /// Returns false if the part has to be sent again.
+  Task<bool> ConfirmPart(PendingPart& part, const S3Response& response) {
+    const std::string crc32c = parts_[part.index].crc32c;
+    if (!crc32c.empty() && FieldValue(response.headers, kCrc32cHeader) == crc32c) co_return true;
+    if (part.md5.empty()) part.md5 = co_await client_.Md5Of(part.request.body);
+    if (EtagIsMd5(response.headers, part.md5)) co_return true;
+    if (!part.md5.empty() && !part.request.headers.contains(kMd5Header)) {
+      AddMd5Header(part.request.headers, part.md5);
+      co_return false;
+    }
+    // A part cannot be read before the upload is complete.
+    unconfirmed_parts_ = true;
+    co_return true;
+  }
+
+  /// The status of a request to an existing upload. Notes failures that end the upload.
+  Status FailureOf(const S3Response& response) {
+    const bool refused =
+        checksum_ != MultipartChecksum::kNone && MayRefuseChecksum(response.http_status, response.error_code);
+    if (refused) client_.traits().multipart_checksum = Weaker(checksum_);
+    // After this conflict, S3 requires a new upload of all parts.
+    const bool conflict = response.error_code == "ConditionalRequestConflict";
+    if (!refused && !conflict && response.error_code != "NoSuchUpload") return response.status;
+    lost_ = LostUpload(response.status);
+    return response.status.code() == StatusCode::kIndeterminate ? response.status : lost_;
   }
 
   void CutPart() {
@@ -165,27 +208,42 @@ class S3Upload final : public ObjectUpload {
     buffered_bytes_ -= request.body.size();
     CompletedPart& part = parts_.emplace_back();
     request.query = {{"partNumber", std::to_string(parts_.size())}, {"uploadId", upload_id_}};
-    if (client_.url().checksums) {
-      const std::uint32_t crc32c = ChainCrc32c(request.body);
-      crc32c_ = Crc32cCombine(crc32c_, crc32c, request.body.size());
+    const std::uint32_t crc32c = ChainCrc32c(request.body);
+    crc32c_ = Crc32cCombine(crc32c_, crc32c, request.body.size());
+    if (checksum_ != MultipartChecksum::kNone) {
       part.crc32c = EncodeCrc32c(crc32c);
       request.headers[kCrc32cHeader] = part.crc32c;
     }
-    pending_.push_back({parts_.size() - 1, std::move(request), std::nullopt});
+    pending_.push_back({parts_.size() - 1, std::move(request), std::nullopt, std::string()});
   }
 
-  Task<Status> CreateMultipart(OpContext context) {
+  S3Request CreateRequest() const {
     S3Request request("POST", "s3:PutObject", key_);
     request.query["uploads"] = "";
-    if (client_.url().checksums) {
-      // The default for CRC-32C is a checksum of the parts' checksums, which a reader cannot verify.
-      request.headers = {{"x-amz-checksum-algorithm", "CRC32C"}, {"x-amz-checksum-type", "FULL_OBJECT"}};
-    }
+    request.headers[kUploadMetadata] = token_;
+    if (checksum_ != MultipartChecksum::kNone) request.headers["x-amz-checksum-algorithm"] = "CRC32C";
+    // The default for CRC-32C is a checksum of the parts' checksums, which a reader cannot verify.
+    if (checksum_ == MultipartChecksum::kFullObject) request.headers["x-amz-checksum-type"] = "FULL_OBJECT";
     client_.AddEncryptionHeaders(request.headers);
-    const S3Response response = co_await client_.Send(std::move(context), std::move(request));
+    return request;
+  }
+
+  /// Asks for the strongest checksum that the server accepts. Cloudflare R2 has CRC-32C only for parts.
+  Task<Status> CreateMultipart(OpContext context) {
+    ServerTraits& traits = client_.traits();
+    token_ = client_.runtime().random.Uuid();
+    const bool enabled = client_.url().checksums && !traits.ignores_crc32c;
+    const MultipartChecksum wanted = enabled ? traits.multipart_checksum.load() : MultipartChecksum::kNone;
+    checksum_ = wanted;
+    S3Response response = co_await client_.Send(context, CreateRequest());
+    while (checksum_ != MultipartChecksum::kNone && MayRefuseChecksum(response.http_status, response.error_code)) {
+      checksum_ = Weaker(checksum_);
+      response = co_await client_.Send(context, CreateRequest());
+    }
     LS_CO_TRY(response.status);
     const Result<std::string> id = ParseUploadId(response.body.text());
-    if (!id.ok()) co_return client_.WithLocation(id.status().As(StatusCode::kUnavailable), key_);
+    if (!id.ok()) co_return client_.WithLocation(id.status(), key_);
+    if (checksum_ != wanted) traits.multipart_checksum = checksum_;
     upload_id_ = *id;
     co_return OkStatus();
   }
@@ -194,21 +252,54 @@ class S3Upload final : public ObjectUpload {
     S3Request request("POST", "s3:PutObject", key_);
     request.query["uploadId"] = upload_id_;
     request.body = BufferChain(Buffer(MakeCompleteRequest(parts_)));
-    if (client_.url().checksums) {
+    if (checksum_ == MultipartChecksum::kFullObject) {
       request.headers = {{kCrc32cHeader, EncodeCrc32c(crc32c_)},
                          {"x-amz-checksum-type", "FULL_OBJECT"},
                          {"x-amz-mp-object-size", std::to_string(size_)}};
     }
+    completion_sent_ = true;
     const S3Response response = co_await SendCreation(client_, std::move(context), std::move(request), mode_);
-    LS_CO_TRY(response.status);
+    if (!response.status.ok()) co_return FailureOf(response);
     // The 200 is sent before the outcome is known, so only the result document confirms it.
     const Status result = ParseCompleteResult(response.body.text());
+    completed_ = result.ok();
     co_return result.ok() ? result : client_.WithLocation(result.As(StatusCode::kIndeterminate), key_);
+  }
+
+  /// Finds out whether an earlier completion took effect although it reported a failure.
+  Task<Status> LookForOwnObject(OpContext context) {
+    const Result<Fields> headers = co_await ObjectHeaders(client_, std::move(context), key_);
+    if (headers.ok()) {
+      completed_ = FieldValue(*headers, kUploadMetadata) == token_ &&
+                   ParseUnsigned(FieldValue(*headers, "content-length")) == size_;
+    }
+    // Without s3:ListBucket a missing object is reported as denied.
+    const StatusCode code = headers.status().code();
+    co_return code == StatusCode::kNotFound || code == StatusCode::kPermissionDenied ? OkStatus() : headers.status();
+  }
+
+  /// Compares the completed object with what was sent, and deletes it if it differs. Resumes after an error.
+  Task<Status> ReadBack(OpContext context) {
+    while (read_back_bytes_ < size_) {
+      const ByteRange range = {read_back_bytes_, kUploadPartBytes};
+      LS_CO_ASSIGN(const Buffer bytes, co_await GetObject(client_, context, key_, range));
+      if (bytes.empty()) break;
+      read_back_crc32c_ = Crc32c(bytes.span(), read_back_crc32c_);
+      read_back_bytes_ += bytes.size();
+    }
+    if (read_back_bytes_ == size_ && read_back_crc32c_ == crc32c_) co_return OkStatus();
+    LS_CO_TRY(co_await DeleteObjects(client_, std::move(context), std::vector<std::string>(1, key_)));
+    completed_ = false;
+    lost_ = LostUpload(client_.WithLocation(Unavailable("server stored other bytes than were sent"), key_));
+    co_return lost_;
   }
 
   S3Client& client_;
   const std::string key_;
   const PutMode mode_;
+  const std::size_t max_put_bytes_;
+  MultipartChecksum checksum_ = MultipartChecksum::kNone;
+  std::string token_;      // in the user metadata, where it tells this upload's object from any other
   std::string upload_id_;  // empty until the multipart upload has been created, and after it has ended
   std::deque<Buffer> buffered_;
   std::size_t buffered_bytes_ = 0;
@@ -216,63 +307,21 @@ class S3Upload final : public ObjectUpload {
   std::vector<CompletedPart> parts_;
   std::uint64_t size_ = 0;
   std::uint32_t crc32c_ = 0;  // of the parts cut so far
+  std::uint64_t read_back_bytes_ = 0;
+  std::uint32_t read_back_crc32c_ = 0;
   Status deferred_error_;
+  Status lost_;                     // why the upload can never complete
+  bool unconfirmed_parts_ = false;  // a response proved nothing about a part's bytes
+  bool completion_sent_ = false;
+  bool completed_ = false;
   bool sealed_ = false;  // the last, short part may have been cut
   bool ended_ = false;
 };
 
-/// Adds the upload to `removed`, unless it no longer exists.
-Task<Status> RemoveUpload(S3Client& client, OpContext context, OpenUpload upload, ObjectLeftovers& removed) {
-  S3Request request("GET", "s3:ListMultipartUploadParts", upload.key);
-  request.query["uploadId"] = upload.id;
-  std::uint64_t bytes = 0;
-  for (std::size_t pages = 0; pages < kMaxUploadParts; ++pages) {
-    const S3Response response = co_await client.Send(context, request);
-    if (response.error_code == "NoSuchUpload") co_return OkStatus();
-    // The size is only reported, so failing to get it does not prevent the abort.
-    const Result<PartListing> listing = ParsePartListing(response.body.text());
-    if (!response.status.ok() || !listing.ok()) break;
-    bytes += listing->bytes;
-    if (listing->next_marker.empty()) break;
-    request.query["part-number-marker"] = listing->next_marker;
-  }
-  LS_CO_TRY(co_await AbortUpload(client, std::move(context), upload.key, upload.id));
-  ++removed.uploads;
-  removed.bytes += static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, std::uint64_t{1} << 46));
-  co_return OkStatus();
-}
-
 }  // namespace
 
-std::unique_ptr<ObjectUpload> MakeUpload(S3Client& client, std::string key, PutMode mode) {
-  return std::make_unique<S3Upload>(client, std::move(key), mode);
-}
-
-Task<Result<ObjectLeftovers>> AbortOldUploads(S3Client& client, OpContext context, WallTime before) {
-  S3Request request("GET", "s3:ListBucketMultipartUploads", "");
-  request.query = {{"uploads", ""}, {"encoding-type", "url"}};
-  if (!client.key_prefix().empty()) request.query["prefix"] = client.key_prefix();
-  ObjectLeftovers removed;
-  while (true) {
-    const S3Response response = co_await client.Send(context, request);
-    LS_CO_TRY(response.status);
-    const Result<UploadListing> listing = ParseUploadListing(response.body.text());
-    if (!listing.ok()) co_return client.WithLocation(listing.status(), "");
-    // MinIO takes the prefix for a whole key, and so finds nothing under it.
-    const bool minio = FieldValue(response.headers, "server") == "MinIO";
-    if (minio && listing->uploads.empty() && request.query.erase("prefix") > 0) continue;
-    for (const OpenUpload& upload : listing->uploads) {
-      if (!upload.key.starts_with(client.key_prefix()) || !upload.initiated) continue;
-      // The time may have been rounded down to a second.
-      if (*upload.initiated + std::chrono::seconds(1) > before) continue;
-      LS_CO_TRY(co_await RemoveUpload(client, context, upload, removed));
-    }
-    if (listing->next_key_marker.empty()) co_return removed;
-    const Fields previous = request.query;
-    request.query["key-marker"] = listing->next_key_marker;
-    request.query["upload-id-marker"] = listing->next_id_marker;
-    if (request.query == previous) co_return client.WithLocation(Corrupt("server repeated an upload marker"), "");
-  }
+std::unique_ptr<ObjectUpload> MakeUpload(S3Client& client, std::string key, PutMode mode, std::size_t max_put_bytes) {
+  return std::make_unique<S3Upload>(client, std::move(key), mode, max_put_bytes);
 }
 
 }  // namespace lakestream::s3

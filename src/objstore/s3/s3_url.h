@@ -3,12 +3,13 @@
 #include <string>
 #include <string_view>
 
+#include "base/time.h"
 #include "lakestream/status.h"
 
 namespace lakestream {
 
 enum class S3Addressing {
-  kAuto,  ///< virtual-host style on AWS, path style for a custom endpoint or a bucket name with a dot
+  kAuto,  ///< virtual-host style on Amazon S3, path style for other servers or a bucket name with a dot
   kPath,
   kVirtualHost,
 };
@@ -31,6 +32,8 @@ struct S3Url {
   bool checksums = true;
   /// conditional_writes=false, for servers without If-None-Match. A create is then a HEAD and a PUT, and not atomic.
   bool conditional_writes = true;
+  /// Not part of the URL. The time for one request of a listing; a full page gets twice as much.
+  Duration list_timeout = std::chrono::seconds(6);
 };
 
 inline bool IsS3Url(std::string_view url) { return url.starts_with("s3://"); }

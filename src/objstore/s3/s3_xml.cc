@@ -11,7 +11,7 @@ namespace {
 constexpr const char* kS3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
 
 Status MalformedXml(std::string_view element) {
-  return Corrupt("server sent a malformed XML response").With("element", element);
+  return Unavailable("server sent a malformed XML response").With("element", element);
 }
 
 /// The root element, or a null node if the text is not XML. The node is valid while `document` lives.
@@ -119,6 +119,8 @@ Result<PartListing> ParsePartListing(std::string_view xml) {
   LS_ASSIGN(listing.next_marker, NextMarker(root, "NextPartNumberMarker"));
   for (const pugi::xml_node node : root.children("Part")) {
     listing.bytes += ParseUnsigned(node.child_value("Size")).value_or(0);
+    const WallTime written = ParseIsoTime(node.child_value("LastModified")).value_or(WallTime::max());
+    listing.earliest = std::min(listing.earliest, written);
   }
   return listing;
 }

@@ -9,7 +9,8 @@
 #include "objstore/object_store.h"
 #include "objstore/s3/sigv4.h"
 
-// The XML documents of S3 and STS. Parsers return corrupt for a malformed document.
+// The XML documents of S3 and STS. Parsers return unavailable for a malformed document: S3 can cut
+// one off after it has sent 200 OK, and that says nothing about the stored data.
 
 namespace lakestream::s3 {
 
@@ -42,7 +43,8 @@ Result<UploadListing> ParseUploadListing(std::string_view xml);
 
 struct PartListing {
   std::uint64_t bytes = 0;
-  std::string next_marker;  ///< empty on the last page
+  WallTime earliest = WallTime::max();  ///< when the first of the parts was written
+  std::string next_marker;              ///< empty on the last page
 };
 Result<PartListing> ParsePartListing(std::string_view xml);
 

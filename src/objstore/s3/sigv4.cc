@@ -51,23 +51,25 @@ std::string CanonicalHeaderValue(std::string_view value) {
   return canonical;
 }
 
-}  // namespace
-
-std::string Sha256Hex(const BufferChain& bytes) {
+/// Empty if OpenSSL does not provide the algorithm.
+Digest DigestOf(const BufferChain& bytes, const EVP_MD* algorithm) {
   const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context(EVP_MD_CTX_new(), &EVP_MD_CTX_free);
-  bool ok = context != nullptr && EVP_DigestInit_ex(context.get(), EVP_sha256(), nullptr) == 1;
+  bool ok = context != nullptr && EVP_DigestInit_ex(context.get(), algorithm, nullptr) == 1;
   for (const Buffer& part : bytes.parts()) ok = ok && EVP_DigestUpdate(context.get(), part.data(), part.size()) == 1;
   Digest digest;
   ok = ok && EVP_DigestFinal_ex(context.get(), digest.bytes.data(), &digest.size) == 1;
-  LS_INVARIANT(ok, "OpenSSL provides SHA-256");
+  return ok ? digest : Digest();
+}
+
+}  // namespace
+
+std::string Sha256Hex(const BufferChain& bytes) {
+  const Digest digest = DigestOf(bytes, EVP_sha256());
+  LS_INVARIANT(digest.size > 0, "OpenSSL provides SHA-256");
   return HexOf(digest);
 }
 
-std::string Md5(std::string_view bytes) {
-  Digest digest;
-  if (EVP_Digest(bytes.data(), bytes.size(), digest.bytes.data(), &digest.size, EVP_md5(), nullptr) != 1) return {};
-  return std::string(digest.text());
-}
+std::string Md5(const BufferChain& bytes) { return std::string(DigestOf(bytes, EVP_md5()).text()); }
 
 void SignRequest(const SigningInput& input, const Credentials& credentials, Fields& headers) {
   const std::string time = AmzDate(input.time);

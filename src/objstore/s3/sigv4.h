@@ -17,6 +17,8 @@ struct Credentials {
   std::string session_token;
   std::optional<WallTime> expiration;
   std::string source;  ///< where they came from, for error messages
+  /// AWS keeps accepting an instance's credentials while the service that renews them is out.
+  bool usable_when_expired = false;
 
   bool operator==(const Credentials&) const = default;
 };
@@ -37,6 +39,6 @@ void SignRequest(const SigningInput& input, const Credentials& credentials, Fiel
 
 std::string Sha256Hex(const BufferChain& bytes);
 /// The raw digest. Empty if OpenSSL has MD5 disabled.
-std::string Md5(std::string_view bytes);
+std::string Md5(const BufferChain& bytes);
 
 }  // namespace lakestream::s3

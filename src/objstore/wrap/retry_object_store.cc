@@ -7,10 +7,17 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "objstore/chain_crc32c.h"
+#include "objstore/lost_upload.h"
 #include "objstore/throttle.h"
 #include "objstore/wrap/call_status.h"
 
 namespace lakestream {
+namespace {
+
+/// Larger objects are written in parts, and have a CRC-32C only if the server computed it.
+constexpr std::uint64_t kMaxReadBackBytes = 16 << 20;
+
+}  // namespace
 
 /// Counts the attempts of one call and waits between them.
 class RetryObjectStore::Attempts {
@@ -69,7 +76,7 @@ Task<R> RetryObjectStore::Retry(OpContext context, std::function<Task<R>(OpConte
   Attempts attempts(*this);
   while (true) {
     R answer = co_await call(context);
-    if (CallStatus(answer).code() != StatusCode::kUnavailable) co_return answer;
+    if (CallStatus(answer).code() != StatusCode::kUnavailable || IsLostUpload(CallStatus(answer))) co_return answer;
     const bool another = co_await attempts.Another(context, CallStatus(answer));
     if (!another) co_return CallStatus(answer).With("attempts", attempts.made());
     LogMessage(LogLevel::kInfo, "retrying an object store call", CallStatus(answer));
@@ -78,16 +85,21 @@ Task<R> RetryObjectStore::Retry(OpContext context, std::function<Task<R>(OpConte
 
 Task<RetryObjectStore::Found> RetryObjectStore::Look(OpContext context, std::string key, std::uint64_t size,
                                                      Sum crc32c) {
-  const Result<ObjectInfo> info = co_await Head(std::move(context), std::move(key));
+  const Result<ObjectInfo> info = co_await Head(context, key);
   if (!info.ok()) {
     co_return info.status().code() == StatusCode::kNotFound ? Found::kNothing : Found::kUnknown;
   }
-  const bool ours = info->size == size && info->crc32c.has_value() && *info->crc32c == crc32c();
-  co_return ours ? Found::kOurs : Found::kUnknown;
+  if (info->size != size) co_return Found::kUnknown;
+  if (!info->crc32c) co_return Found::kUnchecked;
+  if (*info->crc32c != crc32c()) co_return Found::kUnknown;
+  if (!capabilities().unverified_ranges || size > kMaxReadBackBytes) co_return Found::kOurs;
+  // On S3 that CRC is what the writer declared, which the server may not have checked. A read does.
+  const Result<Buffer> bytes = co_await Get(std::move(context), std::move(key), ByteRange());
+  co_return bytes.ok() ? Found::kOurs : Found::kUnknown;
 }
 
 Task<Status> RetryObjectStore::RetryWrite(OpContext context, std::string key, std::uint64_t size, Sum crc32c,
-                                          PutMode mode, std::function<Task<Status>(OpContext)> call) {
+                                          PutMode mode, bool recognizes, std::function<Task<Status>(OpContext)> call) {
   Attempts attempts(*this);
   // The first answer that left open whether the object was written. From then on no failure of a later
   // attempt can say that it was not.
@@ -101,11 +113,12 @@ Task<Status> RetryObjectStore::RetryWrite(OpContext context, std::string key, st
     // S3 does not promise that a throttled write had no effect, so a conflict after one may be with this call's object.
     if (open.ok() && throttled && code == StatusCode::kAlreadyExists) open = answer.As(StatusCode::kIndeterminate);
     throttled = throttled || ThrottleDelay(answer).has_value();
-    if (open.ok() && code != StatusCode::kUnavailable) co_return answer;
+    if (open.ok() && (code != StatusCode::kUnavailable || IsLostUpload(answer))) co_return answer;
     if (!open.ok()) {
       const Found found = co_await Look(context, key, size, crc32c);
       if (found == Found::kOurs) co_return OkStatus();
-      const bool repeat = found == Found::kNothing && mode == PutMode::kCreate &&
+      const bool safe = found == Found::kNothing || (found == Found::kUnchecked && recognizes);
+      const bool repeat = safe && mode == PutMode::kCreate &&
                           (code == StatusCode::kIndeterminate || code == StatusCode::kUnavailable);
       if (!repeat) co_return open.With("attempts", attempts.made());
     }
@@ -119,7 +132,7 @@ Task<Status> RetryObjectStore::Put(OpContext context, std::string key, BufferCha
   ObjectStore* store = &inner();
   const std::uint64_t size = bytes.size();
   Sum crc32c = [bytes] { return ChainCrc32c(bytes); };
-  return RetryWrite(std::move(context), key, size, std::move(crc32c), mode,
+  return RetryWrite(std::move(context), key, size, std::move(crc32c), mode, /*recognizes=*/false,
                     [store, key, bytes = std::move(bytes), mode](OpContext c) {
                       return store->Put(std::move(c), key, bytes, mode);
                     });
@@ -171,6 +184,12 @@ Task<Status> RetryObjectStore::Delete(OpContext context, std::vector<std::string
   }
 }
 
+Task<Result<ObjectLeftovers>> RetryObjectStore::RemoveLeftovers(OpContext context, WallTime before) {
+  ObjectStore* store = &inner();
+  return Retry<Result<ObjectLeftovers>>(
+      std::move(context), [store, before](OpContext c) { return store->RemoveLeftovers(std::move(c), before); });
+}
+
 class RetryObjectStore::Upload final : public ObjectUpload {
  public:
   Upload(RetryObjectStore& store, std::string key, PutMode mode, std::unique_ptr<ObjectUpload> inner)
@@ -194,6 +213,7 @@ class RetryObjectStore::Upload final : public ObjectUpload {
     ObjectUpload* upload = inner_.get();
     const std::uint32_t sum = crc32c_;
     return store_.RetryWrite(std::move(context), key_, size_, [sum] { return sum; }, mode_,
+                             /*recognizes=*/store_.capabilities().buffers_uploads,
                              [upload](OpContext c) { return upload->Complete(std::move(c)); });
   }
 

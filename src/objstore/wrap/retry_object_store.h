@@ -50,20 +50,21 @@ class RetryObjectStore final : public ForwardingObjectStore {
   Task<Result<ListPage>> List(OpContext context, std::string prefix, std::string start_after, int limit) override;
   Task<Status> Delete(OpContext context, std::vector<std::string> keys) override;
   Task<Result<std::unique_ptr<ObjectUpload>>> StartUpload(OpContext context, std::string key, PutMode mode) override;
+  Task<Result<ObjectLeftovers>> RemoveLeftovers(OpContext context, WallTime before) override;
 
  private:
   class Upload;
   class Attempts;
-  enum class Found { kOurs, kNothing, kUnknown };
+  enum class Found { kOurs, kNothing, kUnchecked, kUnknown };  ///< kUnchecked: the right size, and no checksum
 
   /// The CRC-32C of what was to be written; computed when an answer was lost, not before.
   using Sum = std::function<std::uint32_t()>;
 
   template <class R>
   Task<R> Retry(OpContext context, std::function<Task<R>(OpContext)> call);
-  /// Repeats a write that makes one object visible.
+  /// Repeats a write that makes one object visible. With `recognizes`, a repeated call can tell its own object.
   Task<Status> RetryWrite(OpContext context, std::string key, std::uint64_t size, Sum crc32c, PutMode mode,
-                          std::function<Task<Status>(OpContext)> call);
+                          bool recognizes, std::function<Task<Status>(OpContext)> call);
   Task<Found> Look(OpContext context, std::string key, std::uint64_t size, Sum crc32c);
   /// Takes a turn from the store-wide limit and returns its time, or nothing if that is not before `latest`.
   std::optional<MonotonicTime> ReserveRetry(MonotonicTime latest);

@@ -56,15 +56,6 @@ Task<Result<ObjectInfo>> TimeoutObjectStore::Head(OpContext context, std::string
                                  [this, key = std::move(key)](OpContext c) { return inner().Head(std::move(c), key); });
 }
 
-Task<Result<ListPage>> TimeoutObjectStore::List(OpContext context, std::string prefix, std::string start_after,
-                                                int limit) {
-  // S3 returns at most 1,000 keys per request.
-  const Duration timeout = options_.request * (1 + std::clamp(limit, 0, 10'000) / 1000);
-  return Run<Result<ListPage>>(std::move(context), timeout,
-                               [this, prefix = std::move(prefix), start_after = std::move(start_after),
-                                limit](OpContext c) { return inner().List(std::move(c), prefix, start_after, limit); });
-}
-
 Task<Status> TimeoutObjectStore::Delete(OpContext context, std::vector<std::string> keys) {
   const Duration timeout = keys.size() <= 1 ? options_.request : options_.bulk;
   return Run<Status>(std::move(context), timeout, [this, keys = std::move(keys)](OpContext c) mutable {
@@ -90,7 +81,7 @@ class TimeoutObjectStore::Upload final : public ObjectUpload {
                               });
   }
   Task<Status> Complete(OpContext context) override {
-    return store_.Run<Status>(std::move(context), store_.options_.bulk,
+    return store_.Run<Status>(std::move(context), store_.options_.completion,
                               [this](OpContext c) { return inner_->Complete(std::move(c)); });
   }
   Task<Status> Abort(OpContext context) override {

@@ -15,10 +15,13 @@ struct TimeoutOptions {
   std::int64_t min_bytes_per_second = 256 << 10;
   /// The time for calls that may take several requests or move an unknown number of bytes.
   Duration bulk = std::chrono::minutes(2);
+  /// The time to complete an upload, for which S3 can need several minutes.
+  Duration completion = std::chrono::minutes(15);
 };
 
 /// Gives each call a deadline of its own. A call that misses it is unavailable, so that it can be retried, or
-/// indeterminate if the inner store says so. Outlives the uploads it started. Thread safety: any thread.
+/// indeterminate if the inner store says so. List is exempt: it can take any number of requests, so the inner store
+/// must time each of them. Outlives the uploads it started. Thread safety: any thread.
 class TimeoutObjectStore final : public ForwardingObjectStore {
  public:
   /// `inner` outlives this.
@@ -28,7 +31,6 @@ class TimeoutObjectStore final : public ForwardingObjectStore {
   Task<Result<Buffer>> Get(OpContext context, std::string key, ByteRange range) override;
   Task<Result<ObjectTail>> GetTail(OpContext context, std::string key, std::uint64_t length) override;
   Task<Result<ObjectInfo>> Head(OpContext context, std::string key) override;
-  Task<Result<ListPage>> List(OpContext context, std::string prefix, std::string start_after, int limit) override;
   Task<Status> Delete(OpContext context, std::vector<std::string> keys) override;
   Task<Result<std::unique_ptr<ObjectUpload>>> StartUpload(OpContext context, std::string key, PutMode mode) override;
   Task<Result<ObjectLeftovers>> RemoveLeftovers(OpContext context, WallTime before) override;

@@ -21,7 +21,9 @@ class S3ServerTest : public testing::Test {
   ObjectStore& Open(const std::string& parameters = "") { return OpenUrl(Url(proxy_.endpoint()) + parameters); }
 
   ObjectStore& OpenUrl(const std::string& url) {
-    stores_.push_back(S3ObjectStore::Open(world_.runtime, ParseS3Url(url).value(), environment_).value());
+    S3Url parsed = ParseS3Url(url).value();
+    parsed.list_timeout = options_.timeout.request;
+    stores_.push_back(S3ObjectStore::Open(world_.runtime, parsed, environment_).value());
     return *stores_.back();
   }
 
