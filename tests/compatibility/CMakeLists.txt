@@ -13,3 +13,18 @@ lakestream_test(legacy
   SOURCES legacy_test.cc
   DEPS api log_deployment log_fsck log_inspect)
 target_compile_definitions(legacy_test PRIVATE LAKESTREAM_COMMAND="$<TARGET_FILE:lakestream>")
+
+add_executable(cursor_tool cursor_tool.cc)
+lakestream_precompiled(cursor_tool std)
+lakestream_link(cursor_tool PRIVATE api)
+add_executable(oxia_listing oxia_listing.cc)
+lakestream_precompiled(oxia_listing std)
+lakestream_link(oxia_listing PRIVATE format meta_oxia)
+
+set(programs LAKESTREAM=$<TARGET_FILE:lakestream> CURSOR_TOOL=$<TARGET_FILE:cursor_tool>
+  OXIA_LISTING=$<TARGET_FILE:oxia_listing>)
+foreach(part Release4a495f1 Release4a495f1OnOxia)
+  add_test(NAME compatibility.${part}
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/gateway_release_test.py ${part})
+  set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
+endforeach()
