@@ -52,6 +52,11 @@ std::string EncodeCollectionHolds(const CollectionHolds& holds) {
   }
   JsonValue json = JsonValue::Object();
   json.Add(kHolds, std::move(list));
+  if (!holds.pins.empty()) {
+    JsonValue pins = JsonValue::Array();
+    for (const BackupPin& pin : holds.pins) pins.Append(EncodeBackupPin(pin));
+    json.Add("pins", std::move(pins));
+  }
   for (const JsonMember& member : holds.unknown) json.Add(member.name, member.value);
   return DumpJson(json);
 }
@@ -70,6 +75,11 @@ Result<CollectionHolds> DecodeCollectionHolds(std::string_view value, std::strin
       return fields.Fail("holds are not in ascending order", kHolds).With("value", hold.name);
     }
     holds.holds.push_back(std::move(hold));
+  }
+  LS_ASSIGN(std::vector<JsonValue> pins, fields.TakeArray("pins"));
+  for (JsonValue& item : pins) {
+    if (item.kind != JsonValue::Kind::kObject) return fields.Fail("json field is not an object", "pins");
+    LS_ASSIGN(holds.pins.emplace_back(), DecodeBackupPin(JsonFields(std::move(item), object, "pins.")));
   }
   holds.unknown = fields.TakeRest();
   return holds;

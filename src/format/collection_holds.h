@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "format/backup_pins.h"
 #include "format/json.h"
 #include "lakestream/status.h"
 
@@ -34,6 +35,7 @@ struct CollectionHold {
 struct CollectionHolds {
   std::vector<CollectionHold> holds;  ///< ascending by name
   std::vector<JsonMember> unknown;
+  std::vector<BackupPin> pins = {};   ///< oldest first
   friend bool operator==(const CollectionHolds&, const CollectionHolds&) = default;
 };
 

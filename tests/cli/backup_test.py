@@ -197,7 +197,7 @@ class Backup(TestCase):
         self.lose()
         result = harness.run("restore", self.copy, "--to", self.deployment)
         self.assertEqual(result.returncode, 0, result.stderr)
-        self.assertIn(b"older than the grace", result.stderr)
+        self.assertIn(b"was usable until", result.stderr)
         shutil.rmtree(os.path.join(self.deployment, "meta"))
         for path in glob.glob(os.path.join(self.deployment, "wal", "**"), recursive=True):
             if os.path.isfile(path):

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "cli/append_report.h"
 #include "cli/command.h"
 #include "cli/counted.h"
 #include "cli/exit_code.h"
@@ -34,13 +35,20 @@ Status BackUp(Environment& environment, const BackupOptions& options) {
   LS_ASSIGN(const BackupReport report,
             Wait(BackUpMetadata(environment.runtime(), *deployment, OpContext(), options.folder, std::move(config))));
   environment.NoteChanged("the backup was written");
+  if (!report.pin) {
+    environment.Warn("the backup's objects are not pinned, so only the grace period or a hold keeps them: " +
+                     std::string(report.unpinned.message()));
+  }
   if (options.json) {
     JsonValue json = JsonValue::Object();
     json.Add("folder", JsonValue::String(options.folder))
         .Add("records", Number(report.records))
         .Add("bytes", Number(report.bytes))
         .Add("made_ms", JsonValue::Int(report.made_ms))
-        .Add("usable_until_ms", JsonValue::Int(report.usable_until_ms));
+        .Add("usable_until_ms", JsonValue::Int(report.usable_until_ms))
+        .Add("pin", report.pin ? JsonValue::String(report.pin->name) : JsonValue::Null())
+        .Add("pinned_objects", JsonValue::Int(report.pin ? report.pin->objects : 0))
+        .Add("pinned_bytes", report.pin && report.pin->bytes ? JsonValue::Int(*report.pin->bytes) : JsonValue::Null());
     environment.out().Write(DumpJson(json) + "\n");
     return OkStatus();
   }
@@ -48,6 +56,11 @@ Status BackUp(Environment& environment, const BackupOptions& options) {
                                       Counted(report.bytes, "byte"), Printable(options.folder)));
   environment.out().Write(fmt::format("usable until {}: objects that it references may be deleted after that\n",
                                       UtcText(report.usable_until_ms)));
+  if (!report.pin) return OkStatus();
+  environment.out().Write(fmt::format(
+      "until then {} ({}) stay in storage, even if their records are deleted; \"lakestream pin release {}\" ends that\n",
+      Counted(report.pin->objects, "object"), report.pin->bytes ? ShortBytes(*report.pin->bytes) : "size unknown",
+      report.pin->name));
   return OkStatus();
 }
 
@@ -108,7 +121,8 @@ Status Restore(Environment& environment, const RestoreOptions& options) {
   out.Flush();
   const std::int64_t now_ms = ToMillis(environment.runtime().clock.Wall());
   if (now_ms >= report.usable_until_ms && !environment.quiet()) {
-    PrintNote("the backup is older than the grace period; objects that it references may have been deleted");
+    PrintNote("the backup was usable until " + UtcText(report.usable_until_ms) +
+              "; objects that it references may have been deleted");
   }
   if (report.damage == 0) return OkStatus();
   return Corrupt("the restored metadata does not match the objects; run \"lakestream fsck\"")
@@ -170,8 +184,8 @@ int RunHoldRelease(Environment& environment, const HoldReleaseOptions& options) 
 void DefineBackup(Command& root) {
   Command& command = root.Subcommand("backup", "Back up the metadata of a deployment");
   command.Details(
-      "The deployment stays available. Objects are not copied, so a backup is usable for less than the grace period "
-      "(default: 24 hours), unless a hold keeps the objects.");
+      "The deployment stays available. Objects are not copied. Those that the backup references are pinned for 24 "
+      "hours; see \"lakestream pin\". A hold keeps them for longer.");
   command.Examples("  lakestream backup /backups/monday\n");
   BackupOptions& options = command.Runs(RunBackup);
   command.Text("FOLDER", &options.folder, "The folder to create; it must not exist").Required();

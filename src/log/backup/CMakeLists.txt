@@ -1,5 +1,5 @@
 lakestream_library(log_backup
-  SOURCES backup.cc manifest.cc move.cc restore.cc root_copy.cc
+  SOURCES backup.cc manifest.cc move.cc restore.cc root_copy.cc snapshot_pin.cc
   DEPS base codec format log_catalog log_deployment log_fsck log_holds meta objstore runtime runtime_posix
   PRIVATE_DEPS meta_lmdb)
 

@@ -2,45 +2,124 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
+#include <filesystem>
+#include <limits>
 #include <memory>
 #include <utility>
 
+#include "base/logging.h"
 #include "base/try.h"
 #include "log/backup/manifest.h"
-#include "meta/lmdb/lmdb_copy.h"
+#include "log/backup/snapshot_pin.h"
+#include "log/holds/pins.h"
 #include "runtime/posix/new_folder.h"
+#include "runtime/posix/posix.h"
 
 namespace lakestream {
 
 namespace {
 
-struct Copied {
-  std::uint64_t records = 0;
-  std::uint64_t bytes = 0;
+/// A suspended process may hold the metadata store's write lock.
+constexpr Duration kPinWriteTimeout = std::chrono::seconds(30);
+
+class Backup {
+ public:
+  Backup(Runtime& runtime, Deployment& deployment, OpContext context, NewFolder& folder)
+      : runtime_(runtime), deployment_(deployment), context_(std::move(context)), folder_(folder) {}
+
+  Task<Result<BackupReport>> Run(std::string path, std::optional<std::string> config) {
+    const Status filled = co_await Fill(std::move(path), std::move(config));
+    Status released;
+    if (pin_ && (!filled.ok() || !report_.pin)) {
+      released = co_await ReleasePin(deployment_.metadata(), Briefly(), pin_->name);
+    }
+    if (!released.ok()) LogMessage(LogLevel::kInfo, "the pin of a failed backup was not released", released);
+    if (session_) released = co_await session_->Close(Briefly());
+    LS_CO_TRY(filled);
+    co_return report_;
+  }
+
+ private:
+  OpContext Briefly() const { return OpContext().WithDeadline(runtime_.Now() + kPinWriteTimeout); }
+  /// A shortening that is pending counts.
+  Duration grace() const {
+    return std::chrono::milliseconds(GraceMsAt(deployment_.record(), std::numeric_limits<std::int64_t>::max()));
+  }
+  std::string file() const { return folder_.partial() + "/" + std::string(kBackupMetadataFile); }
+
+  Task<Status> Fill(std::string path, std::optional<std::string> config) {
+    const std::string boot_id = BootId();
+    BackupPin pin = NewPin(runtime_, boot_id, path, std::max(kMinPinLifetime, grace()));
+    report_.made_ms = pin.made_ms;
+    // Oxia's metadata cannot be copied, which CopyMetadata reports.
+    if (!deployment_.distributed()) LS_CO_TRY(GoOnWithoutPin(co_await Pin(pin, boot_id)));
+    LS_CO_TRY(co_await deployment_.CopyMetadata(context_, file()));
+    auto read = [this] { return ReadSnapshotReferences(file()); };
+    Task<Result<SnapshotReferences>> reading = RunBlocking(runtime_, std::move(read));
+    LS_CO_ASSIGN(SnapshotReferences references, co_await reading);
+    report_.records = references.records;
+    if (pin_) {
+      co_await MeasurePin(deployment_.wal(), deployment_.compacted(), context_, references.hashes, pin);
+      const Status completed = co_await CompletePin(deployment_.metadata(), context_, pin, std::move(references.hashes));
+      LS_CO_TRY(GoOnWithoutPin(completed));
+      if (completed.ok()) report_.pin = pin;
+    }
+    report_.usable_until_ms = report_.pin ? pin.until_ms : report_.made_ms + ToMillis(grace());
+    auto finish = [this, &config] { return Finish(config); };
+    Task<Status> finishing = RunBlocking(runtime_, std::move(finish));
+    co_return co_await finishing;
+  }
+
+  Task<Status> Pin(BackupPin pin, std::string boot_id) {
+    MetadataStore& meta = deployment_.metadata();
+    const OpContext context = context_.WithDeadline(runtime_.Now() + kPinWriteTimeout);
+    LS_CO_ASSIGN(session_, co_await deployment_.sessions().OpenSession(context, kPinWriteTimeout));
+    LS_CO_TRY(co_await ExpirePins(runtime_, meta, context, std::move(boot_id)));
+    LS_CO_TRY(co_await BeginPin(meta, context, session_, pin));
+    pin_ = std::move(pin);
+    co_return OkStatus();
+  }
+
+  /// Returns the failure to pin, unless the backup is worth having without a pin.
+  Status GoOnWithoutPin(const Status& failure) {
+    if (failure.ok() || failure.code() == StatusCode::kFenced) return failure;
+    if (failure.code() != StatusCode::kPermissionDenied && grace() < kMinPinLifetime) return failure;
+    report_.unpinned = failure;
+    return OkStatus();
+  }
+
+  /// Blocks.
+  Status Finish(const std::optional<std::string>& config) {
+    struct stat about;
+    if (::stat(file().c_str(), &about) != 0) return ErrnoStatus(errno, "the copy could not be examined", file());
+    report_.bytes = static_cast<std::uint64_t>(about.st_size);
+    BackupManifest manifest;
+    manifest.deployment_id = deployment_.id();
+    manifest.epoch = deployment_.record().epoch;
+    manifest.made_ms = report_.made_ms;
+    manifest.grace_ms = ToMillis(grace());
+    manifest.records = report_.records;
+    manifest.metadata = deployment_.options().metadata_url;
+    manifest.wal = deployment_.options().wal_url;
+    manifest.compacted = deployment_.options().compacted_url;
+    if (report_.pin) {
+      manifest.pin = report_.pin->name;
+      manifest.pin_ms = report_.pin->until_ms - report_.made_ms;
+    }
+    if (config) LS_TRY(folder_.WriteFile(kBackupConfigFile, *config));
+    LS_TRY(folder_.WriteFile(kBackupManifestFile, EncodeBackupManifest(manifest)));
+    return folder_.Finish();
+  }
+
+  Runtime& runtime_;
+  Deployment& deployment_;
+  const OpContext context_;
+  NewFolder& folder_;
+  std::shared_ptr<MetadataSession> session_;
+  std::optional<BackupPin> pin_;  ///< once it is stored
+  BackupReport report_;
 };
-
-/// Blocks. Requires: the metadata has been copied into the folder.
-Result<Copied> FinishBackup(NewFolder& folder, BackupManifest manifest, const std::optional<std::string>& config) {
-  const std::string file = folder.partial() + "/" + std::string(kBackupMetadataFile);
-  LS_ASSIGN(manifest.records, VerifyLmdbCopy(file));
-  struct stat about;
-  if (::stat(file.c_str(), &about) != 0) return ErrnoStatus(errno, "the copy could not be examined", file);
-  if (config) LS_TRY(folder.WriteFile(kBackupConfigFile, *config));
-  LS_TRY(folder.WriteFile(kBackupManifestFile, EncodeBackupManifest(manifest)));
-  LS_TRY(folder.Finish());
-  return Copied{manifest.records, static_cast<std::uint64_t>(about.st_size)};
-}
-
-Task<Result<Copied>> Fill(Runtime& runtime, Deployment& deployment, OpContext context, NewFolder& folder,
-                          BackupManifest manifest, std::optional<std::string> config) {
-  const std::string file = folder.partial() + "/" + std::string(kBackupMetadataFile);
-  LS_CO_TRY(co_await deployment.CopyMetadata(std::move(context), file));
-  auto finish = [&folder, manifest = std::move(manifest), config = std::move(config)] {
-    return FinishBackup(folder, manifest, config);
-  };
-  Task<Result<Copied>> finishing = RunBlocking(runtime, std::move(finish));
-  co_return co_await finishing;
-}
 
 }  // namespace
 
@@ -51,31 +130,18 @@ Task<Result<BackupReport>> BackUpMetadata(Runtime& runtime, Deployment& deployme
   Task<Begun> beginning = RunBlocking(runtime, std::move(begin));
   LS_CO_ASSIGN(const std::unique_ptr<NewFolder> folder, co_await beginning);
 
-  BackupManifest manifest;
-  manifest.deployment_id = deployment.id();
-  manifest.epoch = deployment.record().epoch;
-  manifest.made_ms = ToMillis(runtime.clock.Wall());
-  manifest.grace_ms = deployment.record().grace_ms;
-  manifest.metadata = deployment.options().metadata_url;
-  manifest.wal = deployment.options().wal_url;
-  manifest.compacted = deployment.options().compacted_url;
-  BackupReport report;
-  report.made_ms = manifest.made_ms;
-  report.usable_until_ms = manifest.made_ms + manifest.grace_ms;
-  Task<Result<Copied>> fill =
-      Fill(runtime, deployment, std::move(context), *folder, std::move(manifest), std::move(config));
-  const Result<Copied> copied = co_await fill;
-  if (!copied.ok()) {
+  Backup backup(runtime, deployment, std::move(context), *folder);
+  std::error_code ignored;
+  const std::string absolute = std::filesystem::absolute(folder_path, ignored).string();
+  const Result<BackupReport> report = co_await backup.Run(absolute, std::move(config));
+  if (!report.ok()) {
     auto abandon = [&folder] {
       folder->Abandon();
       return OkStatus();
     };
     Task<Status> abandoning = RunBlocking(runtime, std::move(abandon));
     LS_CO_TRY(co_await abandoning);
-    co_return copied.status();
   }
-  report.records = copied->records;
-  report.bytes = copied->bytes;
   co_return report;
 }
 

@@ -17,6 +17,9 @@ std::string EncodeBackupManifest(const BackupManifest& manifest) {
       .Add("metadata", JsonValue::String(manifest.metadata))
       .Add("wal", JsonValue::String(manifest.wal))
       .Add("compacted", JsonValue::String(manifest.compacted));
+  if (!manifest.pin.empty()) {
+    json.Add("pin", JsonValue::String(manifest.pin)).Add("pin_ms", JsonValue::Int(manifest.pin_ms));
+  }
   for (const JsonMember& member : manifest.unknown) json.Add(member.name, member.value);
   return DumpJson(json) + "\n";
 }
@@ -40,6 +43,11 @@ Result<BackupManifest> DecodeBackupManifest(std::string_view text, std::string_v
   LS_ASSIGN(manifest.metadata, fields.TakeString("metadata"));
   LS_ASSIGN(manifest.wal, fields.TakeString("wal"));
   LS_ASSIGN(manifest.compacted, fields.TakeString("compacted"));
+  LS_ASSIGN(const std::optional<std::string> pin, fields.TakeOptionalString("pin"));
+  if (pin) {
+    manifest.pin = *pin;
+    LS_ASSIGN(manifest.pin_ms, fields.TakeInt("pin_ms", 1, std::numeric_limits<std::int64_t>::max() - manifest.made_ms));
+  }
   manifest.unknown = fields.TakeRest();
   return manifest;
 }

@@ -28,6 +28,8 @@ struct BackupManifest {
   std::string metadata;   ///< URLs of the deployment that was copied
   std::string wal;
   std::string compacted;
+  std::string pin;          ///< the name of its pin; empty if it has none
+  std::int64_t pin_ms = 0;  ///< how long after `made_ms` the pin expires
   std::vector<JsonMember> unknown;  ///< fields of later releases
   friend bool operator==(const BackupManifest&, const BackupManifest&) = default;
 };

@@ -11,6 +11,7 @@
 #include "format/catalog_records.h"
 #include "format/deployment_record.h"
 #include "log/backup/manifest.h"
+#include "log/backup/snapshot_pin.h"
 #include "log/catalog/catalog_homes.h"
 #include "log/deployment/deployment_stores.h"
 #include "log/deployment/root_claim.h"
@@ -18,7 +19,7 @@
 #include "log/fsck/fsck_job.h"
 #include "log/fsck/object_check.h"
 #include "log/holds/holds.h"
-#include "meta/lmdb/lmdb_copy.h"
+#include "log/holds/pins.h"
 #include "meta/lmdb/lmdb_metadata_store.h"
 #include "runtime/posix/directories.h"
 #include "runtime/posix/new_folder.h"
@@ -119,7 +120,8 @@ class Restore {
     }
     if (target_.read_only) return InvalidArgument("cannot restore to a read-only configuration");
     const std::string copy = backup_ + "/" + std::string(kBackupMetadataFile);
-    LS_ASSIGN(report_.records, VerifyLmdbCopy(copy));
+    LS_ASSIGN(references_, ReadSnapshotReferences(copy));
+    report_.records = references_.records;
     if (report_.records != manifest_.records) {
       return Corrupt("the backup is damaged: its record count differs from its manifest")
           .With("path", copy)
@@ -174,7 +176,7 @@ class Restore {
     LS_CO_TRY(CheckRecordedRoots(record_, urls_));
     LS_CO_ASSIGN(const MarkerKeys replaced, co_await FindReplacedMarkers());
     report_.made_ms = manifest_.made_ms;
-    report_.usable_until_ms = manifest_.made_ms + record_.grace_ms;
+    report_.usable_until_ms = manifest_.made_ms + std::max(manifest_.grace_ms, manifest_.pin_ms);
 
     FsckOptions options;
     options.times = Times();
@@ -190,6 +192,7 @@ class Restore {
     LS_CO_TRY(co_await compare);
     Task<Status> ids = MoveOn(job.greatest_log.value_or(LogId(0)));
     LS_CO_TRY(co_await ids);
+    LS_CO_TRY(co_await KeepPin());
     Task<Status> hold = Hold();
     LS_CO_TRY(co_await hold);
     LS_CO_TRY(co_await TakeOverRoots(replaced));
@@ -295,6 +298,15 @@ class Restore {
     co_return OkStatus();
   }
 
+  /// The copy was taken while its own pin was running. Completing it here keeps the backup usable a second time.
+  Task<Status> KeepPin() {
+    if (manifest_.pin.empty()) co_return OkStatus();
+    BackupPin pin;
+    pin.name = manifest_.pin;
+    co_await MeasurePin(wal(), roots_[1]->unguarded(), context_, references_.hashes, pin);
+    co_return co_await CompletePin(*meta_, context_, pin, std::move(references_.hashes));
+  }
+
   Task<Status> Hold() {
     // Two restores of one copy need epochs of their own, too.
     report_.epoch = std::max(record_.epoch + 1, ToMillis(runtime_.clock.Wall()));
@@ -321,6 +333,7 @@ class Restore {
   const DeploymentOptions target_;
   const std::function<void(const LostObject&)> on_lost_;
   BackupManifest manifest_;
+  SnapshotReferences references_;
   DeploymentUrls urls_;
   DeploymentRecord record_;
   std::unique_ptr<NewFolder> folder_;

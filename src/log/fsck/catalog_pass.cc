@@ -115,6 +115,7 @@ class RecordCheck {
   Task<Status> CheckAlone(const MetadataRecord& record, RecordKind kind) {
     if (record.key.starts_with("/lakestream/cursors/")) co_return OkStatus();
     if (record.key.starts_with("/lakestream/maintenance/")) co_return OkStatus();
+    if (record.key.starts_with("/lakestream/pins/")) co_return OkStatus();
     if (record.key.starts_with("/lakestream/doctor/")) co_return OkStatus();
     if (kind == RecordKind::kUnknown) {
       const bool ours = std::any_of(kFamilies.begin(), kFamilies.end(),

@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/logging.h"
 #include "base/try.h"
 #include "log/catalog/catalog_sweep.h"
-#include "log/holds/holds.h"
+#include "log/holds/pins.h"
 #include "log/gc/dropped_logs.h"
 #include "log/gc/name_scan.h"
 #include "log/gc/object_lister.h"
@@ -30,6 +31,7 @@ Task<Result<CollectionReport>> CollectionPass::Run() {
   Task<Status> holds = ReadHolds();
   LS_CO_TRY(co_await holds);
   if (!dry_run_) {
+    LS_CO_TRY(co_await EndExpiredPins());
     Task<Status> drops = FinishDrops();
     LS_CO_TRY(co_await drops);
   }
@@ -66,11 +68,19 @@ Status CollectionPass::Take(const Status& step, bool model::PassFacts::*fact) {
 }
 
 Task<Status> CollectionPass::ReadHolds() {
-  Task<Result<std::vector<CollectionHold>>> list = ListHolds(parts_.meta, context_);
+  Task<Result<std::vector<CollectionHold>>> list = pins_.Refresh(context_);
   LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await list);
   report_.holds.clear();
   for (const CollectionHold& hold : holds) report_.holds.push_back(hold.name);
   co_return OkStatus();
+}
+
+Task<Status> CollectionPass::EndExpiredPins() {
+  if (!pins_.has_record()) co_return OkStatus();
+  const Status expired = co_await ExpirePins(parts_.runtime, parts_.meta, context_, options_.boot_id);
+  if (!expired.ok()) LogMessage(LogLevel::kWarning, "expired pins could not be removed", expired);
+  if (pins_.pins().empty()) co_return OkStatus();
+  co_return co_await ReadHolds();
 }
 
 Task<Status> CollectionPass::FinishDrops() {
@@ -379,20 +389,22 @@ Task<Status> CollectionPass::Weigh(ObjectRoot root, const ObjectInfo& info, std:
   if (verdict == model::ObjectVerdict::kNamed) Count(found.named, BytesOf(info));
   const bool garbage = verdict == model::ObjectVerdict::kGarbage;
   if (!garbage && verdict != model::ObjectVerdict::kCandidate) co_return OkStatus();
-  Count(garbage ? found.garbage : found.waiting, BytesOf(info));
-  if (!garbage) {
-    const WallTime due = since.value_or(report_.started) + options_.grace;
-    if (!report_.next || due < *report_.next) report_.next = due;
-  }
   CollectionCandidate candidate;
   RootedName name;
   name.root = root;
   name.key = info.key;
   candidate.object = name.ToString();
+  // A pinned object is reported as referenced. It stays a candidate, so that it need not wait again after the pin.
+  LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.Find(context_, candidate.object));
+  Count(pin != nullptr ? found.named : garbage ? found.garbage : found.waiting, BytesOf(info));
+  if (!garbage && pin == nullptr) {
+    const WallTime due = since.value_or(report_.started) + options_.grace;
+    if (!report_.next || due < *report_.next) report_.next = due;
+  }
   candidate.bytes = BytesOf(info);
   if (since) candidate.since_ms = ToMillis(*since);
   if (dry_run_) {
-    if (!garbage) co_return OkStatus();
+    if (!garbage || pin != nullptr) co_return OkStatus();
     Tell(candidate, CollectedOutcome::kWouldBeDeleted);
     co_return OkStatus();
   }
@@ -430,7 +442,9 @@ Task<Status> CollectionPass::DeleteGarbage() {
     facts.ours = true;
     facts.age = Duration::max();  // or it would be no candidate
     if (candidate->since_ms) facts.waited = WaitedSince(WallTimeFromMillis(*candidate->since_ms));
-    if (model::JudgeObject(facts, options_.grace) == model::ObjectVerdict::kGarbage) batch.push_back(*candidate);
+    if (model::JudgeObject(facts, options_.grace) != model::ObjectVerdict::kGarbage) continue;
+    LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.Find(context_, candidate->object));
+    if (pin == nullptr) batch.push_back(*candidate);
   }
   co_return OkStatus();
 }
@@ -452,6 +466,12 @@ Task<Status> CollectionPass::DeleteBatch(ObjectRoot root, std::vector<Collection
   LS_CO_TRY(co_await holds);
   stopped_by_hold_ = !report_.holds.empty();
   if (stopped_by_hold_) co_return OkStatus();
+  // A backup may have begun after the pins were last read, and before an object lost its last reference.
+  for (CollectionCandidate& candidate : std::exchange(batch, {})) {
+    LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.Find(context_, candidate.object));
+    if (pin == nullptr) batch.push_back(std::move(candidate));
+  }
+  if (batch.empty()) co_return OkStatus();
   std::vector<std::string> keys;
   for (const CollectionCandidate& candidate : batch) {
     Tell(candidate, CollectedOutcome::kDeleting);

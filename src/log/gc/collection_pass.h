@@ -12,6 +12,7 @@
 #include "log/gc/collector.h"
 #include "log/gc/object_names.h"
 #include "log/gc/object_table.h"
+#include "log/holds/pin_checker.h"
 
 namespace lakestream {
 
@@ -59,6 +60,7 @@ class CollectionPass {
   Task<Result<WallTime>> AskClock(ObjectRoot root);
   Task<Status> CreatePassRecord();
   Task<Status> ReadHolds();
+  Task<Status> EndExpiredPins();
 
   /// All objects, root after root, each in order.
   Task<Status> ListAll(Visit visit);
@@ -97,6 +99,7 @@ class CollectionPass {
   std::optional<std::int64_t> only_after_;
   SweepSchedule* sweeps_ = nullptr;
   bool lost_claim_ = false;
+  PinChecker pins_{parts_.meta};  ///< as of the last ReadHolds
   CollectionReport report_;
   model::PassFacts facts_;
   Status first_flaw_;

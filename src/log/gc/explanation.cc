@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "log/holds/holds.h"
+#include "log/holds/pin_checker.h"
 #include "log/gc/candidate_list.h"
 #include "log/gc/name_scan.h"
 #include "log/gc/object_names.h"
@@ -63,11 +63,14 @@ Task<Result<ObjectOutlook>> ExplainObject(CollectorParts parts, const CollectorO
   outlook.modified = info->modified;
   const std::optional<std::uint64_t> reference = ReferenceOf(name->root, name->key);
   if (!reference) co_return outlook;
-  Task<Result<std::vector<CollectionHold>>> list = ListHolds(parts.meta, context);
+  PinChecker pins(parts.meta);
+  Task<Result<std::vector<CollectionHold>>> list = pins.Refresh(context);
   LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await list);
   for (const CollectionHold& hold : holds) outlook.holds.push_back(hold.name);
   Task<Result<std::string>> find = FindName(parts.meta, context, *reference);
   LS_CO_ASSIGN(outlook.named_by, co_await find);
+  LS_CO_ASSIGN(const BackupPin* const pin, co_await pins.Find(context, object));
+  if (outlook.named_by.empty() && pin != nullptr) outlook.named_by = "pin " + pin->name;
   Task<Result<std::optional<WallTime>>> look = CandidateSince(parts.meta, context, object);
   LS_CO_ASSIGN(outlook.since, co_await look);
   const WallTime now = parts.runtime.clock.Wall();

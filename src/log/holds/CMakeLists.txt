@@ -1,7 +1,7 @@
 lakestream_library(log_holds
-  SOURCES holds.cc
-  DEPS base format meta runtime)
+  SOURCES holds.cc pin_checker.cc pins.cc
+  DEPS base codec format meta runtime)
 
 lakestream_test(log_holds
-  SOURCES holds_test.cc
+  SOURCES holds_test.cc pins_test.cc
   DEPS log_holds meta_memory runtime_sim)

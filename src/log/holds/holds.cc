@@ -46,21 +46,6 @@ Task<Result<bool>> Swap(MetadataStore& meta, OpContext context, StandingHolds ne
   co_return true;
 }
 
-using Change = std::function<Status(std::vector<CollectionHold>& holds)>;
-
-/// Changes what stands, whatever others change meanwhile.
-Task<Status> ChangeHolds(MetadataStore& meta, OpContext context, Change change) {
-  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
-    Task<Result<StandingHolds>> read = ReadHolds(meta, context);
-    LS_CO_ASSIGN(StandingHolds standing, co_await read);
-    LS_CO_TRY(change(standing.holds.holds));
-    Task<Result<bool>> swap = Swap(meta, context, std::move(standing));
-    LS_CO_ASSIGN(const bool swapped, co_await swap);
-    if (swapped) co_return OkStatus();
-  }
-  co_return Unavailable("the holds are being changed concurrently; try again").With("attempts", kMaxAttempts);
-}
-
 /// Where the hold of this name stands, or would.
 std::vector<CollectionHold>::iterator PlaceOf(std::vector<CollectionHold>& holds, const std::string& name) {
   return std::lower_bound(holds.begin(), holds.end(), name,
@@ -68,6 +53,25 @@ std::vector<CollectionHold>::iterator PlaceOf(std::vector<CollectionHold>& holds
 }
 
 }  // namespace
+
+Task<Result<std::optional<CollectionHolds>>> ReadHoldsRecord(MetadataStore& meta, OpContext context) {
+  LS_CO_ASSIGN(StandingHolds standing, co_await ReadHolds(meta, std::move(context)));
+  std::optional<CollectionHolds> record;
+  if (standing.version) record = std::move(standing.holds);
+  co_return record;
+}
+
+Task<Status> ChangeHoldsRecord(MetadataStore& meta, OpContext context, HoldsChange change) {
+  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+    Task<Result<StandingHolds>> read = ReadHolds(meta, context);
+    LS_CO_ASSIGN(StandingHolds standing, co_await read);
+    LS_CO_TRY(change(standing.holds));
+    Task<Result<bool>> swap = Swap(meta, context, std::move(standing));
+    LS_CO_ASSIGN(const bool swapped, co_await swap);
+    if (swapped) co_return OkStatus();
+  }
+  co_return Unavailable("the holds are being changed concurrently; try again").With("attempts", kMaxAttempts);
+}
 
 Task<Result<std::vector<CollectionHold>>> ListHolds(MetadataStore& meta, OpContext context) {
   Task<Result<StandingHolds>> read = ReadHolds(meta, std::move(context));
@@ -78,7 +82,8 @@ Task<Result<std::vector<CollectionHold>>> ListHolds(MetadataStore& meta, OpConte
 Task<Status> AddHold(Runtime& runtime, MetadataStore& meta, OpContext context, std::string name, std::string reason) {
   LS_CO_TRY(CheckHoldName(name));
   LS_CO_TRY(CheckHoldReason(reason));
-  const Change add = [&](std::vector<CollectionHold>& holds) -> Status {
+  const HoldsChange add = [&](CollectionHolds& record) -> Status {
+    std::vector<CollectionHold>& holds = record.holds;
     const auto place = PlaceOf(holds, name);
     if (place != holds.end() && place->name == name) {
       return AlreadyExists("a hold with this name already exists").With("hold", name);
@@ -93,13 +98,14 @@ Task<Status> AddHold(Runtime& runtime, MetadataStore& meta, OpContext context, s
     holds.insert(place, std::move(hold));
     return OkStatus();
   };
-  Task<Status> change = ChangeHolds(meta, std::move(context), add);
+  Task<Status> change = ChangeHoldsRecord(meta, std::move(context), add);
   co_return co_await change;
 }
 
 Task<Status> ReleaseHold(MetadataStore& meta, OpContext context, std::string name) {
   LS_CO_TRY(CheckHoldName(name));
-  const Change release = [&](std::vector<CollectionHold>& holds) -> Status {
+  const HoldsChange release = [&](CollectionHolds& record) -> Status {
+    std::vector<CollectionHold>& holds = record.holds;
     const auto place = PlaceOf(holds, name);
     if (place == holds.end() || place->name != name) {
       return NotFound("there is no such hold; see \"lakestream hold list\"").With("hold", name);
@@ -107,7 +113,7 @@ Task<Status> ReleaseHold(MetadataStore& meta, OpContext context, std::string nam
     holds.erase(place);
     return OkStatus();
   };
-  Task<Status> change = ChangeHolds(meta, std::move(context), release);
+  Task<Status> change = ChangeHoldsRecord(meta, std::move(context), release);
   co_return co_await change;
 }
 

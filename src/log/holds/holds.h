@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,5 +21,12 @@ Task<Result<std::vector<CollectionHold>>> ListHolds(MetadataStore& meta, OpConte
 Task<Status> AddHold(Runtime& runtime, MetadataStore& meta, OpContext context, std::string name, std::string reason);
 /// Errors: not_found, invalid_argument, corrupt, unavailable, indeterminate.
 Task<Status> ReleaseHold(MetadataStore& meta, OpContext context, std::string name);
+
+/// The whole record, with the pins; nothing if there has never been a hold or a pin. Errors: as ListHolds.
+Task<Result<std::optional<CollectionHolds>>> ReadHoldsRecord(MetadataStore& meta, OpContext context);
+/// May be called several times. An error leaves the record as it is.
+using HoldsChange = std::function<Status(CollectionHolds& record)>;
+/// Applies `change` atomically. Errors: those of `change`, corrupt, unavailable, indeterminate.
+Task<Status> ChangeHoldsRecord(MetadataStore& meta, OpContext context, HoldsChange change);
 
 }  // namespace lakestream

@@ -13,7 +13,7 @@
 #include "format/file_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
-#include "log/holds/holds.h"
+#include "log/holds/pin_checker.h"
 #include "model/read_plan.h"
 #include "model/trim.h"
 #include "runtime/backoff.h"
@@ -51,7 +51,7 @@ bool NamesFiles(const MetadataRecord& record) {
 class Trimmer {
  public:
   Trimmer(Runtime& runtime, MetadataStore& meta, ObjectStore& compacted, LogHomes& homes, LogId log)
-      : runtime_(runtime), meta_(meta), compacted_(compacted), homes_(homes), log_(log) {}
+      : runtime_(runtime), meta_(meta), compacted_(compacted), homes_(homes), log_(log), pins_(meta) {}
 
   Task<Result<HardTrimOutcome>> Run(OpContext context, LeaseUse lease, Offset through) {
     Task<Status> remove = RemoveAll(std::move(context), lease, through);
@@ -112,12 +112,12 @@ class Trimmer {
     co_return records;
   }
 
-  /// While there is a hold the trim ends before the first record with files. Holds are read after the marker: in a copy
-  /// that is made under a later one, all that goes here is trimmed.
+  /// While there is a hold the trim ends before the first record with files. Holds and pins are read after the marker: in a
+  /// copy that is made under a later one, all that goes here is trimmed.
   Task<Status> LeaveWhatIsHeld(OpContext context, std::vector<MetadataRecord>* records) {
     const auto first = std::find_if(records->begin(), records->end(), NamesFiles);
     if (first == records->end()) co_return OkStatus();
-    LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await ListHolds(meta_, std::move(context)));
+    LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await pins_.Refresh(std::move(context)));
     if (holds.empty()) co_return OkStatus();
     LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(first->key));
     outcome_.limit = key.end - 1;
@@ -139,7 +139,11 @@ class Trimmer {
             files.status());
         continue;
       }
-      for (const CompactedFile& file : files->files) names.push_back(file.name);
+      for (const CompactedFile& file : files->files) {
+        // A pinned file loses its record all the same, and the collector deletes it when the pin has ended.
+        LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.Find(context, "compacted/" + file.name));
+        if (pin == nullptr) names.push_back(file.name);
+      }
     }
     Task<Status> files = DeleteFiles(context, names);
     LS_CO_TRY(co_await files);
@@ -194,6 +198,7 @@ class Trimmer {
   ObjectStore& compacted_;
   LogHomes& homes_;
   const LogId log_;
+  PinChecker pins_;
   HardTrimOutcome outcome_;
   bool begun_ = false;    ///< something was removed, or may have been
   bool unknown_ = false;  ///< a DeleteRange may still happen

@@ -24,7 +24,8 @@ struct HardTrimOutcome {
 /// Removes the index records of a log that end at or below `through`, as far as the trim marker allows and never the
 /// last one (specification, "Hard trim"), under a write lease. Before a record goes the compacted files go that it names:
 /// after an error, or a crash, the records that are left still name what is left, and the same call goes on.
-/// While the deployment has a hold, it ends before the first record that names files.
+/// While the deployment has a hold, it ends before the first record that names files. Files that a backup has pinned
+/// are left to the collector.
 /// WAL objects are the collector's, and so is what a record named whose value cannot be read. Memory: a page of index records.
 /// Errors: invalid_argument, fenced (the log is being deleted), corrupt (the marker, the last record, a key or the holds
 /// cannot be read), unavailable; indeterminate, whatever the cause, once something may be gone.

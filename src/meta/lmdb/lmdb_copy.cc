@@ -18,7 +18,19 @@ struct AbortTxn {
   void operator()(MDB_txn* txn) const { mdb_txn_abort(txn); }
 };
 
-Result<std::uint64_t> Verify(const std::string& file) {
+Status VisitRecords(const LmdbTxn& txn, const LmdbCopyVisitor& visit) {
+  LmdbCursor cursor(txn);
+  LmdbTxn::Found found;
+  int rc = cursor.First(&found);
+  // The store's own keys come last.
+  for (; rc == 0 && static_cast<std::uint8_t>(found.key[0]) < kMaxLmdbShards; rc = cursor.Next(&found)) {
+    LS_ASSIGN(const StoredRecord record, DecodeRecord(found.key, found.value));
+    visit(PlainKey(found.key), record.value);
+  }
+  return rc == 0 || rc == MDB_NOTFOUND ? OkStatus() : LmdbError(rc, "a copy of the metadata cannot be read");
+}
+
+Result<std::uint64_t> Verify(const std::string& file, const LmdbCopyVisitor& visit) {
   MDB_env* env = nullptr;
   int rc = mdb_env_create(&env);
   if (rc != 0) return LmdbError(rc, "a copy of the metadata cannot be opened");
@@ -34,13 +46,17 @@ Result<std::uint64_t> Verify(const std::string& file) {
   MDB_dbi dbi = 0;
   rc = mdb_dbi_open(txn, nullptr, 0, &dbi);
   if (rc != 0) return LmdbError(rc, "a copy of the metadata cannot be read");
-  return CheckStore(LmdbTxn(txn), [] { return OkStatus(); });
+  LS_ASSIGN(const std::uint64_t records, CheckStore(LmdbTxn(txn), [] { return OkStatus(); }));
+  if (visit) LS_TRY(VisitRecords(LmdbTxn(txn), visit));
+  return records;
 }
 
 }  // namespace
 
-Result<std::uint64_t> VerifyLmdbCopy(const std::string& file) {
-  const Result<std::uint64_t> records = Verify(file);
+Result<std::uint64_t> VerifyLmdbCopy(const std::string& file) { return VerifyLmdbCopy(file, nullptr); }
+
+Result<std::uint64_t> VerifyLmdbCopy(const std::string& file, const LmdbCopyVisitor& visit) {
+  const Result<std::uint64_t> records = Verify(file, visit);
   if (!records.ok()) return records.status().With("file", file);
   return records;
 }

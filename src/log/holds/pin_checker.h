@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "format/collection_holds.h"
+#include "lakestream/status.h"
+#include "lakestream/task.h"
+#include "meta/metadata_store.h"
+
+namespace lakestream {
+
+/// Tells a deleter which objects backups have pinned. It reads no clock: a pin counts until ExpirePins or ReleasePin
+/// removes it. Caches up to 64 MiB of buckets. Thread safety: none; the store outlives it.
+class PinChecker {
+ public:
+  explicit PinChecker(MetadataStore& meta) : meta_(meta) {}
+
+  /// Reads the pins, and returns the holds, which are in the same record. Before deleting an object, call it after
+  /// learning that the object is unreferenced or trimmed. Errors: as ListHolds.
+  Task<Result<std::vector<CollectionHold>>> Refresh(OpContext context);
+
+  /// The longest-lasting pin on "wal/KEY" or "compacted/KEY", or null. Valid until the next Refresh. A bucket that is
+  /// missing or corrupt pins all objects that belong in it.
+  Task<Result<const BackupPin*>> Find(OpContext context, std::string object);
+
+  /// The latest expiry first.
+  const std::vector<BackupPin>& pins() const { return pins_; }
+  /// False if the deployment has never had a hold or a pin.
+  bool has_record() const { return has_record_; }
+
+ private:
+  using Bucket = std::optional<std::vector<std::uint64_t>>;
+
+  Task<Status> Load(OpContext context, std::string key);
+
+  MetadataStore& meta_;
+  std::vector<BackupPin> pins_;
+  bool has_record_ = false;
+  std::map<std::string, Bucket> buckets_;
+  std::size_t cached_bytes_ = 0;
+};
+
+}  // namespace lakestream
