@@ -220,6 +220,20 @@ void AddCollection(const UpkeepStats& stats, FamilyList* families) {
                   Number(stats.holds));
 }
 
+void AddDisk(const DiskStats& disk, FamilyList* families) {
+  const auto gauge = [&](const char* name, const char* help, std::int64_t Volume::*value) {
+    for (const Volume& volume : disk.volumes) {
+      if (value == &Volume::free_inodes && volume.inodes == 0) continue;
+      families->Gauge(name, help, Number(volume.*value), Labels{Label{"store", volume.name()}});
+    }
+  };
+  gauge("lakestream_disk_size_bytes", "Size of the file system of a local store", &Volume::bytes);
+  gauge("lakestream_disk_free_bytes", "Free space on the file system of a local store", &Volume::free_bytes);
+  gauge("lakestream_disk_free_inodes", "Free inodes on the file system of a local store", &Volume::free_inodes);
+  families->Counter("lakestream_disk_refused_puts_total", "WAL objects refused to keep the disk's reserve",
+                    Number(disk.refused_puts));
+}
+
 }  // namespace
 
 void AddDeployment(const DeploymentStats& stats, FamilyList* families) {
@@ -231,6 +245,7 @@ void AddDeployment(const DeploymentStats& stats, FamilyList* families) {
   AddReader(stats.reader, families);
   AddSessions(stats.metadata.sessions, families);
   AddLeases(stats.leases, families);
+  AddDisk(stats.disk, families);
 }
 
 void AddUpkeep(const UpkeepStats& stats, MonotonicTime now, FamilyList* families) {

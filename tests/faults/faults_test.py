@@ -82,6 +82,19 @@ class Disk(TestCase):
         self.ok("append", "s", stdin=b"after\n")
         self.assertEqual(self.ok("read", "s"), before + b"after\n")
 
+    def test_a_pin_is_released_on_a_full_disk(self):
+        self.mount("8m")
+        self.ok("stream", "create", "s")
+        self.assertIn(b"disk is full", self.command("append", "s", stdin=lines(0, 20_000, size=1000)).stderr)
+        self.ok("backup", self.folder + "/backup")
+        self.ok("stream", "drop", "s")
+        self.assertRegex(self.ok("cost").decode(), r"pinned by backups +\d\.\d MiB")
+        with self.assertRaises(OSError):
+            pathlib.Path(self.deployment, "filler").write_bytes(bytes(8 << 20))
+        self.assertIn(b"appends are refused", self.ok("cost"))
+        self.assertIn(b"released", self.ok("pin", "release", "--all"))
+        self.assertRegex(self.ok("cost").decode(), r"awaiting deletion +\d\.\d MiB .* due 2")
+
     def test_a_read_only_mount(self):
         self.mount("16m")
         self.ok("stream", "create", "s")

@@ -1,6 +1,7 @@
 #include "cli/commands/cost.h"
 
 #include <cstdint>
+#include <filesystem>
 
 #include "base/try.h"
 #include "cli/byte_source.h"
@@ -8,6 +9,7 @@
 #include "cli/cost_tree.h"
 #include "cli/exit_code.h"
 #include "cli/tree_text.h"
+#include "cli/usage_report.h"
 #include "cli/words.h"
 #include "metrics/metrics_text.h"
 #include "metrics/process_requests.h"
@@ -41,30 +43,59 @@ Result<JsonValue> OfProcesses(const CostOptions& options) {
   return RequestCostTree(processes, options.prices);
 }
 
-Result<JsonValue> OfDeployment(Environment& environment, const CostOptions& options) {
+Result<UsageReport> ReportUsage(Runtime& runtime, Deployment& deployment) {
+  UsageReport report;
+  const CollectorOptions collector = deployment.DefaultCollectorOptions();
+  const std::chrono::milliseconds current(GraceMsAt(deployment.record(), ToMillis(runtime.clock.Wall())));
+  report.grace = collector.allow_short_grace ? current : collector.grace;
+  LS_ASSIGN(report.usage, Wait(MeasureUsage(runtime, deployment.metadata(), deployment.wal(), deployment.compacted(),
+                                            OpContext(), report.grace)));
+  report.volumes = deployment.stats().disk.volumes;
+  if (!report.volumes.empty()) report.backlog = Wait(MeasureBacklog(deployment.metadata(), OpContext()));
+  for (const Volume& volume : report.volumes) {
+    if (volume.store != Volume::Store::kMetadata) continue;
+    std::error_code error;
+    const std::uintmax_t bytes = std::filesystem::file_size(volume.directory + "/data.mdb", error);
+    if (!error) report.metadata_bytes = static_cast<std::int64_t>(bytes);
+  }
+  return report;
+}
+
+/// Without --json, sets `usage_text` instead of adding the usage to the tree.
+Result<JsonValue> OfDeployment(Environment& environment, const CostOptions& options, std::string* usage_text) {
   LS_ASSIGN(Deployment * deployment, environment.OpenToRead());
   LS_ASSIGN(const SpaceSummary space, Wait(SummarizeSpace(deployment->metadata(), deployment->wal(), deployment->compacted(),
                                                          deployment->catalog(), OpContext())));
-  return SpaceCostTree(space, options.prices);
+  JsonValue tree = SpaceCostTree(space, options.prices);
+  const Result<UsageReport> usage = ReportUsage(environment.runtime(), *deployment);
+  if (usage.status().code() == StatusCode::kCorrupt) {
+    environment.Warn("garbage collection deletes nothing while a record is unreadable; run \"lakestream fsck\"");
+    return tree;
+  }
+  LS_TRY(usage.status());
+  if (options.json) tree.Add("space", usage->Json());
+  *usage_text = usage->Text();
+  return tree;
 }
 
 }  // namespace
 
 int RunCost(Environment& environment, const CostOptions& options) {
-  const Result<JsonValue> tree = options.metrics.empty() ? OfDeployment(environment, options) : OfProcesses(options);
+  std::string usage;
+  const Result<JsonValue> tree = options.metrics.empty() ? OfDeployment(environment, options, &usage) : OfProcesses(options);
   if (!tree.ok()) {
     PrintError(tree.status());
     return ExitCodeFor(tree.status().code());
   }
-  environment.out().Write(options.json ? DumpJson(*tree) + "\n" : TreeText(*tree));
+  environment.out().Write(options.json ? DumpJson(*tree) + "\n" : TreeText(*tree) + usage);
   return kExitOk;
 }
 
 void DefineCost(Command& root) {
-  Command& command = root.Subcommand("cost", "Estimate the monthly cost of storage or requests");
+  Command& command = root.Subcommand("cost", "Show what takes space, and estimate the monthly cost");
   command.Details(
-      "Estimates the storage cost of a deployment or, with --metrics, the request cost of running processes. Prices "
-      "default to S3 Standard in us-east-1.");
+      "Shows why a deployment's objects are stored, when they will be deleted, and what they cost. With --metrics, "
+      "estimates the request cost of running processes instead. Prices default to S3 Standard in us-east-1.");
   command.Examples(
       "  lakestream cost\n"
       "  curl -s http://127.0.0.1:9464/metrics | lakestream cost --metrics -\n");

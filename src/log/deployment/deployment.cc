@@ -10,7 +10,9 @@
 #include "format/catalog_records.h"
 #include "log/deployment/deployment_stores.h"
 #include "log/deployment/epoch_guard.h"
+#include "log/deployment/store_directories.h"
 #include "log/lease/lease_keeper.h"
+#include "log/space/disk_guard.h"
 #include "meta/lmdb/lmdb_metadata_store.h"
 #include "runtime/posix/file_scratch.h"
 #include "runtime/posix/posix.h"
@@ -70,6 +72,7 @@ struct Deployment::Parts {
 
   std::unique_ptr<DeploymentStores> stores;
   std::unique_ptr<EpochGuard> sessions;  ///< the leases' way to the metadata store
+  std::unique_ptr<DiskGuard> disk;
   std::unique_ptr<CatalogHomes> homes;
   std::unique_ptr<ScratchSpace> scratch;
   std::unique_ptr<LeaseKeeper> leases;
@@ -103,7 +106,9 @@ Status Deployment::Parts::StartEngine() {
       return CheckRegistered(meta, *homes, std::move(context), log);
     };
   }
-  LS_ASSIGN(writer, LogWriter::Open(runtime, meta, stores->wal().access.single_attempt(), *leases, writer_options, std::move(hooks)));
+  disk = std::make_unique<DiskGuard>(runtime, meta, stores->wal().access.single_attempt(),
+                                     stores->compacted().access.retrying(), DirectoriesOf(stores->urls()));
+  LS_ASSIGN(writer, LogWriter::Open(runtime, meta, disk->wal(), *leases, writer_options, std::move(hooks)));
   scratch = MakeScratch(runtime, options.scratch_directory, stores->urls());
   CatalogOptions catalog_options;
   catalog_options.on_loaded = [this](const StreamMetadata& stream) { homes->Remember(stream); };
@@ -172,8 +177,8 @@ Result<std::unique_ptr<Compactor>> Deployment::MakeCompactor(CompactorOptions op
     return PreconditionFailed("compaction is left to another program; see compactor_family")
         .With("family", record().compactor_family);
   }
-  const CompactorParts of{parts.runtime, metadata(),    *parts.sessions, wal(),
-                          compacted(),   *parts.leases, *parts.homes,    *parts.scratch};
+  const CompactorParts of{parts.runtime,           metadata(),    *parts.sessions, wal(),
+                          parts.disk->compacted(), *parts.leases, *parts.homes,    *parts.scratch};
   return std::make_unique<Compactor>(of, std::move(options));
 }
 
@@ -219,6 +224,7 @@ DeploymentStats Deployment::stats() const {
   stats.writer_latency = parts_->writer->latency();
   stats.reader = parts_->reader->stats();
   stats.leases = parts_->leases->stats();
+  stats.disk = parts_->disk->stats();
   return stats;
 }
 

@@ -17,6 +17,7 @@
 #include "log/log_homes.h"
 #include "log/reader/log_reader.h"
 #include "log/retention/retainer.h"
+#include "log/space/volumes.h"
 #include "log/trim/soft_trim.h"
 #include "log/writer/log_writer.h"
 #include "meta/metadata_store.h"
@@ -37,6 +38,7 @@ struct DeploymentStats {
   WriterLatency writer_latency;
   ReaderStats reader;
   LeaseStats leases;
+  DiskStats disk;
 };
 
 /// A deployment, opened: stores with their wrappers, checked against the deployment's record, and the

@@ -14,7 +14,7 @@
 namespace lakestream {
 namespace {
 
-constexpr int kObjectsPerPage = 1000;
+constexpr int kObjectsPerPage = 10'000;
 
 using Streams = std::map<std::string, SpaceSummary::Stream>;  // by the folder of their files
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/engine_access.h"
+#include "log/space/volumes.h"
 #include "server/cluster/membership.h"
 #include "server/topics/topics_service.h"
 
@@ -24,6 +25,7 @@ constexpr AppendOutcome kOldEpoch{ErrorCode::kInvalidProducerEpoch, "the produce
 }  // namespace
 
 AppendOutcome OutcomeOfFailure(const Status& failure) {
+  if (IsReserveRefusal(failure)) return {ErrorCode::kKafkaStorageError, "the gateway's disk is full"};
   switch (failure.code()) {
     case StatusCode::kFenced: return {ErrorCode::kUnknownTopicOrPartition, "the topic was deleted"};
     case StatusCode::kPreconditionFailed: return kOtherLeader;

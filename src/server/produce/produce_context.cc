@@ -1,6 +1,7 @@
 #include "server/produce/produce_context.h"
 
 #include "base/logging.h"
+#include "log/space/volumes.h"
 #include "server/core/settings.h"
 
 namespace lakestream::server {
@@ -28,6 +29,11 @@ ProduceContext::ProduceContext(GatewayContext& gateway_context, TopicsService& t
 void ProduceContext::ReportFailure(const Status& failure) {
   if (failure.code() == StatusCode::kFenced || failure.code() == StatusCode::kCancelled) return;
   const std::int64_t second = ToMillis(runtime.Now().time_since_epoch()) / 1000;
+  if (IsReserveRefusal(failure)) {
+    const std::int64_t last = last_disk_full_second.exchange(second);
+    if (last < 0 || second - last > 600) LogMessage(LogLevel::kWarning, "producing is paused", failure);
+    return;
+  }
   if (last_report_second.exchange(second) != second) LogMessage(LogLevel::kWarning, "produce failed", failure);
 }
 

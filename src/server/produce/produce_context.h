@@ -51,7 +51,7 @@ struct ProduceContext {
   std::int64_t NowMs() const { return ToMillis(runtime.clock.Wall()); }
   /// Producers whose last append was before this time have expired.
   std::int64_t ExpiryCutoffMs() const { return NowMs() - ToMillis(producer_expiration); }
-  /// Logs at most one failure per second.
+  /// Logs at most one failure per second, and a full disk only if it was not full in the last ten minutes.
   void ReportFailure(const Status& failure);
 
   GatewayContext& gateway;
@@ -67,6 +67,7 @@ struct ProduceContext {
   ProduceStats stats;
   std::atomic<bool> draining = false;
   std::atomic<std::int64_t> last_report_second = -1;
+  std::atomic<std::int64_t> last_disk_full_second = -1;
   std::stop_source stop;
   const std::shared_ptr<CallbackFence> fence = std::make_shared<CallbackFence>();
   Gate gate;

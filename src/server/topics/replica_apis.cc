@@ -4,11 +4,13 @@
 #include <set>
 #include <utility>
 
+#include "api/engine_access.h"
 #include "kafka/protocol/messages/alter_partition_reassignments.h"
 #include "kafka/protocol/messages/describe_log_dirs.h"
 #include "kafka/protocol/messages/elect_leaders.h"
 #include "kafka/protocol/messages/list_partition_reassignments.h"
 #include "lakestream/catalog.h"
+#include "log/deployment/deployment.h"
 #include "server/cluster/membership.h"
 #include "server/core/router.h"
 #include "server/topics/await.h"
@@ -36,6 +38,16 @@ Task<DescribeLogDirsResponse> HandleDescribeLogDirs(TopicAdmin& admin, RequestCo
   }
   auto& directory = response.results.emplace_back();
   directory.log_dir = "/lakestream";
+  auto read_disk = [&deployment = DeploymentOf(admin.gateway.catalog)] { return deployment.stats().disk; };
+  Task<DiskStats> reading = RunBlocking(admin.gateway.runtime, std::move(read_disk));
+  const DiskStats disk = co_await reading;
+  // The fuller of the local roots. Both sizes stay -1, for unknown, if the objects are in S3.
+  for (const Volume& volume : disk.volumes) {
+    if (volume.store == Volume::Store::kMetadata) continue;
+    if (directory.usable_bytes >= 0 && directory.usable_bytes <= volume.free_bytes) continue;
+    directory.total_bytes = volume.bytes;
+    directory.usable_bytes = volume.free_bytes;
+  }
   const std::shared_ptr<const ClusterView> view = admin.gateway.membership.view();
   std::vector<LogId> logs;
   for (const TopicPtr& topic : admin.cache.List()) {

@@ -1,0 +1,7 @@
+lakestream_library(log_space
+  SOURCES disk_guard.cc reserve.cc usage.cc volumes.cc
+  DEPS base format log_gc log_holds meta objstore runtime)
+
+lakestream_test(log_space
+  SOURCES reserve_test.cc
+  DEPS log_space meta_memory runtime_sim)

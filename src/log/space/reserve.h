@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdint>
+
+#include "lakestream/task.h"
+#include "log/space/volumes.h"
+#include "meta/metadata_store.h"
+
+// How much of a volume appends must leave free (docs/disk.md).
+
+namespace lakestream {
+
+/// The entries that await compaction.
+struct Backlog {
+  std::int64_t bytes = 0;
+  std::int64_t index_records = 0;
+  std::int64_t logs = 0;
+};
+/// A larger backlog does not enlarge the reserve.
+inline constexpr Backlog kMaxBacklog{std::int64_t{4} << 30, 1'000'000, 10'000};
+
+/// Scans the index. After an error or the context's deadline, returns what it has counted so far.
+Task<Backlog> MeasureBacklog(MetadataStore& meta, OpContext context);
+
+struct Room {
+  std::int64_t bytes = 0;
+  std::int64_t inodes = 0;
+};
+
+/// What is left to deletions, commits and garbage collection even by compaction.
+Room FloorOf(const Volume& volume);
+/// Twice the floor, plus what compacting and collecting the backlog needs on this store.
+Room ReserveOf(const Volume& volume, const Backlog& backlog);
+/// Free space minus `kept`; negative if there is less. A file system without an inode limit has plenty of them.
+Room RoomBeyond(const Volume& volume, const Room& kept);
+
+}  // namespace lakestream

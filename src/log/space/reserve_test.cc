@@ -1,0 +1,45 @@
+#include "log/space/reserve.h"
+
+#include <gtest/gtest.h>
+
+namespace lakestream {
+namespace {
+
+constexpr std::int64_t kMiB = 1 << 20;
+
+Volume VolumeOf(Volume::Store store, std::int64_t mib, std::int64_t inodes) {
+  return Volume{store, "/data", 4096, mib * kMiB, mib * kMiB / 2, inodes, inodes / 2};
+}
+
+TEST(Reserve, DoesNotGrowWithALargeVolume) {
+  const Room large = ReserveOf(VolumeOf(Volume::Store::kCompacted, 4'000'000, 100'000'000), Backlog());
+  EXPECT_EQ(large.bytes, 64 * kMiB);
+  EXPECT_EQ(large.inodes, 256);
+  const Room small = ReserveOf(VolumeOf(Volume::Store::kCompacted, 16, 160), Backlog());
+  EXPECT_EQ(small.bytes, 2 * kMiB);
+  EXPECT_EQ(small.inodes, 20);
+}
+
+TEST(Reserve, EachStoreKeepsWhatTheBacklogNeedsOfIt) {
+  const Backlog backlog{1000 * kMiB, 4096, 10};
+  EXPECT_EQ(ReserveOf(VolumeOf(Volume::Store::kWal, 100'000, 100'000), backlog).bytes, 64 * kMiB);
+  EXPECT_EQ(ReserveOf(VolumeOf(Volume::Store::kMetadata, 100'000, 100'000), backlog).bytes, 65 * kMiB);
+  const Room compacted = ReserveOf(VolumeOf(Volume::Store::kCompacted, 100'000, 100'000), backlog);
+  EXPECT_EQ(compacted.bytes, (65 + 1000 + 872) * kMiB + kMiB / 4);
+  EXPECT_EQ(compacted.inodes, 256 + 64);
+}
+
+TEST(Reserve, IsBounded) {
+  const Backlog huge{std::int64_t{1} << 50, std::int64_t{1} << 40, 1 << 30};
+  const Room reserve = ReserveOf(VolumeOf(Volume::Store::kCompacted, 4'000'000, 100'000'000), huge);
+  EXPECT_LT(reserve.bytes, 8700 * kMiB);
+  EXPECT_EQ(reserve.inodes, 61'256);
+}
+
+TEST(Reserve, AFileSystemWithoutAnInodeLimitNeverLacksThem) {
+  const Volume volume = VolumeOf(Volume::Store::kCompacted, 100'000, 0);
+  EXPECT_GT(RoomBeyond(volume, ReserveOf(volume, kMaxBacklog)).inodes, 1'000'000);
+}
+
+}  // namespace
+}  // namespace lakestream

@@ -1,0 +1,124 @@
+#include "log/space/usage.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "log/gc/candidate_list.h"
+#include "log/gc/name_scan.h"
+#include "log/gc/object_names.h"
+#include "log/holds/pin_checker.h"
+
+namespace lakestream {
+namespace {
+
+void AddToShare(Usage::Share& share, const ObjectInfo& object, std::optional<std::int64_t> due_ms = std::nullopt) {
+  ++share.objects;
+  share.bytes += static_cast<std::int64_t>(object.size);
+  if (!due_ms) return;
+  share.first_due_ms = std::min(share.first_due_ms.value_or(*due_ms), *due_ms);
+  share.last_due_ms = std::max(share.last_due_ms.value_or(*due_ms), *due_ms);
+}
+
+class UsageScan {
+ public:
+  UsageScan(MetadataStore& meta, OpContext context, std::int64_t now_ms, std::int64_t grace_ms)
+      : meta_(meta), context_(std::move(context)), now_ms_(now_ms), grace_ms_(grace_ms), pins_(meta) {}
+
+  Task<Result<Usage>> Run(ObjectStore& wal, ObjectStore& compacted) {
+    LS_CO_TRY(co_await ReadReferences());
+    LS_CO_ASSIGN(usage_.holds, co_await pins_.Refresh(context_));
+    usage_.pins.assign(pins_.pins().rbegin(), pins_.pins().rend());
+    LS_CO_ASSIGN(const CandidateBase base, co_await ReadCandidateBase(meta_, context_));
+    if (base.result) {
+      usage_.last_collection_ms = base.ended_ms;
+      candidates_.emplace(meta_, context_, *base.result);
+      co_await NextCandidate();
+    }
+    // In the order of the candidates.
+    LS_CO_TRY(co_await AddRoot(ObjectRoot::kCompacted, compacted));
+    LS_CO_TRY(co_await AddRoot(ObjectRoot::kWal, wal));
+    co_return std::move(usage_);
+  }
+
+ private:
+  void SortReferences() {
+    std::ranges::sort(references_);
+    references_.erase(std::unique(references_.begin(), references_.end()), references_.end());
+  }
+
+  Task<Status> ReadReferences() {
+    std::size_t sort_at = 1 << 20;
+    const NameScan::Sink take = [this, &sort_at](std::uint64_t reference, const std::string&) {
+      references_.push_back(reference);
+      if (references_.size() < sort_at) return;
+      SortReferences();
+      sort_at = std::max(sort_at, 2 * references_.size());
+    };
+    NameScan names(meta_, context_, take);
+    LS_CO_TRY(co_await names.ReadWork());
+    LS_CO_TRY(co_await names.ScanIndex());
+    SortReferences();
+    co_return OkStatus();
+  }
+
+  /// A pass may replace the candidates meanwhile. The remaining objects are then taken to have just begun waiting.
+  Task<void> NextCandidate() {
+    const Status advanced = co_await candidates_->Advance();
+    if (!advanced.ok() || candidates_->current() == nullptr) candidates_.reset();
+  }
+
+  Task<Status> AddRoot(ObjectRoot root, ObjectStore& store) {
+    for (std::optional<std::string> after = ""; after;) {
+      LS_CO_ASSIGN(ListPage page, co_await store.List(context_, "", *after, 10'000));
+      for (const ObjectInfo& object : page.objects) {
+        const std::optional<std::uint64_t> reference = ReferenceOf(root, object.key);
+        if (!reference) {
+          AddToShare(usage_.foreign, object);
+        } else if (std::ranges::binary_search(references_, *reference)) {
+          AddToShare(root == ObjectRoot::kWal ? usage_.awaiting_compaction : usage_.compacted, object);
+        } else {
+          LS_CO_TRY(co_await AddUnreferenced(root, object));
+        }
+      }
+      after = std::move(page.next);
+    }
+    co_return OkStatus();
+  }
+
+  Task<Status> AddUnreferenced(ObjectRoot root, const ObjectInfo& object) {
+    const std::string name = RootedName{root, object.key}.ToString();
+    while (candidates_ && candidates_->current()->object < name) co_await NextCandidate();
+    std::int64_t candidate_since_ms = std::max(now_ms_, ToMillis(object.modified) + grace_ms_);
+    if (candidates_ && candidates_->current()->object == name) {
+      candidate_since_ms = candidates_->current()->since_ms.value_or(*usage_.last_collection_ms);
+    }
+    const std::int64_t due_ms = candidate_since_ms + grace_ms_;
+    LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.Find(context_, name));
+    if (pin != nullptr && !pin->running()) {
+      AddToShare(usage_.pinned, object, std::max(due_ms, pin->until_ms));
+    } else {
+      AddToShare(usage_.awaiting_deletion, object, due_ms);
+    }
+    co_return OkStatus();
+  }
+
+  MetadataStore& meta_;
+  const OpContext context_;
+  const std::int64_t now_ms_;
+  const std::int64_t grace_ms_;
+  PinChecker pins_;
+  std::vector<std::uint64_t> references_;
+  std::optional<CandidateReader> candidates_;
+  Usage usage_;
+};
+
+}  // namespace
+
+Task<Result<Usage>> MeasureUsage(Runtime& runtime, MetadataStore& meta, ObjectStore& wal, ObjectStore& compacted,
+                                 OpContext context, Duration grace) {
+  UsageScan scan(meta, std::move(context), ToMillis(runtime.clock.Wall()), ToMillis(grace));
+  co_return co_await scan.Run(wal, compacted);
+}
+
+}  // namespace lakestream

@@ -1,0 +1,185 @@
+"""Fills small file systems through the gateway, and empties them with Kafka requests.
+
+The gate shortens the waits: it sets a grace period of seconds, and runs "compact --now". The deep tier does neither.
+"""
+
+import json
+import os
+import random
+import subprocess
+import time
+import unittest
+
+import group_members
+import producing
+import wire
+from harness import wait_until
+from kafka_calls import TOPIC, ClientTestCase
+
+MIB = 1 << 20
+
+
+class FullDiskTestCase(ClientTestCase):
+    hurry = True
+
+    def mount(self, name, *arguments):
+        folder = self.tmp / name
+        folder.mkdir()
+        if subprocess.run(["mount", *arguments, folder], capture_output=True, check=False).returncode != 0:
+            self.skipTest("mounting is not allowed here")
+        self.addCleanup(subprocess.run, ["umount", "-l", folder], check=True)
+        return folder
+
+    def tmpfs(self, options, name="volume"):
+        return self.mount(name, "-t", "tmpfs", "-o", options, "tmpfs")
+
+    def serve(self, volume, metadata_volume=None, partitions=1):
+        self.volume = volume
+        roots = "".join(f'{root} = "file://{volume}/{root}"\n' for root in ("wal", "compacted"))
+        config = self.tmp / "lake.toml"
+        times = '[times]\npublish_deadline = "2s"\n' if self.hurry else ""
+        config.write_text(f'metadata = "lmdb://{metadata_volume or volume}/meta"\n{roots}{times}')
+        self.server = self.gateway(
+            deployment=config,
+            settings={"log.retention.check.interval.ms": 500} if self.hurry else {},
+        )
+        if self.hurry:
+            self.server.run("grace", "2s")
+        self.client = self.connect(self.server)
+        for topic in ("big", "keep"):
+            producing.create_topic(self.client, topic, partitions)
+        self.partitions, self.kept, self.random = partitions, [], random.Random(1)
+        self.producer = (
+            wait_until(lambda: self.client.call("InitProducerId", 4, transactional_id=None).producer_id + 1) - 1
+        )
+
+    def produce(self, size):
+        """One request for both topics, so that they share WAL objects. Partition 0 of "keep" is idempotent."""
+        value = self.random.randbytes(size // 2)
+        topics = []
+        for topic in ("big", "keep"):
+            data = [{"index": index, "records": wire.batch([value])} for index in range(self.partitions)]
+            topics.append({"name": topic, "partition_data": data})
+        numbered = wire.batch([value], producer_id=self.producer, epoch=0, sequence=len(self.kept))
+        topics[1]["partition_data"][0]["records"] = numbered
+        responses = self.client.call("Produce", 9, acks=-1, timeout_ms=60000, topic_data=topics).responses
+        if responses[1].partition_responses[0].error_code == producing.NONE:
+            self.kept.append(value)
+        errors = {partition.error_code for topic in responses for partition in topic.partition_responses}
+        self.assertLessEqual(errors, {producing.NONE, producing.STORAGE_ERROR, producing.NOT_LEADER})
+        return errors
+
+    def fill(self, *sizes):
+        for size in sizes:
+            for _ in range(20_000):
+                if producing.STORAGE_ERROR in self.produce(size):
+                    break
+            else:
+                self.fail("producing never stopped")
+
+    def free(self):
+        info = os.statvfs(self.volume)
+        return info.f_bavail * info.f_frsize, info.f_favail
+
+    def expect_everything_else_works(self):
+        for group in range(20):
+            commit = {"connection": self.client, "group": f"g{group}", "offsets": {("keep", 0): 1}}
+            wait_until(lambda commit=commit: group_members.commit(**commit, metadata="m" * 4000) == [0])
+        self.assertEqual(self.client.delete_records("big", 1), (0, 1))
+        self.assertEqual(producing.values(self.client, "keep"), self.kept)
+        self.assertEqual(self.server.get("/health"), "ok\n")
+        self.assertGreater(self.server.metrics()["lakestream_disk_refused_puts_total"], 0)
+
+    def expect_recovery(self, size, freed):
+        def recovered():
+            time.sleep(1)
+            if self.hurry:
+                self.server.run("compact", "--now", "--stream", "keep")
+                self.server.run("gc", check=False)
+            return freed()
+
+        wait_until(recovered, 240 if self.hurry else 900, "no space came back")
+        producing.create_topic(self.client, "next")
+        wait_until(lambda: producing.produce(self.client, "next", wire.batch([bytes(size)])).error_code == 0, 120)
+        self.assertEqual(producing.values(self.client, "keep"), self.kept)
+        self.assertEqual(json.loads(self.server.run("fsck", "--json").stdout)["damage"], 0)
+        log = self.server.log()
+        self.assertEqual((log.count("producing is paused"), log.count("produce failed")), (1, 0), log)
+
+    def stored_bytes(self):
+        space = json.loads(self.server.run("cost", "--json").stdout)["space"]
+        return sum(
+            space[share]["bytes"] for share in ("compacted", "awaiting_compaction", "awaiting_deletion", "pinned")
+        )
+
+    def only_the_kept_topic_is_stored(self):
+        return self.stored_bytes() < 1.1 * self.partitions * sum(map(len, self.kept)) + self.partitions * 4096 + MIB
+
+
+class FullOfBytes(FullDiskTestCase):
+    def test_deleting_a_topic_frees_the_objects_that_it_shares(self):
+        self.serve(self.tmpfs("size=64m"))
+        self.fill(500_000, 20_000)
+        self.assertGreater(sum(map(len, self.kept)), 10 * MIB)
+        self.expect_everything_else_works()
+        self.assertEqual(self.server.metrics()['lakestream_disk_size_bytes{store="wal"}'], 64 * MIB)
+        [directory] = self.client.call("DescribeLogDirs", 4, topics=None).results
+        self.assertEqual(directory.total_bytes, 64 * MIB)
+        self.assertTrue(4 * MIB <= directory.usable_bytes <= 44 * MIB, directory.usable_bytes)
+        self.assertEqual(self.client.delete("big"), 0)
+        self.expect_recovery(900_000, self.only_the_kept_topic_is_stored)
+
+
+class FullOfInodes(FullDiskTestCase):
+    def test_lowering_the_retention_frees_them(self):
+        self.serve(self.tmpfs("size=64m,nr_inodes=400"))
+        self.fill(100)
+        self.assertGreater(self.free()[0], 40 * MIB)
+        self.assertIn("reserved_inodes=", self.server.log())
+        self.expect_everything_else_works()
+        change = [{"name": "retention.bytes", "config_operation": 0, "value": "1"}]
+        resource = {"resource_type": TOPIC, "resource_name": "big", "configs": change}
+        self.assertEqual(
+            self.client.call("IncrementalAlterConfigs", 1, resources=[resource]).responses[0].error_code, 0
+        )
+        self.expect_recovery(100, lambda: self.free()[1] > 330)
+
+
+class FullMetadataVolume(FullDiskTestCase):
+    def test_producing_stops_and_resumes(self):
+        metadata = self.tmpfs("size=16m", "metadata")
+        self.serve(self.tmpfs("size=64m"), metadata)
+        self.produce(100)
+        (metadata / "other").write_bytes(bytes(14 * MIB))
+        self.fill(100)
+        self.assertIn(f"directory={metadata}/meta", self.server.log())
+        self.assertEqual(self.client.delete("big"), 0)
+        (metadata / "other").unlink()
+        self.expect_recovery(100, lambda: True)
+
+
+class FullDiskDeep(FullDiskTestCase):
+    """With default settings, on ext4."""
+
+    hurry = False
+
+    def ext4(self, size, *options):
+        image = self.tmp / "image"
+        subprocess.run(["mkfs.ext4", "-q", "-m0", *options, image, size], check=True, capture_output=True)
+        return self.mount("volume", "-o", "loop", image)
+
+    def test_compaction_alone_frees_inodes(self):
+        self.serve(self.ext4("100M", "-N", "1000"))
+        self.fill(100)
+        self.expect_recovery(100, lambda: self.free()[1] > 800)
+
+    def test_a_thousand_partitions(self):
+        self.serve(self.ext4("600M"), partitions=500)
+        self.fill(16_000)
+        self.expect_everything_else_works()
+        self.assertEqual(self.client.delete("big"), 0)
+        self.expect_recovery(900_000, self.only_the_kept_topic_is_stored)
+
+
+if __name__ == "__main__":
+    unittest.main()
