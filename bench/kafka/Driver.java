@@ -5,12 +5,20 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -42,6 +50,9 @@ public final class Driver {
         try {
             switch (words[0]) {
                 case "verify" -> verify(words[1], words[2], Long.parseLong(words[3]), Path.of(words[4]));
+                case "verify-retained" -> verifyRetained(words[1], words[2], Long.parseLong(words[3]), Path.of(words[4]));
+                case "wait" -> sendAndWait(words[1], words[2], Integer.parseInt(words[3]), Double.parseDouble(words[4]));
+                case "verify-waited" -> verifyWaited(words[1], words[2], Long.parseLong(words[3]));
                 case "touch" -> touch(words[1], words[2], Path.of(words[3]));
                 case "latency" -> latency(words[1], words[2], Integer.parseInt(words[3]), Integer.parseInt(words[4]));
                 default -> Class.forName("org.apache.kafka.tools." + words[0])
@@ -75,6 +86,86 @@ public final class Driver {
                 if (records.isEmpty()) throw new IllegalStateException("stalled after " + seen + " records");
                 for (var record : records) {
                     if (record.offset() != next[record.partition()]++ || !known.contains(ByteBuffer.wrap(record.value()))) {
+                        throw new IllegalStateException("wrong record at " + record.partition() + ":" + record.offset());
+                    }
+                    seen++;
+                }
+            }
+        }
+    }
+
+    /** As verify, for one partition whose start retention keeps moving. Prints how many records it has retained. */
+    private static void verifyRetained(String address, String topic, long count, Path payloads) throws Exception {
+        Set<ByteBuffer> known = new HashSet<>();
+        for (String line : Files.readAllLines(payloads)) known.add(ByteBuffer.wrap(line.getBytes()));
+        try (var consumer = consumeAll(address, topic)) {
+            var partition = new TopicPartition(topic, 0);
+            LongSupplier start = () -> consumer.beginningOffsets(List.of(partition)).get(partition);
+            long stored = consumer.endOffsets(List.of(partition)).get(partition);
+            if (stored != count) throw new IllegalStateException(stored + " records stored, " + count + " sent");
+            for (long next = 0; next < count; ) {
+                var records = consumer.poll(Duration.ofSeconds(60));
+                if (records.isEmpty()) throw new IllegalStateException("stalled at offset " + next);
+                for (var record : records) {
+                    boolean follows = record.offset() == next || (record.offset() > next && record.offset() <= start.getAsLong());
+                    if (!follows || !known.contains(ByteBuffer.wrap(record.value()))) {
+                        throw new IllegalStateException("wrong record at " + record.offset());
+                    }
+                    next = record.offset() + 1;
+                }
+            }
+            System.out.println("retained=" + (count - start.getAsLong()));
+        }
+    }
+
+    /** 200 bytes that differ for each producer and number. */
+    private static byte[] waitedValue(int producer, int number) {
+        byte[] value = new byte[200];
+        new Random((long) producer << 32 | number).nextBytes(value);
+        return ByteBuffer.wrap(value).putInt(producer).putInt(number).array();
+    }
+
+    /** Each producer waits for every record. The first second, in which they connect, is left out of the rate. */
+    private static void sendAndWait(String address, String topic, int producers, double seconds) throws Exception {
+        Map<String, Object> properties = Map.of("bootstrap.servers", address, "acks", "all", "linger.ms", 0);
+        var connected = new CyclicBarrier(producers);
+        var sent = new AtomicLong();
+        var timed = new AtomicLong();
+        List<Callable<Void>> loops = IntStream.range(0, producers).<Callable<Void>>mapToObj(id -> () -> {
+            try (var producer = new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer())) {
+                int partition = id % producer.partitionsFor(topic).size();
+                connected.await(60, TimeUnit.SECONDS);
+                long start = System.nanoTime() + 1_000_000_000L, end = start + (long) (seconds * 1e9);
+                for (int number = 0; System.nanoTime() < end; number++) {
+                    producer.send(new ProducerRecord<>(topic, partition, null, waitedValue(id, number))).get();
+                    sent.incrementAndGet();
+                    long now = System.nanoTime();
+                    if (now >= start && now < end) timed.incrementAndGet();
+                }
+            }
+            return null;
+        }).toList();
+        var threads = Executors.newFixedThreadPool(producers);
+        try {
+            for (var loop : threads.invokeAll(loops)) loop.get();
+        } finally {
+            threads.shutdown();
+        }
+        System.out.println("records=" + sent + " rate=" + timed.get() / seconds);
+    }
+
+    /** The topic must hold exactly the `count` records of sendAndWait, each producer's in order. */
+    private static void verifyWaited(String address, String topic, long count) throws Exception {
+        try (var consumer = consumeAll(address, topic)) {
+            long stored = consumer.endOffsets(consumer.assignment()).values().stream().mapToLong(end -> end).sum();
+            if (stored != count) throw new IllegalStateException(stored + " records stored, " + count + " sent");
+            Map<Integer, Integer> seenOf = new HashMap<>();
+            for (long seen = 0; seen < count; ) {
+                var records = consumer.poll(Duration.ofSeconds(60));
+                if (records.isEmpty()) throw new IllegalStateException("stalled after " + seen + " records");
+                for (var record : records) {
+                    int producer = ByteBuffer.wrap(record.value()).getInt();
+                    if (!Arrays.equals(record.value(), waitedValue(producer, seenOf.merge(producer, 1, Integer::sum) - 1))) {
                         throw new IllegalStateException("wrong record at " + record.partition() + ":" + record.offset());
                     }
                     seen++;

@@ -13,6 +13,7 @@ import re
 import resource
 import signal
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
@@ -20,6 +21,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
+import footprint
 import load
 from load import DEFAULT_CLIENT, S3_CLIENT, TUNED_CLIENT, Broker, Driver
 
@@ -38,7 +40,10 @@ RECORDS_PER_MIB = (1 << 20) // load.RECORD_BYTES
 RECORDS_PER_GIB = 1024 * RECORDS_PER_MIB
 ROOTS = ("wal", "compacted")
 INDEX_CACHE_SECONDS = 10  # for this long after a compaction, a gateway may still read the WAL objects
-PARTS = ["produce", "consume", "latency", "idle", "s3", "partitions", "requests"]
+DEFAULT_PARTS = ["produce", "consume", "latency", "idle", "s3", "partitions", "requests"]
+DEFAULT_PARTS += ["one-waiting", "many-waiting", "blocking-appends"]
+PARTS = [*DEFAULT_PARTS, "default-producer", "disk-use", "file-count"]
+SINGLE_ROUND_PARTS = ("requests", "blocking-appends", "disk-use", "file-count")
 
 
 def metric(broker: Broker, *prefixes: str) -> float:
@@ -75,6 +80,7 @@ class Comparison:
         self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="lakestream-bench-")))
         self.driver = stack.enter_context(contextlib.closing(Driver(self.folder)))
         self.figures: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
+        self.series: dict[str, dict[str, list[float]]] = {}  # over time, so a median means nothing
         self.warm = True
         self.brokers: list[Broker] = []
         self.lasting_topics: dict[tuple[str, int], tuple[Broker, str, int]] = {}  # with their record counts
@@ -119,15 +125,91 @@ class Comparison:
         gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=config, env=server.environment())
         return Broker("gateway", self.stack.enter_context(gateway)), proxy
 
+    def produce_to(self, brokers: list[Broker], label: str, client: str, mib: int) -> None:
+        for broker in brokers:
+            topic, records = broker.new_topic(), self.records(mib)
+            with self.measured(f"produce, {label} client", broker, records):
+                output = self.driver.run(self.driver.produce(broker, topic, records, client))
+            self.record(f"produce MiB/s, {label} client", broker, load.produced_mib_per_second(output))
+            self.driver.verify(broker, topic, records)
+            broker.delete_topic(topic)
+
     def produce(self) -> None:
-        for label, client, mib in (("default", DEFAULT_CLIENT, 96), ("tuned", TUNED_CLIENT, 512)):
-            for broker in self.local_brokers():
-                topic, records = broker.new_topic(), self.records(mib)
-                with self.measured(f"produce, {label} client", broker, records):
-                    output = self.driver.run(self.driver.produce(broker, topic, records, client))
-                self.record(f"produce MiB/s, {label} client", broker, load.produced_mib_per_second(output))
-                self.driver.verify(broker, topic, records)
-                broker.delete_topic(topic)
+        self.produce_to(self.local_brokers(), "default", DEFAULT_CLIENT, 96)
+        self.produce_to(self.local_brokers(), "tuned", TUNED_CLIENT, 512)
+
+    def default_producer(self) -> None:
+        self.produce_to(self.local_brokers(fsync=False), "default", DEFAULT_CLIENT, 96)
+
+    def send_and_wait(self, label: str, broker: Broker, topic: str, producers: int, seconds: float) -> int:
+        """Returns the number of records."""
+        with self.measured(label, broker):
+            output = self.driver.run(f"wait {broker.address} {topic} {producers} {seconds}")
+        self.record(f"records/s, {label}", broker, load.number(r"rate=([\d.]+)", output))
+        return int(load.number(r"records=(\d+)", output))
+
+    def waiting(self, label: str, producers: int) -> None:
+        for broker in self.local_brokers():
+            if broker.name == "Kafka":
+                continue
+            topic = broker.new_topic(self.options.waiting_partitions)
+            puts = wal_puts(broker) if broker.name == "gateway" else None
+            records = self.send_and_wait(label, broker, topic, producers, self.options.seconds * self.options.scale)
+            if puts is not None:
+                self.record(f"records per WAL object, {label}", broker, records / (wal_puts(broker) - puts))
+            self.driver.run(f"verify-waited {broker.address} {topic} {records}")
+            broker.delete_topic(topic)
+
+    def one_waiting(self) -> None:
+        self.waiting("1 waiting producer", 1)
+
+    def many_waiting(self) -> None:
+        self.waiting("16 waiting producers", 16)
+
+    def blocking_appends(self) -> None:
+        program = Path(harness.LAKESTREAM).with_name("lakestream-bench")
+        command = [str(program), "blocking-appends", "--json", "--dir", str(self.folder)]
+        command += ["--rounds", str(self.options.rounds), "--scale", str(min(self.options.scale, 1))]
+        (report,) = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["benchmarks"]
+        for figure in report["figures"]:
+            if figure["unit"] == "appends/s":
+                self.figures["blocking appends/s"][figure["what"]].append(figure["value"])
+
+    @contextlib.contextmanager
+    def footprint_of(self, label: str, broker: Broker, *columns: str) -> Iterator[None]:
+        with footprint.sampled(Path(broker.server.deployment), max(self.options.duration / 45, 1)) as samples:
+            yield
+        for column in columns:
+            self.record(f"{label}: peak {column}", broker, footprint.peak(samples, column))
+            growth = 100 * (footprint.late_growth(samples, column) - 1)
+            self.record(f"{label}: peak {column}, % added in the last third", broker, growth)
+        for column in samples[0]:
+            self.series[f"{label}: {column}"] = {broker.name: [sample[column] for sample in samples]}
+
+    def disk_use(self) -> None:
+        rate, retention_mib = 20 * RECORDS_PER_MIB, int(1024 * self.options.scale)
+        records = int(rate * self.options.duration)
+        with harness.Gateway(GATEWAY_SETTINGS | self.options.set) as gateway:
+            broker = Broker("gateway", gateway, {"retention.bytes": str(retention_mib << 20)})
+            topic = broker.new_topic(1)  # retention.bytes applies to each partition
+            with self.footprint_of("disk use", broker, "MiB"):
+                output = self.driver.run(self.driver.produce(broker, topic, records, TUNED_CLIENT, rate))
+            self.record("disk use: MiB allowed", broker, retention_mib + 300 * rate / RECORDS_PER_MIB)
+            self.record("disk use: MiB/s reached", broker, load.produced_mib_per_second(output))
+            output = self.driver.run(f"verify-retained {broker.address} {topic} {records} {self.driver.payloads}")
+        retained = load.number(r"retained=(\d+)", output)
+        self.record("disk use: MiB readable at the end", broker, retained / RECORDS_PER_MIB)
+        # Retention also counts the batches' framing, and removes whole index records.
+        if retained < min(records, 0.9 * retention_mib * RECORDS_PER_MIB):
+            raise RuntimeError(f"retention has left only {retained:.0f} records")
+
+    def file_count(self) -> None:
+        with harness.Gateway(GATEWAY_SETTINGS | self.options.set) as gateway:
+            broker = Broker("gateway", gateway)
+            topic = broker.new_topic(1)
+            with self.footprint_of("file count", broker, "wal files", "compacted files", "compacted MiB"):
+                records = self.send_and_wait("file count", broker, topic, 1, self.options.duration)
+            self.driver.run(f"verify-waited {broker.address} {topic} {records}")
 
     def catch_up(self, label: str, broker: Broker, topic: str, records: int) -> None:
         with self.measured(label, broker, records):
@@ -256,9 +338,10 @@ class Comparison:
 
     def run(self, parts: list[str]) -> None:
         for part in parts:
-            for round_number in [0] if part == "requests" else range(-self.options.warm_up, self.options.rounds):
+            rounds = range(1) if part in SINGLE_ROUND_PARTS else range(-self.options.warm_up, self.options.rounds)
+            for round_number in rounds:
                 self.warm = round_number >= 0
-                getattr(self, part)()
+                getattr(self, part.replace("-", "_"))()
             while self.lasting_topics:
                 _, (broker, topic, records) = self.lasting_topics.popitem()
                 self.driver.verify(broker, topic, records)
@@ -270,17 +353,22 @@ class Comparison:
     def report(self) -> None:
         for figure, by_broker in self.figures.items():
             cells = (f"{b}: {statistics.median(v):.1f} ({min(v):.1f} to {max(v):.1f})" for b, v in by_broker.items())
-            print(f"{figure:52} {'; '.join(cells)}", flush=True)
+            ours, *peers = (statistics.median(values) for values in by_broker.values())
+            ratios = "".join(f"; ratio {ours / peer:.2f}" for peer in peers if peer)
+            print(f"{figure:52} {'; '.join(cells)}{ratios}", flush=True)
         if self.options.json:
-            self.options.json.write_text(json.dumps(self.figures, indent=1))
+            self.options.json.write_text(json.dumps({**self.figures, **self.series}, indent=1))
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(PARTS)} (default: all)")
-    parser.add_argument("--rounds", type=int, default=5, help="of each part but requests")
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(PARTS)} (default: all but the last 3)")
+    parser.add_argument("--rounds", type=int, default=5, help="of each part but requests, disk-use and file-count")
     parser.add_argument("--warm-up", type=int, default=1, help="rounds of each part that do not count")
     parser.add_argument("--scale", type=float, default=1, help="multiplies sizes and durations")
+    parser.add_argument("--seconds", type=float, default=3, help="of a round of one-waiting and many-waiting")
+    parser.add_argument("--waiting-partitions", type=int, default=1, help="of the topic in those two parts")
+    parser.add_argument("--duration", type=float, default=900, help="seconds of disk-use and of file-count")
     parser.add_argument("--s3-client", default=S3_CLIENT, help="producer properties for throughput on S3")
     parser.add_argument("--deployment", help="for the gateway, in place of a temporary embedded one")
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a gateway setting")
@@ -296,7 +384,7 @@ def main() -> None:
     with contextlib.ExitStack() as stack:
         comparison = Comparison(stack, options)
         try:
-            comparison.run(options.parts or PARTS)
+            comparison.run(options.parts or DEFAULT_PARTS)
         finally:
             comparison.report()
 
