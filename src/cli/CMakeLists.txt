@@ -15,7 +15,7 @@ lakestream_library(cli
   DEPS api base bindings codec codec_compression kafka_records parquet runtime runtime_posix format log_backup log_catalog
     log_compactor log_deployment log_fsck log_gc log_inspect log_isolation log_upkeep metrics metrics_address model
     ${command_deps}
-  PRIVATE_DEPS fmt::fmt cli_arguments)
+  PRIVATE_DEPS fmt::fmt cli_arguments meta_oxia)
 set_source_files_properties(commands/version.cc PROPERTIES
   COMPILE_DEFINITIONS LAKESTREAM_VERSION="${PROJECT_VERSION}")
 

@@ -19,7 +19,7 @@ using std::chrono::milliseconds;
 
 class Driver {
  public:
-  Driver(Runtime& runtime, MetadataStore& store) : runtime_(runtime), store_(store) {}
+  Driver(Runtime& runtime, OxiaMetadataStore& store) : runtime_(runtime), store_(store) {}
 
   /// A line is COMMAND [PARTITION [ARGUMENT [TIMEOUT_MS]]].
   Result<std::string> Do(const std::string& line) {
@@ -32,9 +32,24 @@ class Driver {
     const Partition partition = Partition::Named(name);
 
     if (command == "put") return Done(Wait(store_.Put(context, partition, argument, Buffer::CopyOf("v"))).status());
+    if (command == "set") {  // KEY=VALUE
+      const std::size_t equals = argument.find('=');
+      const Buffer value(argument.substr(equals + 1));
+      return Done(Wait(store_.Put(context, partition, argument.substr(0, equals), value)).status());
+    }
     if (command == "get") {
       LS_ASSIGN(const ReadAnswer record, Wait(store_.Get(context, partition, argument)));
       return std::string(record ? record->value.text() : "none");
+    }
+    if (command == "floor") {
+      LS_ASSIGN(const ReadAnswer record, Wait(store_.Floor(context, partition, argument)));
+      return record ? record->key : "none";
+    }
+    if (command == "list" || command == "scan") return Keys(context, argument, command == "scan");
+    if (command == "orphans") {
+      int count = 0;
+      LS_TRY(Wait(store_.FindOrphans(context, false, [&count](const MetadataRecord&) { ++count; })));
+      return std::to_string(count);
     }
     if (command == "barrier") return Done(Wait(store_.Barrier(context, partition)));
     if (command == "session") {
@@ -59,8 +74,27 @@ class Driver {
     return std::string();
   }
 
+  /// The keys in `directory` on all shards. The pages are small, so that some hold only orphans.
+  Result<std::string> Keys(const OpContext& context, const std::string& directory, bool scan) {
+    constexpr int kPageSize = 2;
+    const KeyRange range{std::nullopt, directory, directory + "~"};
+    std::string keys;
+    for (std::optional<std::string> cursor = ""; cursor;) {
+      if (scan) {
+        LS_ASSIGN(const ScanPage page, Wait(store_.Scan(context, range, *cursor, kPageSize)));
+        for (const MetadataRecord& record : page.records) keys += record.key + " ";
+        cursor = page.next;
+      } else {
+        LS_ASSIGN(const KeyPage page, Wait(store_.List(context, range, *cursor, kPageSize)));
+        for (const std::string& key : page.keys) keys += key + " ";
+        cursor = page.next;
+      }
+    }
+    return keys;
+  }
+
   Runtime& runtime_;
-  MetadataStore& store_;
+  OxiaMetadataStore& store_;
   std::shared_ptr<MetadataSession> session_;
 };
 
@@ -76,6 +110,7 @@ Status Main(int argc, char** argv) {
   options.token = given["token"];
   options.token_file = given["token_file"];
   options.connect_timeout = milliseconds(given.contains("connect_ms") ? std::stoi(given["connect_ms"]) : 60'000);
+  options.failover_timeout = options.connect_timeout;
 
   ThreadRuntime threads{ThreadRuntimeOptions()};
   LS_ASSIGN(const auto store, Wait(OpenOxiaMetadataStore(threads.runtime(), OpContext(), options)));

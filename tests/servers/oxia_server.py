@@ -185,6 +185,14 @@ class FakeOxia(Oxia):
         self._commands[0] = ["fake", "-addr", self.addresses[0], "-internal", self._address()]
 
 
+class SplittingOxia(Oxia):
+    """A stand-in that stores records and splits shards as Oxia 0.17.1 does; see oxia/splitting.go."""
+
+    def _configure(self) -> None:
+        self.addresses = [self._address()]
+        self._commands[0] = ["splitting", "-addr", self.addresses[0]]
+
+
 class OxiaCluster(Oxia):
     """Data servers 0 to `replicas` - 1, each with a replica of every shard, and a coordinator.
 

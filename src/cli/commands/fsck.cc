@@ -9,7 +9,10 @@
 #include "cli/counted.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
+#include "format/deployment_record.h"
 #include "format/json.h"
+#include "log/deployment/oxia_connection.h"
+#include "log/deployment/store_url.h"
 #include "log/fsck/fsck.h"
 #include "runtime/wait.h"
 
@@ -80,6 +83,29 @@ class Report {
   std::uint64_t notes_ = 0;
 };
 
+/// The deployment's own connection hides orphans, so this opens another.
+Status CheckOrphans(Environment& environment, bool remove, Report& report) {
+  LS_ASSIGN(const DeploymentOptions configured, environment.Locate());
+  LS_ASSIGN(const StoreUrl url, StoreUrl::Parse(configured.metadata_url));
+  if (url.kind != StoreUrl::Kind::kOxia) return OkStatus();
+  Runtime& runtime = environment.runtime();
+  const MonotonicTime deadline = runtime.Now() + configured.oxia.connect_timeout;
+  LS_ASSIGN(const auto store, Wait(OpenOxia(runtime, configured.metadata_url, configured.oxia, deadline)));
+  if (remove) {
+    const std::string key(kDeploymentKey);
+    LS_ASSIGN(const ReadAnswer adopted, Wait(store->Get(OpContext(), Partition::OfKey(key), key)));
+    if (configured.read_only || !adopted) {
+      return PermissionDenied("cannot remove orphans from a deployment that is read-only or has not been adopted");
+    }
+  }
+  const OrphanSink found = [&](const MetadataRecord& record) {
+    Finding finding(FindingKind::kOrphanedRecord);
+    finding.With("record", record.key).With("session", record.session);
+    report.Add(finding.With("action", remove ? "removed" : "none"));
+  };
+  return Wait(store->FindOrphans(OpContext(), remove, found));
+}
+
 Result<FsckTotals> Check(Environment& environment, const FsckCommandOptions& options, Report& report) {
   LS_ASSIGN(Deployment * deployment, environment.OpenUnchecked());
   const auto store_damaged = [&](const Status& why) {
@@ -90,6 +116,7 @@ Result<FsckTotals> Check(Environment& environment, const FsckCommandOptions& opt
   const Status verified = Wait(deployment->VerifyMetadata(OpContext())).status();
   if (verified.code() == StatusCode::kCorrupt) return store_damaged(verified);
   if (!verified.ok() && verified.code() != StatusCode::kUnimplemented) return verified;
+  LS_TRY(CheckOrphans(environment, options.remove_orphans, report));
   FsckOptions check;
   check.deep = options.deep;
   check.format_version = deployment->record().format_version;
@@ -131,6 +158,7 @@ void DefineFsck(Command& root) {
   command.Examples("  lakestream fsck --deep\n");
   FsckCommandOptions& options = command.Runs(RunFsck);
   command.Flag("--deep", &options.deep, "Also read and verify every byte of every object");
+  command.Flag("--remove-orphans", &options.remove_orphans, "Delete ephemeral records that outlived their Oxia sessions");
   command.Flag("--json", &options.json, "Print one JSON object");
   command.CommonFlags();
 }

@@ -7,6 +7,7 @@ namespace lakestream {
 struct FsckCommandOptions {
   bool deep = false;
   bool json = false;
+  bool remove_orphans = false;
 };
 
 /// Ends with 0 where nothing is damaged, with 5 where something is.

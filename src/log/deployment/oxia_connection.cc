@@ -6,7 +6,6 @@
 
 #include "base/logging.h"
 #include "base/try.h"
-#include "meta/oxia/oxia_metadata_store.h"
 
 namespace lakestream {
 namespace {
@@ -46,8 +45,13 @@ bool SendsToken(const OxiaConnectionOptions& options) {
   return !options.token_file.empty() || !TokenFromEnvironment().empty();
 }
 
-Task<Result<std::unique_ptr<MetadataStore>>> OpenOxia(Runtime& runtime, std::string url, OxiaConnectionOptions options,
-                                                      MonotonicTime deadline) {
+Duration FailoverTimeout(const OxiaConnectionOptions& options) {
+  return 3 * std::min<Duration>(options.connect_timeout, std::chrono::hours(24));
+}
+
+Task<Result<std::unique_ptr<OxiaMetadataStore>>> OpenOxia(Runtime& runtime, std::string url,
+                                                          OxiaConnectionOptions options, MonotonicTime deadline,
+                                                          OnFailover on_failover) {
   if (options.connect_timeout <= Duration::zero() || options.request_timeout <= Duration::zero()) {
     co_return InvalidArgument("oxia.connect_timeout and oxia.request_timeout must be greater than 0");
   }
@@ -60,9 +64,12 @@ Task<Result<std::unique_ptr<MetadataStore>>> OpenOxia(Runtime& runtime, std::str
   oxia.token_file = options.token_file;
   if (options.token_file.empty()) oxia.token = TokenFromEnvironment();
   oxia.connect_timeout = std::max<Duration>(deadline - runtime.Now(), kMinConnectStep);
+  oxia.failover_timeout = FailoverTimeout(options);
   oxia.request_timeout = options.request_timeout;
-  Result<std::unique_ptr<MetadataStore>> store = co_await OpenOxiaMetadataStore(runtime, OpContext(), std::move(oxia));
+  Result<std::unique_ptr<OxiaMetadataStore>> store =
+      co_await OpenOxiaMetadataStore(runtime, OpContext(), std::move(oxia));
   if (!store.ok()) co_return store.status().With("url", url);
+  if (on_failover == OnFailover::kWait) deadline = runtime.Now() + FailoverTimeout(options);
   const Status read = co_await ReadOnce(runtime, **store, deadline);
   if (read.ok()) co_return store;
   const OpContext brief = OpContext().WithDeadline(runtime.Now() + kMinConnectStep);

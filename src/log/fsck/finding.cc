@@ -54,6 +54,7 @@ constexpr std::array<Kind, kFindingKinds> kKinds = {{
     {FindingKind::kForeignRecord, "foreign_record", "a metadata record is unrecognized"},
     {FindingKind::kUnfinishedCreation, "unfinished_creation", "the creation of a stream was not finished"},
     {FindingKind::kUncheckedObject, "unchecked_object", "an object has no checksum to compare with"},
+    {FindingKind::kOrphanedRecord, "orphaned_record", "an ephemeral record has outlived its session"},
 }};
 
 const Kind& KindOf(FindingKind kind) { return kKinds[static_cast<std::size_t>(kind)]; }

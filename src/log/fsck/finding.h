@@ -51,8 +51,9 @@ enum class FindingKind : std::uint8_t {
   kForeignRecord,
   kUnfinishedCreation,
   kUncheckedObject,
+  kOrphanedRecord,
 };
-inline constexpr int kFindingKinds = static_cast<int>(FindingKind::kUncheckedObject) + 1;
+inline constexpr int kFindingKinds = static_cast<int>(FindingKind::kOrphanedRecord) + 1;
 
 /// Damage breaks a rule of the format: something cannot be read, or what is written next would be wrong. A note is
 /// legal.

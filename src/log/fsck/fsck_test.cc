@@ -524,9 +524,9 @@ std::vector<Case> Cases() {
   return all;
 }
 
-/// Made by the tests of the command: bytes in files, which a memory store does not have.
+/// Made by the tests of the command: bytes in files and split shards, which a memory store does not have.
 const std::set<FindingKind> kMadeElsewhere = {FindingKind::kMetadataStore, FindingKind::kDamagedObject,
-                                              FindingKind::kUncheckedObject};
+                                              FindingKind::kUncheckedObject, FindingKind::kOrphanedRecord};
 
 std::string Filled(std::string text, const FsckWorld& world) {
   const std::string digits = "0000000000000000000A";

@@ -1,5 +1,6 @@
 #include "meta/oxia/client.h"
 
+#include "base/logging.h"
 #include "base/try.h"
 #include "runtime/backoff.h"
 
@@ -107,11 +108,13 @@ void Client::SetShards(std::shared_ptr<const ShardMap> map) {
       if (map->Find(parent.id) != nullptr) continue;
       Shard& retired = shards_.at(parent.id);
       retired.Close(Unavailable("Oxia shard was split"));
-      for (std::size_t i = map->IndexOfHash(parent.min_hash); i <= map->IndexOfHash(parent.max_hash); ++i) {
-        shards_.at(map->shards()[i].id).writer.InheritDoubts(retired.writer);
-      }
+      for (const ShardId child : map->SuccessorsOf(parent)) shards_.at(child).writer.InheritDoubts(retired.writer);
       shards_.erase(parent.id);
-      split_.insert(parent.id);
+      split_.emplace(parent.id, parent);
+      LogMessage(LogLevel::kWarning,
+                 "an Oxia shard was split, which is unsafe up to Oxia 0.17.1; keep autoSplit off and run \"lakestream "
+                 "fsck\" shard=" +
+                     std::to_string(parent.id));
     }
   }
   {
@@ -126,9 +129,10 @@ std::shared_ptr<const ShardMap> Client::map() const {
   return map_;
 }
 
-bool Client::WasSplit(ShardId shard) {
+std::vector<ShardId> Client::SuccessorsOf(ShardId shard) {
   const std::lock_guard lock(mutex_);
-  return split_.contains(shard);
+  const auto found = split_.find(shard);
+  return found == split_.end() ? std::vector<ShardId>() : map()->SuccessorsOf(found->second);
 }
 
 Result<Client::Shard*> Client::Find(ShardId shard) {
@@ -164,6 +168,19 @@ Task<Result<Reply>> Client::Run(OpContext context, ShardId shard, Query query) {
     const Status slept = co_await kQueryBackoff.Sleep(runtime_, bounded, std::min(retry, 10));
     if (!slept.ok() || !bounded.Check(runtime_.Now()).ok()) co_return TimedOut(context, *attempt.status);
   }
+}
+
+Task<Result<std::vector<MaybeRecord>>> Client::Read(OpContext context, ShardId shard, std::string request,
+                                                    std::size_t count) {
+  Query query{kReadMethod, std::move(request)};
+  LS_CO_ASSIGN(const Reply reply, co_await Run(context, shard, std::move(query)));
+  std::vector<MaybeRecord> records;
+  records.reserve(count);
+  for (const std::string& message : reply.messages) LS_CO_TRY(DecodeRecords(message, records));
+  if (records.size() == count) co_return records;
+  co_return Unavailable("Oxia returned the wrong number of records")
+      .With("expected", count)
+      .With("got", records.size());
 }
 
 bool Client::RetrySync(ShardId id, const Status& status) {
@@ -234,7 +251,7 @@ bool Client::NoteFailure(Shard& shard) {
   const MonotonicTime now = runtime_.Now();
   if (!shard.failing_since || now - shard.failed_at > kOutageGap) shard.failing_since = now;
   shard.failed_at = now;
-  return now - *shard.failing_since > options_.connect_timeout;
+  return now - *shard.failing_since > options_.failover_timeout;
 }
 
 Task<void> Client::Write(OpContext context, ShardId shard, std::shared_ptr<WriteGroup> group) {

@@ -1,11 +1,11 @@
 #pragma once
 
+#include <atomic>
 #include <limits>
 #include <list>
 #include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -44,11 +44,18 @@ class Client {
   ChangeHints& hints() { return hints_; }
   /// Takes only a leaf mutex.
   std::shared_ptr<const ShardMap> map() const;
-  bool WasSplit(ShardId shard);
+  /// The shards that hold the records of a shard that was split; empty for any other.
+  std::vector<ShardId> SuccessorsOf(ShardId shard);
+
+  /// Whether the user of this client writes. If not, the client changes no record on its own either.
+  bool is_writer() const { return is_writer_; }
+  void NoteWriter() { is_writer_ = true; }
 
   /// Runs the query on a recently confirmed leader, and retries across leader changes.
   /// Errors: unavailable (also if the shard was split), and those of RpcError.
   Task<Result<Reply>> Run(OpContext context, ShardId shard, Query query);
+  /// Runs a ReadRequest of `count` gets.
+  Task<Result<std::vector<MaybeRecord>>> Read(OpContext context, ShardId shard, std::string request, std::size_t count);
   /// Sets the result of every write. Requires: the group is not empty.
   Task<void> Write(OpContext context, ShardId shard, std::shared_ptr<WriteGroup> group);
   /// Commits an empty write behind all earlier writes on the shard's stream.
@@ -78,7 +85,7 @@ class Client {
   void Tick();
   void SetShards(std::shared_ptr<const ShardMap> map);
   Result<Shard*> Find(ShardId shard);
-  /// Notes a failed or stalled query. True if they have been failing for connect_timeout.
+  /// Notes a failed or stalled query. True if they have been failing for failover_timeout.
   bool NoteFailure(Shard& shard);
 
   /// False if the leader has to be confirmed first.
@@ -95,6 +102,7 @@ class Client {
   const OxiaOptions options_;
   ChangeHints hints_;
   Event opened_;
+  std::atomic<bool> is_writer_{false};
 
   mutable std::mutex map_mutex_;
   std::shared_ptr<const ShardMap> map_;  // guarded by map_mutex_
@@ -104,7 +112,7 @@ class Client {
   // Guarded by mutex_.
   std::optional<ShardDirectory> directory_;
   std::map<ShardId, Shard> shards_;
-  std::set<ShardId> split_;
+  std::map<ShardId, ShardMap::Shard> split_;
   Status rejection_;
   bool stopped_ = false;
 };

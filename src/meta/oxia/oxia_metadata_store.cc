@@ -34,7 +34,7 @@ Status CheckOptions(const OxiaOptions& options) {
   return OkStatus();
 }
 
-class Store final : public MetadataStore {
+class Store final : public OxiaMetadataStore {
  public:
   explicit Store(std::shared_ptr<Client> client) : client_(std::move(client)), sequenced_(*client_) {}
   ~Store() override { StopNow(); }
@@ -77,7 +77,12 @@ class Store final : public MetadataStore {
     LS_CO_ASSIGN(const std::int64_t id, co_await own->IdOn(context, shard));
     const PutFields put{partition.name(), key, value.text(), kVersionAbsent, id, own->id()};
     const WriteGuard unguarded;
-    const Result<WriteAnswer> created = co_await SendPut(context, partition, put, unguarded, shard);
+    Result<WriteAnswer> created = co_await SendPut(context, partition, put, unguarded, shard);
+    if (created.status().code() == StatusCode::kAlreadyExists) {
+      // If the record is an orphan, reading it deletes it.
+      const Result<ReadAnswer> holder = co_await Get(context, partition, key);
+      if (holder.ok() && !*holder) created = co_await SendPut(context, partition, put, unguarded, shard);
+    }
     if (created.status().code() == StatusCode::kFenced) own->End();
     co_return created;
   }
@@ -137,6 +142,7 @@ class Store final : public MetadataStore {
   Task<Result<std::shared_ptr<MetadataSession>>> OpenSession(OpContext context, Duration timeout) override {
     LS_CO_TRY(CheckSessionTimeout(timeout));
     LS_CO_TRY(context.Check(client_->runtime().Now()));
+    client_->NoteWriter();
     const auto session = std::make_shared<Session>(client_, timeout);
     const std::lock_guard lock(mutex_);
     if (stopped_) co_return Unavailable("the Oxia client is stopped");
@@ -154,6 +160,16 @@ class Store final : public MetadataStore {
   std::vector<Partition> ShardPartitions() const override { return client_->map()->partitions(); }
   ShardId ShardIdOf(const Partition& partition) const override { return client_->map()->ShardOf(partition); }
   std::uint64_t ShardMapEpoch() const override { return client_->map()->epoch(); }
+
+  Task<Status> FindOrphans(OpContext context, bool remove, OrphanSink found) override {
+    const std::shared_ptr<const ShardMap> map = client_->map();
+    for (const ShardMap::Shard& shard : map->shards()) {
+      LS_CO_TRY(co_await FindOrphansOn(*client_, context, shard.id, remove, found));
+    }
+    co_return OkStatus();
+  }
+
+  bool ShowsSplit() const override { return client_->map()->ShowsSplit(); }
 
   Task<Status> Stop(OpContext) override {
     StopNow();
@@ -180,6 +196,7 @@ class Store final : public MetadataStore {
     op.kind = kind;
     op.encoded = std::move(encoded);
     op.admit = &guard.admit;
+    client_->NoteWriter();
     sequenced_.Forget(key);
     co_await client_->Write(context, shard, group);
     sequenced_.Forget(key);
@@ -226,12 +243,12 @@ class Store final : public MetadataStore {
 }  // namespace
 }  // namespace oxia
 
-Task<Result<std::unique_ptr<MetadataStore>>> OpenOxiaMetadataStore(Runtime& runtime, OpContext context,
-                                                                   OxiaOptions options) {
+Task<Result<std::unique_ptr<OxiaMetadataStore>>> OpenOxiaMetadataStore(Runtime& runtime, OpContext context,
+                                                                       OxiaOptions options) {
   LS_CO_TRY(oxia::CheckOptions(options));
   auto client = std::make_shared<oxia::Client>(runtime, std::move(options));
   LS_CO_TRY(co_await client->Connect(context));
-  co_return std::unique_ptr<MetadataStore>(std::make_unique<oxia::Store>(std::move(client)));
+  co_return std::unique_ptr<OxiaMetadataStore>(std::make_unique<oxia::Store>(std::move(client)));
 }
 
 }  // namespace lakestream

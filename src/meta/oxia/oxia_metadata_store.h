@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -28,8 +29,22 @@ struct OxiaOptions {
 
   /// How long opening waits for the shard assignments.
   Duration connect_timeout = std::chrono::seconds(8);
+  /// How long calls wait for a shard that does not respond. After that they fail at once, until it is back.
+  Duration failover_timeout = std::chrono::seconds(24);
   /// Bounds each call, in addition to its context's deadline.
   Duration request_timeout = std::chrono::seconds(30);
+};
+
+using OrphanSink = std::function<void(const MetadataRecord&)>;
+
+/// A shard split can leave orphans: ephemeral records that have outlived their sessions. Exact gets, List and Scan
+/// treat them as absent, and delete those that they meet once the store has been used to write.
+class OxiaMetadataStore : public MetadataStore {
+ public:
+  /// Passes every orphan whose key begins with "/" to `found`, without its value. With `remove`, deletes it first.
+  virtual Task<Status> FindOrphans(OpContext context, bool remove, OrphanSink found) = 0;
+  /// Whether the layout of the shards shows that one was split. Not every split shows. Never blocks.
+  virtual bool ShowsSplit() const = 0;
 };
 
 /// Parses oxia://HOST[:PORT][,HOST[:PORT]...][/NAMESPACE] into `servers` and `name_space`. The default port is 6648.
@@ -41,7 +56,7 @@ Result<OxiaOptions> ParseOxiaUrl(std::string_view url);
 ///
 /// Errors: invalid_argument (bad options, unknown namespace), permission_denied (the token or a certificate was
 /// rejected), unavailable (no server responded within connect_timeout), unimplemented (gRPC is not installed).
-Task<Result<std::unique_ptr<MetadataStore>>> OpenOxiaMetadataStore(Runtime& runtime, OpContext context,
-                                                                   OxiaOptions options);
+Task<Result<std::unique_ptr<OxiaMetadataStore>>> OpenOxiaMetadataStore(Runtime& runtime, OpContext context,
+                                                                       OxiaOptions options);
 
 }  // namespace lakestream

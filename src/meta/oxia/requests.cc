@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "codec/utf8.h"
 #include "meta/checks.h"
+#include "meta/oxia/orphans.h"
 
 namespace lakestream::oxia {
 namespace {
@@ -32,11 +33,111 @@ Result<ScanPosition> StartOfPage(Client& client, const ShardMap& map, const KeyR
   const std::string key(colon + 1, cursor.end());
   if (!InRange(range, key) || !IsUtf8(key)) return foreign;
   const ShardMap::Shard* const shard = map.Find(id);
-  if (shard == nullptr && !client.WasSplit(id)) return foreign;
+  if (shard == nullptr && client.SuccessorsOf(id).empty()) return foreign;
   if (shard == nullptr && !range.partition) return Unavailable("Oxia shard was split during a scan").With("shard", id);
   const std::size_t index = shard == nullptr ? first : map.IndexOfHash(shard->min_hash);
   if (range.partition && index != first) return foreign;
   return ScanPosition{index, key + '\0'};
+}
+
+/// Orphans are hidden from this client in any case, but would block older releases and Ursa.
+Task<void> RemoveOrphansIfWriter(Client& client, OpContext context, ShardId shard, std::vector<Record*> records) {
+  if (client.is_writer()) (void)co_await RemoveOrphans(client, context, shard, std::move(records));
+}
+
+/// Answers the requests at `places`, which belong to one shard.
+Task<Status> ReadFromShard(Client& client, OpContext context, ShardId shard, const std::vector<ReadRequest>* requests,
+                           const std::vector<std::size_t>* places, std::vector<ReadAnswer>* answers) {
+  OrphanDetector detector(client, shard);
+  std::vector<MaybeRecord> found;
+  std::vector<Record*> owned;
+  for (bool settled = false; !settled;) {
+    std::string request = EncodeShard(shard);
+    for (const std::size_t place : *places) AppendGet(request, (*requests)[place].key, (*requests)[place].comparison);
+    LS_CO_ASSIGN(found, co_await client.Read(context, shard, std::move(request), places->size()));
+    owned.clear();
+    for (std::size_t i = 0; i < found.size(); ++i) {
+      if (!found[i]) continue;
+      const ReadRequest& asked = (*requests)[(*places)[i]];
+      // The other comparisons serve index lookups, which ignore whatever lies beyond the index.
+      if (asked.comparison == KeyComparison::kEqual) {
+        found[i]->key = asked.key;
+        if (found[i]->owner) owned.push_back(&*found[i]);
+      }
+      if (found[i]->key.empty()) co_return Unavailable("Oxia returned a record without a key");
+    }
+    if (owned.empty()) break;
+    LS_CO_ASSIGN(settled, co_await detector.Mark(context, owned));
+  }
+  if (!owned.empty()) co_await RemoveOrphansIfWriter(client, context, shard, owned);
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    if (found[i] && !found[i]->orphaned) (*answers)[(*places)[i]].emplace(*std::move(found[i]));
+  }
+  co_return OkStatus();
+}
+
+/// What one query read of a range.
+struct RangePart {
+  std::vector<Record> records;
+  std::optional<std::string> rest;  ///< where the range continues in this shard
+
+  std::vector<Record*> Owned() {
+    std::vector<Record*> owned;
+    for (Record& record : records) {
+      if (record.owner) owned.push_back(&record);
+    }
+    return owned;
+  }
+};
+
+Result<RangePart> DecodeRangePart(const Reply& reply, const KeyRange& range, std::size_t limit, bool with_values) {
+  std::vector<MaybeRecord> found;
+  for (const std::string& message : reply.messages) {
+    LS_TRY(with_values ? DecodeRecords(message, found) : DecodeKeys(message, found));
+  }
+  if (reply.cut_off && found.empty()) return Unavailable("Oxia returned a large response without records");
+  RangePart part;
+  for (MaybeRecord& record : found) {
+    if (!record || record->key.empty()) return Unavailable("Oxia returned a record without a key");
+    if (part.records.size() == limit) break;
+    if (reply.cut_off) part.rest = record->key + '\0';
+    // Oxia's key order differs from MetadataKeyLess between directories, so its range can hold other keys too.
+    if (InRange(range, record->key)) part.records.push_back(*std::move(record));
+  }
+  return part;
+}
+
+/// A listing does not say which keys are ephemeral. Index records, whose keys have no slash, never are.
+Task<Status> AddOwners(Client& client, OpContext context, ShardId shard, RangePart* part) {
+  std::vector<Record*> asked;
+  std::string request = EncodeShard(shard);
+  for (Record& record : part->records) {
+    if (record.key.find('/') == std::string::npos) continue;
+    asked.push_back(&record);
+    AppendGetVersion(request, record.key);
+  }
+  if (asked.empty()) co_return OkStatus();
+  LS_CO_ASSIGN(std::vector<MaybeRecord> found, co_await client.Read(context, shard, std::move(request), asked.size()));
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    if (!found[i]) continue;
+    found[i]->key = std::move(asked[i]->key);
+    *asked[i] = *std::move(found[i]);
+  }
+  co_return OkStatus();
+}
+
+/// Reads at most `limit` records, from `from` on. Orphans are included and marked.
+Task<Result<RangePart>> ReadRangePart(Client& client, OpContext context, ShardId shard, KeyRange range,
+                                      std::string from, std::size_t limit, bool with_values) {
+  OrphanDetector detector(client, shard);
+  while (true) {
+    Query query{with_values ? kRangeScanMethod : kListMethod, EncodeRangeRequest(shard, from, range.to), limit};
+    LS_CO_ASSIGN(const Reply reply, co_await client.Run(context, shard, std::move(query)));
+    LS_CO_ASSIGN(RangePart part, DecodeRangePart(reply, range, limit, with_values));
+    if (!with_values) LS_CO_TRY(co_await AddOwners(client, context, shard, &part));
+    LS_CO_ASSIGN(const bool settled, co_await detector.Mark(context, part.Owned()));
+    if (settled) co_return part;
+  }
 }
 
 }  // namespace
@@ -58,19 +159,6 @@ Status RejectedWrite(OpStatus status, std::string_view key) {
   return InvalidArgument("Oxia rejected a write").With("status", static_cast<std::uint64_t>(status)).With("key", key);
 }
 
-Task<Result<std::vector<ReadAnswer>>> ReadFromShard(Client& client, OpContext context, ShardId shard,
-                                                    std::string request, std::size_t count) {
-  Query query{kReadMethod, std::move(request)};
-  LS_CO_ASSIGN(const Reply reply, co_await client.Run(context, shard, std::move(query)));
-  std::vector<ReadAnswer> answers;
-  answers.reserve(count);
-  for (const std::string& message : reply.messages) LS_CO_TRY(DecodeRecords(message, answers));
-  if (answers.size() != count) {
-    co_return Corrupt("Oxia returned the wrong number of records").With("expected", count).With("got", answers.size());
-  }
-  co_return answers;
-}
-
 Task<Result<std::vector<ReadAnswer>>> ReadRecords(Client& client, OpContext context,
                                                   std::vector<ReadRequest> requests) {
   LS_CO_TRY(CheckReads(requests));
@@ -81,22 +169,14 @@ Task<Result<std::vector<ReadAnswer>>> ReadRecords(Client& client, OpContext cont
     LS_CO_TRY(CheckOxiaKey(requests[i].key));
     by_shard[map->ShardOf(requests[i].partition)].push_back(i);
   }
-  std::vector<Task<Result<std::vector<ReadAnswer>>>> reads;
-  for (const auto& [shard, places] : by_shard) {
-    std::string request = EncodeShard(shard);
-    for (const std::size_t place : places) AppendGet(request, requests[place].key, requests[place].comparison);
-    reads.push_back(ReadFromShard(client, context, shard, std::move(request), places.size()));
-  }
-  std::vector<Result<std::vector<ReadAnswer>>> results = co_await RunAll(client.runtime(), std::move(reads));
   std::vector<ReadAnswer> answers(requests.size());
-  auto result = results.begin();
+  std::vector<Task<Status>> reads;
+  reads.reserve(by_shard.size());
   for (const auto& [shard, places] : by_shard) {
-    LS_CO_ASSIGN(std::vector<ReadAnswer> found, std::move(*result++));
-    for (std::size_t i = 0; i < places.size(); ++i) {
-      if (found[i] && found[i]->key.empty()) found[i]->key = std::move(requests[places[i]].key);
-      answers[places[i]] = std::move(found[i]);
-    }
+    reads.push_back(ReadFromShard(client, context, shard, &requests, &places, &answers));
   }
+  const std::vector<Status> results = co_await RunAll(client.runtime(), std::move(reads));
+  for (const Status& result : results) LS_CO_TRY(result);
   co_return answers;
 }
 
@@ -114,29 +194,38 @@ Task<Result<ScanPage>> ReadPage(Client& client, OpContext context, KeyRange rang
   ShardId last_shard = 0;
   while (at.shard_index < end && MetadataKeyLess(range.from, range.to)) {
     const ShardId shard = map->shards()[at.shard_index].id;
-    Query query{with_values ? kRangeScanMethod : kListMethod, EncodeRangeRequest(shard, at.from, range.to),
-                capacity - page.records.size()};
-    LS_CO_ASSIGN(const Reply reply, co_await client.Run(context, shard, std::move(query)));
-    std::vector<ReadAnswer> found;
-    for (const std::string& message : reply.messages) {
-      LS_CO_TRY(with_values ? DecodeRecords(message, found) : DecodeKeys(message, found));
-    }
-    for (ReadAnswer& record : found) {
-      if (!record) co_return Corrupt("Oxia returned a missing record in a scan");
-      if (page.records.size() == capacity) break;
-      if (reply.cut_off) at.from = record->key + '\0';
-      // Oxia's key order differs from MetadataKeyLess between directories, so its range can hold other keys too.
-      if (!InRange(range, record->key)) continue;
-      page.records.push_back(*std::move(record));
+    const std::size_t room = capacity - page.records.size();
+    LS_CO_ASSIGN(RangePart part, co_await ReadRangePart(client, context, shard, range, at.from, room, with_values));
+    co_await RemoveOrphansIfWriter(client, context, shard, part.Owned());
+    at = part.rest ? ScanPosition{at.shard_index, *part.rest} : ScanPosition{at.shard_index + 1, range.from};
+    for (Record& record : part.records) {
+      if (record.orphaned) continue;
       last_shard = shard;
+      page.records.push_back(std::move(record));
     }
-    if (!reply.cut_off) at = ScanPosition{at.shard_index + 1, range.from};
-    const bool full = page.records.size() == capacity || (reply.cut_off && !page.records.empty());
+    const bool full = page.records.size() == capacity || (part.rest && !page.records.empty());
     if (!full) continue;
     if (at.shard_index < end) page.next = std::to_string(last_shard) + ":" + page.records.back().key;
     break;
   }
   co_return page;
+}
+
+Task<Status> FindOrphansOn(Client& client, OpContext context, ShardId shard, bool remove, OrphanSink found) {
+  constexpr std::size_t kKeysPerQuery = 10'000;
+  constexpr std::size_t kMaxKeyDepth = 32;
+  KeyRange range;
+  range.from = std::string(1, '/');
+  range.to = "/\xf4\x8f\xbf\xbf" + std::string(kMaxKeyDepth, '/') + "z";
+  for (std::optional<std::string> from = range.from; from;) {
+    LS_CO_ASSIGN(RangePart part, co_await ReadRangePart(client, context, shard, range, *from, kKeysPerQuery, false));
+    if (remove) LS_CO_TRY(co_await RemoveOrphans(client, context, shard, part.Owned()));
+    for (const Record& record : part.records) {
+      if (record.orphaned && found) found(record);
+    }
+    from = std::move(part.rest);
+  }
+  co_return OkStatus();
 }
 
 }  // namespace lakestream::oxia

@@ -16,14 +16,13 @@ Status CheckOxiaKey(const Partition& partition, std::string_view key);
 /// The error for a write that the server refused with a status that the caller does not expect.
 Status RejectedWrite(OpStatus status, std::string_view key);
 
-/// Runs a ReadRequest of `count` gets.
-Task<Result<std::vector<ReadAnswer>>> ReadFromShard(Client& client, OpContext context, ShardId shard,
-                                                    std::string request, std::size_t count);
-/// MetadataStore::Read.
+/// MetadataStore::Read. An exact get does not find an orphan (orphans.h).
 Task<Result<std::vector<ReadAnswer>>> ReadRecords(Client& client, OpContext context, std::vector<ReadRequest> requests);
-/// MetadataStore::Scan, or List without `with_values`.
+/// MetadataStore::Scan, or List without `with_values`. Orphans are left out.
 Task<Result<ScanPage>> ReadPage(Client& client, OpContext context, KeyRange range, std::string cursor, int limit,
                                 bool with_values);
+/// OxiaMetadataStore::FindOrphans, for one shard. `found` may be empty.
+Task<Status> FindOrphansOn(Client& client, OpContext context, ShardId shard, bool remove, OrphanSink found);
 
 /// WhenAll, without its cost for the usual single task.
 template <class T>

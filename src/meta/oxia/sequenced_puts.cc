@@ -131,8 +131,8 @@ std::vector<std::size_t> SequencedPuts::Unverified(const Batch& batch, const std
 Task<void> SequencedPuts::Verify(OpContext context, ShardId shard, Batch* batch, std::vector<std::size_t> places) {
   std::string request = EncodeShard(shard);
   for (const std::size_t place : places) AppendGetLower(request, SequenceUpperBound(batch->requests[place].prefix));
-  const Result<std::vector<ReadAnswer>> found =
-      co_await ReadFromShard(client_, context, shard, std::move(request), places.size());
+  const Result<std::vector<MaybeRecord>> found =
+      co_await client_.Read(context, shard, std::move(request), places.size());
   std::map<std::string_view, std::string> greatest;
   for (std::size_t i = 0; i < places.size(); ++i) {
     if (!found.ok()) {

@@ -1,9 +1,16 @@
 #include "meta/oxia/session.h"
 
 #include "base/try.h"
+#include "meta/oxia/orphans.h"
+#include "meta/oxia/requests.h"
 #include "runtime/when_all.h"
 
 namespace lakestream::oxia {
+namespace {
+
+constexpr Duration kMaxSweepTime = std::chrono::seconds(3);
+
+}  // namespace
 
 Session::Session(std::shared_ptr<Client> client, Duration timeout)
     : client_(std::move(client)),
@@ -40,7 +47,7 @@ Task<Result<std::int64_t>> Session::IdOn(OpContext context, ShardId shard) {
 Task<Result<std::int64_t>> Session::Create(OpContext context, ShardId shard) {
   Query query{kCreateSessionMethod, EncodeCreateSession(shard, timeout_, id_)};
   LS_CO_ASSIGN(const Reply reply, co_await client_->Run(context, shard, std::move(query)));
-  if (reply.messages.size() != 1) co_return Corrupt("Oxia returned no session ID");
+  if (reply.messages.size() != 1) co_return Unavailable("Oxia returned no session ID");
   LS_CO_ASSIGN(const std::int64_t id, DecodeSessionId(reply.messages.front()));
   client_->KeepAlive(liveness_, shard, id, timeout_, reply.sent_at);
   co_return id;
@@ -53,12 +60,41 @@ Task<Status> Session::Close(OpContext context) {
     const std::lock_guard lock(mutex_);
     liveness_->End();
     for (const auto& [shard, part] : parts_) {
-      if (part.id) closes.push_back(CloseOn(context, shard, *part.id));
+      if (part.id) closes.push_back(ClosePart(context, shard, *part.id));
     }
   }
   const std::vector<Status> results = co_await WhenAll(client_->runtime(), std::move(closes));
   if (!results.empty()) client_->hints().Invalidate();
   for (const Status& result : results) LS_CO_TRY(result);
+  co_return OkStatus();
+}
+
+Task<Status> Session::ClosePart(OpContext context, ShardId shard, std::int64_t id) {
+  const Status closed = co_await CloseOn(context, shard, id);
+  const std::vector<ShardId> successors = client_->SuccessorsOf(shard);
+  if (successors.empty()) LS_CO_TRY(closed);
+  std::vector<Task<Status>> closes;
+  closes.reserve(successors.size());
+  for (const ShardId successor : successors) closes.push_back(CloseCopyOn(context, successor, id));
+  const std::vector<Status> results = co_await WhenAll(client_->runtime(), std::move(closes));
+  for (const Status& result : results) LS_CO_TRY(result);
+  const std::lock_guard lock(mutex_);
+  parts_.erase(shard);
+  co_return OkStatus();
+}
+
+// A split copies every session to both new shards, under the same ID.
+Task<Status> Session::CloseCopyOn(OpContext context, ShardId successor, std::int64_t id) {
+  std::string request = EncodeShard(successor);
+  AppendGet(request, SessionKey(id), KeyComparison::kEqual);
+  const Result<std::vector<MaybeRecord>> copy = co_await client_->Read(context, successor, std::move(request), 1);
+  LS_CO_TRY(copy.status());
+  // A namespace that was created again also has new shards, on which the ID can be another client's.
+  const bool ours = copy->front() && copy->front()->value.text().find(id_) != std::string_view::npos;
+  if (ours) LS_CO_TRY(co_await CloseOn(context, successor, id));
+  // Orphans count as absent already, so those that this misses can wait for a later read or for fsck.
+  const OpContext brief = context.WithDeadline(client_->runtime().Now() + kMaxSweepTime);
+  (void)co_await FindOrphansOn(*client_, brief, successor, true, nullptr);
   co_return OkStatus();
 }
 
@@ -71,8 +107,6 @@ Task<Status> Session::CloseOn(OpContext context, ShardId shard, std::int64_t id)
     if (closed.status().code() != StatusCode::kNotFound) co_return closed.status();
     LS_CO_TRY(co_await client_->Sync(context, shard));
   }
-  const std::lock_guard lock(mutex_);
-  parts_.erase(shard);
   co_return OkStatus();
 }
 

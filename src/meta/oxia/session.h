@@ -32,6 +32,9 @@ class Session final : public MetadataSession {
   };
 
   Task<Result<std::int64_t>> Create(OpContext context, ShardId shard);
+  /// Closes the session that was created on `shard`, wherever it is now.
+  Task<Status> ClosePart(OpContext context, ShardId shard, std::int64_t id);
+  Task<Status> CloseCopyOn(OpContext context, ShardId successor, std::int64_t id);
   Task<Status> CloseOn(OpContext context, ShardId shard, std::int64_t id);
 
   const std::shared_ptr<Client> client_;

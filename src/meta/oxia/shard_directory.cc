@@ -81,18 +81,17 @@ Status ShardDirectory::Apply(std::string_view source, std::string_view message) 
   LS_ASSIGN(const std::vector<Assignment> assignments, DecodeAssignments(message, options_.name_space));
   if (assignments.empty()) return Unavailable("Oxia reports no shards for the namespace");
   // A namespace that is being created or split may be listed in part.
-  Result<std::vector<ShardMap::Shard>> shards = ShardMap::ShardsOf(assignments);
-  if (!shards.ok()) return shards.status().As(StatusCode::kUnavailable);
+  LS_ASSIGN(std::vector<ShardMap::Shard> shards, ShardMap::ShardsOf(assignments));
   for (const Assignment& assignment : assignments) {
     if (!assignment.leader.empty() && !IsLeaderAddress(assignment.leader)) {
-      return Corrupt("Oxia reports an invalid leader address").With("leader", assignment.leader);
+      return PreconditionFailed("Oxia reports an invalid leader address").With("leader", assignment.leader);
     }
   }
-  if (!map_ || map_->shards() != *shards) {
+  if (!map_ || map_->shards() != shards) {
     // Shard IDs only grow, so a map without a new one predates a split that is already known.
     const auto newest = [](const auto& list) { return std::ranges::max(list, {}, &ShardMap::Shard::id).id; };
-    if (map_ && newest(*shards) <= newest(map_->shards())) return Unavailable("Oxia reports outdated shards");
-    map_ = std::make_shared<const ShardMap>(*std::move(shards), map_ ? map_->epoch() + 1 : 0);
+    if (map_ && newest(shards) <= newest(map_->shards())) return Unavailable("Oxia reports outdated shards");
+    map_ = std::make_shared<const ShardMap>(std::move(shards), map_ ? map_->epoch() + 1 : 0);
     std::erase_if(leaders_, [this](const auto& entry) { return map_->Find(entry.first) == nullptr; });
     listener_.on_shards(map_);
   }

@@ -28,7 +28,7 @@ Result<std::vector<ShardMap::Shard>> ShardMap::ShardsOf(const std::vector<Assign
     next = std::uint64_t{shard.max_hash} + 1;
   }
   if (!valid || next != std::uint64_t{1} << 32) {
-    return Corrupt("Oxia shard assignments do not divide the hash range").With("shards", shards.size());
+    return Unavailable("Oxia shard assignments do not divide the hash range").With("shards", shards.size());
   }
   return shards;
 }
@@ -46,6 +46,21 @@ ShardMap::ShardMap(std::vector<Shard> shards, std::uint64_t epoch)
 
 std::size_t ShardMap::IndexOfHash(std::uint32_t hash) const {
   return static_cast<std::size_t>(std::ranges::lower_bound(shards_, hash, {}, &Shard::max_hash) - shards_.begin());
+}
+
+std::vector<ShardId> ShardMap::SuccessorsOf(const Shard& former) const {
+  std::vector<ShardId> ids;
+  for (std::size_t i = IndexOfHash(former.min_hash); i <= IndexOfHash(former.max_hash); ++i)
+    ids.push_back(shards_[i].id);
+  return ids;
+}
+
+bool ShardMap::ShowsSplit() const {
+  const std::uint64_t width = std::uint64_t{UINT32_MAX} / shards_.size() + 1;
+  for (std::size_t i = 0; i < shards_.size(); ++i) {
+    if (shards_[i].min_hash != i * width || (i > 0 && shards_[i].id - 1 != shards_[i - 1].id)) return true;
+  }
+  return false;
 }
 
 const ShardMap::Shard* ShardMap::Find(ShardId id) const {

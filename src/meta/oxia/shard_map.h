@@ -21,7 +21,7 @@ class ShardMap {
     friend bool operator==(const Shard&, const Shard&) = default;
   };
 
-  /// Sorts the assignments by hash. Errors: corrupt unless distinct shards cover every hash exactly once.
+  /// Sorts the assignments by hash. Errors: unavailable unless distinct shards cover every hash exactly once.
   static Result<std::vector<Shard>> ShardsOf(const std::vector<Assignment>& assignments);
 
   /// Requires: `shards` is a result of ShardsOf.
@@ -34,6 +34,10 @@ class ShardMap {
 
   std::size_t IndexOfHash(std::uint32_t hash) const;
   ShardId ShardOf(const Partition& partition) const { return shards_[IndexOfHash(RoutingHash(partition.name()))].id; }
+  /// The shards that hold a part of the hashes of `former`.
+  std::vector<ShardId> SuccessorsOf(const Shard& former) const;
+  /// False if the shards are as Oxia creates them: equally wide, and numbered in order. A split of all can look so too.
+  bool ShowsSplit() const;
   /// Null if the shard is not in the map.
   const Shard* Find(ShardId id) const;
 

@@ -230,7 +230,7 @@ void ShardWriter::InheritDoubts(const ShardWriter& parent) {
 
 bool ShardWriter::IsDown() const {
   if (!active_ || (confirmed_at_ && in_flight_.empty())) return false;
-  return runtime_.Now() - (confirmed_at_ ? in_flight_.front().sent_at : down_since_) > options_.connect_timeout;
+  return runtime_.Now() - (confirmed_at_ ? in_flight_.front().sent_at : down_since_) > options_.failover_timeout;
 }
 
 }  // namespace lakestream::oxia

@@ -62,7 +62,7 @@ class ShardWriter {
   const std::string& leader() const { return confirmed_at_ ? server_ : directory_.Leader(shard_); }
   /// When the latest committed write of the open stream was sent. leader() was the leader at or after that time.
   std::optional<BootTime> confirmed_at() const { return confirmed_at_; }
-  /// Whether nothing has committed for connect_timeout, despite attempts. Queued writes then fail without waiting.
+  /// Whether nothing has committed for failover_timeout, despite attempts. Queued writes then fail without waiting.
   bool IsDown() const;
   /// Whether a write on an earlier stream could still be applied after a write that commits now.
   bool HasDoubts() const { return !doubts_.empty(); }

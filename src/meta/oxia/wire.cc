@@ -27,7 +27,7 @@ class Fields {
     if (reader_.done() || !error_.ok()) return false;
     const Result<WireField> read = ReadWireField(reader_);
     if (!read.ok()) {
-      error_ = read.status();
+      error_ = Unavailable("Oxia sent a malformed response").With("why", read.status().message());
       return false;
     }
     field = Field{read->number, read->varint, AsText(read->bytes)};
@@ -54,15 +54,17 @@ Field FindField(std::string_view message, std::uint32_t number, Status& error) {
   return found;
 }
 
-void ReadVersion(std::string_view message, MetadataRecord& record, Status& error) {
+void ReadVersion(std::string_view message, Record& record, Status& error) {
   std::string_view identity;
+  record.version = 0;  // a zero is not encoded
   Fields fields(message, error);
   for (Field field; fields.Next(field);) {
     if (field.number == 1) record.version = field.int64();
     if (field.number == 3) record.created_ms = field.int64();
-    if (field.number == 5) record.ephemeral = true;
+    if (field.number == 5) record.owner = field.int64();
     if (field.number == 6) identity = field.bytes;
   }
+  record.ephemeral = record.owner.has_value();
   if (record.ephemeral) record.session = identity;
 }
 
@@ -134,11 +136,12 @@ std::string EncodePut(const PutFields& put) {
   return message;
 }
 
-std::string EncodeDelete(std::string_view partition, std::string_view key, std::optional<std::int64_t> version) {
+std::string EncodeDelete(std::optional<std::string_view> partition, std::string_view key,
+                         std::optional<std::int64_t> version) {
   std::string message;
   AppendBytesField(message, 1, key);
   if (version) AppendVarintField(message, 2, *version);
-  AppendBytesField(message, 3, partition);
+  if (partition) AppendBytesField(message, 3, *partition);
   return message;
 }
 
@@ -162,6 +165,8 @@ void AppendGet(std::string& request, std::string_view key, KeyComparison compari
     case KeyComparison::kHigher: return AppendGetRequest(request, key, true, 4);
   }
 }
+
+void AppendGetVersion(std::string& request, std::string_view key) { AppendGetRequest(request, key, false, 0); }
 
 void AppendGetLower(std::string& request, std::string_view key) { AppendGetRequest(request, key, false, 3); }
 
@@ -211,13 +216,16 @@ Result<WriteResults> DecodeWriteResponse(std::string_view message) {
   for (Field operation; operations.Next(operation);) {
     if (operation.number > 3) continue;
     WriteResult& result = results.of[operation.number].emplace_back();
-    MetadataRecord version;
+    Record version;
+    version.version = kVersionAbsent;
     Fields fields(operation.bytes, error);
     for (Field field; fields.Next(field);) {
       if (field.number == 1) result.status = static_cast<OpStatus>(field.integer);
       if (field.number == 2) ReadVersion(field.bytes, version, error);
       if (field.number == 3) result.key = field.bytes;
     }
+    const bool stored = operation.number == static_cast<int>(WriteKind::kPut) && result.status == OpStatus::kOk;
+    if (error.ok() && stored && version.version < 0) return Unavailable("Oxia confirmed a put without a version");
     result.version = version.version;
     result.created_ms = version.created_ms;
   }
@@ -225,13 +233,14 @@ Result<WriteResults> DecodeWriteResponse(std::string_view message) {
   return results;
 }
 
-Status DecodeRecords(std::string_view message, std::vector<ReadAnswer>& records) {
+Status DecodeRecords(std::string_view message, std::vector<MaybeRecord>& records) {
   Status error;
   Fields gets(message, error);
   for (Field get; gets.Next(get);) {
     if (get.number != 1) continue;
     OpStatus status = OpStatus::kOk;
-    MetadataRecord record;
+    Record record;
+    record.version = kVersionAbsent;
     Fields fields(get.bytes, error);
     for (Field field; fields.Next(field);) {
       if (field.number == 1) status = static_cast<OpStatus>(field.integer);
@@ -240,18 +249,21 @@ Status DecodeRecords(std::string_view message, std::vector<ReadAnswer>& records)
       if (field.number == 4) record.key = field.bytes;
     }
     if (status != OpStatus::kOk && status != OpStatus::kKeyNotFound) {
-      return Corrupt("Oxia returned an unknown read status").With("status", static_cast<std::uint64_t>(status));
+      return Unavailable("Oxia returned an unknown read status").With("status", static_cast<std::uint64_t>(status));
     }
-    records.push_back(status == OpStatus::kOk ? ReadAnswer(std::move(record)) : std::nullopt);
+    if (error.ok() && status == OpStatus::kOk && record.version < 0) {
+      return Unavailable("Oxia returned a record without a version");
+    }
+    records.push_back(status == OpStatus::kOk ? MaybeRecord(std::move(record)) : std::nullopt);
   }
   return error;
 }
 
-Status DecodeKeys(std::string_view message, std::vector<ReadAnswer>& records) {
+Status DecodeKeys(std::string_view message, std::vector<MaybeRecord>& records) {
   Status error;
   Fields fields(message, error);
   for (Field field; fields.Next(field);) {
-    if (field.number == 1) records.emplace_back(MetadataRecord())->key = field.bytes;
+    if (field.number == 1) records.emplace_back(Record())->key = field.bytes;
   }
   return error;
 }

@@ -9,7 +9,7 @@
 #include "meta/metadata_store.h"
 
 // The messages of the gRPC service io.oxia.proto.v1.OxiaClient that this client uses. Decoders skip unknown fields and
-// return corrupt for malformed bytes.
+// return unavailable for a malformed response, which says nothing about the stored data.
 
 namespace lakestream::oxia {
 
@@ -49,6 +49,12 @@ struct PutFields {
   std::int64_t second_delta = 0;
 };
 
+struct Record : MetadataRecord {
+  std::optional<std::int64_t> owner;  ///< Oxia's ID of the session of an ephemeral record
+  bool orphaned = false;              ///< set by OrphanDetector
+};
+using MaybeRecord = std::optional<Record>;
+
 /// A PutResponse, DeleteResponse or DeleteRangeResponse.
 struct WriteResult {
   OpStatus status = OpStatus::kOk;
@@ -73,10 +79,13 @@ struct ErrorDetails {
 std::string EncodeShard(ShardId shard);
 std::string EncodeAssignmentsRequest(std::string_view name_space);
 std::string EncodePut(const PutFields& put);
-std::string EncodeDelete(std::string_view partition, std::string_view key, std::optional<std::int64_t> version);
+std::string EncodeDelete(std::optional<std::string_view> partition, std::string_view key,
+                         std::optional<std::int64_t> version);
 std::string EncodeDeleteRange(std::string_view from, std::string_view to);
 void AppendWrite(std::string& request, WriteKind kind, std::string_view operation);
 void AppendGet(std::string& request, std::string_view key, KeyComparison comparison);
+/// Asks for a record without its value.
+void AppendGetVersion(std::string& request, std::string_view key);
 /// Asks for the greatest key strictly below `key`, without its value.
 void AppendGetLower(std::string& request, std::string_view key);
 /// A ListRequest or RangeScanRequest.
@@ -89,9 +98,9 @@ std::string EncodeSessionReference(ShardId shard, std::int64_t session);
 Result<std::vector<Assignment>> DecodeAssignments(std::string_view message, std::string_view name_space);
 Result<WriteResults> DecodeWriteResponse(std::string_view message);
 /// Appends the records of a ReadResponse or RangeScanResponse. The result of an exact get has no key.
-Status DecodeRecords(std::string_view message, std::vector<ReadAnswer>& records);
+Status DecodeRecords(std::string_view message, std::vector<MaybeRecord>& records);
 /// Appends the keys of a ListResponse, as records without values.
-Status DecodeKeys(std::string_view message, std::vector<ReadAnswer>& records);
+Status DecodeKeys(std::string_view message, std::vector<MaybeRecord>& records);
 /// The number of keys or records in one of those responses.
 std::size_t CountItems(std::string_view message);
 Result<std::int64_t> DecodeSessionId(std::string_view message);

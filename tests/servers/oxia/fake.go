@@ -26,6 +26,9 @@ import (
 //	garbled    counted; the response has no result
 //	newstatus  refused with a status that 0.15 does not have
 //	split      shard 5 is replaced by shards 6 and 7
+//
+// Gets of "omitted", "newstatus", "unversioned" and "garbled", a put of "unversioned", every scan and the assignments
+// of the namespace "badleader" get malformed responses.
 type fakeCluster struct {
 	follower, leader string
 	split            chan struct{}
@@ -70,8 +73,11 @@ func (n *fakeNode) GetShardAssignments(request *proto.ShardAssignmentsRequest, s
 	if metadata.ValueFromIncomingContext(stream.Context(), ":authority")[0] != n.address {
 		return status.Error(codes.PermissionDenied, "unexpected authority")
 	}
+	leader := n.follower
 	switch request.Namespace {
 	case "default":
+	case "badleader":
+		leader = "no address"
 	case "starting":
 		n.Lock()
 		n.started = !n.started
@@ -85,7 +91,7 @@ func (n *fakeNode) GetShardAssignments(request *proto.ShardAssignmentsRequest, s
 	}
 	shard := func(id int64, low, high uint32) *proto.ShardAssignment {
 		hashes := &proto.Int32HashRange{MinHashInclusive: low, MaxHashInclusive: high}
-		return &proto.ShardAssignment{Shard: id, Leader: n.follower, ShardBoundaries: &proto.ShardAssignment_Int32HashRange{Int32HashRange: hashes}}
+		return &proto.ShardAssignment{Shard: id, Leader: leader, ShardBoundaries: &proto.ShardAssignment_Int32HashRange{Int32HashRange: hashes}}
 	}
 	send := func(shards ...*proto.ShardAssignment) {
 		namespace := &proto.NamespaceShardsAssignment{Assignments: shards, ShardKeyRouter: proto.ShardKeyRouter_XXHASH3}
@@ -127,6 +133,9 @@ func (n *fakeNode) WriteStream(stream proto.OxiaClient_WriteStreamServer) error 
 				return status.Error(codes.Unavailable, "upstream reset")
 			case "garbled":
 				continue
+			case "unversioned":
+				response.Puts = append(response.Puts, &proto.PutResponse{})
+				continue
 			case "split":
 				close(n.split)
 			}
@@ -145,10 +154,25 @@ func (n *fakeNode) Read(request *proto.ReadRequest, stream proto.OxiaClient_Read
 	n.Lock()
 	defer n.Unlock()
 	response := &proto.ReadResponse{}
-	for range request.Gets {
-		response.Gets = append(response.Gets, &proto.GetResponse{Version: &proto.Version{}, Value: []byte(strconv.Itoa(n.puts))})
+	for _, get := range request.Gets {
+		result := &proto.GetResponse{Version: &proto.Version{}, Value: []byte(strconv.Itoa(n.puts))}
+		switch get.Key {
+		case "omitted":
+			continue
+		case "newstatus":
+			result.Status = 4
+		case "unversioned":
+			result.Version = nil
+		case "garbled":
+			result.ProtoReflect().SetUnknown([]byte{0x7a, 0x7f}) // a field that is longer than its message
+		}
+		response.Gets = append(response.Gets, result)
 	}
 	return stream.Send(response)
+}
+
+func (*fakeNode) RangeScan(_ *proto.RangeScanRequest, stream proto.OxiaClient_RangeScanServer) error {
+	return stream.Send(&proto.RangeScanResponse{Records: []*proto.GetResponse{{Status: proto.Status_KEY_NOT_FOUND}}})
 }
 
 func (*fakeNode) GetNotifications(*proto.NotificationsRequest, proto.OxiaClient_GetNotificationsServer) error {
