@@ -97,7 +97,10 @@ Result<Invocation> ParseArguments(int argc, const char* const* argv) {
   Status status = CheckComplete(*command);
   if (status.ok()) status = command->Accept(words);
   if (!status.ok()) return UsageError(std::string(status.message()), command->path());
-  return Invocation{command->common(), std::move(command->action())};
+  const bool json = std::any_of(command->options().begin(), command->options().end(), [](const CommandOption& option) {
+    return option.name() == "--json" && option.flag != nullptr && *option.flag;
+  });
+  return Invocation{command->common(), std::move(command->action()), json};
 }
 
 }  // namespace lakestream

@@ -12,6 +12,7 @@ namespace lakestream {
 struct Invocation {
   CommonOptions common;
   CommandAction action;
+  bool json = false;  ///< --json was given
 
   /// The options of the command that was named, or null if they are of another type.
   template <class Options>

@@ -12,6 +12,7 @@
 #include "cli/arguments.h"
 #include "cli/environment.h"
 #include "cli/exit_code.h"
+#include "cli/json_output.h"
 #include "cli/output.h"
 #include "cli/tree_text.h"
 #include "runtime/thread_runtime.h"
@@ -90,6 +91,7 @@ int Main(int argc, const char* const* argv) {
     PrintError(invocation.status());
     return kExitWrongUse;
   }
+  if (invocation->json) DeclareJsonOutput();
   const CommandAction& action = invocation->action;
   if (action.run_alone) return FinalExitCode(out, action.run_alone(out, action.options));
   return RunOnThreads(out, invocation->common, action);

@@ -1,12 +1,15 @@
 #include "cli/output.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstring>
 
 #include "cli/exit_code.h"
+#include "cli/json_output.h"
 #include "codec/utf8.h"
 
 namespace lakestream {
@@ -16,6 +19,27 @@ constexpr std::size_t kBufferBytes = std::size_t{256} << 10;
 constexpr std::string_view kEraseLine = "\r\x1b[K";
 
 std::atomic<bool> g_progress_shown{false};
+std::atomic<bool> g_json_output{false};
+
+bool IsBeyondPlainAscii(char c) { return static_cast<unsigned char>(c) >= 0x7f; }
+
+/// In JSON, these characters occur only inside strings.
+std::string EscapedJson(std::string_view json) {
+  std::string out;
+  while (!json.empty()) {
+    const std::size_t length = Utf8Length(json);
+    const std::string_view character = json.substr(0, std::max<std::size_t>(length, 1));
+    json.remove_prefix(character.size());
+    if (!IsBeyondPlainAscii(character[0]) || Printable(character) == character) {
+      out += character;
+      continue;
+    }
+    unsigned code = static_cast<unsigned char>(character[0]) & (length > 1 ? 0x7fU >> length : 0x7fU);
+    for (const char c : character.substr(1)) code = (code << 6) | (static_cast<unsigned char>(c) & 0x3fU);
+    out += fmt::format("\\u{:04X}", length == 0 ? 0xfffdU : code);
+  }
+  return out;
+}
 
 void WriteError(std::string_view text) {
   while (!text.empty()) {
@@ -30,8 +54,15 @@ void WriteError(std::string_view text) {
 
 }  // namespace
 
+void DeclareJsonOutput() { g_json_output = true; }
+
 void Output::Write(std::string_view bytes) {
   if (closed()) return;
+  std::string escaped;
+  if (g_json_output && std::any_of(bytes.begin(), bytes.end(), IsBeyondPlainAscii)) {
+    escaped = EscapedJson(bytes);
+    bytes = escaped;
+  }
   if (buffer_.size() + bytes.size() > kBufferBytes) Flush();
   if (bytes.size() >= kBufferBytes) {
     WriteOut(bytes);

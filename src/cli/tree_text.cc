@@ -17,6 +17,11 @@ using Kind = JsonValue::Kind;
 constexpr std::size_t kLineWidth = 100;
 constexpr std::int64_t kEndOfTime = std::int64_t{1} << 43;  // in 2248; a WallTime holds it
 
+/// A longer text shifts only its own line, so that one name cannot pad all the others.
+std::size_t Widened(std::size_t width, const std::string& text) {
+  return text.size() > kLineWidth ? width : std::max(width, text.size());
+}
+
 bool IsScalar(const JsonValue& value) { return value.kind != Kind::kArray && value.kind != Kind::kObject; }
 
 /// Strings that could be mistaken for something else are quoted as in JSON.
@@ -75,7 +80,7 @@ void AddTable(const JsonValue& list, std::size_t indent, std::string& out) {
   }
   std::vector<std::size_t> widths(heads.size(), 0);
   for (const auto& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = Widened(widths[i], row[i]);
   }
   for (const auto& row : rows) {
     std::string line(indent, ' ');
@@ -130,7 +135,7 @@ void AddObject(const JsonValue& object, std::size_t indent, std::string& out) {
   const std::string margin(indent, ' ');
   std::size_t width = 0;
   for (const JsonMember& member : object.members) {
-    if (OnOneLine(member.value)) width = std::max(width, Printable(member.name).size());
+    if (OnOneLine(member.value)) width = Widened(width, Printable(member.name));
   }
   for (const JsonMember& member : object.members) {
     const std::string name = Printable(member.name);

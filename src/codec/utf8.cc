@@ -3,6 +3,21 @@
 #include <algorithm>
 
 namespace lakestream {
+namespace {
+
+/// The line and paragraph separators, and the characters that change the direction of the text around them.
+bool ChangesLayout(std::string_view character) {
+  const auto within = [character](std::string_view first, std::string_view last) {
+    return first <= character && character <= last;
+  };
+  return character.size() > 1 &&
+         (character == "\xd8\x9c" ||                  // U+061C
+          within("\xe2\x80\x8e", "\xe2\x80\x8f") ||   // U+200E and U+200F
+          within("\xe2\x80\xa8", "\xe2\x80\xae") ||   // U+2028 to U+202E
+          within("\xe2\x81\xa6", "\xe2\x81\xa9"));    // U+2066 to U+2069
+}
+
+}  // namespace
 
 std::size_t Utf8Length(std::string_view text) {
   const auto byte = [&](std::size_t i) -> unsigned {
@@ -53,7 +68,7 @@ std::string Printable(std::string_view text) {
   while (!text.empty()) {
     const std::size_t length = Utf8Length(text);
     const std::string_view character = text.substr(0, std::max<std::size_t>(length, 1));
-    if (length > 0 && !IsControl(character)) {
+    if (length > 0 && !IsControl(character) && !ChangesLayout(character)) {
       out += character;
     } else {
       for (const char c : character) {

@@ -15,7 +15,7 @@ bool IsUtf8(std::string_view text);
 /// Whether a character, as Utf8Length cuts it, is a control character: U+0000 to U+001F and U+007F to U+009F.
 bool IsControl(std::string_view character);
 
-/// The text for a terminal: control characters and bytes that are not UTF-8 become \xNN, byte by byte.
+/// The text for a terminal: control, line separator and bidi characters and bytes that are not UTF-8 become \xNN.
 std::string Printable(std::string_view text);
 
 }  // namespace lakestream

@@ -123,6 +123,23 @@ class HostileNames(GatewayTest):
         self.assertNotIn("\nlakestream: forged", printed)
         self.assertNotIn(f'{MARK}" forged=', gateway.log())
 
+    def test_names_cannot_change_the_layout_of_output(self):
+        gateway = self.gateway(arguments=["--log-level", "debug"])
+        odd = "a\u202eb\u2028c\u2066d\u061c\x7f\x9bé"
+        with wire.Connection(gateway.address) as client:
+            must(client, "CreateTopics", 7, topics=[{"name": "t", **NEW_TOPIC}])
+            for name in (odd, "plain", "w" * 32_000):
+                must(client, "OffsetCommit", 8, group_id=name, topics=[{"name": "t", "partitions": [{}]}])
+            refused = client.call("AlterUserScramCredentials", 0, upsertions=[credential("u\u202ev")])
+            self.assertEqual(error_codes(refused), {42})
+        self.assertEqual(gateway.run("user", "create", "u\u2028v", input="pw\n", check=False).returncode, 2)
+        table, listed = gateway.run("group", "list").stdout, gateway.run("group", "list", "--json").stdout
+        self.assertEqual([len(line) > 200 for line in table.splitlines()], [False] * 4 + [True])
+        self.assertEqual(json.loads(listed)[0]["group"], odd)
+        message = gateway.run("group", "describe", odd + "?", check=False).stderr
+        for text in (table, listed, message):
+            self.assertEqual(set(re.findall(r"[^\n -~]", text)), {"é"})
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -161,7 +161,7 @@ Status ListUsers(Environment& environment, const UserOptions& options) {
   std::string text;
   for (const server::User& user : users) {
     JsonValue mechanisms = JsonValue::Array();
-    text += user.name;
+    text += Printable(user.name);
     for (const auto& [mechanism, credential] : user.credentials) {
       text.append(mechanisms.items.empty() ? "\t" : ",").append(server::ScramName(mechanism));
       mechanisms.Append(JsonValue::String(server::ScramName(mechanism)));

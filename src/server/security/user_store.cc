@@ -56,6 +56,14 @@ Result<User> ParseUser(std::string_view value, std::string_view key) {
   return user;
 }
 
+bool HasControlCharacter(std::string_view text) {
+  for (std::size_t length = 0; !text.empty(); text.remove_prefix(length)) {
+    length = Utf8Length(text);
+    if (length == 0 || IsControl(text.substr(0, length))) return true;
+  }
+  return false;
+}
+
 Result<User> DecodeOrAbsent(std::string_view value, const std::string& name) {
   if (value.empty()) return User{name, {}};
   return DecodeUser(value, UserKey(name));
@@ -64,7 +72,7 @@ Result<User> DecodeOrAbsent(std::string_view value, const std::string& name) {
 }  // namespace
 
 Status CheckUserName(std::string_view name) {
-  if (name.empty() || name.size() > kMaxUserNameBytes || Printable(name) != name) {
+  if (name.empty() || name.size() > kMaxUserNameBytes || HasControlCharacter(name)) {
     return InvalidArgument("a user name must be 1 to 1,024 bytes of UTF-8 without control characters");
   }
   return OkStatus();
@@ -125,6 +133,11 @@ Task<Status> UserStore::Update(OpContext op, const std::string& name, std::funct
     if (decoded.status().code() == StatusCode::kCorrupt) decoded = User{name, {}, 0, true};
     LS_ASSIGN(User user, std::move(decoded));
     LS_TRY(edit(user));
+    // Users that already have such a name can still be changed and deleted.
+    if (current.empty() && Printable(name) != name) {
+      return InvalidArgument(
+          "a user name must not contain line separators or characters that change the text direction");
+    }
     return user.credentials.empty() ? std::string() : EncodeUser(user);
   };
   return UpdateRecord(runtime_, metadata_, std::move(op), UserKey(name), std::move(rewrite));
