@@ -151,10 +151,11 @@ class LateGroupWrites(LateWriteTestCase):
 
 class LateAdminWrites(LateWriteTestCase):
     def test_deleted_acl_is_not_created_later(self):
+        must(self.c, "CreateAcls", 3, creations=[acl("kept", "Read Topic:t")])
         creations = [acl("HELD", "Read Topic:t")]
         with self.delayed(lambda data: b"HELD" in data, "CreateAcls", 3, creations=creations):
-            must(self.c, "DeleteAcls", 3, filters=[ANY_ACL])
-        self.assertEqual(count_acls(self.c), 0)
+            must(self.c, "DeleteAcls", 3, filters=[ANY_ACL | {"principal_filter": "User:HELD"}])
+        self.assertEqual(count_acls(self.c), 1)
 
     def check_config(self, kind, resource, name):
         def change(**config):

@@ -16,6 +16,7 @@
 #include "format/topic_record.h"
 #include "lakestream/log_storage.h"
 #include "runtime/wait.h"
+#include "server/groups/group_deletion.h"
 #include "server/groups/group_store.h"
 
 namespace lakestream {
@@ -24,10 +25,12 @@ namespace {
 namespace groups = server::groups;
 
 constexpr Duration kGroupReadTimeout = std::chrono::seconds(30);
+constexpr int kGroupsPerPage = 64;
 
 struct GroupOptions {
   std::string id;
   bool json = false;
+  bool force = false;
 };
 
 // A partition that the group has committed or assigned.
@@ -66,16 +69,19 @@ class GroupReader {
 
   Result<std::vector<std::string>> Ids() const {
     std::vector<std::string> ids;
-    const auto add = [&](const std::string& id, const groups::Group&) { ids.push_back(id); };
-    for (int slot = 0; slot < groups::kSlots; ++slot)
-      LS_TRY(Wait(store_.Scan(OpContext(), kGroupReadTimeout, slot, add)));
+    for (int slot = 0; slot < groups::kSlots; ++slot) {
+      for (std::optional<std::string> cursor = ""; cursor;) {
+        LS_ASSIGN(groups::GroupListPage page, Wait(store_.List(Call(), slot, *cursor, kGroupsPerPage, unlimited_)));
+        for (groups::GroupSummary& group : page.groups) ids.push_back(std::move(group.id));
+        cursor = std::move(page.next);
+      }
+    }
     std::ranges::sort(ids);
     return ids;
   }
 
   Result<groups::Group> Load(const std::string& id) const {
-    const OpContext context = OpContext().WithDeadline(environment_.runtime().Now() + kGroupReadTimeout);
-    LS_ASSIGN(groups::StoredGroup stored, Wait(store_.Load(context, groups::GroupKey::Of(id))));
+    LS_ASSIGN(groups::StoredGroup stored, Wait(store_.Load(Call(), groups::GroupKey::Of(id), unlimited_)));
     LS_TRY(stored.damage.With("group", id));
     return std::move(stored.group);
   }
@@ -101,6 +107,8 @@ class GroupReader {
   }
 
  private:
+  OpContext Call() const { return OpContext().WithDeadline(environment_.runtime().Now() + kGroupReadTimeout); }
+
   static std::string IdText(const groups::Uuid& id) {
     std::string text = Base64Encode(id.bytes).substr(0, kTopicIdLength);
     std::ranges::replace(text, '+', '-');
@@ -144,6 +152,7 @@ class GroupReader {
 
   Environment& environment_;
   groups::GroupStore store_;
+  groups::GroupReadAccount unlimited_;
   std::map<std::string, std::string> names_;                              // by topic ID
   std::map<std::string, std::vector<std::optional<std::int64_t>>> ends_;  // by topic; empty until read
 };
@@ -248,6 +257,20 @@ Status DescribeGroup(Environment& environment, const GroupOptions& options) {
   return OkStatus();
 }
 
+Status DeleteGroup(Environment& environment, const GroupOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  const Status deleted =
+      Wait(groups::DeleteStoredGroup(environment.runtime(), deployment->sessions(), options.id, options.force));
+  LS_TRY(deleted.With("group", options.id));
+  environment.NoteChanged("the group was deleted");
+  if (!environment.quiet()) PrintNote("deleted group " + options.id);
+  return OkStatus();
+}
+
+int RunGroupDelete(Environment& environment, const GroupOptions& options) {
+  return Ended(DeleteGroup(environment, options));
+}
+
 int RunGroupList(Environment& environment, const GroupOptions& options) {
   return Ended(ListGroups(environment, options));
 }
@@ -259,10 +282,10 @@ int RunGroupDescribe(Environment& environment, const GroupOptions& options) {
 }  // namespace
 
 void DefineGroup(Command& root) {
-  Command& group = root.Subcommand("group", "Show Kafka consumer groups and their lag");
-  group.Details("Reads the stores, so no gateway needs to run. Use Kafka's tools to reset offsets or delete groups.");
+  Command& group = root.Subcommand("group", "Show Kafka consumer groups and their lag, or delete them");
+  group.Details("Works on the stores, so no gateway needs to run. Use Kafka's tools to reset offsets.");
   group.Examples("  lakestream group list\n");
-  group.Hints({{"ls", "list"}, {"info", "describe"}, {"lag", "describe"}});
+  group.Hints({{"ls", "list"}, {"info", "describe"}, {"lag", "describe"}, {"rm", "delete"}});
 
   Command& list = group.Subcommand("list", "List consumer groups with their state and total lag");
   list.Examples("  lakestream group list\n");
@@ -275,6 +298,14 @@ void DefineGroup(Command& root) {
   describe.Text("GROUP", &options.id, "The group ID").Required();
   describe.Flag("--json", &options.json, "Print one JSON object");
   describe.CommonFlags();
+
+  Command& remove = group.Subcommand("delete", "Delete a group and its committed offsets");
+  remove.Details("If a gateway coordinates the group, it pauses a few other groups for a moment, without a rebalance.");
+  remove.Examples("  lakestream group delete billing\n");
+  GroupOptions& removal = remove.Runs(RunGroupDelete);
+  remove.Text("GROUP", &removal.id, "The group ID").Required();
+  remove.Flag("--force", &removal.force, "Delete it even if it has members; those still running start a new group");
+  remove.CommonFlags();
 }
 
 }  // namespace lakestream

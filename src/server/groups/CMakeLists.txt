@@ -8,7 +8,7 @@ add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # The state machines and their stored form, which the command also reads without a gateway.
 lakestream_library(server_group_state
   SOURCES classic_group.cc consumer_protocol.cc offset_table.cc group.cc assignors.cc consumer_group.cc migration.cc
-    group_records.cc group_store.cc
+    group_records.cc group_store.cc group_bytes.cc group_deletion.cc group_memory.cc
   DEPS base kafka_protocol meta runtime
   PRIVATE_DEPS codec codec_compression OpenSSL::Crypto)
 
@@ -20,5 +20,5 @@ target_include_directories(lakestream_server_groups SYSTEM PRIVATE ${RE2_INCLUDE
 target_link_libraries(lakestream_server_groups PRIVATE ${RE2_LIBRARY})
 
 lakestream_test(server_group_state
-  SOURCES group_test.cc
-  DEPS server_group_state)
+  SOURCES group_test.cc group_memory_test.cc
+  DEPS server_group_state runtime_sim)

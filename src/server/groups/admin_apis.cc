@@ -3,12 +3,14 @@
 #include <set>
 #include <utility>
 
+#include "base/try.h"
 #include "kafka/protocol/messages/consumer_group_describe.h"
 #include "kafka/protocol/messages/delete_groups.h"
 #include "kafka/protocol/messages/describe_groups.h"
 #include "kafka/protocol/messages/list_groups.h"
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
+#include "server/groups/group_bytes.h"
 #include "server/groups/handlers.h"
 #include "server/topics/topic_cache.h"
 
@@ -20,18 +22,20 @@ using DescribedConsumer = wire::ConsumerGroupDescribeResponse::DescribedGroup;
 using DeletedGroup = wire::DeleteGroupsResponse::DeletableGroupResult;
 
 constexpr std::size_t kGroupsInParallel = 64;
+constexpr int kListPageGroups = 64;
 
 // Handles each distinct group once.
 template <class T>
 Task<std::vector<T>> ForEachGroup(Coordinator& coordinator, RequestContext& context, std::vector<std::string> ids,
-                                  Task<T> (*handle)(Coordinator&, RequestContext&, std::string)) {
+                                  Task<T> (*handle)(Coordinator&, RequestContext&, ResponseCharge&, std::string)) {
+  ResponseCharge charge(coordinator, context);
   Runtime& runtime = coordinator.gateway().runtime;
   std::set<std::string_view> seen;
   std::vector<T> results;
   for (auto it = ids.begin(); it != ids.end() && !context.op().cancel.stop_requested();) {
     std::vector<Task<T>> tasks;
     for (; it != ids.end() && tasks.size() < kGroupsInParallel; ++it) {
-      if (seen.insert(*it).second) tasks.push_back(handle(coordinator, context, *it));
+      if (seen.insert(*it).second) tasks.push_back(handle(coordinator, context, charge, *it));
     }
     std::vector<T> batch = co_await WhenAll(runtime, std::move(tasks));
     std::ranges::move(batch, std::back_inserter(results));
@@ -55,6 +59,25 @@ std::set<std::string> FilterOf(const std::vector<std::string>& words) {
   return filter;
 }
 
+using GroupVisitor = std::function<bool(GroupSummary&)>;
+
+// Fails as soon as `visit` returns false.
+Task<Status> VisitSlot(Coordinator& coordinator, const RequestContext& context, int slot,
+                       const GroupReadAccount& account, const GroupVisitor& visit) {
+  Runtime& runtime = coordinator.gateway().runtime;
+  for (std::optional<std::string> cursor = ""; cursor;) {
+    const OpContext call = context.op().WithDeadline(runtime.Now() + kStoreTimeout);
+    LS_CO_ASSIGN(GroupListPage page,
+                 co_await coordinator.shared().store.List(call, slot, *cursor, kListPageGroups, account));
+    for (GroupSummary& group : page.groups) {
+      if (!visit(group)) co_return ResourceExhausted("there is no memory for the response");
+    }
+    cursor = std::move(page.next);
+    if (cursor) co_await Yield(runtime);
+  }
+  co_return OkStatus();
+}
+
 // Clients ask every gateway and merge the results, so each lists only its own slots. Every change of a group's state is
 // stored, which lets this read the store without loading the groups.
 Task<wire::ListGroupsResponse> ListGroups(Coordinator& coordinator, RequestContext& context,
@@ -64,20 +87,31 @@ Task<wire::ListGroupsResponse> ListGroups(Coordinator& coordinator, RequestConte
   if (!all && !context.AllowedOnAny(AclOperation::kDescribe, ResourceType::kGroup)) co_return response;
   const std::set<std::string> states = FilterOf(request.states_filter);
   const std::set<std::string> types = FilterOf(request.types_filter);
-  const GroupStore::Visitor add = [&](const std::string& id, const Group& group) {
-    if (!states.empty() && !states.contains(Folded(group.StateName()))) return;
-    if (!types.empty() && !types.contains(Folded(group.TypeName()))) return;
-    if (!all && !AllowedOnGroup(context, AclOperation::kDescribe, id)) return;
+  ResponseCharge charge(coordinator, context);
+  GroupMemory::Verdict verdict = GroupMemory::Verdict::kAdded;
+  GroupReadAccount account;
+  account.user = UserOf(context);
+  account.room = [&](std::ptrdiff_t bytes) {
+    verdict = coordinator.memory().Add(charge, bytes);
+    return verdict == GroupMemory::Verdict::kAdded;
+  };
+  const GroupVisitor add = [&](GroupSummary& group) {
+    if (!states.empty() && !states.contains(Folded(group.state))) return true;
+    if (!types.empty() && !types.contains(Folded(group.type))) return true;
+    if (!all && !AllowedOnGroup(context, AclOperation::kDescribe, group.id)) return true;
+    const std::size_t bytes = sizeof(response.groups.front()) + HeapBytes(group.id) + HeapBytes(group.protocol_type);
     response.groups.push_back(
-        {id, std::string(group.ProtocolType()), std::string(group.StateName()), std::string(group.TypeName())});
+        {std::move(group.id), std::move(group.protocol_type), std::string(group.state), std::string(group.type)});
+    return account.room(static_cast<std::ptrdiff_t>(bytes));
   };
   const std::shared_ptr<const ClusterView> view = coordinator.gateway().membership.view();
   for (int slot = 0; slot < kSlots; ++slot) {
     if (!view->IsSelf(view->CoordinatorOf(slot))) continue;
-    const Status scanned = co_await coordinator.shared().store.Scan(context.op(), kStoreTimeout, slot, add);
+    const Status scanned = co_await VisitSlot(coordinator, context, slot, account, add);
     if (scanned.ok()) continue;
     response.groups.clear();
-    response.error_code = ErrorCode::kCoordinatorNotAvailable;
+    const bool too_large = verdict == GroupMemory::Verdict::kTooLarge;
+    response.error_code = too_large ? ErrorCode::kInvalidRequest : ErrorCode::kCoordinatorNotAvailable;
     break;
   }
   co_return response;
@@ -112,15 +146,17 @@ void FillClassic(const Group& group, bool report_missing, DescribedClassic& out)
 
 // Checks access, and returns only the error if there is one.
 template <class Described>
-Task<Described> Describe(Coordinator& coordinator, RequestContext& context, std::string id,
+Task<Described> Describe(Coordinator& coordinator, RequestContext& context, ResponseCharge& charge, std::string id,
                          std::function<void(const Group&, Described&)> fill) {
   Described described;
   described.group_id = id;
   ErrorCode error = ErrorCode::kGroupAuthorizationFailed;
   if (AllowedOnGroup(context, AclOperation::kDescribe, id)) {
     GroupOperation operation;
+    operation.response = &charge;
+    operation.cost = MembershipBytes;
     operation.apply = [&](Group& group, Step&) { fill(group, described); };
-    error = co_await coordinator.Run(context.op(), id, std::move(operation));
+    error = co_await coordinator.Run(context, id, std::move(operation));
   }
   if (error == ErrorCode::kNone) co_return described;
   Described failed;
@@ -137,11 +173,12 @@ void AddAuthorizedOperations(const RequestContext& context, std::vector<Describe
   }
 }
 
-Task<DescribedClassic> DescribeClassic(Coordinator& coordinator, RequestContext& context, std::string id) {
+Task<DescribedClassic> DescribeClassic(Coordinator& coordinator, RequestContext& context, ResponseCharge& charge,
+                                       std::string id) {
   const auto fill = [&context](const Group& group, DescribedClassic& out) {
     FillClassic(group, context.version() >= 6, out);
   };
-  return Describe<DescribedClassic>(coordinator, context, std::move(id), fill);
+  return Describe<DescribedClassic>(coordinator, context, charge, std::move(id), fill);
 }
 
 Task<wire::DescribeGroupsResponse> DescribeGroups(Coordinator& coordinator, RequestContext& context,
@@ -208,11 +245,12 @@ void FillConsumer(const Group& group, const TopicCache& cache, const RequestCont
   out.assignor_name = group.consumer()->Assignor();
 }
 
-Task<DescribedConsumer> DescribeConsumer(Coordinator& coordinator, RequestContext& context, std::string id) {
+Task<DescribedConsumer> DescribeConsumer(Coordinator& coordinator, RequestContext& context, ResponseCharge& charge,
+                                         std::string id) {
   const auto fill = [&coordinator, &context](const Group& group, DescribedConsumer& out) {
     FillConsumer(group, coordinator.topics(), context, out);
   };
-  return Describe<DescribedConsumer>(coordinator, context, std::move(id), fill);
+  return Describe<DescribedConsumer>(coordinator, context, charge, std::move(id), fill);
 }
 
 Task<wire::ConsumerGroupDescribeResponse> ConsumerGroupDescribe(Coordinator& coordinator, RequestContext& context,
@@ -223,13 +261,14 @@ Task<wire::ConsumerGroupDescribeResponse> ConsumerGroupDescribe(Coordinator& coo
   co_return response;
 }
 
-Task<DeletedGroup> DeleteGroup(Coordinator& coordinator, RequestContext& context, std::string id) {
+Task<DeletedGroup> DeleteGroup(Coordinator& coordinator, RequestContext& context, ResponseCharge& /*charge*/,
+                               std::string id) {
   DeletedGroup result{id, ErrorCode::kGroupAuthorizationFailed};
   if (!AllowedOnGroup(context, AclOperation::kDelete, id)) co_return result;
   GroupOperation operation;
   operation.accepts_damaged = true;
   operation.apply = [&](Group& group, Step& step) { result.error_code = group.Delete(step); };
-  const ErrorCode error = co_await coordinator.Run(context.op(), id, std::move(operation));
+  const ErrorCode error = co_await coordinator.Run(context, id, std::move(operation));
   if (error != ErrorCode::kNone) result.error_code = error;
   co_return result;
 }

@@ -62,6 +62,7 @@ class ClassicGroup {
   MonotonicTime NextDeadline() const;
 
   const ClassicState& state() const { return state_; }
+  std::size_t pending_members() const { return pending_.size(); }
   std::string_view StateName() const;
   /// Nothing if the members' metadata is not that of consumers.
   std::optional<std::set<std::string>> SubscribedTopics() const;

@@ -12,6 +12,7 @@ namespace lakestream::server::groups {
 namespace {
 
 constexpr Duration kReviewInterval = std::chrono::seconds(1);
+constexpr Duration kRequestedPoll = std::chrono::milliseconds(50);
 constexpr Duration kTakeoverWait = std::chrono::seconds(2);
 constexpr Duration kClaimDoubt = std::chrono::minutes(1);
 constexpr Backoff kClaimBackoff{std::chrono::milliseconds(20), std::chrono::milliseconds(250)};
@@ -22,15 +23,27 @@ void Notify(std::shared_ptr<Event>& event) {
 
 }  // namespace
 
+std::string UserOf(const RequestContext& context) {
+  const ClientSession& session = context.session();
+  return session.principal == "User:ANONYMOUS" ? session.principal + "@" + session.host : session.principal;
+}
+
 Coordinator::Coordinator(GatewayContext& gateway, TopicCache& topics, const GroupConfig& config)
     : gateway_(gateway),
-      shared_{gateway.runtime, topics, GroupStore(gateway.runtime, gateway.metadata), config,
-              OffsetsTopic(gateway, topics)},
+      shared_{gateway.runtime,
+              topics,
+              GroupStore(gateway.runtime, gateway.metadata),
+              config,
+              OffsetsTopic(gateway, topics),
+              GroupMemory(gateway.runtime, config.memory_bytes, config.max_active_groups)},
       gate_(gateway.runtime) {
   gateway.membership.OnChange([this] { ReviewAll(); });
 }
 
-void Coordinator::Start() { gate_.Spawn(Supervise()); }
+void Coordinator::Start() {
+  gate_.Spawn(Supervise());
+  gate_.Spawn(WatchRequests());
+}
 
 Task<void> Coordinator::Close() {
   closing_.request_stop();
@@ -45,6 +58,24 @@ Task<void> Coordinator::Supervise() {
   while (!closing_.stop_requested()) {
     ReviewAll();
     (void)co_await SleepFor(gateway_.runtime, context, kReviewInterval);
+  }
+}
+
+// The claim excludes the deleting process in any case, so a failed read counts as no request.
+Task<void> Coordinator::WatchRequests() {
+  const OpContext context = OpContext().WithCancel(closing_.get_token());
+  while (!closing_.stop_requested()) {
+    const OpContext call = context.WithDeadline(gateway_.runtime.Now() + kStoreTimeout);
+    const Result<SlotSet> read = co_await RequestedSlots(gateway_.metadata, call);
+    const SlotSet requested = read.ok() ? *read : SlotSet();
+    bool changed = false;
+    {
+      const std::lock_guard lock(mutex_);
+      changed = std::exchange(requested_, requested) != requested;
+    }
+    if (changed) ReviewAll();
+    const Duration pause = requested.any() ? kRequestedPoll : kReviewInterval;
+    (void)co_await SleepFor(gateway_.runtime, context, pause);
   }
 }
 
@@ -64,7 +95,8 @@ bool Coordinator::Settled(const SlotState& state) {
 void Coordinator::Review(int index) {
   SlotState& state = StateOf(index);
   const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
-  state.wanted = !closing_.stop_requested() && view->IsSelf(view->CoordinatorOf(index));
+  state.wanted = !closing_.stop_requested() && view->IsSelf(view->CoordinatorOf(index)) &&
+                 !requested_.test(static_cast<std::size_t>(index));
   if (!state.wanted) Notify(state.changed);
   if (!state.in_transition && !Settled(state)) state.in_transition = gate_.Spawn(Transition(index));
 }
@@ -139,7 +171,9 @@ Task<Status> Coordinator::Reclaim(int index, bool acquire) {
   co_return OkStatus();
 }
 
-Task<Outcome> Coordinator::Execute(OpContext context, std::string group_id, GroupOperation operation) {
+Task<Outcome> Coordinator::Execute(const RequestContext& request, std::string group_id, GroupOperation operation) {
+  OpContext context = request.op();
+  operation.user = UserOf(request);
   GroupKey key = GroupKey::Of(group_id);
   SlotState& state = StateOf(key.slot);
   const OpContext takeover = context.WithDeadline(gateway_.runtime.Now() + kTakeoverWait);
@@ -165,8 +199,8 @@ Task<Outcome> Coordinator::Execute(OpContext context, std::string group_id, Grou
   co_return co_await slot->Execute(std::move(context), std::move(key), std::move(group_id), std::move(operation));
 }
 
-Task<ErrorCode> Coordinator::Run(OpContext context, std::string group_id, GroupOperation operation) {
-  const Outcome outcome = co_await Execute(std::move(context), std::move(group_id), std::move(operation));
+Task<ErrorCode> Coordinator::Run(const RequestContext& request, std::string group_id, GroupOperation operation) {
+  const Outcome outcome = co_await Execute(request, std::move(group_id), std::move(operation));
   co_return std::get<ErrorCode>(outcome);
 }
 

@@ -7,10 +7,15 @@
 #include <string>
 
 #include "runtime/gate.h"
+#include "server/core/request_context.h"
 #include "server/core/service.h"
+#include "server/groups/group_deletion.h"
 #include "server/groups/group_slot.h"
 
 namespace lakestream::server::groups {
+
+/// Whose share of memory and turns a request uses: its user's, or its address's if it is anonymous.
+std::string UserOf(const RequestContext& context);
 
 /// Claims the slots that the cluster view places on this gateway, releases the others, and routes requests to them.
 /// A slot is served only under its claim, an ephemeral record, so gateways whose views differ never both serve it.
@@ -24,12 +29,13 @@ class Coordinator {
   Task<void> Close();
 
   /// GroupSlot::Execute. Waits briefly for a slot that is being taken over.
-  Task<Outcome> Execute(OpContext context, std::string group_id, GroupOperation operation);
+  Task<Outcome> Execute(const RequestContext& request, std::string group_id, GroupOperation operation);
   /// The same for an operation that does not wait for a reply.
-  Task<ErrorCode> Run(OpContext context, std::string group_id, GroupOperation operation);
+  Task<ErrorCode> Run(const RequestContext& request, std::string group_id, GroupOperation operation);
 
   GatewayContext& gateway() { return gateway_; }
   TopicCache& topics() { return shared_.topics; }
+  GroupMemory& memory() { return shared_.memory; }
   const SlotContext& shared() const { return shared_; }
   int OwnedSlots() const;
 
@@ -45,6 +51,8 @@ class Coordinator {
   };
 
   Task<void> Supervise();
+  /// Follows the requests of `lakestream group delete` for slots.
+  Task<void> WatchRequests();
   void ReviewAll();
   /// Starts a transition if the slot is not as it should be. Requires: mutex_ is held.
   void Review(int index);
@@ -61,6 +69,7 @@ class Coordinator {
 
   mutable std::mutex mutex_;
   std::array<SlotState, kSlots> slots_;  // guarded by mutex_
+  SlotSet requested_;                    // guarded by mutex_
 
   Gate gate_;
 };

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "codec/compression/compression.h"
 #include "codec/varint.h"
+#include "server/groups/heap_bytes.h"
 
 namespace lakestream::server::groups {
 namespace {
@@ -16,6 +17,7 @@ constexpr char kRecordVersion = 1;
 constexpr char kPlainBody = 0;
 constexpr char kZstdBody = 1;
 constexpr std::size_t kCompressAbove = std::size_t{16} << 10U;
+constexpr std::size_t kRoomStepBytes = std::size_t{64} << 10U;
 
 // The stored fields of each type, in order. Any change needs a new kRecordVersion.
 template <class T>
@@ -84,7 +86,8 @@ class BodyWriter {
   }
   void WriteText(std::string_view text) {
     Write(text.size());
-    out_ += text;
+    // A body that is too large will be refused, so the rest of it need not take memory.
+    if (out_.size() <= kMaxRecordBodyBytes) out_ += text.substr(0, kMaxRecordBodyBytes + 1 - out_.size());
   }
 
   std::string out_;
@@ -94,13 +97,17 @@ class BodyWriter {
 // Once a read has failed, all others return zero or nothing.
 class BodyReader {
  public:
-  explicit BodyReader(Buffer body) : body_(std::move(body)), rest_(body_.text()) {}
+  BodyReader(Buffer body, Room room) : body_(std::move(body)), rest_(body_.text()), room_(std::move(room)) {}
   template <class... T>
   void Get(T&... values) {
     (Read(values), ...);
   }
-  Status Finish(bool valid) const {
-    return ok_ && valid && rest_.empty() ? OkStatus() : Corrupt("a consumer group record is malformed");
+  bool ok() const { return ok_; }
+  /// `valid` is the caller's verdict. With `whole`, nothing may be left to read.
+  Status Finish(bool valid, bool whole = true) {
+    Spend(0, 1);
+    if (refused_) return ResourceExhausted("there is no memory for the consumer group");
+    return ok_ && valid && (!whole || rest_.empty()) ? OkStatus() : Corrupt("a consumer group record is malformed");
   }
 
  private:
@@ -115,12 +122,17 @@ class BodyReader {
   }
   template <class T>
   void Read(std::vector<T>& list) {
-    for (std::size_t left = Count(); left > 0 && ok_; --left) Read(list.emplace_back());
+    for (std::size_t left = Count(); left > 0 && ok_; --left) {
+      Spend(sizeof(T));
+      Read(list.emplace_back());
+    }
+    list.shrink_to_fit();
   }
   template <class K, class V>
   void Read(std::map<K, V>& map) {
     for (std::size_t left = Count(); left > 0 && ok_; --left) {
       std::pair<K, V> item;
+      Spend(sizeof(item) + kMapNodeBytes);
       Read(item);
       map.insert(map.end(), std::move(item));
     }
@@ -146,13 +158,24 @@ class BodyReader {
   std::size_t Count() { return static_cast<std::size_t>(Number()); }
   std::string_view Take(std::size_t size) {
     ok_ = ok_ && size <= rest_.size();
+    if (size > sizeof(Uuid)) Spend(size);
     const std::string_view taken = rest_.substr(0, ok_ ? size : 0);
     rest_.remove_prefix(taken.size());
     return taken;
   }
+  void Spend(std::size_t bytes, std::size_t step = kRoomStepBytes) {
+    if (!ok_ || !room_) return;
+    unasked_ += bytes;
+    if (unasked_ < step) return;
+    refused_ = !room_(static_cast<std::ptrdiff_t>(std::exchange(unasked_, 0)));
+    ok_ = !refused_;
+  }
 
   Buffer body_;
   std::string_view rest_;
+  Room room_;
+  std::size_t unasked_ = 0;
+  bool refused_ = false;
   bool ok_ = true;
   Uuid last_id_;
 };
@@ -208,9 +231,42 @@ Result<Buffer> SealRecord(const std::string& body) {
       .With("bytes", body.size());
 }
 
-Result<GroupRecord> DecodeGroupRecord(const Buffer& value) {
+bool IsCompressed(const Buffer& value) { return value.size() >= 2 && value.text()[1] == kZstdBody; }
+
+Result<GroupSummary> DecodeGroupSummary(const Buffer& value) {
   LS_ASSIGN(Buffer body, Unseal(value));
-  BodyReader in(std::move(body));
+  BodyReader in(std::move(body), nullptr);
+  GroupSummary summary;
+  std::int64_t changed_ms = 0;
+  bool consumer = false;
+  in.Get(summary.id, changed_ms, consumer);
+  Group sample;
+  if (consumer) {
+    ConsumerState state;
+    in.Get(state.epoch, state.assignment_epoch, summary.members);
+    sample = Group(ConsumerGroup(), changed_ms);
+    // The group is in the state of its first member that is not stable.
+    for (std::size_t i = 0; i < summary.members && in.ok() && (i == 0 || sample.StateName() == "Stable"); ++i) {
+      ConsumerState single = state;
+      std::string member_id;
+      in.Get(member_id, single.members[""]);
+      sample = Group(ConsumerGroup(std::move(single)), changed_ms);
+    }
+  } else {
+    ClassicState state;
+    in.Get(state.phase, state.generation, state.protocol_type, state.protocol_name, state.leader, summary.members);
+    sample = Group(ClassicGroup(std::move(state)), changed_ms);
+  }
+  LS_TRY(in.Finish(true, false));
+  summary.protocol_type = sample.ProtocolType();
+  summary.type = sample.TypeName();
+  summary.state = sample.StateName();
+  return summary;
+}
+
+Result<GroupRecord> DecodeGroupRecord(const Buffer& value, const Room& room) {
+  LS_ASSIGN(Buffer body, Unseal(value));
+  BodyReader in(std::move(body), room);
   GroupRecord record;
   std::int64_t changed_ms = 0;
   bool consumer = false;
@@ -229,9 +285,9 @@ Result<GroupRecord> DecodeGroupRecord(const Buffer& value) {
   return record;
 }
 
-Result<PageRecord> DecodePageRecord(const Buffer& value) {
+Result<PageRecord> DecodePageRecord(const Buffer& value, const Room& room) {
   LS_ASSIGN(Buffer body, Unseal(value));
-  BodyReader in(std::move(body));
+  BodyReader in(std::move(body), room);
   PageRecord record;
   in.Get(record.owner_epoch, record.offsets);
   LS_TRY(in.Finish(true));

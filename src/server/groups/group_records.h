@@ -2,7 +2,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
 
 #include "lakestream/buffer.h"
 #include "lakestream/status.h"
@@ -22,6 +24,18 @@ struct GroupRecord {
   Group group;  ///< without offsets
 };
 
+/// What listings need to know of a group.
+struct GroupSummary {
+  std::string id;
+  std::string protocol_type;
+  std::string_view type;
+  std::string_view state;
+  std::size_t members = 0;
+};
+
+/// Asks for memory, or gives it back if `bytes` is negative. Returns whether it is granted. Null grants everything.
+using Room = std::function<bool(std::ptrdiff_t bytes)>;
+
 struct PageRecord {
   std::int64_t owner_epoch = 0;  ///< the version of the writer's claim, which orders the owners of a slot
   OffsetPage offsets;
@@ -32,8 +46,14 @@ std::string EncodePageBody(std::int64_t owner_epoch, const OffsetPage& offsets);
 /// Errors: invalid_argument if the record is too large.
 Result<Buffer> SealRecord(const std::string& body);
 
-/// Errors: corrupt, also for a later format version.
-Result<GroupRecord> DecodeGroupRecord(const Buffer& value);
-Result<PageRecord> DecodePageRecord(const Buffer& value);
+/// Decoding such a record can take kMaxRecordBodyBytes for a moment, and the time to fill them.
+bool IsCompressed(const Buffer& value);
+
+/// These ask `room` for the memory of the result as it grows. Errors: corrupt, also for a later format version;
+/// resource_exhausted.
+Result<GroupRecord> DecodeGroupRecord(const Buffer& value, const Room& room = nullptr);
+Result<PageRecord> DecodePageRecord(const Buffer& value, const Room& room = nullptr);
+/// Holds one member at a time, and may not notice damage to the members.
+Result<GroupSummary> DecodeGroupSummary(const Buffer& value);
 
 }  // namespace lakestream::server::groups

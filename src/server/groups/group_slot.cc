@@ -7,7 +7,8 @@
 
 #include "base/logging.h"
 #include "base/try.h"
-#include "server/groups/group_records.h"
+#include "server/groups/group_bytes.h"
+#include "server/groups/heap_bytes.h"
 #include "server/topics/topic_cache.h"
 
 namespace lakestream::server::groups {
@@ -18,17 +19,40 @@ namespace {
 constexpr Duration kKeepAfterRead = std::chrono::seconds(1);
 constexpr Duration kKeepAfterCommit = std::chrono::seconds(12);
 constexpr Duration kSweepRetry = std::chrono::seconds(5);
+// Few, because all slots sweep at once and a group ID can have 32 KiB.
+constexpr int kSweepPageGroups = 16;
+// An empty group with its task, timer and events.
+constexpr std::size_t kEntryBytes = 2560;
+constexpr int kMaxExecuteAttempts = 5;
+
+using Verdict = GroupMemory::Verdict;
+
+std::size_t BaseBytes(const std::string& group_id) { return kEntryBytes + (2 * HeapBytes(group_id)); }
+
+ErrorCode RefusalOf(Verdict verdict, const GroupOperation& operation) {
+  if (verdict == Verdict::kFull) return ErrorCode::kCoordinatorLoadInProgress;
+  return operation.response != nullptr ? ErrorCode::kInvalidRequest : ErrorCode::kUnknownServerError;
+}
 
 }  // namespace
 
 struct GroupSlot::Entry {
-  Entry(Executor& executor, GroupKey group_key, std::string group_id)
-      : key(std::move(group_key)), id(std::move(group_id)), settled(executor) {}
+  Entry(SlotContext& context, GroupKey group_key, std::string group_id, const std::string& first_user)
+      : key(std::move(group_key)),
+        id(std::move(group_id)),
+        user(first_user),
+        charge(context.memory, first_user, GroupMemory::Charge::Kind::kGroup),
+        settled(context.runtime.executor) {}
   bool dirty() const { return changed || group.offsets().dirty() || !replies.empty(); }
 
   const GroupKey key;
   const std::string id;
-  Event settled;  // once loaded or dropped
+  std::string user;
+  GroupMemory::Charge charge;
+  std::size_t membership_bytes = 0;
+  std::size_t write_bytes = 0;
+  bool evicted = false;  // it is dropped after its write
+  Event settled;         // once loaded or dropped
   bool damaged = false;
   std::optional<ErrorCode> dropped;  // kNone if it was only evicted
   Group group;
@@ -36,7 +60,7 @@ struct GroupSlot::Entry {
 
   bool changed = false;
   bool writing = false;
-  bool membership_written = false;  // since the group was loaded
+  bool membership_written = false;                  // since the group was loaded
   std::vector<std::pair<Ticket, Outcome>> replies;  // for the next round
   std::map<Ticket, Future<Outcome>> waiting;
 
@@ -51,6 +75,7 @@ struct GroupSlot::Round {
   std::shared_ptr<Event> wake;
   OpContext sleep;
   RecordWrites writes;
+  std::string user;
   OffsetsTopic::Changes offsets;
   std::vector<std::pair<Ticket, Outcome>> replies;
 };
@@ -77,32 +102,65 @@ Step GroupSlot::NewStep() const {
 }
 
 std::variant<ErrorCode, std::shared_ptr<GroupSlot::Entry>> GroupSlot::EntryFor(const GroupKey& key,
-                                                                               const std::string& group_id) {
-  const std::lock_guard lock(mutex_);
+                                                                               const std::string& group_id,
+                                                                               const std::string& user) {
+  std::unique_lock lock(mutex_);
   if (const auto it = entries_.find(group_id); it != entries_.end()) return it->second;
-  if (context_.active_groups >= context_.config.max_active_groups) return ErrorCode::kCoordinatorLoadInProgress;
-  auto entry = std::make_shared<Entry>(context_.runtime.executor, key, group_id);
-  if (!gate_.Spawn(Run(entry))) return ErrorCode::kNotCoordinator;
-  ++context_.active_groups;
+  lock.unlock();
+  const auto entry = std::make_shared<Entry>(context_, key, group_id, user);
+  const std::size_t bytes = BaseBytes(group_id);
+  const Verdict verdict = context_.memory.Add(entry->charge, static_cast<std::ptrdiff_t>(bytes));
+  if (verdict != Verdict::kAdded) return ErrorCode::kCoordinatorLoadInProgress;
+  entry->charge.OnEviction([weak_slot = weak_from_this(), weak_entry = std::weak_ptr<Entry>(entry)] {
+    const std::shared_ptr<GroupSlot> slot = weak_slot.lock();
+    const std::shared_ptr<Entry> victim = weak_entry.lock();
+    if (slot && victim) slot->Evict(*victim);
+  });
+  lock.lock();
+  if (const auto it = entries_.find(group_id); it != entries_.end()) return it->second;
+  context_.memory.Update(entry->charge, bytes, false);
+  if (!gate_.Spawn(Run(entry))) {
+    entry->dropped = ErrorCode::kNotCoordinator;
+    return ErrorCode::kNotCoordinator;
+  }
   return entries_[group_id] = entry;
 }
 
 Task<Outcome> GroupSlot::Execute(OpContext context, GroupKey key, std::string group_id, GroupOperation operation) {
+  GroupMemory& memory = context_.memory;
   std::optional<Future<Outcome>> outcome;
-  while (true) {
-    const std::variant<ErrorCode, std::shared_ptr<Entry>> found = EntryFor(key, group_id);
+  for (int attempt = 1;; ++attempt) {
+    const std::variant<ErrorCode, std::shared_ptr<Entry>> found = EntryFor(key, group_id, operation.user);
     if (const auto* error = std::get_if<ErrorCode>(&found)) co_return *error;
     Entry& entry = *std::get<1>(found);
     co_await entry.settled.Wait();
 
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
+    const bool last = attempt == kMaxExecuteAttempts;
     if (closing_.stop_requested() || !alive()) co_return ErrorCode::kNotCoordinator;
-    if (entry.dropped == ErrorCode::kNone) continue;
+    if (entry.dropped == ErrorCode::kNone && !last) continue;
+    if (entry.dropped == ErrorCode::kNone) co_return ErrorCode::kCoordinatorLoadInProgress;
     if (entry.dropped) co_return *entry.dropped;
     if (entry.damaged && !operation.accepts_damaged) co_return ErrorCode::kUnknownServerError;
-    outcome = Apply(entry, operation);
-    break;
+    if (operation.by_consumer && entry.user != operation.user) {
+      entry.user = operation.user;
+      memory.Transfer(entry.charge, entry.user);
+    }
+    GroupMemory::Charge& payer = operation.response != nullptr ? *operation.response : entry.charge;
+    const std::size_t cost = operation.cost ? operation.cost(entry.group) : 0;
+    const Verdict verdict = cost == 0 ? Verdict::kAdded : memory.TryAdd(payer, cost);
+    if (verdict == Verdict::kAdded) {
+      outcome = Apply(entry, operation);
+      break;
+    }
+    lock.unlock();
+    if (verdict == Verdict::kTooLarge || last) {
+      memory.Report(payer, verdict);
+      co_return RefusalOf(verdict, operation);
+    }
+    memory.MakeRoom(payer, cost);
   }
+  memory.Trim();
   if (operation.applied) operation.applied();
   if (!outcome) co_return ErrorCode::kNone;
   const Status ready = co_await outcome->Ready(context);
@@ -115,6 +173,10 @@ std::optional<Future<Outcome>> GroupSlot::Apply(Entry& entry, const GroupOperati
   step.ticket = ++last_ticket_;
   if (operation.apply) operation.apply(entry.group, step);
   entry.damaged = entry.damaged && entry.group.exists();
+  // A member that joins during a rebalance, or is only given its ID, changes nothing that is stored.
+  if (step.changed || operation.wait == GroupOperation::Wait::kReply) {
+    entry.membership_bytes = MembershipBytes(entry.group);
+  }
   Absorb(entry, step);
   const bool committed = operation.by_consumer && !entry.group.offsets().empty();
   entry.keep_until = std::max(entry.keep_until, step.now + (committed ? kKeepAfterCommit : kKeepAfterRead));
@@ -129,6 +191,7 @@ std::optional<Future<Outcome>> GroupSlot::Apply(Entry& entry, const GroupOperati
   if (entry.wake && (entry.dirty() || entry.group.NextDeadline() < entry.wake_at)) {
     std::exchange(entry.wake, nullptr)->Set();
   }
+  Account(entry);
   return outcome;
 }
 
@@ -138,25 +201,40 @@ void GroupSlot::Absorb(Entry& entry, Step& step) {
   std::ranges::move(step.replies, std::back_inserter(entry.replies));
 }
 
+void GroupSlot::Account(Entry& entry) {
+  const std::size_t bytes =
+      BaseBytes(entry.id) + entry.membership_bytes + entry.group.offsets().bytes() + entry.write_bytes;
+  context_.memory.Update(entry.charge, bytes, entry.group.size() == 0 && !entry.dirty() && !entry.writing);
+}
+
+void GroupSlot::Evict(Entry& entry) {
+  const std::lock_guard lock(mutex_);
+  entry.evicted = true;
+  if (!entry.dropped && !entry.writing) Drop(entry, ErrorCode::kNone);
+}
+
 void GroupSlot::Drop(Entry& entry, ErrorCode error) {
   entry.dropped = error;
   for (const auto& [ticket, outcome] : entry.waiting) {
     outcome.Set(error == ErrorCode::kNone ? ErrorCode::kNotCoordinator : error);
   }
   entry.waiting.clear();
+  entry.replies.clear();
+  entry.group = Group();
+  entry.charge.Release();
   entry.settled.Set();
+  if (entry.wake) std::exchange(entry.wake, nullptr)->Set();
   entries_.erase(entry.id);
-  --context_.active_groups;
 }
 
 Task<void> GroupSlot::Run(std::shared_ptr<Entry> entry) {
   Runtime& runtime = context_.runtime;
-  const OpContext load = OpContext().WithCancel(closing_.get_token()).WithDeadline(runtime.Now() + kStoreTimeout);
-  Result<StoredGroup> stored = co_await context_.store.Load(load, entry->key);
-  if (!FinishLoad(*entry, std::move(stored))) co_return;
+  const bool loaded = co_await Load(*entry);
+  if (!loaded) co_return;
   while (true) {
     Round round = NextRound(*entry);
     if (round.end) co_return;
+    context_.memory.Trim();
     if (round.wake) {
       (void)co_await round.wake->WaitFor(round.sleep);
       continue;
@@ -168,16 +246,30 @@ Task<void> GroupSlot::Run(std::shared_ptr<Entry> entry) {
       written = co_await context_.store.Write(write, entry->key, std::move(round.writes), entry->versions, session_);
     }
     if (!FinishRound(*entry, round, written)) co_return;
-    context_.offsets_topic.Add(index_, entry->id, round.offsets);
+    context_.offsets_topic.Add(index_, round.user, entry->id, round.offsets);
     co_await Yield(runtime);
   }
 }
 
-bool GroupSlot::FinishLoad(Entry& entry, Result<StoredGroup> stored) {
+Task<bool> GroupSlot::Load(Entry& entry) {
+  bool refused = false;
+  GroupReadAccount account;
+  account.user = entry.user;  // constant until the group is loaded
+  account.room = [this, &entry, &refused](std::ptrdiff_t bytes) {
+    refused = context_.memory.Add(entry.charge, bytes) != Verdict::kAdded;
+    return !refused;
+  };
+  const OpContext context =
+      OpContext().WithCancel(closing_.get_token()).WithDeadline(context_.runtime.Now() + kStoreTimeout);
+  entry.charge.SetLoading(true);
+  Result<StoredGroup> stored = co_await context_.store.Load(context, entry.key, account);
+  entry.charge.SetLoading(false);
+
   const std::lock_guard lock(mutex_);
+  if (entry.dropped) co_return false;
   if (!stored.ok()) {
-    Drop(entry, NoteFailure(entry, stored.status()));
-    return false;
+    Drop(entry, refused ? ErrorCode::kCoordinatorLoadInProgress : NoteFailure(entry, stored.status()));
+    co_return false;
   }
   entry.damaged = !stored->damage.ok();
   if (entry.damaged) {
@@ -190,18 +282,26 @@ bool GroupSlot::FinishLoad(Entry& entry, Result<StoredGroup> stored) {
   entry.group.Resume(step);
   Absorb(entry, step);
   entry.keep_until = step.now + kKeepAfterRead;
+  entry.membership_bytes = MembershipBytes(entry.group);
+  Account(entry);
   entry.settled.Set();
-  return true;
+  co_return true;
 }
 
 GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
   const std::lock_guard lock(mutex_);
   Round round;
+  round.end = entry.dropped.has_value();
+  if (round.end) return round;
   Group& group = entry.group;
   const bool closing = closing_.stop_requested();
   Step step = NewStep();
   entry.wake = nullptr;
-  if (!closing && group.NextDeadline() <= step.now) group.Tick(step);
+  if (!closing && group.NextDeadline() <= step.now) {
+    group.Tick(step);
+    entry.membership_bytes = MembershipBytes(group);
+    Account(entry);
+  }
   Absorb(entry, step);
 
   if (entry.dirty()) {
@@ -225,7 +325,11 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
       }
     }
     round.replies = std::exchange(entry.replies, {});
+    round.user = entry.user;
     entry.writing = true;
+    for (const auto& [record, body] : round.writes) entry.write_bytes += body ? body->size() : 0;
+    for (const auto& [partition, offset] : round.offsets) entry.write_bytes += offset ? offset->metadata.size() : 0;
+    Account(entry);
     return round;
   }
   const MonotonicTime deadline = group.NextDeadline();
@@ -248,16 +352,19 @@ bool GroupSlot::FinishRound(Entry& entry, Round& round, const Status& written) {
     return false;
   }
   entry.writing = false;
+  entry.write_bytes = 0;
   for (auto& [ticket, outcome] : round.replies) {
     if (const auto node = entry.waiting.extract(ticket)) node.mapped().Set(std::move(outcome));
   }
+  if (entry.evicted) Drop(entry, ErrorCode::kNone);
+  Account(entry);
   return true;
 }
 
 ErrorCode GroupSlot::NoteFailure(const Entry& entry, const Status& status) {
   if (status.code() == StatusCode::kCancelled) return ErrorCode::kNotCoordinator;
-  ++context_.store_failures;
-  LogMessage(LogLevel::kWarning, "cannot load or store a consumer group", status.With("group", entry.id));
+  context_.store_failures.Hit(context_.runtime.Now(), "cannot load or store a consumer group",
+                              status.With("group", entry.id));
   if (status.code() == StatusCode::kFenced) return ErrorCode::kNotCoordinator;
   // A state that is too large would be refused again. Kafka reports it with the same code.
   if (status.code() == StatusCode::kInvalidArgument) return ErrorCode::kUnknownServerError;
@@ -279,34 +386,42 @@ Task<void> GroupSlot::Maintain() {
   }
 }
 
-Task<Status> GroupSlot::Sweep(OpContext context, bool expire) {
-  std::vector<std::string> ids;
-  const GroupStore::Visitor collect = [&](const std::string& id, const Group& group) {
-    if (expire || group.size() != 0) ids.push_back(id);
-  };
-  LS_CO_TRY(co_await context_.store.Scan(context, kStoreTimeout, index_, collect));
-
+GroupOperation GroupSlot::Expiry() {
   GroupOperation operation;
-  if (expire && !ids.empty()) {
+  operation.apply = [this](Group& group, Step& step) {
+    group.Expire(step, [this](const Uuid& id) {
+      const Result<TopicPtr> topic = context_.topics.Lookup(id);
+      if (topic.ok()) return *topic ? std::optional((*topic)->name) : std::nullopt;
+      // A topic that cannot be read may be repaired, so its offsets are kept like those of any other.
+      for (const UnreadableTopic& unreadable : context_.topics.ListUnreadable()) {
+        if (unreadable.id == id) return std::optional(unreadable.name);
+      }
+      return std::optional<std::string>("");
+    });
+  };
+  return operation;
+}
+
+// A group for which there is no room is left for a later sweep.
+Task<Status> GroupSlot::Sweep(OpContext context, bool expire) {
+  const GroupOperation operation = expire ? Expiry() : GroupOperation();
+  GroupMemory::Charge scan(context_.memory, "", GroupMemory::Charge::Kind::kResponse);
+  GroupReadAccount account;
+  account.room = [this, &scan](std::ptrdiff_t bytes) { return context_.memory.Add(scan, bytes) == Verdict::kAdded; };
+  for (std::optional<std::string> cursor = ""; cursor;) {
+    const OpContext call = context.WithDeadline(context_.runtime.Now() + kStoreTimeout);
+    LS_CO_ASSIGN(GroupListPage page, co_await context_.store.List(call, index_, *cursor, kSweepPageGroups, account));
     // A topic that is missing after this has been deleted: later commits refresh the cache themselves.
-    LS_CO_TRY(co_await context_.topics.Refresh(context));
-    operation.apply = [this](Group& group, Step& step) {
-      group.Expire(step, [this](const Uuid& id) {
-        const Result<TopicPtr> topic = context_.topics.Lookup(id);
-        if (topic.ok()) return *topic ? std::optional((*topic)->name) : std::nullopt;
-        // A topic that cannot be read may be repaired, so its offsets are kept like those of any other.
-        for (const UnreadableTopic& unreadable : context_.topics.ListUnreadable()) {
-          if (unreadable.id == id) return std::optional(unreadable.name);
-        }
-        return std::optional<std::string>("");
-      });
-    };
-  }
-  for (const std::string& id : ids) {
-    if (closing_.stop_requested()) break;
-    co_await Execute(context, GroupKey::Of(id), id, operation);
-    // Paced, since each group stays in memory for a moment.
-    if (expire) (void)co_await SleepFor(context_.runtime, context, std::chrono::milliseconds(10));
+    if (expire && !page.groups.empty()) LS_CO_TRY(co_await context_.topics.Refresh(context));
+    for (const GroupSummary& group : page.groups) {
+      if (closing_.stop_requested()) co_return OkStatus();
+      if (!expire && group.members == 0) continue;
+      co_await Execute(context, GroupKey::Of(group.id), group.id, operation);
+      // Paced, since each group stays in memory for a moment.
+      if (expire) (void)co_await SleepFor(context_.runtime, context, std::chrono::milliseconds(10));
+    }
+    cursor = std::move(page.next);
+    co_await Yield(context_.runtime);
   }
   co_return OkStatus();
 }

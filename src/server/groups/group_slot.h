@@ -10,6 +10,7 @@
 #include <unordered_map>
 
 #include "runtime/gate.h"
+#include "server/groups/group_memory.h"
 #include "server/groups/group_store.h"
 #include "server/groups/offsets_topic.h"
 
@@ -25,11 +26,11 @@ struct SlotContext {
   GroupStore store;
   GroupConfig config;
   OffsetsTopic offsets_topic;
+  GroupMemory memory;
 
-  std::atomic<std::int64_t> active_groups = 0;
   std::atomic<std::int64_t> rebalances = 0;
   std::atomic<std::int64_t> records_written = 0;
-  std::atomic<std::int64_t> store_failures = 0;
+  LimitLog store_failures = {};
 };
 
 /// One request to a group.
@@ -47,17 +48,25 @@ struct GroupOperation {
   std::function<void()> applied = nullptr;
   bool accepts_damaged = false;
   /// The request is from one of the group's consumers, not from a client that inspects or manages it.
+  /// The group's memory is then charged to its user.
   bool by_consumer = false;
+  /// Empty for the gateway's own operations.
+  std::string user = {};
+  /// The memory that `apply` will take. It is called under the slot's lock, and the operation is refused without room.
+  std::function<std::size_t(const Group&)> cost = nullptr;
+  /// If set, the cost is charged to it instead of to the group.
+  GroupMemory::Charge* response = nullptr;
 };
 
 /// Coordinates the groups of one slot for as long as this gateway holds its claim.
 ///
-/// A group is loaded on first use, and stays in memory while it has members or has been used recently. One task per
-/// group runs its timers and its writes. Changes made during a write share the next one. If a write fails, the group is
-/// dropped and its requests get a retriable error, so the next request starts from what is stored.
+/// A group is loaded on first use, and stays in memory while it has members or has been used recently, unless
+/// GroupMemory evicts it. One task per group runs its timers and its writes. Changes made during a write share the next
+/// one. If a write fails, the group is dropped and its requests get a retriable error, so the next request starts from
+/// what is stored.
 ///
 /// Thread safety: any thread.
-class GroupSlot {
+class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
  public:
   GroupSlot(SlotContext& context, int index, std::shared_ptr<MetadataSession> session, std::int64_t owner_epoch);
   ~GroupSlot();
@@ -75,16 +84,20 @@ class GroupSlot {
   struct Round;
 
   /// Finds or creates the group's entry.
-  std::variant<ErrorCode, std::shared_ptr<Entry>> EntryFor(const GroupKey& key, const std::string& group_id);
+  std::variant<ErrorCode, std::shared_ptr<Entry>> EntryFor(const GroupKey& key, const std::string& group_id,
+                                                           const std::string& user);
   Step NewStep() const;
   /// Returns what the operation has to wait for, if anything. Requires: mutex_ is held and the group is loaded.
   std::optional<Future<Outcome>> Apply(Entry& entry, const GroupOperation& operation);
   void Absorb(Entry& entry, Step& step);
-  /// Requires: mutex_ is held.
+  /// These require that mutex_ is held.
+  void Account(Entry& entry);
   void Drop(Entry& entry, ErrorCode error);
+  void Evict(Entry& entry);
 
   Task<void> Run(std::shared_ptr<Entry> entry);
-  bool FinishLoad(Entry& entry, Result<StoredGroup> stored);
+  /// Returns whether the group is in memory.
+  Task<bool> Load(Entry& entry);
   Round NextRound(Entry& entry);
   bool FinishRound(Entry& entry, Round& round, const Status& written);
   ErrorCode NoteFailure(const Entry& entry, const Status& status);
@@ -92,6 +105,7 @@ class GroupSlot {
   Task<void> Maintain();
   /// Loads the groups that have members, so that their timers run. With `expire`, applies retention to all groups.
   Task<Status> Sweep(OpContext context, bool expire);
+  GroupOperation Expiry();
 
   SlotContext& context_;
   const int index_;

@@ -8,15 +8,16 @@
 #include <tuple>
 #include <utility>
 
+#include "base/half_done.h"
 #include "base/logging.h"
 #include "base/try.h"
 #include "runtime/when_all.h"
-#include "server/groups/group_records.h"
 
 namespace lakestream::server::groups {
 namespace {
 
 constexpr int kScanPageRecords = 64;
+constexpr int kReadsPerShard = 4;
 
 std::string MembershipPrefix(int slot) { return "/lakestream/gateway/groups/" + std::to_string(slot) + "/"; }
 
@@ -30,36 +31,62 @@ std::string RecordKey(const GroupKey& key, std::int32_t record) {
   return PageStem(key) + "-" + std::to_string(record);
 }
 
-StoredGroup Assemble(const GroupKey& key, const ReadAnswer& membership, const std::vector<MetadataRecord>& records) {
-  StoredGroup stored;
-  if (membership) {
-    stored.versions[kMembershipRecord] = membership->version;
-    Result<GroupRecord> decoded = DecodeGroupRecord(membership->value);
-    if (decoded.ok()) stored.group = std::move(decoded->group);
-    stored.damage = decoded.status().With("key", membership->key);
-  }
-  // Only a write that landed late can put a partition on two pages. The later owner's, then the later commit wins.
-  std::map<std::tuple<std::int64_t, std::int64_t, std::int32_t>, OffsetPage> pages;
-  for (const MetadataRecord& record : records) {
+KeyRange PageRange(const GroupKey& key) { return {SlotPartition(key.slot), PageStem(key) + "-", PageStem(key) + "."}; }
+
+WriteGuard GuardedBy(const std::shared_ptr<MetadataSession>& session) {
+  WriteGuard guard(session);
+  guard.admit = [session] { return session->ProvablyAlive() ? OkStatus() : Fenced("the coordinator's session ended"); };
+  return guard;
+}
+
+// Builds a group from its records. Damage is part of the result, not an error.
+class GroupAssembler {
+ public:
+  GroupAssembler(const GroupKey& key, const Room& room) : key_(key), room_(room) {}
+
+  Status Add(const MetadataRecord& record) {
+    if (record.key == RecordKey(key_, kMembershipRecord)) {
+      stored_.versions[kMembershipRecord] = record.version;
+      Result<GroupRecord> decoded = DecodeGroupRecord(record.value, room_);
+      if (decoded.ok()) stored_.group = std::move(decoded->group);
+      return Note(decoded.status(), record);
+    }
     std::int32_t number = -1;
     std::from_chars(record.key.data() + record.key.rfind('-') + 1, record.key.data() + record.key.size(), number);
-    if (number < 0 || record.key != RecordKey(key, number)) continue;
-    stored.versions[number] = record.version;
-    Result<PageRecord> decoded = DecodePageRecord(record.value);
-    if (!decoded.ok()) stored.damage = decoded.status().With("key", record.key);
+    if (number < 0 || record.key != RecordKey(key_, number)) return OkStatus();
+    stored_.versions[number] = record.version;
+    Result<PageRecord> decoded = DecodePageRecord(record.value, room_);
+    LS_TRY(Note(decoded.status(), record));
     PageRecord page = decoded.ok() ? *std::move(decoded) : PageRecord();
     std::int64_t latest_ms = 0;
     for (const auto& [partition, offset] : page.offsets) latest_ms = std::max(latest_ms, offset.commit_ms);
-    pages[{page.owner_epoch, latest_ms, number}] = std::move(page.offsets);
+    pages_[{page.owner_epoch, latest_ms, number}] = std::move(page.offsets);
+    return OkStatus();
   }
-  if (!stored.damage.ok()) stored.group = Group(ClassicGroup(), 0);
-  for (auto& [order, page] : pages) {
-    stored.group.offsets().Restore(std::get<2>(order), stored.damage.ok() ? std::move(page) : OffsetPage());
+
+  StoredGroup Finish() {
+    if (!stored_.damage.ok()) stored_.group = Group(ClassicGroup(), 0);
+    for (auto& [order, page] : pages_) {
+      stored_.group.offsets().Restore(std::get<2>(order), stored_.damage.ok() ? std::move(page) : OffsetPage());
+    }
+    // Pages can outlive their group.
+    if (!stored_.group.exists()) stored_.group.offsets().Clear();
+    return std::move(stored_);
   }
-  // Likewise, pages can outlive their group.
-  if (!stored.group.exists()) stored.group.offsets().Clear();
-  return stored;
-}
+
+ private:
+  Status Note(const Status& decoded, const MetadataRecord& record) {
+    if (decoded.code() != StatusCode::kCorrupt) return decoded;
+    stored_.damage = decoded.With("key", record.key);
+    return OkStatus();
+  }
+
+  const GroupKey& key_;
+  const Room& room_;
+  StoredGroup stored_;
+  // Only a write that landed late can put a partition on two pages. The later owner's, then the later commit wins.
+  std::map<std::tuple<std::int64_t, std::int64_t, std::int32_t>, OffsetPage> pages_;
+};
 
 }  // namespace
 
@@ -80,35 +107,123 @@ Partition SlotPartition(int slot) { return Partition::OfKey(ClaimKey(slot)); }
 
 std::string ClaimKey(int slot) { return "/lakestream/gateway/coordinators/" + std::to_string(slot); }
 
-Task<Result<StoredGroup>> GroupStore::Load(OpContext context, GroupKey key) const {
-  const Partition partition = SlotPartition(key.slot);
-  LS_CO_ASSIGN(const ReadAnswer membership,
-               co_await metadata_.Get(context, partition, RecordKey(key, kMembershipRecord)));
-  const KeyRange range{partition, PageStem(key) + "-", PageStem(key) + "."};
-  std::vector<MetadataRecord> records;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(context, range, *cursor, kScanPageRecords));
-    std::ranges::move(page.records, std::back_inserter(records));
-    cursor = std::move(page.next);
-  }
-  co_return Assemble(key, membership, records);
+Task<Result<FairQueue::Turn>> GroupStore::ReadTurn(OpContext context, int slot, std::string user) const {
+  const ShardId shard = metadata_.ShardIdOf(SlotPartition(slot));
+  const std::lock_guard lock(mutex_);
+  FairQueue& queue = reading_.try_emplace(shard, runtime_.executor, kReadsPerShard).first->second;
+  return queue.Acquire(std::move(context), std::move(user));
 }
 
-Task<Status> GroupStore::Scan(OpContext context, Duration timeout, int slot, Visitor visit) const {
-  const KeyRange range{SlotPartition(slot), MembershipPrefix(slot) + "0", MembershipPrefix(slot) + "g"};
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    const OpContext call = context.WithDeadline(runtime_.Now() + timeout);
-    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(call, range, *cursor, kScanPageRecords));
-    for (const MetadataRecord& record : page.records) {
-      const Result<GroupRecord> decoded = DecodeGroupRecord(record.value);
-      if (decoded.ok()) {
-        visit(decoded->id, decoded->group);
-      } else {
-        LogMessage(LogLevel::kWarning, "skipping a consumer group", decoded.status().With("key", record.key));
-      }
+Task<Result<ScanPage>> GroupStore::ReadPage(OpContext context, int slot, KeyRange range, std::string cursor, int limit,
+                                            std::string user) const {
+  LS_CO_ASSIGN(const FairQueue::Turn turn, co_await ReadTurn(context, slot, user));
+  co_return co_await metadata_.Scan(context, range, cursor, limit);
+}
+
+Task<Status> GroupStore::DecodeAll(OpContext context, const std::vector<MetadataRecord>& records,
+                                   const GroupReadAccount& account, const Decoder& decode) const {
+  // The records stay in memory while they wait for their turn.
+  std::ptrdiff_t waiting = 0;
+  if (account.room && std::ranges::any_of(records, IsCompressed, &MetadataRecord::value)) {
+    for (const MetadataRecord& record : records) waiting += static_cast<std::ptrdiff_t>(record.value.size());
+    if (!account.room(waiting)) co_return ResourceExhausted("there is no memory for the consumer group");
+  }
+  for (const MetadataRecord& record : records) {
+    if (!IsCompressed(record.value)) {
+      LS_CO_TRY(decode(record));
+      continue;
     }
+    LS_CO_ASSIGN(const FairQueue::Turn turn, co_await decompressing_.Acquire(context, account.user));
+    Task<Status> decoding = RunBlocking(runtime_, [&decode, &record] { return decode(record); });
+    LS_CO_TRY(co_await decoding);
+  }
+  if (waiting > 0) account.room(-waiting);
+  co_return OkStatus();
+}
+
+Task<Result<StoredGroup>> GroupStore::Load(OpContext context, GroupKey key, const GroupReadAccount& account) const {
+  GroupAssembler assembler(key, account.room);
+  const Decoder add = [&assembler](const MetadataRecord& record) { return assembler.Add(record); };
+  ScanPage page;
+  {
+    LS_CO_ASSIGN(const FairQueue::Turn turn, co_await ReadTurn(context, key.slot, account.user));
+    LS_CO_ASSIGN(ReadAnswer membership,
+                 co_await metadata_.Get(context, SlotPartition(key.slot), RecordKey(key, kMembershipRecord)));
+    LS_CO_ASSIGN(page, co_await metadata_.Scan(context, PageRange(key), std::string(), kScanPageRecords));
+    if (membership) page.records.push_back(*std::move(membership));
+  }
+  while (true) {
+    LS_CO_TRY(co_await DecodeAll(context, page.records, account, add));
+    if (!page.next) co_return assembler.Finish();
+    page.records.clear();
+    LS_CO_ASSIGN(page,
+                 co_await ReadPage(context, key.slot, PageRange(key), *page.next, kScanPageRecords, account.user));
+  }
+}
+
+Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::string cursor, int limit,
+                                             const GroupReadAccount& account) const {
+  const KeyRange range{SlotPartition(slot), MembershipPrefix(slot) + "0", MembershipPrefix(slot) + "g"};
+  LS_CO_ASSIGN(ScanPage page, co_await ReadPage(context, slot, range, cursor, limit, account.user));
+  GroupListPage listed;
+  listed.next = std::move(page.next);
+  const Decoder add = [&listed](const MetadataRecord& record) {
+    Result<GroupSummary> summary = DecodeGroupSummary(record.value);
+    if (summary.ok()) {
+      listed.groups.push_back(*std::move(summary));
+    } else {
+      LogMessage(LogLevel::kWarning, "skipping a consumer group", summary.status().With("key", record.key));
+    }
+    return OkStatus();
+  };
+  // Each record takes a bounded time, but a page of large ones may take longer than one store call may.
+  const OpContext decoding = OpContext().WithCancel(context.cancel);
+  LS_CO_TRY(co_await DecodeAll(decoding, page.records, account, add));
+  co_return listed;
+}
+
+Task<Result<std::size_t>> GroupStore::CountMembers(OpContext context, GroupKey key) const {
+  LS_CO_ASSIGN(const ReadAnswer membership,
+               co_await metadata_.Get(context, SlotPartition(key.slot), RecordKey(key, kMembershipRecord)));
+  std::size_t members = 0;
+  if (membership) {
+    const Result<GroupSummary> summary = DecodeGroupSummary(membership->value);
+    if (summary.ok()) members = summary->members;
+    co_return members;
+  }
+  for (std::optional<std::string> cursor = ""; cursor;) {
+    LS_CO_ASSIGN(KeyPage page, co_await metadata_.List(context, PageRange(key), *cursor, 1));
+    if (!page.keys.empty()) co_return members;
     cursor = std::move(page.next);
-    if (cursor) co_await Yield(runtime_);
+  }
+  co_return NotFound("no such consumer group");
+}
+
+Task<Status> GroupStore::Purge(OpContext context, GroupKey key, std::shared_ptr<MetadataSession> session) const {
+  const WriteGuard guard = GuardedBy(session);
+  LS_CO_ASSIGN(const ReadAnswer membership,
+               co_await metadata_.Get(context, SlotPartition(key.slot), RecordKey(key, kMembershipRecord)));
+  // This ends the group in one step: pages without it do not count.
+  if (membership) {
+    LS_CO_TRY((co_await WriteOne(context, key, kMembershipRecord, std::nullopt, membership->version, guard)).status());
+  }
+  const Status deleted = co_await DeletePages(context, key, guard);
+  co_return deleted.ok() ? deleted : HalfDone(deleted);
+}
+
+// By version, so that a deletion that arrives late cannot remove a later commit.
+Task<Status> GroupStore::DeletePages(OpContext context, const GroupKey& key, const WriteGuard& guard) const {
+  for (std::optional<std::string> cursor = ""; cursor;) {
+    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(context, PageRange(key), *cursor, kScanPageRecords));
+    std::vector<Task<Status>> deletions;
+    for (const MetadataRecord& record : page.records) {
+      WriteGuard conditional = guard;
+      conditional.delete_version = record.version;
+      deletions.push_back(metadata_.Delete(context, SlotPartition(key.slot), record.key, conditional));
+    }
+    const std::vector<Status> results = co_await WhenAll(runtime_, std::move(deletions));
+    for (const Status& result : results) LS_CO_TRY(result);
+    cursor = std::move(page.next);
   }
   co_return OkStatus();
 }
@@ -123,8 +238,7 @@ Task<Status> GroupStore::Write(OpContext context, GroupKey key, RecordWrites wri
     LS_CO_ASSIGN(value, SealRecord(*body));
   }
   writes.clear();
-  WriteGuard guard(session);
-  guard.admit = [session] { return session->ProvablyAlive() ? OkStatus() : Fenced("the coordinator's session ended"); };
+  const WriteGuard guard = GuardedBy(session);
   // The membership record makes the group exist, so it is created before the pages and deleted after them.
   RecordValues first;
   RecordValues last;

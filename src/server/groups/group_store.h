@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,7 +12,9 @@
 
 #include "meta/metadata_store.h"
 #include "runtime/runtime.h"
+#include "server/core/fair_queue.h"
 #include "server/groups/group.h"
+#include "server/groups/group_records.h"
 
 namespace lakestream::server::groups {
 
@@ -43,16 +46,28 @@ struct StoredGroup {
   Status damage;
 };
 
+/// Who a read is for. Users take turns.
+struct GroupReadAccount {
+  std::string user = {};
+  Room room = nullptr;
+};
+
+struct GroupListPage {
+  std::vector<GroupSummary> groups;
+  std::optional<std::string> next;  ///< the cursor of the next page
+};
+
 /// The new body of each record to write, or nothing to delete it.
 using RecordWrites = std::map<std::int32_t, std::optional<std::string>>;
 
 /// Reads and writes groups in the metadata store. Thread safety: any thread.
 class GroupStore {
  public:
-  GroupStore(Runtime& runtime, MetadataStore& metadata) : runtime_(runtime), metadata_(metadata) {}
+  GroupStore(Runtime& runtime, MetadataStore& metadata)
+      : runtime_(runtime), metadata_(metadata), decompressing_(runtime.executor, 1) {}
 
-  /// A group that is not stored is no error: it does not exist(). Errors: the store's.
-  Task<Result<StoredGroup>> Load(OpContext context, GroupKey key) const;
+  /// A group that is not stored is no error: it does not exist(). Errors: resource_exhausted, and the store's.
+  Task<Result<StoredGroup>> Load(OpContext context, GroupKey key, const GroupReadAccount& account) const;
 
   /// Each write is conditional on `versions`, which it updates, and is refused once `session` may have ended. The
   /// writes are not atomic: after an error, load the group again. Errors: invalid_argument (too large; nothing was
@@ -60,14 +75,29 @@ class GroupStore {
   Task<Status> Write(OpContext context, GroupKey key, RecordWrites writes, RecordVersions& versions,
                      std::shared_ptr<MetadataSession> session) const;
 
-  using Visitor = std::function<void(const std::string& id, const Group& group)>;
-  /// Visits the slot's groups, without their offsets. Records that cannot be decoded are logged and skipped.
-  /// Each store call has `timeout`. Errors: the store's.
-  Task<Status> Scan(OpContext context, Duration timeout, int slot, Visitor visit) const;
+  /// Up to `limit` of the slot's groups; start with an empty cursor. Records that cannot be decoded are logged and
+  /// skipped. Errors: resource_exhausted, and the store's.
+  Task<Result<GroupListPage>> List(OpContext context, int slot, std::string cursor, int limit,
+                                   const GroupReadAccount& account) const;
+
+  /// The members of a stored group; none if its record is damaged. Errors: not_found if it has no records at all.
+  Task<Result<std::size_t>> CountMembers(OpContext context, GroupKey key) const;
+  /// Deletes a group of any size without loading it. Requires: `session` holds the slot's claim.
+  /// Errors: indeterminate if the group may be gone; repeat the call to remove its remaining pages.
+  Task<Status> Purge(OpContext context, GroupKey key, std::shared_ptr<MetadataSession> session) const;
 
  private:
   using RecordValues = std::map<std::int32_t, std::optional<Buffer>>;
+  using Decoder = std::function<Status(const MetadataRecord&)>;
 
+  /// Waits for a turn to read from the slot's shard, which bounds the pages in flight.
+  Task<Result<FairQueue::Turn>> ReadTurn(OpContext context, int slot, std::string user) const;
+  Task<Result<ScanPage>> ReadPage(OpContext context, int slot, KeyRange range, std::string cursor, int limit,
+                                  std::string user) const;
+  /// Calls `decode` for each record; for compressed ones on the blocking pool, one at a time in this process.
+  Task<Status> DecodeAll(OpContext context, const std::vector<MetadataRecord>& records, const GroupReadAccount& account,
+                         const Decoder& decode) const;
+  Task<Status> DeletePages(OpContext context, const GroupKey& key, const WriteGuard& guard) const;
   Task<Status> WriteAll(OpContext context, const GroupKey& key, RecordValues writes, RecordVersions& versions,
                         const WriteGuard& guard) const;
   /// Returns the new version, or nothing if the record is now absent.
@@ -77,6 +107,9 @@ class GroupStore {
 
   Runtime& runtime_;
   MetadataStore& metadata_;
+  mutable FairQueue decompressing_;
+  mutable std::mutex mutex_;
+  mutable std::map<ShardId, FairQueue> reading_;  // guarded by mutex_
 };
 
 }  // namespace lakestream::server::groups

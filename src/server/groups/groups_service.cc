@@ -26,7 +26,8 @@ groups::GroupConfig ReadGroupConfig(Settings& settings) {
   count("group.consumer.max.size", config.consumer_max_size, 1, INT32_MAX);
   // A full page of offsets must fit into one record.
   count("offset.metadata.max.bytes", config.max_metadata_bytes, 0, 12'000);
-  config.max_active_groups = settings.Int("group.max.active", config.max_active_groups, 1, INT32_MAX);
+  count("group.max.active", config.max_active_groups, 1, INT32_MAX);
+  count("group.memory.bytes", config.memory_bytes, std::int64_t{1} << 20, std::int64_t{1} << 40);
 
   // Longer than a century is forever, and would overflow.
   constexpr std::int64_t kCenturyMinutes = std::int64_t{100} * 366 * 24 * 60;
@@ -75,13 +76,27 @@ void GroupsService::Collect(MetricSink& sink) const {
   const auto value = [](const std::atomic<std::int64_t>& count) { return static_cast<double>(count.load()); };
   sink.Gauge("lakestream_gateway_group_slots", "Slots of consumer groups that this gateway coordinates.",
              coordinator_->OwnedSlots());
-  sink.Gauge("lakestream_gateway_groups_active", "Consumer groups in memory.", value(shared.active_groups));
+  sink.Gauge("lakestream_gateway_groups_active", "Consumer groups in memory.",
+             static_cast<double>(shared.memory.groups()));
+  sink.Gauge("lakestream_gateway_group_memory_bytes", "Memory of consumer groups and of responses about them.",
+             static_cast<double>(shared.memory.bytes()));
+  sink.Counter("lakestream_gateway_group_evictions_total", "Consumer groups that left memory to make room.",
+               shared.memory.evictions.hits());
+  const auto hits = [&sink](const char* limit, const LimitLog& log) {
+    sink.Counter("lakestream_gateway_group_limit_hits_total", "Refusals at a limit of consumer groups.", log.hits(),
+                 {{"limit", limit}});
+  };
+  hits("memory", shared.memory.memory_limit);
+  hits("active", shared.memory.count_limit);
+  hits("group_size", shared.memory.group_limit);
+  hits("response_size", shared.memory.response_limit);
+  hits("offsets_topic", shared.offsets_topic.overflows());
   sink.Counter("lakestream_gateway_group_rebalances_total", "Generations and target assignments of consumer groups.",
                value(shared.rebalances));
   sink.Counter("lakestream_gateway_group_writes_total", "Writes and deletions of group and offset records.",
                value(shared.records_written));
   sink.Counter("lakestream_gateway_group_store_failures_total", "Failed loads and writes of consumer groups.",
-               value(shared.store_failures));
+               shared.store_failures.hits());
 }
 
 }  // namespace lakestream::server

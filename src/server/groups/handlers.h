@@ -25,6 +25,12 @@ void AddApi(Router& router, Coordinator& coordinator,
   });
 }
 
+/// The memory of a response that a small request can make large, for as long as its handler runs.
+struct ResponseCharge : GroupMemory::Charge {
+  ResponseCharge(Coordinator& coordinator, const RequestContext& context)
+      : Charge(coordinator.memory(), UserOf(context), Kind::kResponse) {}
+};
+
 inline bool AllowedOnGroup(const RequestContext& context, AclOperation operation, std::string_view group_id) {
   return context.Allowed(operation, ResourceType::kGroup, group_id);
 }

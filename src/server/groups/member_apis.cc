@@ -7,6 +7,7 @@
 #include "server/cluster/membership.h"
 #include "server/groups/assignors.h"
 #include "server/groups/cached_topics.h"
+#include "server/groups/group_bytes.h"
 #include "server/groups/handlers.h"
 
 namespace lakestream::server::groups {
@@ -116,6 +117,7 @@ Task<wire::JoinGroupResponse> JoinGroup(Coordinator& coordinator, RequestContext
   join.rebalance_timeout_ms =
       request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms;
   join.protocol_type = request.protocol_type;
+  join.protocols.reserve(request.protocols.size());
   for (const auto& protocol : request.protocols) {
     join.protocols.push_back({protocol.name, Buffer::CopyOf(protocol.metadata.span())});
   }
@@ -125,8 +127,10 @@ Task<wire::JoinGroupResponse> JoinGroup(Coordinator& coordinator, RequestContext
   const CachedTopics topics(coordinator.topics(), context);
   GroupOperation operation;
   operation.wait = GroupOperation::Wait::kReply;
+  operation.by_consumer = true;
+  operation.cost = [&](const Group& group) { return GrowthOf(group, join); };
   operation.apply = [&](Group& group, Step& step) { group.Join(step, join, topics); };
-  Outcome outcome = co_await coordinator.Execute(context.op(), request.group_id, std::move(operation));
+  Outcome outcome = co_await coordinator.Execute(context, request.group_id, std::move(operation));
   if (const auto* failed = std::get_if<ErrorCode>(&outcome)) co_return JoinError(*failed, request.member_id);
   co_return std::get<wire::JoinGroupResponse>(std::move(outcome));
 }
@@ -137,8 +141,10 @@ Task<wire::SyncGroupResponse> SyncGroup(Coordinator& coordinator, RequestContext
   if (std::get<ErrorCode>(outcome) == ErrorCode::kNone) {
     GroupOperation operation;
     operation.wait = GroupOperation::Wait::kReply;
+    operation.by_consumer = true;
+    operation.cost = [&](const Group& group) { return GrowthOf(group, request); };
     operation.apply = [&](Group& group, Step& step) { group.Sync(step, request); };
-    outcome = co_await coordinator.Execute(context.op(), request.group_id, std::move(operation));
+    outcome = co_await coordinator.Execute(context, request.group_id, std::move(operation));
   }
   if (auto* synced = std::get_if<wire::SyncGroupResponse>(&outcome)) co_return std::move(*synced);
   wire::SyncGroupResponse response;
@@ -155,8 +161,9 @@ Task<wire::HeartbeatResponse> Heartbeat(Coordinator& coordinator, RequestContext
   const CachedTopics topics(coordinator.topics(), context);
   GroupOperation operation;
   operation.wait = GroupOperation::Wait::kNothing;
+  operation.by_consumer = true;
   operation.apply = [&](Group& group, Step& step) { response.error_code = group.Heartbeat(step, from, topics); };
-  const ErrorCode error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+  const ErrorCode error = co_await coordinator.Run(context, request.group_id, std::move(operation));
   if (error != ErrorCode::kNone) response.error_code = WithoutLoading(error);
   co_return response;
 }
@@ -178,11 +185,11 @@ Task<wire::LeaveGroupResponse> LeaveGroup(Coordinator& coordinator, RequestConte
       response.members.push_back({member.member_id, member.group_instance_id, left});
     }
   };
-  const ErrorCode error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+  const ErrorCode error = co_await coordinator.Run(context, request.group_id, std::move(operation));
   if (error != ErrorCode::kNone) {
     response.error_code = error;
     response.members.clear();
-  } else if (context.version() < 3) {
+  } else if (context.version() < 3 && !response.members.empty()) {
     response.error_code = response.members.front().error_code;
   }
   co_return response;
@@ -245,10 +252,12 @@ Task<wire::ConsumerGroupHeartbeatResponse> ConsumerGroupHeartbeat(Coordinator& c
   const MemberClient client = ClientOf(context, request.instance_id);
   const CachedTopics topics(coordinator.topics(), context);
   GroupOperation operation;
+  operation.by_consumer = true;
+  operation.cost = [&](const Group& group) { return GrowthOf(group, request); };
   operation.apply = [&](Group& group, Step& step) {
     response = group.ConsumerHeartbeat(step, request, client, topics);
   };
-  const ErrorCode error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+  const ErrorCode error = co_await coordinator.Run(context, request.group_id, std::move(operation));
   if (error != ErrorCode::kNone) {
     response = wire::ConsumerGroupHeartbeatResponse();
     response.error_code = error;

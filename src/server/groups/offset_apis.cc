@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <utility>
 
 #include "kafka/protocol/messages/offset_commit.h"
 #include "kafka/protocol/messages/offset_delete.h"
 #include "kafka/protocol/messages/offset_fetch.h"
+#include "server/groups/group_bytes.h"
 #include "server/groups/handlers.h"
 #include "server/topics/topic_cache.h"
 
@@ -17,9 +19,6 @@ namespace {
 using FetchGroupRequest = wire::OffsetFetchRequest::OffsetFetchRequestGroup;
 using FetchGroupResponse = wire::OffsetFetchResponse::OffsetFetchResponseGroup;
 using FetchedPartition = wire::OffsetFetchResponse::OffsetFetchResponsePartitions;
-
-// Commit metadata is the only part of a response that a small request can inflate.
-constexpr std::int64_t kMaxFetchedBytes = std::int64_t{100} << 20U;
 
 // Every client retries this. Without an offset, a consumer would reset its position.
 constexpr ErrorCode kTopicUnreadable = ErrorCode::kCoordinatorLoadInProgress;
@@ -92,12 +91,13 @@ Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestC
   ErrorCode verdict = ErrorCode::kNone;
   GroupOperation operation;
   operation.by_consumer = true;
+  operation.cost = [&](const Group& group) { return GrowthOf(group, commits); };
   operation.apply = [&](Group& group, Step& step) {
     verdict = group.Commit(step, from, context.version() >= 9, std::move(commits));
   };
   // Commits that a client pipelines are applied in order and share a write.
   operation.applied = [&] { context.Proceed(); };
-  const ErrorCode error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+  const ErrorCode error = co_await coordinator.Run(context, request.group_id, std::move(operation));
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) {
       if (partition.error_code == ErrorCode::kNone) partition.error_code = error != ErrorCode::kNone ? error : verdict;
@@ -109,8 +109,25 @@ Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestC
 // Fills the response for one group, under the slot's lock.
 class OffsetReader {
  public:
-  OffsetReader(Coordinator& coordinator, const RequestContext& context, FetchGroupResponse& out, std::int64_t& budget)
-      : coordinator_(coordinator), context_(context), out_(out), budget_(budget) {}
+  OffsetReader(Coordinator& coordinator, const RequestContext& context, FetchGroupResponse& out)
+      : coordinator_(coordinator), context_(context), out_(out) {}
+
+  // The memory of what the group adds to the response. The rest is in proportion to the request.
+  std::size_t Cost(const OffsetTable& offsets, const FetchGroupRequest& request) const {
+    if (offsets.empty()) return 0;
+    if (!request.topics) return (offsets.size() * sizeof(FetchedPartition)) + offsets.metadata_bytes();
+    std::size_t bytes = 0;
+    for (const auto& requested : *request.topics) {
+      const TopicCache& cache = coordinator_.topics();
+      const TopicPtr topic = context_.version() >= 10 ? cache.Find(requested.topic_id) : cache.Find(requested.name);
+      if (!topic) continue;
+      for (const std::int32_t index : requested.partition_indexes) {
+        const CommittedOffset* const offset = offsets.Find({topic->id, index});
+        if (offset != nullptr) bytes += sizeof(FetchedPartition) + offset->metadata.size();
+      }
+    }
+    return bytes;
+  }
 
   void Read(const Group& group, const FetchGroupRequest& request) {
     if (group.consumer() != nullptr && (request.member_id || request.member_epoch >= 0)) {
@@ -159,8 +176,6 @@ class OffsetReader {
     partition.partition_index = index;
     partition.committed_offset = -1;
     if (offset == nullptr) return partition;
-    budget_ -= static_cast<std::int64_t>(sizeof(partition) + offset->metadata.size());
-    if (budget_ < 0) return partition;
     partition.committed_offset = offset->offset;
     partition.committed_leader_epoch = offset->leader_epoch;
     partition.metadata = offset->metadata;
@@ -170,23 +185,42 @@ class OffsetReader {
   Coordinator& coordinator_;
   const RequestContext& context_;
   FetchGroupResponse& out_;
-  std::int64_t& budget_;
 };
 
+// What the groups of one OffsetFetch request share.
+struct OffsetFetchState {
+  OffsetFetchState(Coordinator& coordinator, const RequestContext& context) : charge(coordinator, context) {}
+
+  ResponseCharge charge;
+  std::optional<Status> refreshed;  // the topic cache, for the first group that is allowed
+};
+
+bool SameQuestion(const FetchGroupRequest& a, const FetchGroupRequest& b) {
+  const auto same = [](const auto& x, const auto& y) {
+    return x.name == y.name && x.topic_id == y.topic_id && x.partition_indexes == y.partition_indexes;
+  };
+  if (a.member_id != b.member_id || a.member_epoch != b.member_epoch) return false;
+  return a.topics && b.topics ? std::ranges::equal(*a.topics, *b.topics, same) : !a.topics && !b.topics;
+}
+
 Task<FetchGroupResponse> FetchGroup(Coordinator& coordinator, RequestContext& context, const FetchGroupRequest& request,
-                                    std::int64_t& budget) {
+                                    OffsetFetchState& state) {
   FetchGroupResponse response;
   response.group_id = request.group_id;
-  ErrorCode error = co_await AuthorizeAndRefresh(coordinator, context, AclOperation::kDescribe, request.group_id);
-  if (error == ErrorCode::kNone && budget >= 0) {
+  ErrorCode error = ErrorCode::kGroupAuthorizationFailed;
+  if (AllowedOnGroup(context, AclOperation::kDescribe, request.group_id)) {
+    if (!state.refreshed) state.refreshed = co_await coordinator.topics().Refresh(context.op());
+    error = state.refreshed->ok() ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
+  }
+  if (error == ErrorCode::kNone) {
+    OffsetReader reader(coordinator, context, response);
     GroupOperation operation;
-    operation.apply = [&](Group& group, Step&) {
-      OffsetReader(coordinator, context, response, budget).Read(group, request);
-    };
-    error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+    operation.response = &state.charge;
+    operation.cost = [&](const Group& group) { return reader.Cost(group.offsets(), request); };
+    operation.apply = [&](Group& group, Step&) { reader.Read(group, request); };
+    error = co_await coordinator.Run(context, request.group_id, std::move(operation));
   }
   if (error == ErrorCode::kNone) error = response.error_code;
-  if (budget < 0) error = ErrorCode::kInvalidRequest;
   if (error == ErrorCode::kNone) co_return response;
   // Older clients do not retry COORDINATOR_NOT_AVAILABLE here.
   response.error_code = error == ErrorCode::kCoordinatorNotAvailable ? ErrorCode::kNotCoordinator : error;
@@ -197,9 +231,13 @@ Task<FetchGroupResponse> FetchGroup(Coordinator& coordinator, RequestContext& co
 Task<wire::OffsetFetchResponse> OffsetFetch(Coordinator& coordinator, RequestContext& context,
                                             wire::OffsetFetchRequest request) {
   wire::OffsetFetchResponse response;
-  std::int64_t budget = kMaxFetchedBytes;
+  OffsetFetchState state(coordinator, context);
+  std::map<std::string_view, const FetchGroupRequest*> latest;
   for (const FetchGroupRequest& group : request.groups) {
-    FetchGroupResponse fetched = co_await FetchGroup(coordinator, context, group, budget);
+    if (context.op().cancel.stop_requested()) break;
+    const FetchGroupRequest* const earlier = std::exchange(latest[group.group_id], &group);
+    if (earlier != nullptr && SameQuestion(*earlier, group)) continue;
+    FetchGroupResponse fetched = co_await FetchGroup(coordinator, context, group, state);
     response.groups.push_back(std::move(fetched));
     if (response.groups.size() % 64 == 0) co_await Yield(coordinator.gateway().runtime);
   }
@@ -212,7 +250,7 @@ Task<wire::OffsetFetchResponse> OffsetFetch(Coordinator& coordinator, RequestCon
     single.topics.emplace();
     for (const auto& topic : *request.topics) single.topics->push_back({topic.name, Uuid(), topic.partition_indexes});
   }
-  FetchGroupResponse fetched = co_await FetchGroup(coordinator, context, single, budget);
+  FetchGroupResponse fetched = co_await FetchGroup(coordinator, context, single, state);
   response.error_code = fetched.error_code;
   for (auto& topic : fetched.topics) {
     auto& out = response.topics.emplace_back();
@@ -270,7 +308,7 @@ Task<wire::OffsetDeleteResponse> OffsetDelete(Coordinator& coordinator, RequestC
   if (error == ErrorCode::kNone) {
     GroupOperation operation;
     operation.apply = [&](Group& group, Step&) { DeleteOffsets(coordinator, context, request, group, response); };
-    error = co_await coordinator.Run(context.op(), request.group_id, std::move(operation));
+    error = co_await coordinator.Run(context, request.group_id, std::move(operation));
   }
   if (error != ErrorCode::kNone) {
     response.error_code = error;

@@ -1,5 +1,7 @@
 #include "server/groups/offset_table.h"
 
+#include <algorithm>
+
 namespace lakestream::server::groups {
 
 const CommittedOffset* OffsetTable::Find(const TopicPartition& partition) const {
@@ -10,9 +12,14 @@ const CommittedOffset* OffsetTable::Find(const TopicPartition& partition) const 
 void OffsetTable::Put(const TopicPartition& partition, CommittedOffset offset) {
   const auto [it, added] = page_of_.try_emplace(partition, 0);
   if (added) {
-    while (pages_[it->second].size() >= kPageSize) ++it->second;
+    while (pages_[first_open_].size() >= kPageSize) ++first_open_;
+    it->second = first_open_;
   }
-  pages_[it->second][partition] = std::move(offset);
+  CommittedOffset& stored = pages_[it->second][partition];
+  metadata_bytes_ -= HeapBytes(stored.metadata);
+  std::string().swap(stored.metadata);  // an assignment could keep its capacity
+  stored = std::move(offset);
+  metadata_bytes_ += HeapBytes(stored.metadata);
   MarkDirty(it->second);
   changed_.push_back(partition);
 }
@@ -20,7 +27,8 @@ void OffsetTable::Put(const TopicPartition& partition, CommittedOffset offset) {
 void OffsetTable::Erase(const TopicPartition& partition) {
   const auto it = page_of_.find(partition);
   if (it == page_of_.end()) return;
-  pages_[it->second].erase(partition);
+  metadata_bytes_ -= HeapBytes(pages_[it->second].extract(partition).mapped().metadata);
+  first_open_ = std::min(first_open_, it->second);
   MarkDirty(it->second);
   changed_.push_back(partition);
   page_of_.erase(it);
@@ -37,6 +45,8 @@ void OffsetTable::EraseIf(const std::function<bool(const TopicPartition&, const 
 void OffsetTable::Clear() {
   for (const auto& [partition, number] : page_of_) changed_.push_back(partition);
   page_of_.clear();
+  first_open_ = 0;
+  metadata_bytes_ = 0;
   for (auto& [number, page] : pages_) {
     page.clear();
     MarkDirty(number);
@@ -51,9 +61,21 @@ void OffsetTable::Restore(std::int32_t number, OffsetPage page) {
   for (const auto& [partition, offset] : page) {
     Erase(partition);
     page_of_[partition] = number;
+    metadata_bytes_ += HeapBytes(offset.metadata);
   }
   pages_[number] = std::move(page);
   restored_.insert(number);
+}
+
+std::size_t OffsetTable::bytes() const {
+  return ((page_of_.size() + pages_.size()) * kOffsetBytes) + metadata_bytes_ +
+         (changed_.capacity() * sizeof(TopicPartition));
+}
+
+std::vector<TopicPartition> OffsetTable::TakeChanged() {
+  std::sort(changed_.begin(), changed_.end());
+  changed_.erase(std::unique(changed_.begin(), changed_.end()), changed_.end());
+  return std::exchange(changed_, {});
 }
 
 void OffsetTable::MarkDirty(std::int32_t number) {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/groups/heap_bytes.h"
 #include "server/groups/step.h"
 
 namespace lakestream::server::groups {
@@ -30,6 +31,8 @@ using OffsetPage = std::map<TopicPartition, CommittedOffset>;
 class OffsetTable {
  public:
   static constexpr std::size_t kPageSize = 256;
+  /// The memory of an offset without metadata.
+  static constexpr std::size_t kOffsetBytes = sizeof(OffsetPage::value_type) + kMapNodeBytes;
 
   const CommittedOffset* Find(const TopicPartition& partition) const;
   void Put(const TopicPartition& partition, CommittedOffset offset);
@@ -44,6 +47,10 @@ class OffsetTable {
   /// Visits the offsets by topic ID and partition.
   void ForEach(const std::function<void(const TopicPartition&, const CommittedOffset&)>& visit) const;
   bool empty() const { return page_of_.empty(); }
+  std::size_t size() const { return page_of_.size(); }
+  /// The memory of the table, and the part of it that is metadata.
+  std::size_t bytes() const;
+  std::size_t metadata_bytes() const { return metadata_bytes_; }
 
   /// Adds a stored page. Its offsets replace those of the same partitions on pages that were restored before.
   void Restore(std::int32_t number, OffsetPage page);
@@ -51,8 +58,8 @@ class OffsetTable {
   bool dirty() const { return !dirty_.empty(); }
   /// The numbers of the pages that have changed since the last call.
   std::set<std::int32_t> TakeDirty() { return std::exchange(dirty_, {}); }
-  /// The partitions whose offsets were put or erased since the last call, some perhaps more than once.
-  std::vector<TopicPartition> TakeChanged() { return std::exchange(changed_, {}); }
+  /// The partitions whose offsets were put or erased since the last call.
+  std::vector<TopicPartition> TakeChanged();
 
  private:
   void MarkDirty(std::int32_t number);
@@ -61,7 +68,9 @@ class OffsetTable {
   std::map<TopicPartition, std::int32_t> page_of_;
   std::set<std::int32_t> dirty_;
   std::set<std::int32_t> restored_;
-  std::vector<TopicPartition> changed_;
+  std::vector<TopicPartition> changed_;  // with duplicates
+  std::int32_t first_open_ = 0;          // the pages below it are full
+  std::size_t metadata_bytes_ = 0;
 };
 
 }  // namespace lakestream::server::groups

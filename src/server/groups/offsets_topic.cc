@@ -13,7 +13,9 @@ namespace {
 // Bounds the appends, and with them the PUT requests, that commits cause.
 constexpr Duration kCopyInterval = std::chrono::seconds(1);
 constexpr std::size_t kMaxPendingCopyBytes = std::size_t{16} << 20U;
-constexpr std::size_t kCopyOverheadBytes = 128;
+constexpr std::size_t kCopyOverheadBytes = 176;
+// The last quarter of the queue is for users that have added less than this.
+constexpr std::size_t kSmallCopyShareBytes = std::size_t{512} << 10U;
 constexpr std::size_t kCopyBatchBytes = std::size_t{512} << 10U;
 
 void PutCopyString(wire::Encoder& out, const std::string& text) {
@@ -45,7 +47,7 @@ std::size_t CopyValueBytes(const std::optional<std::string>& value) { return val
 
 }  // namespace
 
-void OffsetsTopic::Add(int slot, const std::string& group_id, const Changes& changes) {
+void OffsetsTopic::Add(int slot, const std::string& user, const std::string& group_id, const Changes& changes) {
   if (changes.empty()) return;
   const std::lock_guard lock(mutex_);
   for (const auto& [partition, committed] : changes) {
@@ -53,19 +55,23 @@ void OffsetsTopic::Add(int slot, const std::string& group_id, const Changes& cha
     if (topic == nullptr) continue;
     std::optional<std::string> value;
     if (committed) value = OffsetCommitValue(*committed);
-    if (!Enqueue({slot, OffsetCommitKey(group_id, topic->name, partition.partition)}, std::move(value))) break;
+    if (!Enqueue(user, {slot, OffsetCommitKey(group_id, topic->name, partition.partition)}, std::move(value))) break;
   }
   if (!running_) running_ = gate_.Spawn(Run());
 }
 
-bool OffsetsTopic::Enqueue(Records::key_type key, Records::mapped_type value) {
-  if (pending_bytes_ >= kMaxPendingCopyBytes) {
-    overflowed_ = true;
+bool OffsetsTopic::Enqueue(const std::string& user, Records::key_type key, Records::mapped_type value) {
+  std::size_t& user_bytes = user_bytes_[user];
+  if (pending_bytes_ >= (user_bytes < kSmallCopyShareBytes ? kMaxPendingCopyBytes : kMaxPendingCopyBytes / 4 * 3)) {
+    overflows_.Hit(gateway_.runtime.Now(), "some commits were not copied to __consumer_offsets",
+                   ResourceExhausted("too many commits").With("user", user));
     return false;
   }
+  const std::size_t before = pending_bytes_;
   const auto [at, added] = pending_.try_emplace(std::move(key));
   if (added) pending_bytes_ += at->first.second.size() + kCopyOverheadBytes;
   pending_bytes_ = pending_bytes_ + CopyValueBytes(value) - CopyValueBytes(at->second);
+  if (pending_bytes_ > before) user_bytes += pending_bytes_ - before;
   at->second = std::move(value);
   return true;
 }
@@ -78,9 +84,7 @@ Task<void> OffsetsTopic::Run() {
       const std::lock_guard lock(mutex_);
       records.swap(pending_);
       pending_bytes_ = 0;
-      if (std::exchange(overflowed_, false)) {
-        LogMessage(LogLevel::kWarning, "too many commits; some were not copied to __consumer_offsets");
-      }
+      user_bytes_.clear();
       running_ = !records.empty();
       if (!running_) co_return;
     }
@@ -90,7 +94,7 @@ Task<void> OffsetsTopic::Run() {
     if (closing_.stop_requested()) co_return;
     const std::lock_guard lock(mutex_);
     for (auto& [key, value] : records) {
-      if (!pending_.contains(key)) Enqueue(key, std::move(value));
+      if (!pending_.contains(key) && !Enqueue("", key, std::move(value))) break;
     }
   }
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "runtime/gate.h"
+#include "server/core/limit_log.h"
 #include "server/core/service.h"
 #include "server/groups/offset_table.h"
 #include "server/topics/topic_cache.h"
@@ -28,8 +29,9 @@ class OffsetsTopic {
       : gateway_(gateway), topics_(topics), gate_(gateway.runtime) {}
 
   bool exists() const { return topics_.Find(kOffsetsTopic) != nullptr; }
-  /// Requires: the changes are durable.
-  void Add(int slot, const std::string& group_id, const Changes& changes);
+  /// Drops the changes for which `user` has no room. Requires: they are durable.
+  void Add(int slot, const std::string& user, const std::string& group_id, const Changes& changes);
+  const LimitLog& overflows() const { return overflows_; }
   /// Submits what is pending. Closing the catalog completes those appends.
   Task<void> Close();
 
@@ -38,18 +40,19 @@ class OffsetsTopic {
   using Records = std::map<std::pair<int, std::string>, std::optional<std::string>>;
 
   /// Returns false if there is no room. Requires: mutex_ is held.
-  bool Enqueue(Records::key_type key, Records::mapped_type value);
+  bool Enqueue(const std::string& user, Records::key_type key, Records::mapped_type value);
   Task<void> Run();
   Task<Status> Append(const Records& records);
 
   GatewayContext& gateway_;
   const TopicCache& topics_;
   std::stop_source closing_;
+  LimitLog overflows_;
 
   std::mutex mutex_;  ///< guards the members below
   Records pending_;
   std::size_t pending_bytes_ = 0;
-  bool overflowed_ = false;
+  std::map<std::string, std::size_t> user_bytes_;
   bool running_ = false;
 
   Gate gate_;

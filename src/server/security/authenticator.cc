@@ -16,9 +16,11 @@ namespace {
 namespace protocol = kafka::protocol;
 
 constexpr std::size_t kMaxSaslTokenBytes = std::size_t{16} << 10;
+// The exchange keeps up to four copies of it. It fits the longest user name, fully escaped.
+constexpr std::size_t kMaxScramFirstBytes = std::size_t{4} << 10;
 constexpr Duration kLoginStepTimeout = std::chrono::seconds(5);
 // The blocking pool also serves the stores, which a burst of logins must not starve.
-constexpr std::int64_t kMaxConcurrentHashes = 1;
+constexpr int kMaxConcurrentHashes = 1;
 
 std::vector<std::string> ReadMechanisms(Settings& settings) {
   const std::string name = "sasl.enabled.mechanisms";
@@ -40,6 +42,7 @@ std::vector<std::string> ReadMechanisms(Settings& settings) {
 // Lives in the session from the handshake until the exchange ends.
 struct Authenticator::Login {
   std::string mechanism;
+  std::string host;
   std::optional<ScramExchange> scram;
   std::string user;        // set only if the account exists: a mistyped name may be a password, and is not logged
   bool unchecked = false;  // the login failed without a verdict on the credentials
@@ -55,7 +58,7 @@ Authenticator::Authenticator(GatewayContext& gateway, const UserStore& users, Lo
       mechanisms_(ReadMechanisms(gateway.settings)),
       failure_delay_(gateway.settings.Millis("connection.failed.authentication.delay.ms", 100)),
       session_lifetime_(gateway.settings.Millis("connections.max.reauth.ms", 0)),
-      hashing_(gateway.runtime, kMaxConcurrentHashes) {}
+      hashing_(gateway.runtime.executor, kMaxConcurrentHashes) {}
 
 // A decoy's salt must be the same on every gateway, like a real one, and clients must not be able to compute it.
 Task<Status> Authenticator::ShareDecoySeed(OpContext op, MetadataStore& metadata) {
@@ -94,6 +97,7 @@ Task<protocol::SaslHandshakeResponse> Authenticator::Handshake(RequestContext& c
   }
   auto login = std::make_shared<Login>();
   login->mechanism = std::move(request.mechanism);
+  login->host = session.host;
   session.sasl_state = std::move(login);
   if (context.version() == 0) session.raw_token_handler = std::bind_front(&Authenticator::AuthenticateRaw, this);
   co_return response;
@@ -178,12 +182,14 @@ Task<Result<std::string>> Authenticator::StepPlain(OpContext op, Login& login, B
     co_return InvalidArgument("the authorization ID must equal the user name");
   }
   LS_CO_ASSIGN(const ScramCredential credential, co_await FindCredential(op, login, name));
-  const Status admitted = co_await hashing_.Acquire(op, 1);
-  login.unchecked = !admitted.ok();
-  LS_CO_TRY(admitted);
+  const Result<FairQueue::Turn> turn = co_await hashing_.Acquire(op, login.host);
+  login.unchecked = !turn.ok();
+  if (turn.status().code() == StatusCode::kDeadlineExceeded) {
+    hashing_timeouts_.Hit(runtime_.Now(), "too many PLAIN logins", turn.status().With("host", login.host));
+  }
+  LS_CO_TRY(turn.status());
   Task<bool> hashing = RunBlocking(runtime_, [&credential, password] { return credential.MatchesPassword(password); });
   login.complete = co_await hashing;
-  hashing_.Release(1);
   if (!login.complete) co_return InvalidCredentials();
   co_return std::string();
 }
@@ -194,6 +200,7 @@ Task<Result<std::string>> Authenticator::StepScram(OpContext op, Login& login, B
     login.complete = reply.ok();
     co_return reply;
   }
+  if (token.size() > kMaxScramFirstBytes) co_return InvalidArgument("the first SCRAM message is longer than 4 KiB");
   LS_CO_ASSIGN(ScramExchange exchange, ScramExchange::Begin(token.text()));
   LS_CO_ASSIGN(ScramCredential credential, co_await FindCredential(op, login, exchange.user()));
   std::string challenge = exchange.Challenge(std::move(credential), Base64Encode(AsBytes(SecureRandomBytes(24))));
@@ -220,6 +227,8 @@ void Authenticator::Collect(MetricSink& sink) const {
     sink.Counter("lakestream_gateway_authentications_total", "SASL logins; error means that the store was unavailable.",
                  static_cast<double>(count), {{"result", result}});
   }
+  sink.Counter("lakestream_gateway_login_timeouts_total", "PLAIN logins that waited too long for their password check.",
+               hashing_timeouts_.hits());
 }
 
 }  // namespace lakestream::server

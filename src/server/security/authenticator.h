@@ -8,7 +8,8 @@
 
 #include "kafka/protocol/messages/sasl_authenticate.h"
 #include "kafka/protocol/messages/sasl_handshake.h"
-#include "runtime/semaphore.h"
+#include "server/core/fair_queue.h"
+#include "server/core/limit_log.h"
 #include "server/core/request_context.h"
 #include "server/core/service.h"
 #include "server/security/login_watcher.h"
@@ -47,7 +48,8 @@ class Authenticator {
   const std::vector<std::string> mechanisms_;
   const Duration failure_delay_;
   const Duration session_lifetime_;  // zero for no limit
-  AsyncSemaphore hashing_;
+  FairQueue hashing_;                // by client address
+  LimitLog hashing_timeouts_;
   std::atomic<std::int64_t> successes_ = 0;
   std::atomic<std::int64_t> failures_ = 0;
   std::atomic<std::int64_t> errors_ = 0;

@@ -21,12 +21,18 @@ LoginWatcher::LoginWatcher(GatewayContext& gateway, const UserStore& users, Conn
 void LoginWatcher::Add(std::uint64_t connection, std::string user, std::int64_t created_ms) {
   const std::lock_guard lock(mutex_);
   logins_[connection] = Account{std::move(user), created_ms};
+  if (logins_.size() >= prune_at_) Prune();
+}
+
+void LoginWatcher::Prune() {
+  std::erase_if(logins_, [this](const auto& login) { return !connections_.IsOpen(login.first); });
+  prune_at_ = (2 * logins_.size()) + 64;
 }
 
 std::map<LoginWatcher::Account, std::vector<std::uint64_t>> LoginWatcher::OpenLogins() {
   std::map<Account, std::vector<std::uint64_t>> open;
   const std::lock_guard lock(mutex_);
-  std::erase_if(logins_, [this](const auto& login) { return !connections_.IsOpen(login.first); });
+  Prune();
   for (const auto& [connection, account] : logins_) open[account].push_back(connection);
   return open;
 }

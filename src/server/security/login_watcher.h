@@ -29,7 +29,8 @@ class LoginWatcher {
     friend auto operator<=>(const Account&, const Account&) = default;
   };
 
-  /// Forgets closed connections and returns the others.
+  /// Forgets closed connections. Requires: mutex_ is held.
+  void Prune();
   std::map<Account, std::vector<std::uint64_t>> OpenLogins();
 
   Runtime& runtime_;
@@ -38,6 +39,7 @@ class LoginWatcher {
   const Duration interval_;
   std::mutex mutex_;
   std::map<std::uint64_t, Account> logins_;  // by connection; guarded by mutex_
+  std::size_t prune_at_ = 0;                 // guarded by mutex_
 };
 
 }  // namespace lakestream::server

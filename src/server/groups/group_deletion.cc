@@ -1,0 +1,82 @@
+#include "server/groups/group_deletion.h"
+
+#include "base/try.h"
+
+namespace lakestream::server::groups {
+namespace {
+
+constexpr std::string_view kSlotRequestPrefix = "/lakestream/gateway/slot-requests/";
+constexpr Duration kDeleterSessionTimeout = std::chrono::seconds(6);
+// Longer than the default session of a gateway that has crashed.
+constexpr Duration kReleaseWait = std::chrono::seconds(15);
+constexpr Duration kReleasePoll = std::chrono::milliseconds(20);
+constexpr Duration kDeletionTimeout = std::chrono::seconds(60);
+
+std::string SlotRequestKey(int slot) { return std::string(kSlotRequestPrefix) + std::to_string(slot); }
+
+Task<Status> CheckDeletable(const GroupStore& store, OpContext context, GroupKey key, bool force) {
+  LS_CO_ASSIGN(const std::size_t members, co_await store.CountMembers(context, key));
+  if (members == 0 || force) co_return OkStatus();
+  co_return PreconditionFailed("the group has members; stop them, or use --force").With("members", members);
+}
+
+Task<Status> CreateOnceFree(Runtime& runtime, MetadataStore& metadata, OpContext context, Partition partition,
+                            std::string key, std::shared_ptr<MetadataSession> session) {
+  const Buffer value = Buffer::CopyOf(R"({"version":1,"node_id":-1})");
+  const MonotonicTime give_up = runtime.Now() + kReleaseWait;
+  while (runtime.Now() < give_up) {
+    const Result<WriteAnswer> created = co_await metadata.CreateEphemeral(context, partition, key, value, session);
+    const StatusCode code = created.status().code();
+    // The record ends with the session, so nothing lasting has changed.
+    if (code == StatusCode::kIndeterminate) co_return created.status().As(StatusCode::kUnavailable);
+    if (code != StatusCode::kAlreadyExists) co_return created.status();
+    LS_CO_TRY(co_await SleepFor(runtime, context, kReleasePoll));
+  }
+  co_return Unavailable(
+      "the group's coordinator did not release it; if that gateway runs an older release, stop it or use "
+      "kafka-consumer-groups");
+}
+
+Task<Status> DeleteUnderClaim(Runtime& runtime, MetadataStore& metadata, OpContext context, GroupKey key, bool force,
+                              std::shared_ptr<MetadataSession> session) {
+  const Partition requests = Partition::Named(kSlotRequestPrefix);
+  LS_CO_TRY(co_await CreateOnceFree(runtime, metadata, context, requests, SlotRequestKey(key.slot), session));
+  LS_CO_TRY(co_await CreateOnceFree(runtime, metadata, context, SlotPartition(key.slot), ClaimKey(key.slot), session));
+  const GroupStore store(runtime, metadata);
+  LS_CO_TRY(co_await CheckDeletable(store, context, key, force));
+  co_return co_await store.Purge(context, key, session);
+}
+
+}  // namespace
+
+Task<Result<SlotSet>> RequestedSlots(MetadataStore& metadata, OpContext context) {
+  const std::string prefix(kSlotRequestPrefix);
+  const KeyRange range{Partition::Named(prefix), prefix + "0", prefix + ":"};  // ':' follows '9'
+  SlotSet requested;
+  for (std::optional<std::string> cursor = ""; cursor;) {
+    LS_CO_ASSIGN(KeyPage page, co_await metadata.List(context, range, *cursor, kSlots));
+    for (const std::string& key : page.keys) {
+      for (int slot = 0; slot < kSlots; ++slot) {
+        if (key == SlotRequestKey(slot)) requested.set(static_cast<std::size_t>(slot));
+      }
+    }
+    cursor = std::move(page.next);
+  }
+  co_return requested;
+}
+
+Task<Status> DeleteStoredGroup(Runtime& runtime, MetadataStore& metadata, std::string id, bool force) {
+  const OpContext context = OpContext().WithDeadline(runtime.Now() + kDeletionTimeout);
+  const GroupKey key = GroupKey::Of(id);
+  const GroupStore store(runtime, metadata);
+  // A mistake should not interrupt the slot's other groups.
+  LS_CO_TRY(co_await CheckDeletable(store, context, key, force));
+  LS_CO_ASSIGN(const std::shared_ptr<MetadataSession> session,
+               co_await metadata.OpenSession(context, kDeleterSessionTimeout));
+  const Status deleted = co_await DeleteUnderClaim(runtime, metadata, context, key, force, session);
+  // If this fails, the session times out.
+  (void)co_await session->Close(OpContext().WithDeadline(runtime.Now() + kDeleterSessionTimeout));
+  co_return deleted;
+}
+
+}  // namespace lakestream::server::groups

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <bitset>
+#include <string>
+
+#include "server/groups/group_store.h"
+
+// Deleting a group from outside the gateways. A coordinator trusts its memory, so the deleting process asks it to
+// release the group's slot, and holds the slot's claim itself meanwhile.
+
+namespace lakestream::server::groups {
+
+using SlotSet = std::bitset<kSlots>;
+
+/// The slots that coordinators must release and leave unclaimed. Errors: the store's.
+Task<Result<SlotSet>> RequestedSlots(MetadataStore& metadata, OpContext context);
+
+/// Errors: not_found; precondition_failed if the group has members and `force` is not set; unavailable if the slot is
+/// not released in time; indeterminate; and the store's.
+Task<Status> DeleteStoredGroup(Runtime& runtime, MetadataStore& metadata, std::string id, bool force);
+
+}  // namespace lakestream::server::groups
