@@ -120,6 +120,7 @@ Task<void> Gateway::Stop() {
 void Gateway::Collect(MetricSink& sink) const {
   sink.Gauge("lakestream_gateway_nodes", "Live gateways, as this one sees them.",
              static_cast<double>(membership_.view()->nodes.size()));
+  membership_.Collect(sink);
   server_.Collect(sink);
   router_.Collect(sink);
   for (const auto& service : services_) service->Collect(sink);

@@ -77,7 +77,7 @@ class Gateway:
         def ready():
             if self.process.poll() is not None:
                 raise AssertionError(f"the gateway exited with {self.process.returncode}:\n{self.log()[seen:]}")
-            return re.search(r"ready for Kafka clients(.*) node=(\d+)\n", self.log()[seen:])
+            return re.search(r"ready for Kafka clients(.*) node=(-?\d+)\n", self.log()[seen:])
 
         try:
             line = wait_until(ready, 60)

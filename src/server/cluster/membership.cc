@@ -1,6 +1,7 @@
 #include "server/cluster/membership.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cctype>
 #include <mutex>
 #include <stop_token>
@@ -12,7 +13,9 @@
 #include "meta/shard_sessions.h"
 #include "runtime/gate.h"
 #include "runtime/when_all.h"
+#include "server/cluster/mismatch.h"
 #include "server/cluster/node_record.h"
+#include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 
 namespace lakestream::server {
@@ -48,6 +51,9 @@ class Membership::Impl {
     self_.node.id = fixed_id_;
     self_.node.zone = settings.Text("broker.rack");
     if (!IsZoneName(self_.node.zone)) settings.Reject("broker.rack", "must be at most 255 visible ASCII characters");
+    const std::string policy = settings.Choice("cluster.mismatch.policy", {"standby", "refuse", "join"});
+    self_.forbids_mismatch = policy == "refuse";
+    joins_anyway_ = policy == "join";
   }
 
   std::shared_ptr<const ClusterView> view() const {
@@ -75,6 +81,7 @@ class Membership::Impl {
 
   Status Health() const {
     const std::lock_guard lock(mutex_);
+    if (!excluded_.ok()) return excluded_.As(StatusCode::kUnavailable);
     if (view_->self_id < 0) return Unavailable("this gateway is not a member of the cluster");
     if (runtime_.Now() - refreshed_ > kUnhealthyAfter) return Unavailable("the metadata store is unreachable");
     return OkStatus();
@@ -87,9 +94,11 @@ class Membership::Impl {
     const bool remote = !metadata_.capabilities().guarded_writes;
     const MonotonicTime give_up = runtime_.Now() + (remote ? session_timeout + 1s : Duration::zero());
     while (true) {
-      const Status status = co_await Refresh(context);
+      const Status status = co_await Refresh(context, true);
       if (status.ok()) break;
-      const bool may_pass = status.code() == StatusCode::kAlreadyExists || status.code() == StatusCode::kIndeterminate;
+      const bool may_pass = status.code() == StatusCode::kAlreadyExists ||
+                            status.code() == StatusCode::kIndeterminate ||
+                            status.code() == StatusCode::kPreconditionFailed;
       if (!may_pass || runtime_.Now() >= give_up) co_return status;
       LS_CO_TRY(co_await SleepFor(runtime_, context, kPollInterval));
     }
@@ -125,6 +134,9 @@ class Membership::Impl {
   const Duration session_timeout;
   ShardSessions sessions;
   std::vector<std::function<void()>> callbacks;
+  std::atomic<bool> bypasses_acls = false;
+  std::atomic<bool> standing_by = false;
+  std::atomic<int> differing_nodes = 0;
 
  private:
   Task<Result<std::vector<NodeRecord>>> ReadNodes(OpContext context) {
@@ -162,12 +174,56 @@ class Membership::Impl {
     co_return OkStatus();
   }
 
-  /// Takes the ID that this gateway had before, if it is free; otherwise the lowest free one.
-  Task<Status> Register(OpContext context, const std::vector<NodeRecord>& nodes) {
+  Task<Status> Unregister(OpContext context, const std::vector<NodeRecord>& nodes) {
     session_ = nullptr;
     for (const NodeRecord& record : nodes) {
       if (record.instance == self_.instance) LS_CO_TRY(co_await Remove(context, record));
     }
+    co_return OkStatus();
+  }
+
+  /// Why this gateway must not be a member now, if so.
+  Status Exclusion(const Mismatch& mismatch) const {
+    if (!mismatch.missing.empty() && (mismatch.forbidden || !joins_anyway_)) {
+      return PreconditionFailed("this gateway lacks a listener that the others have, so their clients cannot reach it")
+          .With("protocol", ProtocolName(*mismatch.missing.begin()));
+    }
+    if (mismatch.forbidden && bypasses_acls) {
+      return PreconditionFailed("this gateway would bypass the deployment's ACLs");
+    }
+    return OkStatus();
+  }
+
+  /// Decides whether this gateway stands by, and logs each change. Fails if it must not even start.
+  Status Judge(const std::vector<NodeRecord>& nodes, bool starting) {
+    const Mismatch mismatch = FindMismatch(self_, !starting && !standing_by, nodes);
+    const Status excluded = Exclusion(mismatch);
+    if (starting && mismatch.forbidden) LS_TRY(excluded.With("cluster.mismatch.policy", "refuse"));
+    if (!excluded.ok()) self_.yields_to.insert(mismatch.missing.begin(), mismatch.missing.end());
+    if (starting && bypasses_acls && !joins_anyway_) {
+      for (const SecurityProtocol protocol : {SecurityProtocol::kSaslPlaintext, SecurityProtocol::kSaslSsl}) {
+        if (self_.node.EndpointFor(protocol) == nullptr) self_.yields_to.insert(protocol);
+      }
+    }
+    const int differing = excluded.ok() ? mismatch.differing : 0;
+    if (differing_nodes.exchange(differing) == 0 && differing > 0) {
+      LogMessage(LogLevel::kWarning,
+                 "the gateways have different listeners; a client cannot reach the partitions and groups of one that "
+                 "lacks its protocol");
+    }
+    const bool was_standing_by = standing_by.exchange(!excluded.ok());
+    if (!was_standing_by && !excluded.ok()) {
+      LogMessage(LogLevel::kError, "standing by without partitions or groups; see cluster.mismatch.policy", excluded);
+    }
+    if (was_standing_by && excluded.ok()) LogMessage(LogLevel::kWarning, "no longer standing by; joining the cluster");
+    const std::lock_guard lock(mutex_);
+    excluded_ = excluded;
+    return OkStatus();
+  }
+
+  /// Takes the ID that this gateway had before, if it is free; otherwise the lowest free one.
+  Task<Status> Register(OpContext context, const std::vector<NodeRecord>& nodes) {
+    LS_CO_TRY(co_await Unregister(context, nodes));
     LS_CO_ASSIGN(const std::shared_ptr<MetadataSession> session, co_await sessions.For(context, NodesPartition()));
     std::int32_t next = 0;
     for (std::int32_t id = self_.node.id < 0 ? next++ : self_.node.id;; id = next++) {
@@ -185,12 +241,17 @@ class Membership::Impl {
     }
   }
 
-  Task<Status> Refresh(OpContext context) {
+  Task<Status> Refresh(OpContext context, bool starting = false) {
     LS_CO_ASSIGN(std::vector<NodeRecord> nodes, co_await ReadNodes(context));
+    LS_CO_TRY(Judge(nodes, starting));
     const auto is_self = [this](const NodeRecord& record) { return record.instance == self_.instance; };
     Status registered;
-    // A registration with an unknown outcome can add a second record, whose partitions nobody would serve.
-    if (!session_ || !session_->ProvablyAlive() || std::ranges::count_if(nodes, is_self) != 1) {
+    if (standing_by) {
+      // Gateways of every release place partitions only on those with a record.
+      registered = co_await Unregister(context, nodes);
+      if (registered.ok()) std::erase_if(nodes, is_self);
+    } else if (!session_ || !session_->ProvablyAlive() || std::ranges::count_if(nodes, is_self) != 1) {
+      // A registration with an unknown outcome can add a second record, whose partitions nobody would serve.
       registered = co_await Register(context, nodes);
       LS_CO_ASSIGN(nodes, co_await ReadNodes(context));
     }
@@ -240,12 +301,14 @@ class Membership::Impl {
   Runtime& runtime_;
   MetadataStore& metadata_;
   const std::int32_t fixed_id_;
+  bool joins_anyway_ = false;
   std::stop_source stop_;
   // Join, Watch and Leave use these two, one after the other.
   NodeRecord self_;
   std::shared_ptr<MetadataSession> session_;
 
-  mutable std::mutex mutex_;  // guards the next three
+  mutable std::mutex mutex_;  // guards the next four
+  Status excluded_;
   std::shared_ptr<const ClusterView> view_ = std::make_shared<const ClusterView>();
   MonotonicTime refreshed_;
   std::stop_source wait_;
@@ -263,6 +326,19 @@ void Membership::RequestRefresh() { impl_->RequestRefresh(); }
 Task<void> Membership::NoticeCrashes(OpContext context) { return impl_->NoticeCrashes(std::move(context)); }
 Duration Membership::session_timeout() const { return impl_->session_timeout; }
 Status Membership::Health() const { return impl_->Health(); }
+bool Membership::standing_by() const { return impl_->standing_by; }
+
+void Membership::SetBypassesAcls(bool bypasses) {
+  impl_->bypasses_acls = bypasses;
+  impl_->RequestRefresh();
+}
+
+void Membership::Collect(MetricSink& sink) const {
+  sink.Gauge("lakestream_gateway_standby", "1 while this gateway is excluded because it does not fit the cluster.",
+             standing_by() ? 1 : 0);
+  sink.Gauge("lakestream_gateway_mismatched_nodes", "Other members whose listeners differ from this member's.",
+             impl_->differing_nodes);
+}
 
 Task<Result<std::shared_ptr<MetadataSession>>> Membership::Session(OpContext context, Partition partition) {
   return impl_->sessions.For(std::move(context), std::move(partition));

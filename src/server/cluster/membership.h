@@ -11,6 +11,7 @@
 
 namespace lakestream::server {
 
+class MetricSink;
 class Settings;
 
 /// This gateway's place in the cluster: an ephemeral record in the metadata store, and a view of the others' records.
@@ -37,13 +38,19 @@ class Membership {
   /// How long a remote store keeps the session of a silent gateway.
   Duration session_timeout() const;
 
-  /// Registers this gateway under `node.id` or the lowest free ID. Errors: already_exists, and the store's.
+  /// Registers this gateway under `node.id` or the lowest free ID. If it does not fit the cluster, it stands by
+  /// without a record until it does. Errors: already_exists, precondition_failed (that is forbidden), and the store's.
   Task<Status> Join(OpContext context, std::vector<Endpoint> endpoints);
   /// Removes this gateway from the view and from the store.
   Task<void> Leave(OpContext context);
   Task<void> Stop(OpContext context);
   /// ok while this gateway is a member and has recently read the store.
   Status Health() const;
+  void Collect(MetricSink& sink) const;
+
+  /// Reports whether the deployment has ACLs although authorization is off on this gateway.
+  void SetBypassesAcls(bool bypasses);
+  bool standing_by() const;
 
  private:
   class Impl;

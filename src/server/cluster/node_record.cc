@@ -21,6 +21,9 @@ std::string NodeKey(std::int32_t id) { return std::string(kNodesPrefix) + std::t
 Buffer EncodeNodeRecord(const NodeRecord& record) {
   std::string text = "instance=" + record.instance + "\nzone=" + record.node.zone + "\n";
   for (const Endpoint& endpoint : record.node.endpoints) text += "endpoint=" + endpoint.ToString() + "\n";
+  for (const SecurityProtocol protocol : record.yields_to)
+    text.append("yields=").append(ProtocolName(protocol)) += '\n';
+  if (record.forbids_mismatch) text += "mismatch=refuse\n";
   return Buffer(std::move(text));
 }
 
@@ -37,6 +40,10 @@ std::optional<NodeRecord> DecodeNodeRecord(const MetadataRecord& stored) {
     const std::string_view value = line.substr(line.find('=') + 1);
     if (line.starts_with("instance=")) record.instance = value;
     if (line.starts_with("zone=")) record.node.zone = value;
+    if (line == "mismatch=refuse") record.forbids_mismatch = true;
+    if (line.starts_with("yields=")) {
+      if (const std::optional<SecurityProtocol> protocol = ParseProtocol(value)) record.yields_to.insert(*protocol);
+    }
     if (!line.starts_with("endpoint=")) continue;
     Result<Endpoint> endpoint = ParseEndpoint(value);
     if (endpoint.ok()) record.node.endpoints.push_back(*std::move(endpoint));

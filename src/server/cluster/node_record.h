@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "meta/metadata_store.h"
@@ -11,10 +12,16 @@
 
 namespace lakestream::server {
 
+using Protocols = std::set<SecurityProtocol>;
+
 struct NodeRecord {
   Node node;
   std::string instance;      ///< a UUID of the process, since node IDs are reused
   std::int64_t version = 0;  ///< of the stored record
+  /// It lacks these, and leaves the cluster to gateways that have one of them.
+  Protocols yields_to = {};
+  /// It forbids gateways that lack a listener of the others or bypass the ACLs.
+  bool forbids_mismatch = false;
 };
 
 Partition NodesPartition();

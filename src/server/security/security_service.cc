@@ -1,10 +1,13 @@
 #include "server/security/security_service.h"
 
 #include <algorithm>
+#include <atomic>
 #include <stop_token>
 
 #include "base/try.h"
 #include "runtime/gate.h"
+#include "server/cluster/membership.h"
+#include "server/core/metric_sink.h"
 #include "server/core/router.h"
 #include "server/core/settings.h"
 #include "server/security/acl_authorizer.h"
@@ -21,6 +24,55 @@ bool AuthenticatesClients(GatewayContext& gateway) {
   });
 }
 
+constexpr Duration kBypassCheckInterval = std::chrono::seconds(5);
+
+// The authorizer of a gateway on which authorization is off. It reports when that bypasses the deployment's ACLs, and
+// enforces them after all while the gateway is excluded from the cluster.
+class AclBypass final : public Authorizer {
+ public:
+  AclBypass(GatewayContext& gateway, AclAuthorizer& acls)
+      : runtime_(gateway.runtime), membership_(gateway.membership), acls_(acls) {}
+
+  bool Allowed(const ClientSession& client, AclOperation operation, ResourceType type,
+               std::string_view name) const override {
+    return !enforcing() || acls_.Allowed(client, operation, type, name);
+  }
+  bool AllowedOnAny(const ClientSession& client, AclOperation operation, ResourceType type) const override {
+    return !enforcing() || acls_.AllowedOnAny(client, operation, type);
+  }
+  bool bypassing() const { return has_acls_ && !membership_.standing_by(); }
+
+  Task<void> Check(OpContext op) {
+    const Result<std::shared_ptr<const AclIndex>> read = co_await acls_.Refresh(op);
+    const StatusCode code = read.status().code();
+    if (!read.ok() && code != StatusCode::kCorrupt && code != StatusCode::kUnimplemented) co_return;
+    const bool has_acls = !read.ok() || !(*read)->acls().empty();
+    if (has_acls_.exchange(has_acls) == has_acls) co_return;
+    membership_.SetBypassesAcls(has_acls);
+    if (!has_acls) co_return;
+    LogMessage(LogLevel::kWarning,
+               "the deployment has ACLs, but authorization is off on this gateway: while it is a member of the "
+               "cluster, its clients can read and change everything; add a SASL listener or set "
+               "authorizer.enable=true");
+  }
+
+  Task<void> Watch(OpContext op) {
+    while (true) {
+      const Status slept = co_await SleepFor(runtime_, op, kBypassCheckInterval);
+      if (!slept.ok()) co_return;
+      co_await Check(op);
+    }
+  }
+
+ private:
+  bool enforcing() const { return has_acls_ && membership_.standing_by(); }
+
+  Runtime& runtime_;
+  Membership& membership_;
+  AclAuthorizer& acls_;
+  std::atomic<bool> has_acls_ = false;
+};
+
 }  // namespace
 
 struct SecurityService::Impl {
@@ -33,6 +85,7 @@ struct SecurityService::Impl {
         logins(gateway, users, connections),
         authenticator(gateway, users, logins),
         authorizer(gateway.runtime, gateway.metadata, gateway.settings),
+        bypass(gateway, authorizer),
         gate(gateway.runtime) {}
 
   Runtime& runtime;
@@ -43,6 +96,7 @@ struct SecurityService::Impl {
   LoginWatcher logins;
   Authenticator authenticator;
   AclAuthorizer authorizer;
+  AclBypass bypass;
   std::stop_source stop;
   Gate gate;
 };
@@ -54,7 +108,7 @@ SecurityService::~SecurityService() = default;
 
 void SecurityService::Register(Router& router) {
   AclAuthorizer* const authorizer = impl_->acls_enabled ? &impl_->authorizer : nullptr;
-  router.SetAuthorizer(authorizer);
+  router.SetAuthorizer(authorizer != nullptr ? static_cast<Authorizer*>(authorizer) : &impl_->bypass);
   impl_->authenticator.Register(router);
   RegisterAclApis(router, impl_->runtime, authorizer);
   RegisterUserApis(router, impl_->runtime, impl_->users);
@@ -64,7 +118,11 @@ Task<Status> SecurityService::Start(OpContext context) {
   if (impl_->uses_sasl) LS_CO_TRY(co_await impl_->authenticator.ShareDecoySeed(context, impl_->metadata));
   const OpContext until_stopped = OpContext().WithCancel(impl_->stop.get_token());
   impl_->gate.Spawn(impl_->logins.Watch(until_stopped));
-  if (!impl_->acls_enabled) co_return OkStatus();
+  if (!impl_->acls_enabled) {
+    co_await impl_->bypass.Check(context);
+    impl_->gate.Spawn(impl_->bypass.Watch(until_stopped));
+    co_return OkStatus();
+  }
   const Result<std::shared_ptr<const AclIndex>> loaded = co_await impl_->authorizer.Refresh(context);
   LS_CO_TRY(loaded.status());
   impl_->gate.Spawn(impl_->authorizer.Watch(until_stopped));
@@ -78,6 +136,8 @@ Task<void> SecurityService::Stop(OpContext /*context*/) {
 
 void SecurityService::Collect(MetricSink& sink) const {
   impl_->authenticator.Collect(sink);
+  sink.Gauge("lakestream_gateway_acls_bypassed", "1 if the deployment has ACLs that this gateway does not enforce.",
+             impl_->bypass.bypassing() ? 1 : 0);
   if (impl_->acls_enabled) impl_->authorizer.Collect(sink);
 }
 
