@@ -9,6 +9,7 @@
 #   ./run.sh serve [ARGS]             only builds the command, then runs "lakestream serve ARGS": the Kafka gateway
 # By default streams are kept in ./data of the project; every run makes new ones, so runs never disturb each other.
 # Environment: LAKESTREAM_DATA=DIR        another folder for the deployment
+#              LAKESTREAM_JOBS=N          compilers at once; by default one per core, as far as memory allows
 #              LAKESTREAM_SKIP_BUILD=1    use the command as it is; LAKESTREAM_BINARY=PATH names another one
 set -euo pipefail
 export LC_ALL=C
@@ -94,9 +95,7 @@ if [ -z "${LAKESTREAM_SKIP_BUILD:-}" ]; then
   said=$(cmake --preset release "${options[@]}" 2>&1) || fail "cmake failed:
 $said"
   echo 'Building build/release/bin/lakestream'
-  targets=(bin/lakestream)
-  [ -n "$serve" ] || targets+=(bin/lakestream-bench)
-  NINJA_STATUS='[%f/%t, %e s] ' cmake --build build/release -j2 --target "${targets[@]}"
+  NINJA_STATUS='[%f/%t, %e s] ' cmake --build build/release -j "$("$root/tools/build-jobs.sh")" --target bin/lakestream
   cd "$OLDPWD"
 fi
 [ -x "$binary" ] || fail "the command is not built: $binary"
