@@ -1,9 +1,10 @@
-# The Debian package that `cpack` builds: the installed tree below /usr, and a systemd service.
+# The Debian package that `cpack` builds: the installed tree below /usr, and systemd services.
 
 set(debian ${PROJECT_SOURCE_DIR}/packaging/debian)
 # These have fixed paths, so a plain `cmake --install` leaves them out.
 set(package_only COMPONENT debian EXCLUDE_FROM_ALL)
-install(FILES ${debian}/lakestream.service DESTINATION /lib/systemd/system ${package_only})
+install(FILES ${debian}/lakestream.service ${debian}/lakestream-server.service
+  DESTINATION /lib/systemd/system ${package_only})
 install(FILES ${debian}/default DESTINATION /etc/default RENAME lakestream ${package_only})
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE TYPE DOC RENAME copyright ${package_only})
 # Debian's zsh does not search site-functions below /usr/share.
@@ -14,8 +15,8 @@ set(CPACK_INSTALL_CMAKE_PROJECTS "${PROJECT_BINARY_DIR};lakestream;ALL;/;${PROJE
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR})
 set(CPACK_PACKAGE_CONTACT "Lakestream C++ maintainers")
-set(CPACK_PACKAGE_DESCRIPTION "The lakestream command, the C++ library with its headers, and a service that
-runs compaction, retention and garbage collection.")
+set(CPACK_PACKAGE_DESCRIPTION "The lakestream command, the C++ library with its headers, a service for the
+Kafka server, and one that only runs compaction, retention and garbage collection.")
 set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)

@@ -185,6 +185,8 @@ class Package(TestCase):
         self.assertIn("lakestream", run(root / "usr/bin/lakestream", "version"))
         self.assertNotIn("/pyarrow", run("ldd", root / "usr/bin/lakestream"))
         self.assertIn("User=lakestream\n", (root / "lib/systemd/system/lakestream.service").read_text())
+        server = (root / "lib/systemd/system/lakestream-server.service").read_text()
+        self.assertIn("ExecStart=/usr/bin/lakestream serve $LAKESTREAM_SERVE_OPTIONS\n", server)
         self.assertTrue((root / "etc/default/lakestream").is_file())
         self.assertTrue(os.access(root / "DEBIAN/postinst", os.X_OK))
 
