@@ -525,7 +525,7 @@ Task<Status> CollectionPass::Tidy() {
     for (const MetadataRecord& record : page.records) {
       const std::optional<std::int64_t> number = NumberOfCollectionPassKey(record.key);
       if (!number) continue;
-      const bool given_up = report_.started - WallTimeFromMillis(record.created_ms) > FullGrace();
+      const bool given_up = report_.started - WallTimeFromMillis(record.created_ms) > options_.grace;
       const bool superseded = base_.result && *number == base_.result->pass;
       if (!superseded && !given_up) {
         oldest = std::min(oldest, *number);
