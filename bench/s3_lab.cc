@@ -95,16 +95,21 @@ S3Lab::~S3Lab() {
   if (raw_ != nullptr) (void)Clear();
 }
 
-std::string S3Lab::Url(const std::string& prefix) const {
+std::string S3Lab::Url(const std::string& prefix, bool tls) const {
+  const char* endpoint = std::getenv("LAKESTREAM_TEST_S3_TLS_PROXY");
+  const char* certificate = std::getenv("LAKESTREAM_TEST_S3_TLS_CERTIFICATE");
+  if (tls && endpoint != nullptr && certificate != nullptr) {
+    return fmt::format("s3://{}/{}/{}?endpoint={}&ca_bundle={}", bucket_, prefix_, prefix, endpoint, certificate);
+  }
   return fmt::format("s3://{}/{}/{}?endpoint={}", bucket_, prefix_, prefix, proxy_);
 }
 
 double S3Lab::SecondsSince(MonotonicTime start) { return Seconds(runtime().Now() - start); }
 
-Result<std::unique_ptr<S3Deployment>> S3Lab::OpenDeployment() {
-  const std::string config =
-      fmt::format("metadata = \"lmdb://{}/{}\"\nwal = \"{}\"\ncompacted = \"{}\"\n",
-                  std::filesystem::absolute(folder_.path()).string(), generation_, Url("wal"), Url("compacted"));
+Result<std::unique_ptr<S3Deployment>> S3Lab::OpenDeployment(bool tls) {
+  const std::string config = fmt::format("metadata = \"lmdb://{}/{}\"\nwal = \"{}\"\ncompacted = \"{}\"\n",
+                                         std::filesystem::absolute(folder_.path()).string(), generation_,
+                                         Url("wal", tls), Url("compacted", tls));
   LS_ASSIGN(DeploymentOptions options, ParseDeploymentConfig(config, "benchmark.toml"));
   options.create = true;
   LS_ASSIGN(std::unique_ptr<Deployment> deployment, Wait(Deployment::Open(runtime(), std::move(options))));

@@ -46,7 +46,7 @@ class S3Lab {
   Runtime& runtime() { return threads_.runtime(); }
   double SecondsSince(MonotonicTime start);
   /// Creates the deployment, or opens it again with empty caches.
-  Result<std::unique_ptr<S3Deployment>> OpenDeployment();
+  Result<std::unique_ptr<S3Deployment>> OpenDeployment(bool tls = false);
   /// Deletes all objects. The next OpenDeployment creates a new deployment.
   Status Clear();
 
@@ -64,7 +64,7 @@ class S3Lab {
   Result<double> RawRead(std::int64_t objects);
 
  private:
-  std::string Url(const std::string& prefix) const;
+  std::string Url(const std::string& prefix, bool tls = false) const;
   Result<std::string> PostToProxy(const std::string& method, std::string arguments);
   Result<double> RawTransfer(std::int64_t objects, bool write);
 

@@ -45,7 +45,8 @@ Status RunS3Read(const BenchOptions& options, BenchReport* report) {
 Status MeasureAmplification(const BenchOptions& options, S3Lab& lab, BenchReport* report) {
   const std::int64_t entries = Scaled(options, 256, 2);
   LS_ASSIGN(const std::vector<LogId> logs, WriteLogs(lab, 1000, kPayloadBytes, entries));
-  LS_ASSIGN(const std::unique_ptr<S3Deployment> deployment, lab.OpenDeployment());
+  // As on Amazon S3. Without TLS, small ranges are widened to the blocks that have checksums.
+  LS_ASSIGN(const std::unique_ptr<S3Deployment> deployment, lab.OpenDeployment(/*tls=*/true));
   LS_TRY(lab.SetLatency(true));
   for (const bool warm : {false, true}) {
     LS_TRY(lab.CallProxy("reset"));

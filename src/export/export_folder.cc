@@ -98,6 +98,18 @@ Task<Result<ExportCheckpoint>> ReadCheckpoint(OpContext context, ObjectStore& st
   co_return FindCheckpointInFooter(footer.span(), key, footer_range.offset);
 }
 
+Task<Result<ExportFolderState>> ReadFolderState(OpContext context, ObjectStore& store) {
+  LS_CO_ASSIGN(const NumberedFile last, co_await FindLastFile(context, store, std::string()));
+  ExportFolderState state;
+  state.next_file = last.number + 1;
+  if (last.number < 0) {
+    LS_CO_TRY(co_await CheckNoOtherFiles(context, store));
+    co_return state;
+  }
+  LS_CO_ASSIGN(state.checkpoint, co_await ReadCheckpoint(context, store, last));
+  co_return state;
+}
+
 }  // namespace
 
 std::string ExportFileName(std::int64_t number) {
@@ -107,14 +119,9 @@ std::string ExportFileName(std::int64_t number) {
 }
 
 Task<Result<ExportFolderState>> LoadExportFolder(OpContext context, ObjectStore& store) {
-  LS_CO_ASSIGN(const NumberedFile last, co_await FindLastFile(context, store, std::string()));
-  ExportFolderState state;
-  state.next_file = last.number + 1;
-  if (last.number < 0) {
-    LS_CO_TRY(co_await CheckNoOtherFiles(context, store));
-    co_return state;
-  }
-  LS_CO_ASSIGN(state.checkpoint, co_await ReadCheckpoint(context, store, last));
+  Result<ExportFolderState> state = co_await ReadFolderState(context, store);
+  // One bad response must not be reported as damage.
+  if (state.status().code() == StatusCode::kCorrupt) state = co_await ReadFolderState(context, store);
   co_return state;
 }
 

@@ -116,6 +116,18 @@ class IntegrityTestCase(ProxiedTestCase):
         )
         self.assertEqual(self.command("read", "s", "--format", "raw").returncode, 5)
 
+    def test_an_export_continues_after_a_bad_response(self):
+        self.ok("stream", "create", "lines")
+        self.ok("append", "lines", stdin=b"a\nb\n")
+        export = ("export", "lines", self.server.url(f"{self.prefix}/table", self.proxy.endpoint))
+        self.ok(*export)
+        [key] = self.objects("table")
+        self.rewrite(key, keep_metadata=False)
+        self.proxy.add_fault("corrupt", method="GET", contains=key)
+        self.ok(*export)
+        self.expect_flips()
+        self.assertEqual(self.objects("table"), [key])
+
     def test_doctor(self):
         before = self.server.keys(self.prefix)
         checks = self.doctor()

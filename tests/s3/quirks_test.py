@@ -3,6 +3,7 @@
 import fcntl
 import os
 import pathlib
+import re
 import subprocess
 import termios
 
@@ -42,6 +43,15 @@ class ServerQuirks(QuirkTestCase):
         result = self.command("fsck")
         self.assertEqual(result.returncode, 1, result.stderr)
         self.assertNotIn(b"corrupt", result.stdout + result.stderr)
+
+    def test_a_wrong_size_in_a_listing_is_not_damage(self):
+        self.append(b"x" * 100)
+        query = {"list-type": "2", "prefix": f"{self.prefix}/wal/"}
+        listing = self.server.request("GET", f"/{self.server.bucket}", query=query).body.decode()
+        self.proxy.add_fault("pass", contains="lakestream-owner", count=-1)
+        self.proxy.add_fault("respond", contains="%2Fwal%2F", body=re.sub(r"<Size>\d+", "<Size>30", listing))
+        self.ok("fsck", "--deep")
+        self.assertEqual(self.proxy.stats()["faults"], 1)
 
     def test_a_listing_may_take_longer_than_a_request(self):
         self.configure(request_timeout="1s")
@@ -92,6 +102,17 @@ class ServerQuirks(QuirkTestCase):
     def test_doctor_finds_dropped_metadata(self):
         self.ignore("x-amz-meta-")
         self.assertIn("x-amz-meta", self.doctor()["wal.checksums"]["remedy"])
+
+    def test_doctor_names_the_rules_of_a_versioned_bucket(self):
+        self.assertNotIn("wal.versioning", self.doctor())
+        self.addCleanup(setattr, self.server, "bucket", self.server.bucket)
+        self.server.bucket = "versioned"
+        self.server.request("PUT", "/versioned")
+        enabled = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+        self.server.request("PUT", "/versioned", query={"versioning": ""}, body=enabled)
+        self.folder += "/versioned"
+        self.configure()
+        self.assertIn("ExpiredObjectDeleteMarker", self.doctor()["wal.versioning"]["detail"])
 
     def test_a_lost_completion_without_checksums(self):
         self.configure("&checksums=false")

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <memory>
 #include <utility>
 
@@ -18,6 +19,7 @@
 #include "log/deployment/short_grace.h"
 #include "log/doctor/probes.h"
 #include "log/holds/holds.h"
+#include "objstore/s3/s3_probe.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -25,6 +27,8 @@ namespace {
 
 constexpr std::array<std::string_view, 2> kRootNames = {"wal", "compacted"};
 constexpr int kNamespacesChecked = 10'000;
+constexpr int kKeysListed = 1000;
+constexpr Duration kSlowListingTimeout = std::chrono::minutes(5);
 
 std::string_view OxiaRemedy(StatusCode code) {
   switch (code) {
@@ -82,6 +86,9 @@ class Doctor {
  private:
   Duration timeout() const { return options_.oxia.connect_timeout; }
   OpContext Context() const { return OpContext().WithDeadline(runtime_.Now() + timeout()); }
+  OpContext ListingContext() const {
+    return slow_listing_ ? OpContext().WithDeadline(runtime_.Now() + kSlowListingTimeout) : Context();
+  }
   bool distributed() const { return urls_.metadata.kind == StoreUrl::Kind::kOxia; }
   const StoreUrl& RootUrl(std::size_t i) const { return i == 0 ? urls_.wal : urls_.compacted; }
 
@@ -130,12 +137,24 @@ class Doctor {
     }
     Status status = root.status();
     if (status.ok()) status = (co_await (*root)->unguarded().List(Context(), "", "", 1)).status();
-    if (!status.ok()) {
+    bool slow = s3::IsSlowListing(status);
+    if (!status.ok() && !slow) {
       root_lists_[i].Fail("access", status.With("root", url.Location()), RootRemedy(url, status.code()));
       co_return false;
     }
     roots_[i] = *std::move(root);
     root_lists_[i].Add("access", Health::kOk, url.Location() + " can be listed");
+    if (!slow && url.kind == StoreUrl::Kind::kS3) {
+      // The owner marker sorts first, so one key does not show what lies behind it.
+      status = (co_await roots_[i]->unguarded().List(Context(), "", "", kKeysListed)).status();
+      slow = status.code() == StatusCode::kDeadlineExceeded;
+    }
+    if (slow) {
+      slow_listing_ = true;
+      root_lists_[i].Add("listing", Health::kWarning, "takes more than " + FormatDuration(timeout()),
+                         "in a versioned bucket, add a lifecycle rule with ExpiredObjectDeleteMarker; if single "
+                         "requests are slow, raise s3.request_timeout");
+    }
     co_return true;
   }
 
@@ -146,7 +165,7 @@ class Doctor {
     Result<std::unique_ptr<DeploymentStores>> opened = co_await DeploymentStores::Open(runtime_, read_only);
     Status status = opened.status();
     if (status.code() == StatusCode::kNotFound) {
-      status = co_await CheckRootsAreFree(runtime_, Context(), urls_, options_.s3);
+      status = co_await CheckRootsAreFree(runtime_, ListingContext(), urls_, options_.s3);
       if (status.ok()) {
         deployment_.Add("record", Health::kWarning, "there is no deployment yet; the roots are free",
                         "check --deployment, or create one with \"lakestream stream create NAME\"");
@@ -229,7 +248,7 @@ class Doctor {
       co_return OkStatus();
     }
     const std::string own = OwnerMarkerKey(record.owner_id);
-    LS_CO_ASSIGN(std::vector<std::string> others, co_await root.ListMarkers(Context()));
+    LS_CO_ASSIGN(std::vector<std::string> others, co_await root.ListMarkers(ListingContext()));
     if (std::erase(others, own) == 0) {
       list.Add("owner", Health::kFailed, "the owner marker " + own + " is missing, so writes are refused",
                "check the URL and the mount; if this is the right root, create the marker as an empty object");
@@ -238,7 +257,7 @@ class Doctor {
                "another deployment has the marker " + others.front() + ", so nothing is deleted",
                "separate the two with \"lakestream move\", or delete the marker if that deployment no longer exists");
     } else {
-      LS_CO_TRY(co_await root.CheckNotNested(Context(), own));
+      LS_CO_TRY(co_await root.CheckNotNested(ListingContext(), own));
       list.Add("owner", Health::kOk, "owned by this deployment alone");
     }
     co_return OkStatus();
@@ -272,6 +291,7 @@ class Doctor {
                                        Checklist(std::string(kRootNames[1]), found_[3])};
   std::unique_ptr<MetadataStore> oxia_;
   Roots roots_;
+  std::atomic<bool> slow_listing_ = false;
   std::unique_ptr<DeploymentStores> stores_;
 };
 

@@ -85,6 +85,9 @@ Task<Result<Looked>> LookAt(FsckJob& job, ObjectInfo info) {
 Task<Result<Looked>> LookAgainIfDamaged(FsckJob& job, ObjectInfo info) {
   Result<Looked> looked = co_await LookAt(job, info);
   if (!looked.ok() || (looked->unreadable.ok() && looked->damaged.ok())) co_return looked;
+  // The size came from a listing, which may have been the bad response.
+  const Result<ObjectInfo> head = co_await job.wal.Head(job.context, info.key);
+  if (head.ok()) info.size = head->size;
   co_return co_await LookAt(job, std::move(info));
 }
 
