@@ -4,6 +4,8 @@
 #include <limits>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "format/collection_records.h"
 #include "format/entry_index.h"
@@ -70,6 +72,27 @@ Room ReserveOf(const Volume& volume, const Backlog& backlog) {
 Room RoomBeyond(const Volume& volume, const Room& kept) {
   return Room{volume.free_bytes - kept.bytes,
               volume.inodes > 0 ? volume.free_inodes - kept.inodes : std::numeric_limits<std::int32_t>::max()};
+}
+
+bool IsTight(const Volume& volume, const Backlog& backlog) {
+  const Room room = RoomBeyond(volume, ReserveOf(volume, backlog));
+  // Compacting less than this would only make small files.
+  const bool frees_bytes = backlog.bytes > FloorOf(volume).bytes;
+  const bool frees_inodes = backlog.index_records > backlog.logs * kFilesPerLog;
+  return (frees_bytes && room.bytes < backlog.bytes) ||
+         (frees_inodes && room.inodes < backlog.index_records / std::max<std::int64_t>(backlog.logs, 1));
+}
+
+Task<bool> IsDiskTight(Runtime& runtime, MetadataStore& meta, StoreDirectories directories, OpContext context) {
+  if (directories.empty()) co_return false;
+  auto read = [directories = std::move(directories)] { return ReadVolumes(directories); };
+  Task<std::vector<Volume>> reading = RunBlocking(runtime, std::move(read));
+  const std::vector<Volume> volumes = co_await reading;
+  Backlog backlog = kMaxBacklog;
+  const auto is_tight = [&backlog](const Volume& volume) { return IsTight(volume, backlog); };
+  if (std::ranges::none_of(volumes, is_tight)) co_return false;
+  backlog = co_await MeasureBacklog(meta, std::move(context));
+  co_return std::ranges::any_of(volumes, is_tight);
 }
 
 }  // namespace lakestream

@@ -5,6 +5,7 @@
 #include "lakestream/task.h"
 #include "log/space/volumes.h"
 #include "meta/metadata_store.h"
+#include "runtime/runtime.h"
 
 // How much of a volume appends must leave free (docs/disk.md).
 
@@ -33,5 +34,10 @@ Room FloorOf(const Volume& volume);
 Room ReserveOf(const Volume& volume, const Backlog& backlog);
 /// Free space minus `kept`; negative if there is less. A file system without an inode limit has plenty of them.
 Room RoomBeyond(const Volume& volume, const Room& kept);
+
+/// True if the room for appends is smaller than what compacting the whole backlog would give back.
+bool IsTight(const Volume& volume, const Backlog& backlog);
+/// IsTight for any of the volumes.
+Task<bool> IsDiskTight(Runtime& runtime, MetadataStore& meta, StoreDirectories directories, OpContext context);
 
 }  // namespace lakestream

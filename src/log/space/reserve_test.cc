@@ -29,6 +29,17 @@ TEST(Reserve, EachStoreKeepsWhatTheBacklogNeedsOfIt) {
   EXPECT_EQ(compacted.inodes, 256 + 64);
 }
 
+TEST(Reserve, ADiskIsTightIfCompactionWouldGiveBackMoreThanIsLeft) {
+  const Volume volume = VolumeOf(Volume::Store::kCompacted, 1000, 10'000);
+  EXPECT_FALSE(IsTight(volume, Backlog{150 * kMiB, 100, 1}));
+  EXPECT_TRUE(IsTight(volume, Backlog{200 * kMiB, 100, 1}));
+  EXPECT_FALSE(IsTight(volume, Backlog{kMiB, 4000, 1}));
+  EXPECT_TRUE(IsTight(volume, Backlog{kMiB, 5000, 1}));
+  Volume full = volume;
+  full.free_bytes = full.free_inodes = 0;
+  EXPECT_FALSE(IsTight(full, Backlog{kMiB, 5, 1}));
+}
+
 TEST(Reserve, IsBounded) {
   const Backlog huge{std::int64_t{1} << 50, std::int64_t{1} << 40, 1 << 30};
   const Room reserve = ReserveOf(VolumeOf(Volume::Store::kCompacted, 4'000'000, 100'000'000), huge);

@@ -14,6 +14,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "log/compactor/shard_watch.h"
+#include "log/space/reserve.h"
 #include "log/upkeep/due_logs.h"
 #include "log/upkeep/failing_logs.h"
 #include "log/upkeep/membership.h"
@@ -102,7 +103,8 @@ struct Maintenance::Impl {
                    parts.local_wal != nullptr ? kLocalCompactionDoublings : model::VisitSchedule::kMaxDoublings),
         to_retain(runtime, meta, options.retain_every,
                   parts.local_wal != nullptr ? 0 : model::VisitSchedule::kMaxDoublings),
-        paces_collection(!options.collect_every) {
+        paces_collection(!options.collect_every),
+        directories(std::move(parts.directories)) {
     if (parts.local_wal != nullptr) survey.emplace(meta, *parts.local_wal);
     if (compactor != nullptr) AddJob("compaction", Every(options.compact_every), &Impl::Compact);
     AddJob("retention", Every(options.retain_every), &Impl::Retain);
@@ -141,6 +143,7 @@ struct Maintenance::Impl {
   DueLogs to_compact;
   DueLogs to_retain;
   const bool paces_collection;
+  const StoreDirectories directories;
   std::optional<WalSurvey> survey;  ///< set if the deployment may have a short grace period
   MonotonicTime next_survey = MonotonicTime::min();
   std::atomic<Duration> short_grace{Duration::zero()};  ///< 0 while there is none
@@ -193,7 +196,8 @@ void Maintenance::Impl::Report(const NamedLog& log, const CompactionOutcome& out
 Task<Status> Maintenance::Impl::ExpediteIfDue(OpContext context) {
   const MonotonicTime started = runtime.Now();
   if (!survey || short_grace.load() == Duration::zero() || started < next_survey) co_return OkStatus();
-  auto due = co_await survey->Run(std::move(context), ToMillis(runtime.clock.Wall()));
+  const bool tight = co_await IsDiskTight(runtime, meta, directories, context);
+  auto due = co_await survey->Run(std::move(context), ToMillis(runtime.clock.Wall()), tight);
   next_survey = started + std::clamp((runtime.Now() - started) * kPausePerScan, kSurveyInterval, 2 * kSurveyInterval);
   LS_CO_TRY(due.status());
   for (const auto& entry : *due) to_compact.MakeDue(entry.first);

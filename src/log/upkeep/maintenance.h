@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "log/space/volumes.h"
 #include "log/upkeep/upkeep.h"
 
 namespace lakestream {
@@ -18,6 +19,8 @@ struct MaintenanceParts {
   Duration grace;
   /// The WAL root, if the deployment may have a short grace period. The jobs then follow that period.
   ObjectStore* local_wal = nullptr;
+  /// With a short grace period, everything is compacted early while one of their volumes is nearly full.
+  StoreDirectories directories = {};
 };
 
 /// Adapt the options of a job to running in the background.

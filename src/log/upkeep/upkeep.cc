@@ -7,6 +7,7 @@
 #include "log/catalog/catalog_homes.h"
 #include "log/compactor/fail_fast_store.h"
 #include "log/deployment/short_grace.h"
+#include "log/deployment/store_directories.h"
 #include "log/upkeep/maintenance.h"
 
 namespace lakestream {
@@ -44,6 +45,9 @@ Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) 
                          deployment.MakeCollector(ForMaintenance(deployment.DefaultCollectorOptions(), options)),
                          deployment.options().times.grace};
   if (deployment.DefaultCollectorOptions().allow_short_grace) parts.local_wal = &deployment.wal();
+  const DeploymentOptions& located = deployment.options();
+  const auto urls = DeploymentUrls::Parse(located.metadata_url, located.wal_url, located.compacted_url);
+  if (urls.ok()) parts.directories = DirectoriesOf(*urls);
   if (const std::optional<std::string> advice = ShortGraceAdvice(deployment.options(), deployment.record())) {
     LogMessage(LogLevel::kInfo, "the grace period is " + FormatDuration(parts.grace) + "; " + *advice);
   }

@@ -118,10 +118,13 @@ Task<Result<std::vector<LogId>>> WalSurvey::ReadLogsOf(OpContext context, std::s
   co_return logs;
 }
 
-Task<Result<std::map<LogId, std::int64_t>>> WalSurvey::Run(OpContext context, std::int64_t now_ms) {
+Task<Result<std::map<LogId, std::int64_t>>> WalSurvey::Run(OpContext context, std::int64_t now_ms, bool disk_is_tight) {
   Scan scan;
   LS_CO_TRY(co_await ScanIndex(context, &scan));
   std::map<LogId, std::int64_t> due = scan.Crowded(max_objects_, now_ms);
+  for (const auto& [id, log] : scan.logs) {
+    if (disk_is_tight && log.objects > 0) due[id] = now_ms;
+  }
   std::unordered_map<std::string, std::vector<LogId>> known;
   known.swap(logs_of_);
   std::size_t cached_sections = 0;

@@ -24,8 +24,9 @@ class WalSurvey {
   WalSurvey(MetadataStore& meta, ObjectStore& wal, std::int64_t max_objects = kMaxReferencedObjects)
       : meta_(meta), wal_(wal), max_objects_(max_objects) {}
 
-  /// Scans the index. Returns those logs, each with the creation time of the last record to compact.
-  Task<Result<std::map<LogId, std::int64_t>>> Run(OpContext context, std::int64_t now_ms);
+  /// Scans the index. Returns those logs, each with the creation time of the last record to compact. With
+  /// `disk_is_tight`, returns all logs that reference WAL objects.
+  Task<Result<std::map<LogId, std::int64_t>>> Run(OpContext context, std::int64_t now_ms, bool disk_is_tight = false);
 
  private:
   struct Scan;
