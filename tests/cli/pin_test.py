@@ -114,7 +114,7 @@ class PinCommands(PinTestCase):
         self.ok("backup", self.root / "second")
         first, second = self.json("pin", "list")
         self.assertEqual((first["folder"], first["objects"], first["running"]), (str(self.copy), 1, False))
-        self.assertRegex(text, rf'\nuntil then 1 object \(\d+ B\) .*"lakestream pin release {first["name"]}"')
+        self.assertRegex(text, rf'\nuntil then it keeps 1 object \(\d+ B\) .*"lakestream pin release {first["name"]}"')
         self.assertRegex(self.ok("pin", "list").decode(), rf"^{first['name']}  until 2\S+Z  1 object \(\d+ B\)  /")
         self.assertIn(f"pin {second['name']}", self.ok("cost").decode())
         self.assertEqual((self.json("hold", "list"), self.json("fsck")["findings"]), ([], []))

@@ -58,7 +58,7 @@ Status BackUp(Environment& environment, const BackupOptions& options) {
                                       UtcText(report.usable_until_ms)));
   if (!report.pin) return OkStatus();
   environment.out().Write(fmt::format(
-      "until then {} ({}) stay in storage, even if their records are deleted; \"lakestream pin release {}\" ends that\n",
+      "until then it keeps {} ({}) in storage, even after deletions; \"lakestream pin release {}\" ends that\n",
       Counted(report.pin->objects, "object"), report.pin->bytes ? ShortBytes(*report.pin->bytes) : "size unknown",
       report.pin->name));
   return OkStatus();

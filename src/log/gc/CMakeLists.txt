@@ -5,5 +5,5 @@ lakestream_library(log_gc
 
 lakestream_test(log_gc
   SOURCES candidate_list_test.cc collection_rules_test.cc collector_test.cc collector_faults_test.cc object_names_test.cc
-    remote_collection_test.cc
+    pinned_objects_test.cc remote_collection_test.cc
   DEPS fmt::fmt log_gc log_reader meta_memory meta_wrap objstore_memory objstore_wrap runtime_sim)
