@@ -30,6 +30,7 @@ Status DiskPeer::WriteObject(std::size_t bytes) {
     return ErrnoStatus(errno, "the peer cannot link", name);
   }
   if (::fsync(directory_.get()) != 0) return ErrnoStatus(errno, "the peer cannot sync its directory", name);
+  if (::fsync(file.get()) != 0) return ErrnoStatus(errno, "the peer cannot sync the link count", name);
   return OkStatus();
 }
 

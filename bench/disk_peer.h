@@ -9,7 +9,7 @@
 namespace lakestream::bench {
 
 /// One sequential writer of durable files without any of this project's code in between: create, write, fsync, link,
-/// fsync of the directory, and the next one. Thread safety: none.
+/// fsync of the directory and the file, and the next one. Thread safety: none.
 class DiskPeer {
  public:
   /// `directory` exists. Errors: as ErrnoStatus.

@@ -19,6 +19,9 @@ add_test(NAME powercut.backup
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/backup_cut_test.py $<TARGET_FILE:lakestream>
     $<TARGET_FILE:powercut_recorder>)
 set_tests_properties(powercut powercut.backup PROPERTIES LABELS slow TIMEOUT 600 ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;LAKESTREAM_CUTS=${cuts}")
+add_test(NAME powercut.ext4
+  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/ext4_cut_test.py $<TARGET_FILE:lakestream>)
+set_tests_properties(powercut.ext4 PROPERTIES TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 # A sanitizer creates the directory of its log before it can serve the recorder's allocations.
 foreach(sanitizer ASAN UBSAN TSAN)
   set_property(TEST powercut powercut.backup APPEND PROPERTY

@@ -2,6 +2,7 @@
 
 Nothing is promised but what was synced: the bytes, the size and the attributes of a file as of its last sync, and a
 write through a descriptor that was opened to write through; the entries of a directory as of its last sync.
+A file that was created without a name needs a sync after its link too: e2fsck deletes a file whose link count is 0.
 """
 
 import os
@@ -9,7 +10,8 @@ import pathlib
 
 
 class File:
-    def __init__(self):
+    def __init__(self, linked=True):
+        self.linked = self.synced_linked = linked
         self.now = bytearray()
         self.attributes = {}
         self.synced = bytearray()
@@ -34,6 +36,7 @@ class File:
 
     def sync(self):
         self.synced, self.synced_attributes, self.pending = bytearray(self.now), dict(self.attributes), []
+        self.synced_linked = self.linked
 
     def left(self, rng):
         """What is there after the cut: what was synced, and with `rng` some of what was not."""
@@ -84,13 +87,15 @@ class Disk:
         if kind == "said":
             self.said += bytes.fromhex(words[0])
         elif kind == "file":
-            self.inodes[words[0]] = File()
+            self.inodes[words[0]] = File(linked=False)
             self.names[words[0]] = "?"
         elif kind in ("create", "mkdir", "link"):
             parent, name, inode = words[0], bytes.fromhex(words[1]).decode(), words[2]
             # A number that was let go may come again for another file.
             if kind == "create":
                 self.inodes[inode] = File()
+            if kind == "link":
+                self.inodes[inode].linked = True
             if kind == "mkdir":
                 self.inodes[inode] = Directory()
             self.names[inode] = self.names.get(parent, "") + "/" + name
@@ -121,6 +126,8 @@ class Disk:
             if isinstance(left, Directory):
                 os.mkdir(path)
                 self.build(path, rng, child)
+                continue
+            if not left.synced_linked and (rng is None or rng.random() < 0.5):
                 continue
             content, attributes = left.left(rng)
             pathlib.Path(path).write_bytes(content)

@@ -168,6 +168,8 @@ class PowerCut(unittest.TestCase):
 
         kinds = {
             "of an object": ("sync", lambda name, inode, state: name.startswith("/deployment/wal/") and "-" in name),
+            "of an object's link count": ("sync", lambda name, inode, state: name.startswith("/deployment/wal/2")
+                                          and isinstance(state.inodes[inode], disk.File)),
             "of an object's folder": ("sync", lambda name, inode, state: name.startswith("/deployment/wal/")
                                       and isinstance(state.inodes[inode], disk.Directory)),
             "of the metadata": ("sync", lambda name, inode, state: name.endswith("data.mdb")),

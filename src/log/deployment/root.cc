@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "log/writer/wal_name.h"
 #include "objstore/local/local_object_store.h"
 #include "objstore/memory/memory_object_store.h"
 #include "objstore/s3/s3_object_store.h"
@@ -35,6 +36,7 @@ Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUr
   LocalObjectStoreOptions local;
   local.directory = url.path;
   local.create = create;
+  local.is_in_series = IsWalObjectName;
   local.direct_io_bytes = static_cast<std::uint64_t>(direct_io_bytes);
   LS_ASSIGN(std::unique_ptr<LocalObjectStore> store, LocalObjectStore::Open(runtime, local));
   return std::unique_ptr<ObjectStore>(std::move(store));

@@ -43,6 +43,7 @@ LocalFiles::LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root)
     : path_(options.directory),
       checksum_side_files_(options.checksum_side_files),
       direct_io_bytes_(options.direct_io_bytes),
+      is_in_series_(options.is_in_series),
       directories_(std::move(root), kMaxDirectories),
       named_temp_files_(options.named_temp_files) {}
 
@@ -129,8 +130,30 @@ Result<LocalFiles::Draft> LocalFiles::Begin(const std::string& key, const std::s
   }
 }
 
+void LocalFiles::PrepareNext(DirectoryCache::Directory directory) {
+  Result<TempFile> file = TempFile::CreateUnnamed(directory->get(), std::string());
+  if (!file.ok()) return;
+  const std::lock_guard lock(mutex_);
+  if (!prepared_) prepared_.emplace(Draft{std::move(directory), *std::move(file), std::string()});
+}
+
+std::optional<LocalFiles::Draft> LocalFiles::TakePrepared() {
+  const std::lock_guard lock(mutex_);
+  std::optional<Draft> taken = std::move(prepared_);
+  prepared_.reset();
+  return taken;
+}
+
 Result<LocalFiles::Draft> LocalFiles::TryBegin(const std::string& key, const std::string& temp_name) {
   LS_ASSIGN(DirectoryCache::Directory directory, directories_.Ensure(FolderOf(key)));
+  if (ExpectsNext(key)) {
+    // A file inherits its group and quota from the directory in which it was created.
+    if (std::optional<Draft> prepared = TakePrepared(); prepared && prepared->directory == directory) {
+      prepared->file.set_key(key);
+      prepared->temp_name = temp_name;
+      return *std::move(prepared);
+    }
+  }
   if (!named_temp_files_) {
     Result<TempFile> unnamed = TempFile::CreateUnnamed(directory->get(), key);
     if (unnamed.ok()) return Draft{std::move(directory), *std::move(unnamed), temp_name};
@@ -167,11 +190,13 @@ Status LocalFiles::Publish(Draft& draft, const std::string& key, const StillWant
   const int error = draft.file.Link(directory, name);
   if (MeansNoHardLinks(error) && !draft.file.named()) return PublishNamedCopy(draft, key, wanted);
   if (error != 0) return LinkFailed(error, draft, key);
-  if (::fsync(directory) == 0) return OkStatus();
+  // An unnamed file was synced with a link count of 0. Without a journal, syncing the directory does not write the new
+  // count, and e2fsck would delete the object. With a journal, the last sync finds nothing left to commit.
+  if (::fsync(directory) == 0 && (draft.file.named() || ::fsync(draft.file.fd()) == 0)) return OkStatus();
   const int sync_error = errno;
   // Without its name, nobody takes the object for a durable one; whether a crash brings it back is open.
   ::unlinkat(directory, name.c_str(), 0);
-  const Status failed = ErrnoStatus(sync_error, "the directory of the object could not be synced", key);
+  const Status failed = ErrnoStatus(sync_error, "the name of the object could not be synced", key);
   return Explain(failed.As(StatusCode::kIndeterminate));
 }
 

@@ -14,7 +14,7 @@ namespace lakestream {
 ///
 /// Create-only: a file is written without a name (or under one in `.tmp`), gets its checksum, is synced,
 /// linked under its key without replacing anything, and its directory is synced; then Put returns ok. A
-/// crash leaves the whole object or none. A Put costs one sync of the file and one of its directory; the
+/// crash leaves the whole object or none. A Put syncs the file before and after the link, and its directory; the
 /// first Put to a directory in this process also syncs the directories above it.
 ///
 /// Get gives only what it has compared with the object's checksums, which are kept of blocks, so that a part is

@@ -120,7 +120,8 @@ TEST(LocalSync, PutSyncsFileThenDirectoryBeforeItAnswers) {
   const TempDirectory directory;
   const Traced traced = RunTraced(directory.path(), "put:a/warm:10 put:a/k:1000");
   EXPECT_EQ(StepsOf(traced, "put:a/k:1000", directory.path()),
-            (Steps{"create ./a", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k", "fsync ./a"}));
+            (Steps{"create ./a", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k", "fsync ./a",
+                   "fsync FILE"}));
 }
 
 TEST(LocalSync, NewDirectoriesAreSyncedFromBottomToTop) {
@@ -128,10 +129,11 @@ TEST(LocalSync, NewDirectoriesAreSyncedFromBottomToTop) {
   const Traced traced = RunTraced(directory.path(), "put:a/b/c/k:1000 put:a/b/d/k:10");
   EXPECT_EQ(StepsOf(traced, "put:a/b/c/k:1000", directory.path()),
             (Steps{"mkdirat .", "mkdirat ./a", "mkdirat ./a/b", "fsync ./a/b", "fsync ./a", "fsync .",
-                   "create ./a/b/c", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k", "fsync ./a/b/c"}));
+                   "create ./a/b/c", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k", "fsync ./a/b/c",
+                   "fsync FILE"}));
   EXPECT_EQ(StepsOf(traced, "put:a/b/d/k:10", directory.path()),
             (Steps{"mkdirat ./a/b", "fsync ./a/b", "create ./a/b/d", "pwritev FILE", "fsetxattr FILE", "fsync FILE",
-                   "linkat k", "fsync ./a/b/d"}));
+                   "linkat k", "fsync ./a/b/d", "fsync FILE"}));
 }
 
 TEST(LocalSync, DirectoriesOfOthersAreSyncedOnce) {
@@ -141,9 +143,10 @@ TEST(LocalSync, DirectoriesOfOthersAreSyncedOnce) {
   // mkdirat fails, so it is not shown.
   EXPECT_EQ(StepsOf(traced, "put:a/b/1:10", directory.path()),
             (Steps{"fsync ./a", "fsync .", "create ./a/b", "pwritev FILE", "fsetxattr FILE", "fsync FILE",
-                   "linkat 1", "fsync ./a/b"}));
+                   "linkat 1", "fsync ./a/b", "fsync FILE"}));
   EXPECT_EQ(StepsOf(traced, "put:a/b/2:10", directory.path()),
-            (Steps{"create ./a/b", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat 2", "fsync ./a/b"}));
+            (Steps{"create ./a/b", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat 2", "fsync ./a/b",
+                   "fsync FILE"}));
 }
 
 TEST(LocalSync, UploadsDoTheSame) {
@@ -151,7 +154,7 @@ TEST(LocalSync, UploadsDoTheSame) {
   const Traced traced = RunTraced(directory.path(), "put:a/warm:10 upload:a/k:1000");
   EXPECT_EQ(StepsOf(traced, "upload:a/k:1000", directory.path()),
             (Steps{"create ./a", "pwritev FILE", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k",
-                   "fsync ./a"}));
+                   "fsync ./a", "fsync FILE"}));
 }
 
 TEST(LocalSync, NamedTempFilesDoTheSame) {
@@ -179,7 +182,7 @@ TEST(LocalSync, SideFilesAreDurableBeforeTheObject) {
   EXPECT_EQ(StepsOf(traced, "put:a/k:1000", directory.path()),
             (Steps{"create ./a", "pwritev FILE", "create ./a", "create ./a",
                    "write ./a/k.crc32c", "fsync ./a/k.crc32c",
-                   "fsync ./a", "fsync FILE", "linkat k", "fsync ./a"}));
+                   "fsync ./a", "fsync FILE", "linkat k", "fsync ./a", "fsync FILE"}));
   EXPECT_NE(traced.output.find("ack get:a/k ok"), std::string::npos) << traced.output;
   EXPECT_TRUE(std::filesystem::exists(directory.path() + "/a/warm.crc32c"));
   EXPECT_FALSE(std::filesystem::exists(directory.path() + "/a/k.crc32c"));
@@ -193,13 +196,13 @@ std::string AnswerTo(const Traced& traced, const std::string& call) {
   return traced.output.substr(from, traced.output.find_first_of(":\n", from) - from);
 }
 
-// In each of these the driver's first Put has opened the directory, and cost three syncs: of the store's
-// directory, of the file, and of the directory "a".
+// In each of these the driver's first Put has opened the directory, and cost four syncs: of the store's
+// directory, of the file, of the directory "a", and of the file again.
 
 TEST(LocalSync, AFailedSyncOfTheFileIsDefinite) {
   const TempDirectory directory;
   const Traced traced =
-      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k put:a/k:10", "-e inject=fsync:error=EIO:when=4");
+      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k put:a/k:10", "-e inject=fsync:error=EIO:when=5");
   EXPECT_EQ(AnswerTo(traced, "get:a/k"), "not_found");
   EXPECT_NE(traced.output.find("ack put:a/k:10 unavailable"), std::string::npos) << traced.output;
   EXPECT_EQ(AnswerTo(traced, "put:a/k:10"), "ok");
@@ -208,7 +211,7 @@ TEST(LocalSync, AFailedSyncOfTheFileIsDefinite) {
 TEST(LocalSync, AFullDiskAtSyncIsNamed) {
   const TempDirectory directory;
   const Traced traced =
-      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=ENOSPC:when=4");
+      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=ENOSPC:when=5");
   EXPECT_EQ(AnswerTo(traced, "put:a/k:10"), "resource_exhausted");
   EXPECT_NE(traced.output.find("free_bytes="), std::string::npos) << traced.output;
   EXPECT_EQ(AnswerTo(traced, "get:a/k"), "not_found");
@@ -217,9 +220,17 @@ TEST(LocalSync, AFullDiskAtSyncIsNamed) {
 TEST(LocalSync, AFailedSyncOfTheDirectoryIsIndeterminate) {
   const TempDirectory directory;
   const Traced traced =
-      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=5");
+      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=6");
   EXPECT_EQ(AnswerTo(traced, "put:a/k:10"), "indeterminate");
   // Nobody may find by a look that it is there: it could be gone after a crash.
+  EXPECT_EQ(AnswerTo(traced, "get:a/k"), "not_found");
+}
+
+TEST(LocalSync, AFailedSyncOfTheLinkCountIsIndeterminate) {
+  const TempDirectory directory;
+  const Traced traced =
+      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=7");
+  EXPECT_EQ(AnswerTo(traced, "put:a/k:10"), "indeterminate");
   EXPECT_EQ(AnswerTo(traced, "get:a/k"), "not_found");
 }
 
@@ -239,7 +250,7 @@ TEST(LocalSync, AFailedSyncIsNotForgottenByRepeating) {
   // The kernel tells of a failed write-back once; a second fsync of the same file would say ok.
   const TempDirectory directory;
   const Traced traced =
-      RunTraced(directory.path(), "put:a/warm:10 retry:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=4");
+      RunTraced(directory.path(), "put:a/warm:10 retry:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=5");
   EXPECT_EQ(AnswerTo(traced, "retry:a/k:10"), "unavailable");
   EXPECT_EQ(AnswerTo(traced, "get:a/k"), "not_found");
 }
@@ -255,7 +266,7 @@ TEST(LocalSync, AFailedLinkIsDefinite) {
 TEST(LocalSync, ADeleteThatIsNotDurableIsIndeterminate) {
   const TempDirectory directory;
   const Traced traced =
-      RunTraced(directory.path(), "put:a/k:10 delete:a/k delete:a/k", "-e inject=fsync:error=EIO:when=4");
+      RunTraced(directory.path(), "put:a/k:10 delete:a/k delete:a/k", "-e inject=fsync:error=EIO:when=5");
   EXPECT_NE(traced.output.find("ack delete:a/k indeterminate"), std::string::npos) << traced.output;
   EXPECT_EQ(AnswerTo(traced, "delete:a/k"), "ok");
 }
