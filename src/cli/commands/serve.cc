@@ -76,15 +76,6 @@ int DefaultNetworkThreads() {
   return sched_getaffinity(0, sizeof(cores), &cores) == 0 ? std::clamp(CPU_COUNT(&cores) / 2, 1, 8) : 1;
 }
 
-/// A default Kafka producer has at most five batches of 16 KiB in flight, so the PUT budget would cap its throughput.
-/// On a disk the budget only has to keep tiny files from using up the inodes.
-void SuitKafkaClients(DeploymentOptions& options) {
-  const bool default_budget = options.writer.put_budget_per_second == WriterOptions().put_budget_per_second;
-  if (options.wal_url.starts_with("file:") && default_budget && options.writer.free_object_bytes == 0) {
-    options.writer.free_object_bytes = 8 << 10;
-  }
-}
-
 std::vector<server::Endpoint> AdvertisedEndpoints(const ServeOptions& options, const Listeners& listeners) {
   std::array<char, 256> host_name{};
   gethostname(host_name.data(), host_name.size() - 1);
@@ -205,7 +196,6 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   LS_TRY(CheckSettings(asio.runtime(), settings, options));
   environment.AdjustOptions([direct_io_bytes, embedded = !environment.ConfigFile()](DeploymentOptions& adjusted) {
     if (embedded) adjusted.reader.cache_bytes = kEmbeddedCacheBytes;
-    SuitKafkaClients(adjusted);
     adjusted.wal_direct_io_bytes = direct_io_bytes;
   });
   LS_ASSIGN(Deployment * deployment, environment.Open(true));

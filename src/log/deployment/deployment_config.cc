@@ -123,6 +123,8 @@ Result<toml::table> ParseToml(std::string_view text, std::string_view name) {
 }
 
 Status FillWriter(const Reader& reader, const toml::table& table, WriterOptions& writer) {
+  // An explicit budget applies to every object, unless free_object_bytes is explicit too.
+  if (table.contains("put_budget_per_second")) writer.free_object_bytes = 0;
   return reader.Fill(table, "writer.",
                      {{"max_entry_bytes", &writer.max_entry_bytes},
                       {"target_object_bytes", &writer.target_object_bytes},
@@ -211,6 +213,8 @@ Status FlattenGateway(const Reader& reader, const toml::table& table, const std:
 
 void ApplyStoreDefaults(DeploymentOptions& options) {
   if (IsS3Url(options.wal_url)) options.writer = RemoteWriterOptions();
+  // A PUT on a disk is not billed, so an idle writer never waits for the budget.
+  if (options.wal_url.starts_with("file:")) options.writer.free_object_bytes = 1;
   if (options.metadata_url.starts_with("oxia:")) options.writer.index_put_budget_per_second = kOxiaIndexPutBudget;
   if (IsS3Url(options.wal_url) || IsS3Url(options.compacted_url)) options.reader.read_ahead_bytes = kRemoteReadAhead;
 }
@@ -235,6 +239,7 @@ DeploymentOptions EmbeddedDeployment(std::string directory) {
   options.metadata_url = "lmdb://" + (folder / "meta").string();
   options.wal_url = "file://" + (folder / "wal").string();
   options.compacted_url = "file://" + (folder / "compacted").string();
+  ApplyStoreDefaults(options);
   return options;
 }
 

@@ -146,6 +146,19 @@ TEST(DeploymentConfig, S3HasItsOwnDefaultsWhichKeysOverride) {
   EXPECT_EQ(tuned->s3.request_timeout, std::chrono::seconds(2));
 }
 
+TEST(DeploymentConfig, SmallObjectsAreFreeOnADiskUnlessTheBudgetIsExplicit) {
+  const auto free_bytes = [](const std::string& wal, const std::string& writer) {
+    const std::string text = "metadata = 'lmdb:///m'\nwal = '" + wal + "'\ncompacted = 'file:///c'\n[writer]\n" + writer;
+    return ParseDeploymentConfig(text, "f")->writer.free_object_bytes;
+  };
+  EXPECT_EQ(EmbeddedDeployment("/d").writer.free_object_bytes, 1);
+  EXPECT_EQ(free_bytes("file:///w", ""), 1);
+  EXPECT_EQ(free_bytes("s3://lake/w", ""), 0);
+  EXPECT_EQ(free_bytes("file:///w", "put_budget_per_second = 200"), 0);
+  EXPECT_EQ(free_bytes("file:///w", "free_object_bytes = 0"), 0);
+  EXPECT_EQ(free_bytes("file:///w", "free_object_bytes = 4096\nput_budget_per_second = 50"), 4096);
+}
+
 TEST(DeploymentConfig, GatewayPropertiesMayBeDottedOrQuoted) {
   const std::string urls = "metadata = 'oxia://h'\nwal = 'memory:'\ncompacted = 'memory:'\n[gateway]\n";
   const Result<DeploymentOptions> options =

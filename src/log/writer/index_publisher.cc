@@ -168,7 +168,7 @@ void LogWriter::Parts::ContinueLocked(LogId log) {
   IssueReadyLocked(log);
   const auto state = logs.find(log);
   if (state != logs.end() && state->second.order.empty()) logs.erase(state);
-  if (options.free_object_bytes > 0 && queue.ready_bytes() >= options.free_object_bytes) KickFlusherLocked();
+  if (options.free_object_bytes > 0 && queue.ready_entries() > 0) KickFlusherLocked();
   AdmitLocked();
 }
 

@@ -117,20 +117,21 @@ void LogWriter::Parts::FailQueuedLocked(LogId log, const std::set<CallerId>& cal
 void LogWriter::Parts::EnqueueLocked(PendingAppendPtr append) {
   const std::int64_t entries_before = queue.ready_entries();
   const std::int64_t bytes_before = queue.ready_bytes();
-  append->queued_at = runtime.Now();
+  const MonotonicTime now = runtime.Now();
+  append->queued_at = now;
   queue.Add(std::move(append));
   const bool full = queue.ready_bytes() >= options.target_object_bytes;
   const bool filled = full && bytes_before < options.target_object_bytes;
   const bool urgent = full && admission.under_pressure() && pacer.puts_in_flight() < options.max_puts_in_flight;
   const bool now_free = bytes_before < options.free_object_bytes && queue.ready_bytes() >= options.free_object_bytes;
-  gatherer.OnQueued(admission.used());
+  gatherer.OnQueued(admission.used(), now);
   if (entries_before == 0 || filled || urgent || now_free || gatherer.Completes(queue.ready_entries())) {
     KickFlusherLocked();
   }
 }
 
 void LogWriter::Parts::EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer) {
-  gatherer.OnEnded();
+  gatherer.OnEnded(runtime.clock);
   if (append->rationed) admission.ReturnRation(*append);
   // The payload lives until its callback runs, so lagging callbacks must slow the callers down.
   if (!append->abandoned && append->callback != nullptr) append->unreleased = admission.CostOf(*append);

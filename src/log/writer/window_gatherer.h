@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/time.h"
+#include "runtime/clock.h"
 
 namespace lakestream {
 
@@ -14,11 +15,15 @@ namespace lakestream {
 class WindowGatherer {
  public:
   /// `open_bytes`: of all appends that are queued or in flight.
-  void OnQueued(std::int64_t open_bytes) {
+  void OnQueued(std::int64_t open_bytes, MonotonicTime now) {
+    // After a pause this append is not part of the last window, and must not wait for the rest of it.
+    if (open_appends_ == 0 && now - idle_since_ > kMaxWait) OnFlush(0);
     window_appends_ = std::max(window_appends_, ++open_appends_);
     window_bytes_ = std::max(window_bytes_, open_bytes);
   }
-  void OnEnded() { --open_appends_; }
+  void OnEnded(const Clock& clock) {
+    if (--open_appends_ == 0) idle_since_ = clock.Monotonic();
+  }
   void OnFlush(std::int64_t open_bytes) {
     window_appends_ = open_appends_;
     window_bytes_ = open_bytes;
@@ -47,6 +52,7 @@ class WindowGatherer {
   bool HasWindow(std::int64_t queued_appends) const { return queued_appends >= window_appends_ - window_appends_ / 8; }
 
   std::int64_t open_appends_ = 0;
+  MonotonicTime idle_since_;
   // The most that was open at once since the latest flush started.
   std::int64_t window_appends_ = 0;
   std::int64_t window_bytes_ = 0;
