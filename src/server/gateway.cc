@@ -43,11 +43,12 @@ std::string ClusterIdOf(std::string uuid) {
   return id;
 }
 
-GatewayContext MakeContext(const StreamCatalog& catalog, Membership& membership, Settings& settings,
+GatewayContext MakeContext(const StreamCatalog& catalog, Membership& membership, Settings& settings, Limits& limits,
                            const std::vector<std::unique_ptr<Listener>>& listeners) {
   Deployment& deployment = DeploymentOf(catalog);
-  GatewayContext context{RuntimeOf(catalog), catalog,         deployment.sessions(),        membership,
-                         settings,           deployment.id(), ClusterIdOf(deployment.id()), {}};
+  GatewayContext context{
+      RuntimeOf(catalog),           catalog, deployment.sessions(), membership, settings, limits, deployment.id(),
+      ClusterIdOf(deployment.id()), {}};
   for (const auto& listener : listeners) context.listeners.push_back(listener->endpoint());
   return context;
 }
@@ -72,9 +73,10 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
                  std::vector<Endpoint> advertised)
     : advertised_(std::move(advertised)),
       membership_(RuntimeOf(catalog), DeploymentOf(catalog).sessions(), settings),
-      context_(MakeContext(catalog, membership_, settings, listeners)),
-      router_(context_.runtime),
-      server_(context_.runtime, settings, router_, std::move(listeners)) {
+      limits_(RuntimeOf(catalog)),
+      context_(MakeContext(catalog, membership_, settings, limits_, listeners)),
+      router_(context_.runtime, settings, limits_),
+      server_(context_.runtime, settings, limits_, router_, std::move(listeners)) {
   Add<SecurityService>(server_);
   TopicsService& topics = Add<TopicsService>();
   Add<ProduceService>(topics);
@@ -123,6 +125,7 @@ void Gateway::Collect(MetricSink& sink) const {
   membership_.Collect(sink);
   server_.Collect(sink);
   router_.Collect(sink);
+  limits_.Collect(sink);
   for (const auto& service : services_) service->Collect(sink);
 }
 

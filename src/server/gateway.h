@@ -6,6 +6,7 @@
 
 #include "lakestream/catalog.h"
 #include "server/cluster/membership.h"
+#include "server/core/limits.h"
 #include "server/core/router.h"
 #include "server/core/service.h"
 #include "server/net/server.h"
@@ -41,6 +42,7 @@ class Gateway {
 
   const std::vector<Endpoint> advertised_;
   Membership membership_;
+  Limits limits_;
   GatewayContext context_;
   Router router_;
   std::vector<std::unique_ptr<Service>> services_;

@@ -6,10 +6,13 @@
 #include "codec/varint.h"
 #include "kafka/protocol/codec.h"
 #include "kafka/protocol/layout.h"
+#include "kafka/protocol/measure.h"
 #include "kafka/protocol/uuid.h"
 
 namespace lakestream::kafka::protocol {
 namespace {
+
+constexpr const char* kLongStringError = "string is longer than 32,767 bytes";
 
 std::string ReplaceInvalidUtf8(std::string_view text) {
   std::string valid;
@@ -22,10 +25,12 @@ std::string ReplaceInvalidUtf8(std::string_view text) {
 }
 
 // Each Read function returns false after recording an error. Recursion is bounded by the schema, not by the input.
+// With a null destination, it only checks and measures.
 class MessageReader {
  public:
-  MessageReader(const Buffer& body, std::int16_t version, bool flexible)
+  MessageReader(const Buffer& body, std::int16_t version, bool flexible, const MessageSize& limit)
       : body_(body),
+        limit_(limit),
         end_(body.size()),
         memory_left_(body.size() * kMaxArrayExpansion),
         version_(version),
@@ -38,12 +43,22 @@ class MessageReader {
     return !flexible_ || ReadTaggedFields(fields, object);
   }
 
-  Status error() const { return InvalidArgument(error_).With("field", field_).With("position", position_); }
+  Status error() const {
+    const Status error = exceeded_ ? ResourceExhausted(error_).With("limit", *exceeded_) : InvalidArgument(error_);
+    return error.With("field", field_).With("position", position_);
+  }
+  const MessageSize& size() const { return size_; }
 
  private:
   bool Fail(const char* error) {
     error_ = error;
     return false;
+  }
+  bool Count(std::size_t MessageSize::*total, std::size_t more, const char* error) {
+    size_.*total += more;
+    if (size_.*total <= limit_.*total) return true;
+    exceeded_ = limit_.*total;
+    return Fail(error);
   }
   std::size_t remaining() const { return end_ - position_; }
   bool Require(std::size_t bytes) { return bytes <= remaining() || Fail("message is truncated"); }
@@ -69,7 +84,7 @@ class MessageReader {
 
   bool ReadField(const Field& field, void* object) {
     field_ = field.name;
-    void* value = static_cast<char*>(object) + field.offset;
+    void* value = object == nullptr ? nullptr : static_cast<char*>(object) + field.offset;
     std::int64_t length = 0;
     if (field.array != nullptr) {
       if (!ReadLength(false, length)) return false;
@@ -81,7 +96,7 @@ class MessageReader {
       return false;
     }
     if (length < 0 && !field.nullable.Contains(version_)) return Fail("field must not be null");
-    if (field.optional != nullptr) value = field.optional->reset(value, length >= 0);
+    if (field.optional != nullptr && value != nullptr) value = field.optional->reset(value, length >= 0);
     if (length < 0) return true;
     const auto size = static_cast<std::size_t>(length);
     return field.array != nullptr ? ReadArray(field, size, value) : ReadValue(field, size, value);
@@ -89,22 +104,56 @@ class MessageReader {
 
   bool ReadArray(const Field& field, std::size_t size, void* array) {
     const std::size_t element_size = field.array->element_size;
-    if (size > elements_left_) return Fail("message has more than 1,000,000 array elements");
+    if (!Count(&MessageSize::entries, depth_ == 0 ? size : 0, "message has too many entries") ||
+        !Count(&MessageSize::elements, size, "message has too many array elements")) {
+      return false;
+    }
+    if (size_.elements > kMaxArrayElements) return Fail("message has more than 1,000,000 array elements");
     if (size * element_size > memory_left_) return Fail("array is too long for the size of the message");
-    elements_left_ -= size;
     memory_left_ -= size * element_size;
-    auto* element = static_cast<char*>(field.array->reset(array, size));
-    for (std::size_t i = 0; i < size; ++i, element += element_size) {
+    char* const first = array == nullptr ? nullptr : static_cast<char*>(field.array->reset(array, size));
+    ++depth_;
+    for (std::size_t i = 0; i < size; ++i) {
+      char* const element = first == nullptr ? nullptr : first + i * element_size;
       std::int64_t length = 0;
       if (!ReadValueLength(field.type, length)) return false;
       if (length < 0) return Fail("array element must not be null");
       if (!ReadValue(field, static_cast<std::size_t>(length), element)) return false;
     }
+    --depth_;
+    return true;
+  }
+
+  bool SkipValue(const Field& field, std::size_t length) {
+    switch (field.type) {
+      case FieldType::kBool:
+      case FieldType::kInt8: return Skip(1);
+      case FieldType::kInt16: return Skip(2);
+      case FieldType::kInt32: return Skip(4);
+      case FieldType::kInt64: return Skip(8);
+      case FieldType::kUuid: return Skip(sizeof(Uuid));
+      case FieldType::kString: {
+        if (length > kMaxStringBytes) return Fail(kLongStringError);
+        // An invalid byte is replaced by three.
+        const bool valid = IsUtf8(body_.text().substr(Consume(length), length));
+        return Count(&MessageSize::text_bytes, valid ? length : 3 * length, "message has too much text");
+      }
+      case FieldType::kBytes:
+      case FieldType::kChain: return Skip(length);
+      case FieldType::kStruct: break;
+    }
+    return ReadStruct(field.fields, nullptr);
+  }
+
+  bool Skip(std::size_t bytes) {
+    if (!Require(bytes)) return false;
+    position_ += bytes;
     return true;
   }
 
   // `length` is that of a string or of bytes, already checked against the remaining input.
   bool ReadValue(const Field& field, std::size_t length, void* value) {
+    if (value == nullptr) return SkipValue(field, length);
     switch (field.type) {
       case FieldType::kBool:
         if (!Require(1)) return false;
@@ -134,7 +183,7 @@ class MessageReader {
       out = IsUtf8(text) ? std::string(text) : ReplaceInvalidUtf8(text);
       if (out.size() <= kMaxStringBytes) return true;
     }
-    return Fail("string is longer than 32,767 bytes");
+    return Fail(kLongStringError);
   }
 
   // Leaves `length` unchanged for a type without one.
@@ -183,9 +232,12 @@ class MessageReader {
   std::size_t Consume(std::size_t bytes) { return std::exchange(position_, position_ + bytes); }
 
   const Buffer& body_;
+  const MessageSize limit_;
+  MessageSize size_;
+  std::optional<std::size_t> exceeded_;  // the limit that caused the error
+  int depth_ = 0;                        // of arrays
   std::size_t position_ = 0;
   std::size_t end_;
-  std::size_t elements_left_ = kMaxArrayElements;
   std::size_t tags_left_ = kMaxArrayElements;
   std::size_t memory_left_;
   std::int16_t version_;
@@ -194,14 +246,24 @@ class MessageReader {
   const char* error_ = "";
 };
 
+Result<MessageSize> ReadMessage(const MessageLayout& layout, const Buffer& body, std::int16_t version,
+                                const MessageSize& limit, void* message) {
+  MessageReader reader(body, version, version >= layout.first_flexible_version, limit);
+  const bool supported = layout.versions.Contains(version);
+  if (supported && reader.ReadStruct(layout.fields, message)) return reader.size();
+  const Status error = supported ? reader.error() : InvalidArgument("unsupported version");
+  return error.With("message", layout.name).With("version", version);
+}
+
 }  // namespace
 
 Status internal::DecodeMessage(const MessageLayout& layout, const Buffer& body, std::int16_t version, void* message) {
-  MessageReader reader(body, version, version >= layout.first_flexible_version);
-  const bool supported = layout.versions.Contains(version);
-  if (supported && reader.ReadStruct(layout.fields, message)) return OkStatus();
-  const Status error = supported ? reader.error() : InvalidArgument("unsupported version");
-  return error.With("message", layout.name).With("version", version);
+  return ReadMessage(layout, body, version, MessageSize{SIZE_MAX, SIZE_MAX, SIZE_MAX}, message).status();
+}
+
+Result<MessageSize> Measure(const MessageLayout& layout, const Buffer& body, std::int16_t version,
+                            const MessageSize& limit) {
+  return ReadMessage(layout, body, version, limit, nullptr);
 }
 
 }  // namespace lakestream::kafka::protocol

@@ -14,6 +14,7 @@
 #include "runtime/op_context.h"
 #include "server/core/authorizer.h"
 #include "server/core/endpoint.h"
+#include "server/core/shared_pool.h"
 
 namespace lakestream::server {
 
@@ -30,6 +31,7 @@ struct ClientSession {
   /// False on a SASL listener until a handler sets it. Until then, other requests than those registered with
   /// ApiTraits::before_authentication close the connection.
   bool authenticated = false;
+  PoolClientPtr client;  ///< whom shared pools charge; set by the connection
   /// From then on the client must authenticate again.
   MonotonicTime expires_at = MonotonicTime::max();
   std::shared_ptr<void> sasl_state;  ///< belongs to the SASL handlers
@@ -69,6 +71,10 @@ class RequestContext {
   /// The bit set for an authorized_operations field of a topic, a group or the cluster.
   std::int32_t AuthorizedOperations(ResourceType type, std::string_view name) const;
 
+  /// Charges memory that does not follow from the size of the request, such as a listing that is kept across a wait.
+  /// If this returns false, the gateway is short of memory: do not allocate it, and respond with a retriable error.
+  bool TryCharge(std::size_t bytes) { return memory_.TryGrow(static_cast<std::int64_t>(bytes)); }
+
   /// Lets the connection's next request start if it is of the same API. Responses are still sent in request order.
   /// Call it without holding a lock.
   void Proceed() {
@@ -94,6 +100,7 @@ class RequestContext {
   bool respond_ = true;
   bool close_ = false;
   std::shared_ptr<void> held_;
+  SharedPool::Lease memory_;
 };
 
 }  // namespace lakestream::server

@@ -7,8 +7,11 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "kafka/protocol/messages/api_versions.h"
+#include "server/core/limits.h"
 #include "server/core/metric_sink.h"
+#include "server/core/request_cost.h"
 #include "server/core/request_header.h"
+#include "server/core/settings.h"
 
 namespace lakestream::server {
 namespace {
@@ -44,22 +47,37 @@ void RefuseApiVersions(Encoder& out) {
 
 Task<ApiVersionsResponse> Ready(ApiVersionsResponse response) { co_return response; }
 
+std::shared_ptr<SharedPool> AddHandlerMemory(Settings& settings, Limits& limits) {
+  const char* const setting = "handler.memory.bytes";
+  const std::int64_t bytes = settings.Int(setting, 256 << 20, 1 << 20, std::int64_t{1} << 40);
+  return limits.AddPool("handlers", setting, {.limit = bytes, .reserve = bytes / 4, .overshoot = true});
+}
+
 }  // namespace
 
 struct Router::Route {
   ApiKey key;
+  const kafka::protocol::MessageLayout* layout = nullptr;
   Versions versions;
   bool before_authentication = false;
   Invoke invoke;
   Histogram durations;
 };
 
-Router::Router(Runtime& runtime) : runtime_(runtime) { AddApiVersions(); }
+Router::Router(Runtime& runtime, Settings& settings, Limits& limits)
+    : runtime_(runtime),
+      handler_memory_(AddHandlerMemory(settings, limits)),
+      request_size_(limits.Add("request_size", nullptr)) {
+  AddApiVersions();
+}
+
 Router::~Router() = default;
 
-void Router::AddRoute(ApiKey key, Versions versions, ApiTraits traits, Invoke invoke) {
+void Router::AddRoute(ApiKey key, const kafka::protocol::MessageLayout& layout, Versions versions, ApiTraits traits,
+                      Invoke invoke) {
   auto route = std::make_unique<Route>();
   route->key = key;
+  route->layout = &layout;
   route->versions = {std::max<int>(versions.min, traits.min_version), std::min<int>(versions.max, traits.max_version),
                      versions.first_flexible};
   route->before_authentication = traits.before_authentication;
@@ -91,6 +109,17 @@ void Router::AddApiVersions() {
   Add<ApiVersionsRequest>(handler, {.before_authentication = true});
 }
 
+Task<Status> Router::Admit(RequestContext& context, const Route& route, const Buffer& body) {
+  const PoolClientPtr& client = context.session().client;
+  const Result<std::int64_t> cost = RequestCost(route.key, *route.layout, body, context.version());
+  if (cost.status().code() == StatusCode::kResourceExhausted) request_size_.Reached(client->user);
+  LS_CO_TRY(cost.status());
+  // With acks=0, a client may disconnect right after its last request.
+  const OpContext op = route.key == ApiKey::kProduce ? OpContext() : context.op();
+  context.memory_ = SharedPool::Lease(handler_memory_, client);
+  co_return co_await context.memory_.Grow(op, *cost + std::ssize(context.client_id()));
+}
+
 Task<Status> Router::Dispatch(RequestContext& context, Buffer frame, Encoder& out) {
   const ClientSession& session = context.session();
   LS_CO_ASSIGN(const RequestPrefix prefix, ParseRequestPrefix(frame.span()));
@@ -117,8 +146,10 @@ Task<Status> Router::Dispatch(RequestContext& context, Buffer frame, Encoder& ou
   context.version_ = prefix.version;
   context.request_bytes_ = frame.size();
   context.client_id_ = std::move(header.client_id);
-  Task<Status> call = route.invoke(context, frame.Slice(header.size, frame.size() - header.size), out);
-  frame = Buffer();
+  frame = frame.Slice(header.size, frame.size() - header.size);
+  const Status admitted = co_await Admit(context, route, frame);
+  if (!admitted.ok()) co_return admitted.With("api", ApiName(route.key));
+  Task<Status> call = route.invoke(context, std::exchange(frame, Buffer()), out);
   const Status status = co_await call;
   route.durations.Record(runtime_.Now() - started);
   co_return status.With("api", ApiName(route.key));
@@ -146,6 +177,7 @@ Task<Reply> Router::Handle(RequestContext& context, Buffer frame) {
   if (context.respond_) reply.frame = Framed(out);
   reply.close = context.close_;
   reply.held = std::move(context.held_);
+  reply.memory = std::move(context.memory_);
   co_return reply;
 }
 

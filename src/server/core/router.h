@@ -18,7 +18,9 @@
 
 namespace lakestream::server {
 
+class Limits;
 class MetricSink;
+class Settings;
 
 struct ApiTraits {
   bool before_authentication = false;
@@ -32,6 +34,7 @@ struct Reply {
   std::vector<Buffer> frame;  ///< with its size prefix; empty if there is no response
   bool close = false;
   std::shared_ptr<void> held;  ///< released once the frame is sent
+  SharedPool::Lease memory;    ///< the handler's, which covers the frame until its connection does
 };
 
 /// Decodes requests, calls their handlers and encodes the responses. It answers ApiVersions itself, with exactly what
@@ -41,14 +44,14 @@ class Router {
   template <class Request>
   using Handler = std::function<Task<typename Request::Response>(RequestContext&, Request)>;
 
-  explicit Router(Runtime& runtime);
+  Router(Runtime& runtime, Settings& settings, Limits& limits);
   ~Router();
 
   /// The handler is kept until the router is destroyed, so it may be a capturing lambda.
   template <class Request>
   void Add(Handler<Request> handler, ApiTraits traits = ApiTraits()) {
     const Versions versions{Request::kMinVersion, Request::kMaxVersion, Request::kFirstFlexibleVersion};
-    AddRoute(Request::kApiKey, versions, traits,
+    AddRoute(Request::kApiKey, Request::kLayout, versions, traits,
              [handler = std::move(handler)](RequestContext& context, Buffer body, kafka::protocol::Encoder& out) {
                return Call<Request>(handler, context, std::move(body), out);
              });
@@ -62,6 +65,8 @@ class Router {
   /// Handles one frame, given without its size prefix.
   Task<Reply> Handle(RequestContext& context, Buffer frame);
   void Collect(MetricSink& sink) const;
+  /// The memory of decoded requests and of the responses that are being built.
+  const SharedPool& handler_memory() const { return *handler_memory_; }
 
  private:
   using Invoke = std::function<Task<Status>(RequestContext&, Buffer, kafka::protocol::Encoder&)>;
@@ -84,11 +89,16 @@ class Router {
     co_return OkStatus();
   }
 
-  void AddRoute(kafka::protocol::ApiKey key, Versions versions, ApiTraits traits, Invoke invoke);
+  void AddRoute(kafka::protocol::ApiKey key, const kafka::protocol::MessageLayout& layout, Versions versions,
+                ApiTraits traits, Invoke invoke);
   void AddApiVersions();
+  /// Refuses a request that is too large, and waits until there is memory for any other.
+  Task<Status> Admit(RequestContext& context, const Route& route, const Buffer& body);
   Task<Status> Dispatch(RequestContext& context, Buffer frame, kafka::protocol::Encoder& out);
 
   Runtime& runtime_;
+  const std::shared_ptr<SharedPool> handler_memory_;
+  Limit& request_size_;
   const Authorizer* authorizer_ = nullptr;
   std::map<std::int16_t, std::unique_ptr<Route>> routes_;
   std::map<std::string, std::int16_t> features_;

@@ -15,6 +15,7 @@ class StreamCatalog;
 
 namespace lakestream::server {
 
+class Limits;
 class Membership;
 class MetricSink;
 class Router;
@@ -27,6 +28,7 @@ struct GatewayContext {
   MetadataStore& metadata;
   Membership& membership;
   Settings& settings;
+  Limits& limits;
   std::string deployment_id;        ///< a UUID
   std::string cluster_id;           ///< the same as Kafka writes it: 22 characters of base64url
   std::vector<Endpoint> listeners;  ///< as configured

@@ -254,7 +254,8 @@ Task<bool> FetchCall::Read() {
   if (readable.empty()) co_return false;
   FetchMemory& pool = lag > kTailLagBytes ? *state_.catch_up_memory : *state_.tail_memory;
   const OpContext patient = context_.op().WithDeadline(std::max(wait_until_, runtime_.Now() + kFailureDelay));
-  grant_ = co_await pool.Acquire(patient, std::min(max_bytes_, std::max(expected, kMinReadBytes)));
+  grant_ = co_await pool.Acquire(patient, context_.session().client,
+                                 std::min(max_bytes_, std::max(expected, kMinReadBytes)));
   if (grant_ == nullptr) co_return true;
 
   // Partitions that cannot get a share of the grant are not even looked up.
@@ -349,8 +350,20 @@ FetchResponse FetchCall::TakeResponse() {
   return response;
 }
 
+bool MayReadAll(const FetchState& state, const RequestContext& context, const FetchRequest& request) {
+  if (!context.AllowedOnAny(AclOperation::kRead, ResourceType::kTopic)) return false;
+  return std::ranges::all_of(request.topics, [&](const FetchRequest::FetchTopic& wanted) {
+    if (context.version() < 13) return context.Allowed(AclOperation::kRead, ResourceType::kTopic, wanted.topic);
+    const TopicPtr topic = state.topics.cache().Find(wanted.topic_id);
+    return topic == nullptr || context.Allowed(AclOperation::kRead, ResourceType::kTopic, topic->name);
+  });
+}
+
 Task<FetchResponse> HandleFetch(FetchState& state, RequestContext& context, FetchRequest request) {
-  const FetchPlan plan = state.sessions.Begin(request, context.version() >= 13, context.session().principal);
+  // A request that is denied in any part ends its session, and gets no new one.
+  const bool uses_session =
+      request.session_epoch >= 0 && (request.topics.empty() || MayReadAll(state, context, request));
+  const FetchPlan plan = state.sessions.Begin(request, context, uses_session);
   FetchResponse response;
   response.error_code = plan.error;
   if (plan.error != ErrorCode::kNone) co_return response;

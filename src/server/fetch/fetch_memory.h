@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "runtime/runtime.h"
+#include "server/core/shared_pool.h"
 
 namespace lakestream::server {
 
@@ -18,7 +19,8 @@ class FetchMemory : public std::enable_shared_from_this<FetchMemory> {
   /// Returns its bytes to the pool when it is destroyed.
   class Grant {
    public:
-    Grant(std::shared_ptr<FetchMemory> pool, std::int64_t bytes) : pool_(std::move(pool)), bytes_(bytes) {}
+    Grant(std::shared_ptr<FetchMemory> pool, SharedPool::Lease lease)
+        : pool_(std::move(pool)), bytes_(lease.amount()), lease_(std::move(lease)) {}
     Grant(const Grant&) = delete;
     Grant& operator=(const Grant&) = delete;
     ~Grant();
@@ -35,29 +37,26 @@ class FetchMemory : public std::enable_shared_from_this<FetchMemory> {
     const std::shared_ptr<FetchMemory> pool_;
     std::int64_t bytes_;
     // Guarded by the pool's mutex.
+    SharedPool::Lease lease_;  ///< empty once the response has stalled
     std::optional<std::list<Grant*>::iterator> sending_;
     MonotonicTime stalls_at_;
-    bool stalled_ = false;
   };
 
-  FetchMemory(Runtime& runtime, std::int64_t limit) : runtime_(runtime), limit_(limit) {}
+  FetchMemory(Runtime& runtime, std::shared_ptr<SharedPool> shares) : runtime_(runtime), shares_(std::move(shares)) {}
 
   /// Grants 1 to `wanted` bytes. Null if the pool stays full until the context ends.
-  Task<std::shared_ptr<Grant>> Acquire(OpContext context, std::int64_t wanted);
+  Task<std::shared_ptr<Grant>> Acquire(OpContext context, PoolClientPtr client, std::int64_t wanted);
   std::int64_t used() const;
 
  private:
-  void MarkStalledLocked(MonotonicTime now);
-  bool HasRoomLocked() const { return used_ - stalled_ < limit_; }
-  void WakeLocked();
+  /// Also releases the shares of responses that have stalled.
+  std::int64_t GrantSize(std::int64_t wanted);
 
   Runtime& runtime_;
-  const std::int64_t limit_;
-  mutable std::mutex mutex_;  ///< guards the rest
-  std::int64_t used_ = 0;
-  std::int64_t stalled_ = 0;      ///< part of used_
-  std::list<Grant*> sending_;     ///< not yet stalled, oldest first
-  std::shared_ptr<Event> freed_;  ///< null if nobody waits
+  const std::shared_ptr<SharedPool> shares_;
+  mutable std::mutex mutex_;   ///< guards the rest
+  std::int64_t used_ = 0;      ///< including stalled responses
+  std::list<Grant*> sending_;  ///< not yet stalled, oldest first
 };
 
 }  // namespace lakestream::server

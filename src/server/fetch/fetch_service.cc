@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::int64_t kMiB = std::int64_t{1} << 20;
 constexpr std::int64_t kSearchesAtOnce = 16;
+constexpr const char* kSessionsSetting = "max.incremental.fetch.session.cache.slots";
 
 }  // namespace
 
@@ -20,12 +21,15 @@ FetchState::FetchState(GatewayContext& gateway_context, TopicsService& topics_se
       storage(gateway.catalog.log_storage()),
       max_response_bytes(gateway.settings.Int("fetch.max.bytes", 55 * kMiB, 1024, 1024 * kMiB)),
       ranges(gateway.runtime, gateway.metadata, storage),
-      sessions(gateway.runtime, static_cast<std::size_t>(gateway.settings.Int(
-                                    "max.incremental.fetch.session.cache.slots", 10'000, 0, 1'000'000))),
-      searches(gateway.runtime, kSearchesAtOnce) {
-  const std::int64_t memory = gateway.settings.Int("fetch.memory.bytes", 128 * kMiB, 2 * kMiB, kMiB * kMiB);
-  tail_memory = std::make_shared<FetchMemory>(gateway.runtime, memory / 2);
-  catch_up_memory = std::make_shared<FetchMemory>(gateway.runtime, memory / 2);
+      sessions(gateway.runtime, gateway.limits.Add("fetch_sessions", kSessionsSetting),
+               static_cast<std::size_t>(gateway.settings.Int(kSessionsSetting, 10'000, 0, 1'000'000))),
+      searches(gateway.limits.AddPool("time_searches", nullptr, {.limit = kSearchesAtOnce})) {
+  const char* const setting = "fetch.memory.bytes";
+  const std::int64_t half = gateway.settings.Int(setting, 128 * kMiB, 2 * kMiB, kMiB * kMiB) / 2;
+  const SharedPool::Options options{.limit = half, .reserve = half / 4, .overshoot = true};
+  tail_memory = std::make_shared<FetchMemory>(gateway.runtime, gateway.limits.AddPool("fetch_tail", setting, options));
+  catch_up_memory =
+      std::make_shared<FetchMemory>(gateway.runtime, gateway.limits.AddPool("fetch_catch_up", setting, options));
 }
 
 void FetchState::ReportFailure(const Status& status) {

@@ -1,5 +1,6 @@
 #include "server/fetch/fetch_sessions.h"
 
+#include <algorithm>
 #include <iterator>
 #include <list>
 #include <map>
@@ -14,11 +15,15 @@ using kafka::protocol::FetchResponse;
 
 /// A partition weighs 1 and takes about 200 bytes.
 constexpr std::size_t kMaxSessionWeight = 500'000;
+/// What a running request needs for each partition of its session.
+constexpr std::size_t kPlannedSlotBytes = 512;
 constexpr std::int32_t kNewSessionEpoch = 0;
 constexpr std::int32_t kNoSessionEpoch = -1;
 
 /// No session is kept for a name that no topic can have: every response would repeat it.
-std::size_t TopicWeight(const std::string& name) { return name.size() > 249 ? kMaxSessionWeight + 1 : 2; }
+std::size_t TopicWeight(const std::string& name) {
+  return name.size() > 249 ? kMaxSessionWeight + 1 : 2 + name.size() / 100;
+}
 
 }  // namespace
 
@@ -64,9 +69,11 @@ class FetchSessions::Session {
   }
 
   std::vector<FetchSlot> Slots() const { return {order_.begin(), order_.end()}; }
+  std::size_t partitions() const { return order_.size(); }
   std::size_t weight() const { return order_.size() + topic_weight_; }
 
   std::string principal;
+  std::string user;  ///< who is charged
   bool topic_ids = false;
   std::int32_t next_epoch = 1;
   MonotonicTime used_at;
@@ -77,15 +84,38 @@ class FetchSessions::Session {
   std::size_t topic_weight_ = 0;
 };
 
-FetchSessions::FetchSessions(Runtime& runtime, std::size_t max_sessions)
-    : runtime_(runtime), max_sessions_(max_sessions) {}
+FetchSessions::FetchSessions(Runtime& runtime, Limit& limit, std::size_t max_sessions)
+    : runtime_(runtime), limit_(limit), max_sessions_(max_sessions) {}
 FetchSessions::~FetchSessions() = default;
 
-void FetchSessions::EraseLocked(std::int32_t id) {
-  if (const auto node = sessions_.extract(id)) weight_ -= node.mapped()->weight();
+void FetchSessions::AddUsageLocked(const Session& session) {
+  Usage& usage = by_user_[session.user];
+  ++usage.sessions;
+  usage.weight += session.weight();
+  weight_ += session.weight();
 }
 
-bool FetchSessions::MakeRoomLocked(std::size_t weight) {
+void FetchSessions::RemoveUsageLocked(const Session& session) {
+  Usage& usage = by_user_.at(session.user);
+  usage.weight -= session.weight();
+  weight_ -= session.weight();
+  if (--usage.sessions == 0) by_user_.erase(session.user);
+}
+
+void FetchSessions::EraseLocked(std::int32_t id) {
+  if (const auto node = sessions_.extract(id)) RemoveUsageLocked(*node.mapped());
+}
+
+bool FetchSessions::EvictFromLargestLocked(std::size_t Usage::*what, std::size_t than) {
+  const auto largest = std::ranges::max_element(by_user_, {}, [what](const auto& user) { return user.second.*what; });
+  if (largest == by_user_.end() || largest->second.*what <= than) return false;
+  const auto owned = [&](const auto& session) { return session.second->user == largest->first; };
+  EraseLocked(std::ranges::find_if(sessions_, owned)->first);
+  return true;
+}
+
+bool FetchSessions::MakeRoomLocked(const std::string& user, std::size_t weight) {
+  if (max_sessions_ == 0 || weight > kMaxSessionWeight) return false;
   const auto fits = [&] { return sessions_.size() < max_sessions_ && weight_ + weight <= kMaxSessionWeight; };
   const MonotonicTime now = runtime_.Now();
   if (now >= evicted_at_ + std::chrono::seconds(1)) {
@@ -93,19 +123,30 @@ bool FetchSessions::MakeRoomLocked(std::size_t weight) {
     const MonotonicTime idle_since = now - std::chrono::minutes(fits() ? 5 : 2);
     std::erase_if(sessions_, [&](const auto& session) {
       const bool idle = session.second->used_at < idle_since;
-      if (idle) weight_ -= session.second->weight();
+      if (idle) RemoveUsageLocked(*session.second);
       return idle;
     });
+  }
+  if (fits()) return true;
+  limit_.Reached(user);
+  const auto found = by_user_.find(user);
+  const Usage own = found == by_user_.end() ? Usage() : found->second;
+  for (bool evicted = true; evicted && !fits();) {
+    evicted = sessions_.size() >= max_sessions_ ? EvictFromLargestLocked(&Usage::sessions, own.sessions + 1)
+                                                : EvictFromLargestLocked(&Usage::weight, own.weight + weight);
   }
   return fits();
 }
 
-FetchPlan FetchSessions::ContinueLocked(const FetchRequest& request, Session& session) {
+FetchPlan FetchSessions::ContinueLocked(const FetchRequest& request, RequestContext& context, Session& session) {
   FetchPlan plan;
-  weight_ -= session.weight();
+  RemoveUsageLocked(session);
   session.Update(request);
-  weight_ += session.weight();
-  if (session.weight() == 0 || weight_ > kMaxSessionWeight) {
+  AddUsageLocked(session);
+  if (weight_ > kMaxSessionWeight) limit_.Reached(session.user);
+  // Without memory for the plan, the client sends a full request, which waits for its turn.
+  if (session.weight() == 0 || weight_ > kMaxSessionWeight ||
+      !context.TryCharge(session.partitions() * kPlannedSlotBytes)) {
     if (session.weight() > 0) plan.error = ErrorCode::kFetchSessionIdNotFound;
     EraseLocked(request.session_id);
     return plan;
@@ -115,7 +156,10 @@ FetchPlan FetchSessions::ContinueLocked(const FetchRequest& request, Session& se
   return FetchPlan{ErrorCode::kNone, request.session_id, session.next_epoch, true, session.Slots()};
 }
 
-FetchPlan FetchSessions::Begin(const FetchRequest& request, bool topic_ids, const std::string& principal) {
+FetchPlan FetchSessions::Begin(const FetchRequest& request, RequestContext& context, bool may_keep) {
+  const bool topic_ids = context.version() >= 13;
+  const std::string& principal = context.session().principal;
+  const std::string& user = context.session().client->user;
   FetchPlan plan;
   const bool full = request.session_epoch == kNewSessionEpoch || request.session_epoch == kNoSessionEpoch;
   std::size_t weight = 0;
@@ -145,21 +189,26 @@ FetchPlan FetchSessions::Begin(const FetchRequest& request, bool topic_ids, cons
       plan.error = ErrorCode::kInvalidFetchSessionEpoch;
     } else if (known->topic_ids != topic_ids) {
       plan.error = ErrorCode::kFetchSessionTopicIdError;
+    } else if (!may_keep) {
+      plan.error = ErrorCode::kFetchSessionIdNotFound;
+      EraseLocked(request.session_id);
     }
-    return plan.error == ErrorCode::kNone ? ContinueLocked(request, *known) : plan;
+    return plan.error == ErrorCode::kNone ? ContinueLocked(request, context, *known) : plan;
   }
   if (known != nullptr) EraseLocked(request.session_id);
-  if (request.session_epoch == kNoSessionEpoch || plan.slots.empty() || !MakeRoomLocked(weight)) return plan;
+  if (request.session_epoch == kNoSessionEpoch || !may_keep || plan.slots.empty() || !MakeRoomLocked(user, weight))
+    return plan;
   auto session = std::make_unique<Session>();
   session->Update(request);
   session->principal = principal;
+  session->user = user;
   session->topic_ids = topic_ids;
   session->used_at = runtime_.Now();
   while (plan.session_id == 0 || sessions_.contains(plan.session_id)) {
     plan.session_id = static_cast<std::int32_t>(runtime_.random.Below(INT32_MAX));
   }
   plan.next_epoch = session->next_epoch;
-  weight_ += session->weight();
+  AddUsageLocked(*session);
   sessions_.emplace(plan.session_id, std::move(session));
   return plan;
 }

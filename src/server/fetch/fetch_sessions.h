@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -10,6 +11,8 @@
 
 #include "kafka/protocol/messages/fetch.h"
 #include "runtime/runtime.h"
+#include "server/core/limits.h"
+#include "server/core/request_context.h"
 
 namespace lakestream::server {
 
@@ -37,31 +40,42 @@ struct FetchPlan {
   std::vector<FetchSlot> slots;
 };
 
-/// Incremental fetch sessions (KIP-227). They are local to a gateway. When the cache is full, a client gets no session
-/// and keeps sending full requests. Thread safety: any thread.
+/// Incremental fetch sessions (KIP-227). They are local to a gateway. When the cache is full, the user that holds most
+/// of it gives way. A client without a session keeps sending full requests. Thread safety: any thread.
 class FetchSessions {
  public:
-  FetchSessions(Runtime& runtime, std::size_t max_sessions);
+  FetchSessions(Runtime& runtime, Limit& limit, std::size_t max_sessions);
   ~FetchSessions();
 
-  FetchPlan Begin(const kafka::protocol::FetchRequest& request, bool topic_ids, const std::string& principal);
+  /// Unless `may_keep` is set, no session is left afterwards.
+  FetchPlan Begin(const kafka::protocol::FetchRequest& request, RequestContext& context, bool may_keep);
   /// Records what the response tells the client, and moves the partitions that had records behind the others.
   void Finish(const FetchPlan& plan, const kafka::protocol::FetchResponse& response);
   std::size_t size() const;
 
  private:
   class Session;
+  struct Usage {
+    std::size_t sessions = 0;
+    std::size_t weight = 0;
+  };
 
-  FetchPlan ContinueLocked(const kafka::protocol::FetchRequest& request, Session& session);
-  /// Evicts idle sessions, and returns whether a session of this weight fits.
-  bool MakeRoomLocked(std::size_t weight);
+  FetchPlan ContinueLocked(const kafka::protocol::FetchRequest& request, RequestContext& context, Session& session);
+  /// Evicts sessions that are idle or beyond their user's share, and returns whether a session of this weight fits.
+  bool MakeRoomLocked(const std::string& user, std::size_t weight);
+  /// Evicts a session of the user with the most of `what`, if it has more than `than`.
+  bool EvictFromLargestLocked(std::size_t Usage::*what, std::size_t than);
+  void AddUsageLocked(const Session& session);
+  void RemoveUsageLocked(const Session& session);
   void EraseLocked(std::int32_t id);
 
   Runtime& runtime_;
+  Limit& limit_;
   const std::size_t max_sessions_;
   mutable std::mutex mutex_;
   std::unordered_map<std::int32_t, std::unique_ptr<Session>> sessions_;  ///< guarded by mutex_, like the rest
   std::size_t weight_ = 0;
+  std::map<std::string, Usage> by_user_;
   MonotonicTime evicted_at_;
 };
 

@@ -6,7 +6,7 @@
 
 #include "kafka/protocol/error_code.h"
 #include "lakestream/log_storage.h"
-#include "runtime/semaphore.h"
+#include "server/core/limits.h"
 #include "server/core/service.h"
 #include "server/fetch/fetch_memory.h"
 #include "server/fetch/fetch_sessions.h"
@@ -31,7 +31,7 @@ struct FetchState {
   /// Two pools, so that readers who are far behind cannot take the memory of those who are not.
   std::shared_ptr<FetchMemory> tail_memory;
   std::shared_ptr<FetchMemory> catch_up_memory;
-  AsyncSemaphore searches;  ///< searches by timestamp in flight
+  const std::shared_ptr<SharedPool> searches;  ///< searches by timestamp in flight
   std::atomic<std::int64_t> fetched_bytes = 0;
   std::atomic<std::int64_t> waiting_fetches = 0;
   std::atomic<std::int64_t> failed_reads = 0;

@@ -135,9 +135,10 @@ bool IsSupportedTimestamp(std::int64_t timestamp, int version) {
   }
 }
 
-Task<void> SearchByTime(FetchState& state, OpContext op, const NamedPartition* partition, std::int64_t timestamp,
-                        ListOffsetsResponse::ListOffsetsPartitionResponse* out) {
-  const Status admitted = co_await state.searches.Acquire(op, 1);
+Task<void> SearchByTime(FetchState& state, OpContext op, PoolClientPtr client, const NamedPartition* partition,
+                        std::int64_t timestamp, ListOffsetsResponse::ListOffsetsPartitionResponse* out) {
+  SharedPool::Lease turn(state.searches, std::move(client));
+  const Status admitted = co_await turn.Grow(op, 1);
   if (!admitted.ok()) {
     out->error_code = ErrorCode::kLeaderNotAvailable;
     co_return;
@@ -145,7 +146,6 @@ Task<void> SearchByTime(FetchState& state, OpContext op, const NamedPartition* p
   TimeSearch search(state.gateway.runtime, state.storage, state.topics.time_index(), partition->log, partition->range);
   Task<TimeSearch::Found> find = timestamp == kMaxTimestamp ? search.FindLatest(op) : search.FindFirst(op, timestamp);
   const TimeSearch::Found found = co_await find;
-  state.searches.Release(1);
   if (!found.ok()) {
     out->error_code = OffsetError(state, found.status());
   } else if (const std::optional<TimedOffset>& record = *found; record) {
@@ -181,7 +181,7 @@ Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& c
   FillResults(request, partitions, response, [&](const auto& wanted, const NamedPartition& partition, auto& out) {
     if (partition.error != ErrorCode::kNone) return;
     if (wanted.timestamp >= 0 || wanted.timestamp == kMaxTimestamp) {
-      searches.push_back(SearchByTime(state, op, &partition, wanted.timestamp, &out));
+      searches.push_back(SearchByTime(state, op, context.session().client, &partition, wanted.timestamp, &out));
     } else if (wanted.timestamp >= kEarliestLocalOffset) {
       out.offset = (wanted.timestamp == kLatestOffset ? partition.range.end : partition.range.start).value();
       out.leader_epoch = kLeaderEpoch;
@@ -232,16 +232,21 @@ Task<Result<Offset>> DeleteBefore(FetchState& state, OpContext op, LogId log, Of
   co_return co_await RaiseLogStart(runtime, state.gateway.metadata, op, log, offset);
 }
 
-Task<void> DeletePartitionRecords(FetchState& state, OpContext op, LogId log, Offset offset,
-                                  DeleteRecordsResponse::DeleteRecordsPartitionResult* out) {
-  const Result<Offset> start = co_await DeleteBefore(state, std::move(op), log, offset);
-  if (start.ok()) {
-    out->low_watermark = start->value();
-    co_return;
-  }
-  out->error_code = OffsetError(state, start.status());
+/// All entries of a request for one partition.
+struct Truncation {
+  Offset offset = Offset(0);  ///< the highest
+  std::vector<DeleteRecordsResponse::DeleteRecordsPartitionResult*> results;
+};
+
+Task<void> Truncate(FetchState& state, OpContext op, LogId log, const Truncation* truncation) {
+  const Result<Offset> start = co_await DeleteBefore(state, std::move(op), log, truncation->offset);
+  ErrorCode error = start.ok() ? ErrorCode::kNone : OffsetError(state, start.status());
   // The deletion may have happened.
-  if (out->error_code == ErrorCode::kLeaderNotAvailable) out->error_code = ErrorCode::kRequestTimedOut;
+  if (error == ErrorCode::kLeaderNotAvailable) error = ErrorCode::kRequestTimedOut;
+  for (auto* result : truncation->results) {
+    result->error_code = error;
+    if (start.ok()) result->low_watermark = start->value();
+  }
 }
 
 Task<DeleteRecordsResponse> HandleDeleteRecords(FetchState& state, RequestContext& context,
@@ -258,7 +263,7 @@ Task<DeleteRecordsResponse> HandleDeleteRecords(FetchState& state, RequestContex
   co_await LookUpPartitions(state, op, &partitions, true);
 
   DeleteRecordsResponse response;
-  std::vector<Task<void>> deletions;
+  std::map<LogId, Truncation> truncations;
   FillResults(request, partitions, response, [&](const auto& wanted, const NamedPartition& partition, auto& out) {
     out.low_watermark = -1;
     if (partition.error != ErrorCode::kNone) return;
@@ -270,9 +275,13 @@ Task<DeleteRecordsResponse> HandleDeleteRecords(FetchState& state, RequestContex
     } else if (offset <= partition.range.start) {
       out.low_watermark = partition.range.start.value();
     } else {
-      deletions.push_back(DeletePartitionRecords(state, op, partition.log, offset, &out));
+      Truncation& truncation = truncations[partition.log];
+      truncation.offset = std::max(truncation.offset, offset);
+      truncation.results.push_back(&out);
     }
   });
+  std::vector<Task<void>> deletions;
+  for (const auto& [log, truncation] : truncations) deletions.push_back(Truncate(state, op, log, &truncation));
   constexpr std::size_t kDeletionsPerRequest = 64;
   co_await RunConcurrently(state.gateway.runtime, std::move(deletions), kDeletionsPerRequest);
   co_return response;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/logging.h"
+#include "server/core/limits.h"
 
 namespace lakestream::server {
 namespace {
@@ -17,12 +18,14 @@ using namespace std::chrono_literals;
 constexpr std::size_t kMaxPipelinedRequests = 1024;
 /// No request starts while this much is waiting to be written.
 constexpr std::size_t kMaxUnsentBytes = 256 << 10;
-/// An idle connection may read a request of this size whatever the budget, so heartbeats get through under load.
-constexpr std::size_t kSmallRequestBytes = 16 << 10;
+/// Closing a connection that holds no more than this would free too little.
+constexpr std::size_t kSmallHoldingBytes = 16 << 10;
 constexpr Duration kMinThrottleDelay = 5ms;
 constexpr Duration kMaxThrottleDelay = 80ms;
 /// After this long without progress, a connection counts as stalled.
 constexpr Duration kStallTimeout = 1s;
+/// How long a connection may keep more than its share, without progress, while another user lacks its own.
+constexpr Duration kCrowdingTimeout = 5s;
 constexpr Duration kLingerTimeout = 1s;
 
 std::uint16_t ApiKeyOf(const Buffer& frame) {
@@ -36,6 +39,8 @@ bool PeerHasLeft(int fd) {
 
 }  // namespace
 
+std::string AnonymousUser(const std::string& host) { return "ANONYMOUS@" + host; }
+
 Connection::Connection(ConnectionEnvironment& environment, std::uint64_t id, SecurityProtocol protocol,
                        std::unique_ptr<Socket> socket, std::unique_ptr<Transport> transport)
     : environment_(environment),
@@ -47,6 +52,15 @@ Connection::Connection(ConnectionEnvironment& environment, std::uint64_t id, Sec
   session_.protocol = protocol;
   session_.host = socket_->peer_host();
   session_.port = socket_->peer_port();
+  Identify();
+}
+
+void Connection::Identify() {
+  const bool anonymous = !authenticated_ || session_.principal == "User:ANONYMOUS";
+  session_.client = std::make_shared<const PoolClient>(
+      PoolClient{anonymous ? AnonymousUser(session_.host) : session_.principal, session_.connection_id});
+  input_memory_ = SharedPool::Lease(environment_.budget.pool(), session_.client);
+  output_memory_ = SharedPool::Lease(environment_.responses, session_.client);
 }
 
 template <class Change>
@@ -99,12 +113,28 @@ std::optional<CloseReason> Connection::Expired(MonotonicTime now) const {
 }
 
 bool Connection::HoldsScarceMemory(MonotonicTime now) const {
-  const ConnectionLimits& limits = environment_.limits;
-  if (!output_.empty() && now - output_.oldest() > kStallTimeout && environment_.unsent_bytes > limits.unsent_bytes) {
+  const PoolClient& client = *session_.client;
+  if (!output_.empty() && now - output_.oldest() > kStallTimeout && environment_.responses->ExceedsShare(client)) {
     return true;
   }
-  return !replies_.empty() && now - active_ > limits.request_timeout && environment_.budget.exhausted() &&
-         std::cmp_greater(running_bytes_ + waiting_bytes_ + incomplete_bytes_, kSmallRequestBytes);
+  if (replies_.empty() && !request_began_) return false;
+  const Duration held_for = now - (replies_.empty() ? *request_began_ : active_);
+  const SharedPool& requests = *environment_.budget.pool();
+  const SharedPool& handlers = environment_.router.handler_memory();
+  // A Produce ends by itself, and its client would send it again although it may be stored.
+  const bool producing = !replies_.empty() && running_api_ == static_cast<int>(kafka::protocol::ApiKey::kProduce);
+  if (held_for > kCrowdingTimeout && !producing && (requests.CrowdsOut(client) || handlers.CrowdsOut(client))) {
+    return true;
+  }
+  const std::int64_t bytes = running_bytes_ + next_request_memory_.amount() + input_memory_.amount();
+  return held_for > environment_.limits.request_timeout && std::cmp_greater(bytes, kSmallHoldingBytes) &&
+         (requests.ExceedsShare(client) || handlers.ExceedsShare(client));
+}
+
+bool Connection::OverfillsResponses() const {
+  const SharedPool& pool = *environment_.responses;
+  // Up to a quarter more is left to the closing of stalled connections, which spares those that do read.
+  return pool.used() - pool.limit() >= pool.limit() / 4 && pool.UserHasShare(*session_.client);
 }
 
 void Connection::Pump() {
@@ -135,6 +165,7 @@ void Connection::Handshake() {
   const std::optional<std::string> subject = transport_->PeerSubject();
   if (subject && !UsesSasl(session_.protocol)) session_.principal = "User:" + *subject;
   authenticated_ = session_.authenticated = !UsesSasl(session_.protocol);
+  if (subject) Identify();
   state_ = State::kOpen;
 }
 
@@ -160,6 +191,9 @@ bool Connection::ReadRequest() {
   }
   if (*frame) {
     next_request_ = std::move(*frame);
+    input_memory_.Resize(static_cast<std::int64_t>(next_request_->size()));
+    next_request_memory_ = std::exchange(input_memory_, SharedPool::Lease(environment_.budget.pool(), session_.client));
+    environment_.budget.AddComplete(next_request_memory_.amount());
     request_began_.reset();
     throttle_delay_ = Duration::zero();
     environment_.budget.EndOverdraft(overdraft_);
@@ -179,11 +213,13 @@ bool Connection::ReadRequest() {
 }
 
 bool Connection::MayRead() {
-  if (replies_.empty() && input_.expected() <= kSmallRequestBytes) return true;
+  const auto size = static_cast<std::int64_t>(input_.expected());
+  if (size == 0) return true;
   Account();
-  if (input_.expected() == 0 || environment_.budget.MayRead(overdraft_)) return true;
+  if (environment_.budget.MayRead(*session_.client, input_memory_, size, overdraft_)) return true;
   Runtime& runtime = environment_.runtime;
-  request_began_.reset();  // this delay is not the client's fault
+  // This delay is not the client's fault, but requests that hold memory would keep each other alive.
+  if (input_.received() <= kSmallHoldingBytes) request_began_.reset();
   if (!std::exchange(throttled_, true)) {
     // Backs off, so that thousands of waiting connections do not keep the executor busy.
     throttle_delay_ = std::clamp(2 * throttle_delay_, kMinThrottleDelay, kMaxThrottleDelay);
@@ -195,15 +231,11 @@ bool Connection::MayRead() {
 }
 
 void Connection::Account() {
-  const bool open = state_ == State::kOpen;
-  const auto incomplete = static_cast<std::int64_t>(open ? input_.received() : 0);
-  const auto waiting = static_cast<std::int64_t>(next_request_ ? next_request_->size() : 0);
-  if (incomplete != incomplete_bytes_) environment_.budget.AddIncomplete(incomplete - incomplete_bytes_);
-  if (waiting != waiting_bytes_) environment_.budget.AddComplete(waiting - waiting_bytes_);
-  incomplete_bytes_ = incomplete;
-  waiting_bytes_ = waiting;
-  const auto unsent = static_cast<std::int64_t>(output_.bytes());
-  if (unsent != unsent_bytes_) environment_.unsent_bytes += unsent - std::exchange(unsent_bytes_, unsent);
+  input_memory_.Resize(std::max(input_memory_.amount(), static_cast<std::int64_t>(input_.received())));
+  const auto unsent = static_cast<std::int64_t>(output_.memory());
+  const bool grew = unsent > output_memory_.amount();
+  output_memory_.Resize(unsent);
+  if (grew && environment_.responses->full()) environment_.responses->reached().Reached(session_.client->user);
 }
 
 bool Connection::StartRequest() {
@@ -215,18 +247,20 @@ bool Connection::StartRequest() {
   running_bytes_ += static_cast<std::int64_t>(next_request_->size());
   blocker_ = first_sequence_ + replies_.size();
   replies_.emplace_back();
-  environment_.budget.AddComplete(static_cast<std::int64_t>(next_request_->size()));
-  environment_.handlers.Spawn(Handle(shared_from_this(), *blocker_, *std::exchange(next_request_, std::nullopt)));
+  environment_.handlers.Spawn(Handle(shared_from_this(), *blocker_, *std::exchange(next_request_, std::nullopt),
+                                     std::move(next_request_memory_)));
   return true;
 }
 
-Task<void> Connection::Handle(std::shared_ptr<Connection> self, std::uint64_t sequence, Buffer frame) {
+Task<void> Connection::Handle(std::shared_ptr<Connection> self, std::uint64_t sequence, Buffer frame,
+                              SharedPool::Lease memory) {
   Router& router = self->environment_.router;
   const std::size_t request_bytes = frame.size();
   const auto proceed = [connection = self.get()] { connection->Update([&] { connection->blocker_.reset(); }); };
   RequestContext context(self->session_, router.authorizer(), OpContext().WithCancel(self->cancel_.get_token()),
                          proceed);
   Reply reply = co_await router.Handle(context, std::move(frame));
+  memory.Resize(0);
   self->Update([&] { self->Complete(sequence, reply, request_bytes); });
 }
 
@@ -236,11 +270,16 @@ void Connection::Complete(std::uint64_t sequence, Reply& reply, std::size_t requ
   if (state_ == State::kClosed) return;
   if (blocker_ == sequence) {
     blocker_.reset();
-    authenticated_ = session_.authenticated;
+    const bool was_authenticated = std::exchange(authenticated_, session_.authenticated);
+    if (authenticated_ && !was_authenticated) Identify();
   }
   if (reply.close) Finish(CloseReason::kRequest);
-  if (authenticated_ && !std::exchange(established_, true)) environment_.on_established(session_.connection_id);
+  if (authenticated_ && !std::exchange(established_, true)) environment_.on_established(*session_.client);
   active_ = environment_.runtime.Now();
+  const auto is_large = [](const Buffer& part) { return part.size() > kSmallHoldingBytes; };
+  if ((!output_.empty() || std::ranges::any_of(reply.frame, is_large)) && OverfillsResponses()) {
+    return Close(CloseReason::kLimit);
+  }
   replies_[sequence - first_sequence_] = std::move(reply);
   for (; !replies_.empty() && replies_.front(); replies_.pop_front(), ++first_sequence_) {
     Reply& first = *replies_.front();
@@ -277,6 +316,9 @@ void Connection::Finish(CloseReason reason) {
   read_blocked_ = Direction::kNone;
   request_began_.reset();
   next_request_.reset();
+  environment_.budget.AddComplete(-next_request_memory_.amount());
+  next_request_memory_.Resize(0);
+  input_memory_.Resize(0);
   input_ = FrameReader();
   environment_.budget.EndOverdraft(overdraft_);
   Account();

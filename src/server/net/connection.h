@@ -21,7 +21,6 @@ namespace lakestream::server {
 struct ConnectionLimits {
   std::size_t request_bytes = 0;
   std::size_t unauthenticated_request_bytes = 0;
-  std::int64_t unsent_bytes = 0;  ///< of all connections together
   Duration authentication_timeout{};
   Duration request_timeout{};
   Duration response_timeout{};
@@ -48,13 +47,16 @@ struct ConnectionEnvironment {
   Gate& handlers;
   const ConnectionLimits limits;
   RequestBudget budget;
+  const std::shared_ptr<SharedPool> responses;  ///< the bytes that are not yet sent
   /// Both are called with the connection's lock held. Established: authenticated, and a request has been handled.
-  std::function<void(std::uint64_t id)> on_established = nullptr;
+  std::function<void(const PoolClient&)> on_established = nullptr;
   std::function<void(std::uint64_t id, CloseReason)> on_closed = nullptr;
   std::atomic<std::int64_t> received_bytes = 0;
   std::atomic<std::int64_t> sent_bytes = 0;
-  std::atomic<std::int64_t> unsent_bytes = 0;
 };
+
+/// The user that pools charge for a client without a login. Such clients are told apart by their address.
+std::string AnonymousUser(const std::string& host);
 
 /// One client: reads requests, starts their handlers in order, and writes the responses in the same order. It reads at
 /// most one request ahead, so a client that sends faster than it is served waits in TCP. Thread safety: any thread.
@@ -89,6 +91,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool ReadRequest();
   bool StartRequest();
   bool MayRead();
+  /// Charges the connection to its current principal from now on. Requires: no request is running.
+  void Identify();
   void Account();
   void DiscardInput();
   void Await(Direction direction);
@@ -96,12 +100,15 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Close(CloseReason reason);
   std::optional<CloseReason> Expired(MonotonicTime now) const;
   bool HoldsScarceMemory(MonotonicTime now) const;
+  /// Whether responses have overfilled their pool, and this connection's user has its share of them already.
+  bool OverfillsResponses() const;
 
-  static Task<void> Handle(std::shared_ptr<Connection> self, std::uint64_t sequence, Buffer frame);
+  static Task<void> Handle(std::shared_ptr<Connection> self, std::uint64_t sequence, Buffer frame,
+                           SharedPool::Lease memory);
   void Complete(std::uint64_t sequence, Reply& reply, std::size_t request_bytes);
 
   ConnectionEnvironment& environment_;
-  ClientSession session_;  ///< belongs to the running handler
+  ClientSession session_;  ///< belongs to the running handler, except for `client`
   std::stop_source cancel_;
 
   std::mutex mutex_;  ///< guards the rest
@@ -115,10 +122,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   FrameReader input_;
   std::optional<Buffer> next_request_;
-  std::int64_t incomplete_bytes_ = 0;  ///< as charged to the budget
-  std::int64_t waiting_bytes_ = 0;     ///< likewise, of next_request_
-  std::int64_t running_bytes_ = 0;     ///< likewise, of the started requests
-  std::int64_t unsent_bytes_ = 0;      ///< as added to the environment's
+  SharedPool::Lease input_memory_;
+  SharedPool::Lease next_request_memory_;
+  SharedPool::Lease output_memory_;
+  std::int64_t running_bytes_ = 0;  ///< of the started requests
   bool overdraft_ = false;
   bool throttled_ = false;
   Duration throttle_delay_{};

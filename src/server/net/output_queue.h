@@ -22,6 +22,8 @@ class OutputQueue {
 
   bool empty() const { return parts_.empty(); }
   std::size_t bytes() const { return bytes_; }
+  /// A part stays in memory until all of it is written.
+  std::size_t memory() const { return bytes_ + offset_; }
   /// When the oldest response was queued. Requires: not empty.
   MonotonicTime oldest() const { return parts_.front().queued; }
 

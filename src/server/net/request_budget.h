@@ -2,20 +2,26 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "server/core/shared_pool.h"
 
 namespace lakestream::server {
 
-/// Bounds the memory of all requests that are being received or handled. Bytes count once they have arrived, so a
-/// client cannot reserve the budget by announcing large requests. Thread safety: any thread.
+/// Bounds the bytes of all requests that are being received or handled. Bytes count once they have arrived, so a
+/// client cannot fill the pool by announcing large requests. Thread safety: any thread.
 class RequestBudget {
  public:
-  explicit RequestBudget(std::int64_t limit) : limit_(limit) {}
+  explicit RequestBudget(std::shared_ptr<SharedPool> pool) : pool_(std::move(pool)) {}
 
-  /// Whether a connection may read on. Incomplete requests could fill the budget and never finish, so one connection at
-  /// a time may overdraw it until its request is complete; `overdraft` says whether the caller is that one.
-  bool MayRead(bool& overdraft) {
-    if (overdraft || !exhausted()) return true;
-    overdraft = complete_ < limit_ && !overdrawn_.exchange(true);
+  /// Whether a connection may read more of a request of `size` bytes, for which it holds `lease`. A request that is
+  /// admitted to the reserve is charged in full, so that it can finish. Incomplete requests could still fill the pool
+  /// and never finish, so one connection at a time may overdraw it; `overdraft` says whether the caller is that one.
+  bool MayRead(const PoolClient& client, SharedPool::Lease& lease, std::int64_t size, bool& overdraft) {
+    if (overdraft || lease.amount() >= size || pool_->HasRoom(client)) return true;
+    if (lease.TryGrow(size - lease.amount())) return true;
+    overdraft = complete_ < pool_->limit() / 2 && !overdrawn_.exchange(true);
     return overdraft;
   }
   void EndOverdraft(bool& overdraft) {
@@ -23,14 +29,12 @@ class RequestBudget {
     overdraft = false;
   }
 
-  void AddIncomplete(std::int64_t bytes) { incomplete_ += bytes; }
+  /// Counts the part of the pool that whole requests hold.
   void AddComplete(std::int64_t bytes) { complete_ += bytes; }
-  std::int64_t used() const { return incomplete_ + complete_; }
-  bool exhausted() const { return used() >= limit_; }
+  const std::shared_ptr<SharedPool>& pool() const { return pool_; }
 
  private:
-  const std::int64_t limit_;
-  std::atomic<std::int64_t> incomplete_ = 0;
+  const std::shared_ptr<SharedPool> pool_;
   std::atomic<std::int64_t> complete_ = 0;
   std::atomic<bool> overdrawn_ = false;
 };

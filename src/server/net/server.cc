@@ -12,9 +12,11 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "server/core/limits.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 #include "server/net/connection.h"
+#include "server/net/connection_shares.h"
 #include "server/net/tls.h"
 
 namespace lakestream::server {
@@ -22,6 +24,9 @@ namespace {
 
 constexpr std::array<const char*, kCloseReasons> kCloseReasonNames = {
     "client", "request", "too_large", "timeout", "idle", "tls", "limit", "revoked", "shutdown"};
+
+/// Beyond max.connections, for clients that may turn out to have a better claim than an established one.
+constexpr std::int64_t kSpareConnections = 64;
 
 /// Leaves a quarter of the file descriptors, up to 1,024, to the engine.
 std::int64_t DefaultMaxConnections() {
@@ -37,35 +42,48 @@ ConnectionLimits ReadConnectionLimits(Settings& settings) {
   };
   return {.request_bytes = bytes("socket.request.max.bytes", 100 << 20),
           .unauthenticated_request_bytes = bytes("sasl.server.max.receive.size", 64 << 10),
-          .unsent_bytes = settings.Int("queued.max.response.bytes", 512 << 20, 1024, INT64_MAX),
           .authentication_timeout = settings.Millis("connections.authentication.timeout.ms", 10'000, 10),
           .request_timeout = settings.Millis("socket.request.timeout.ms", 30'000, 10),
           .response_timeout = settings.Millis("socket.response.timeout.ms", 60'000, 10),
           .idle_timeout = settings.Millis("connections.max.idle.ms", 600'000, 10)};
 }
 
+std::shared_ptr<SharedPool> AddRequestPool(Settings& settings, Limits& limits) {
+  const char* const setting = "queued.max.request.bytes";
+  const std::int64_t bytes = settings.Int(setting, 256 << 20, 1024, INT64_MAX);
+  const std::int64_t reserve = std::max<std::int64_t>(bytes / 4, 1 << 20);
+  return limits.AddPool("requests", setting, {.limit = bytes, .reserve = reserve, .overshoot = true});
+}
+
+std::shared_ptr<SharedPool> AddResponsePool(Settings& settings, Limits& limits) {
+  const char* const setting = "queued.max.response.bytes";
+  return limits.AddPool("responses", setting, {.limit = settings.Int(setting, 512 << 20, 1024, INT64_MAX)});
+}
+
 }  // namespace
 
 class Server::Impl {
  public:
-  Impl(Runtime& runtime, Settings& settings, Router& router, std::vector<std::unique_ptr<Listener>> listeners)
+  Impl(Runtime& runtime, Settings& settings, Limits& limits, Router& router,
+       std::vector<std::unique_ptr<Listener>> listeners)
       : runtime_(runtime),
         listeners_(std::move(listeners)),
         uses_tls_(std::ranges::any_of(listeners_, [](const auto& l) { return UsesTls(l->endpoint().protocol); })),
         max_connections_(settings.Int("max.connections", DefaultMaxConnections(), 1, INT32_MAX)),
         max_per_address_(settings.Int("max.connections.per.ip", INT32_MAX, 1, INT32_MAX)),
         max_unauthenticated_(settings.Int("max.connections.unauthenticated", 1024, 1, INT32_MAX)),
+        connection_limit_(limits.Add("connections", "max.connections")),
         tls_(settings),
         handlers_(runtime),
         background_(runtime),
-        environment_{runtime, router, handlers_, ReadConnectionLimits(settings),
-                     RequestBudget(settings.Int("queued.max.request.bytes", 256 << 20, 1024, INT64_MAX))},
+        environment_{runtime,
+                     router,
+                     handlers_,
+                     ReadConnectionLimits(settings),
+                     RequestBudget(AddRequestPool(settings, limits)),
+                     AddResponsePool(settings, limits)},
         all_closed_(runtime.executor) {
-    environment_.on_established = [this](std::uint64_t id) {
-      const std::lock_guard lock(mutex_);
-      silent_.erase(id);
-      unauthenticated_.erase(id);
-    };
+    environment_.on_established = [this](const PoolClient& client) { Establish(client.connection, client.user); };
     environment_.on_closed = [this](std::uint64_t id, CloseReason reason) { Remove(id, reason); };
   }
 
@@ -114,7 +132,7 @@ class Server::Impl {
     sink.Counter("lakestream_gateway_sent_bytes_total", "Bytes sent to clients.",
                  number(environment_.sent_bytes.load()));
     sink.Gauge("lakestream_gateway_request_memory_bytes", "Bytes of requests that are being received or handled.",
-               number(environment_.budget.used()));
+               number(environment_.budget.pool()->used()));
     if (!uses_tls_) return;
     sink.Gauge("lakestream_gateway_certificate_expiry_timestamp_seconds", "When the TLS certificate in use expires.",
                number(ToMillis(tls_.not_after())) / 1000);
@@ -131,6 +149,7 @@ class Server::Impl {
   struct Client {
     std::shared_ptr<Connection> connection;
     std::string address;
+    std::string user = {};  ///< once it is established
   };
 
   /// At a limit, the oldest connection that has not shown itself to be a client makes room. Refusing the new one
@@ -145,12 +164,16 @@ class Server::Impl {
       const std::lock_guard lock(mutex_);
       const bool secure = protocol != SecurityProtocol::kPlaintext;
       std::set<std::uint64_t>* victims = nullptr;
-      if (std::ssize(connections_) >= max_connections_) victims = silent_.empty() ? &unauthenticated_ : &silent_;
+      const std::int64_t excess = std::ssize(connections_) - max_connections_;
+      if (excess >= kSpareConnections || (excess >= 0 && !shares_.GivesWayTo(secure ? "" : AnonymousUser(address)))) {
+        victims = silent_.empty() ? &unauthenticated_ : &silent_;
+      }
       if (secure && std::ssize(unauthenticated_) >= max_unauthenticated_) victims = &unauthenticated_;
       const auto from_address = per_address_.find(address);
       if (!transport || (victims != nullptr && victims->empty()) ||
           (from_address != per_address_.end() && from_address->second >= max_per_address_)) {
         ++closed_[static_cast<std::size_t>(CloseReason::kLimit)];
+        connection_limit_.Reached(AnonymousUser(address));
         return;
       }
       if (victims != nullptr) evicted = connections_.at(victims->extract(victims->begin()).value()).connection;
@@ -160,14 +183,34 @@ class Server::Impl {
       ++per_address_[address];
       (secure ? unauthenticated_ : silent_).insert(id);
     }
-    if (evicted) evicted->Abort(CloseReason::kLimit);
+    if (evicted) {
+      connection_limit_.Reached(AnonymousUser(address));
+      evicted->Abort(CloseReason::kLimit);
+    }
     admitted->Start();
+  }
+
+  /// At the limit, the user with the most connections loses one, unless that is this user.
+  void Establish(std::uint64_t id, const std::string& user) {
+    const std::lock_guard lock(mutex_);
+    silent_.erase(id);
+    unauthenticated_.erase(id);
+    const std::uint64_t loser = shares_.size() < max_connections_ ? 0 : shares_.GivesWayTo(user).value_or(id);
+    connections_.at(id).user = user;
+    shares_.Add(user, id);
+    if (loser == 0) return;
+    const Client& closing = connections_.at(loser);
+    shares_.Remove(closing.user, loser);
+    connection_limit_.Reached(closing.user);
+    // The caller holds a connection's lock.
+    runtime_.executor.Post([connection = closing.connection] { connection->Abort(CloseReason::kLimit); });
   }
 
   void Remove(std::uint64_t id, CloseReason reason) {
     const std::lock_guard lock(mutex_);
     const auto client = connections_.find(id);
     if (--per_address_[client->second.address] == 0) per_address_.erase(client->second.address);
+    shares_.Remove(client->second.user, id);
     connections_.erase(client);
     silent_.erase(id);
     unauthenticated_.erase(id);
@@ -213,6 +256,7 @@ class Server::Impl {
   const std::int64_t max_connections_;
   const std::int64_t max_per_address_;
   const std::int64_t max_unauthenticated_;
+  Limit& connection_limit_;
   TlsContext tls_;
   Gate handlers_;
   Gate background_;
@@ -225,13 +269,15 @@ class Server::Impl {
   std::map<std::string, std::int64_t> per_address_;
   std::set<std::uint64_t> silent_;  // plaintext connections that have sent no request
   std::set<std::uint64_t> unauthenticated_;
+  ConnectionShares shares_;
   std::array<std::int64_t, kCloseReasons> closed_{};
   std::uint64_t last_id_ = 0;
   bool stopping_ = false;
 };
 
-Server::Server(Runtime& runtime, Settings& settings, Router& router, std::vector<std::unique_ptr<Listener>> listeners)
-    : impl_(std::make_unique<Impl>(runtime, settings, router, std::move(listeners))) {}
+Server::Server(Runtime& runtime, Settings& settings, Limits& limits, Router& router,
+               std::vector<std::unique_ptr<Listener>> listeners)
+    : impl_(std::make_unique<Impl>(runtime, settings, limits, router, std::move(listeners))) {}
 Server::~Server() = default;
 
 Status Server::Prepare() { return impl_->Prepare(); }

@@ -11,6 +11,7 @@
 
 namespace lakestream::server {
 
+class Limits;
 class MetricSink;
 class Router;
 class Settings;
@@ -18,8 +19,9 @@ class Settings;
 /// Accepts connections on the gateway's listeners and keeps them within their limits.
 class Server final : public Connections {
  public:
-  /// `router` outlives this.
-  Server(Runtime& runtime, Settings& settings, Router& router, std::vector<std::unique_ptr<Listener>> listeners);
+  /// `limits` and `router` outlive this.
+  Server(Runtime& runtime, Settings& settings, Limits& limits, Router& router,
+         std::vector<std::unique_ptr<Listener>> listeners);
   ~Server() override;
 
   /// Loads the TLS files. Blocks. Errors: invalid_argument.

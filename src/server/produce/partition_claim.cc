@@ -45,6 +45,8 @@ Task<void> PartitionWriter::Run(std::shared_ptr<PartitionWriter> self) {
       self->owner_ = nullptr;
       self->lane_.reset();
       self->table_ = ProducerTable();
+      self->sightings_.clear();
+      self->memory_.Resize(0);
       const bool stopped = context.stop.stop_requested();
       if (!status.ok() || stopped) self->RefuseWaitingLocked(OutcomeOfFailure(status));
       if (stopped || (!self->may_hold_ && self->waiting_.empty())) {

@@ -18,6 +18,8 @@ constexpr Duration kSightingLifetime = std::chrono::seconds(30);
 constexpr AppendOutcome kOtherLeader{ErrorCode::kNotLeaderOrFollower, "another gateway leads the partition"};
 constexpr AppendOutcome kUnknownProducer{ErrorCode::kNotLeaderOrFollower,
                                          "the producer is new to the partition; retry from its earliest batch"};
+constexpr AppendOutcome kTooManyProducers{ErrorCode::kNotLeaderOrFollower,
+                                          "there are too many active producers for a new one; retry later"};
 constexpr AppendOutcome kOutOfOrder{ErrorCode::kOutOfOrderSequenceNumber,
                                     "the batch does not follow the producer's previous batch"};
 constexpr AppendOutcome kOldEpoch{ErrorCode::kInvalidProducerEpoch, "the producer has used a later epoch"};
@@ -57,7 +59,7 @@ AsyncResult<LogEntryHeader> PartitionWriter::AppendPlain(ValidBatch batch, Done 
   return append;
 }
 
-void PartitionWriter::AppendIdempotent(ValidBatch batch, Done done) {
+void PartitionWriter::AppendIdempotent(const PoolClient& client, ValidBatch batch, Done done) {
   const std::lock_guard lock(mutex_);
   if (phase_ == Phase::kActive && !owner_->Alive()) {
     phase_ = Phase::kQueueing;
@@ -73,6 +75,9 @@ void PartitionWriter::AppendIdempotent(ValidBatch batch, Done done) {
   if (phase_ == Phase::kIdle) {
     if (!context_.gate.Spawn(Run(shared_from_this()))) return done(kOtherLeader);
     ++context_.stats.sequencers;
+    user_ = client.user;
+    const PoolClient partition{user_, static_cast<std::uint64_t>(log_.id().value())};
+    memory_ = SharedPool::Lease(context_.producer_memory, std::make_shared<const PoolClient>(partition));
     phase_ = Phase::kQueueing;
   }
   waiting_.push_back(Waiting{std::move(batch), std::move(done)});
@@ -102,11 +107,33 @@ void PartitionWriter::SequenceLocked(ValidBatch batch, Done done) {
     if (last == nullptr) last = &producer->batches.back();
   }
   if (last == nullptr) {
+    if (!HasRoomForProducerLocked()) {
+      // Otherwise a later batch could pass as the producer's earliest.
+      sightings_.erase(info.producer_id);
+      return done(kTooManyProducers);
+    }
     if (!AcceptsUnknownProducerLocked(info)) return done(kUnknownProducer);
   } else if (const SequenceCheck check = CheckSequence(*last, info); check != SequenceCheck::kInOrder) {
     return done(check == SequenceCheck::kOldEpoch ? kOldEpoch : kOutOfOrder);
   }
-  StartAppendLocked(std::move(batch), std::move(done));
+  StartAppendLocked(std::move(batch), std::move(done), last == nullptr);
+}
+
+// Evicting a recent producer instead would store its retries twice.
+bool PartitionWriter::HasRoomForProducerLocked() {
+  TrimProducersLocked();
+  if (table_.producers().size() + newcomers_ < ProducerTable::kMaxProducers) {
+    return memory_.TryGrow(ProducerTable::kProducerBytes);
+  }
+  context_.partition_producers.Reached(user_);
+  return false;
+}
+
+void PartitionWriter::TrimProducersLocked() {
+  table_.Evict(context_.producer_memory->full() ? 1 : context_.max_producers, context_.EvictionCutoffMs());
+  if (last_batch_ - last_sighting_ > kSightingLifetime) sightings_.clear();
+  const std::size_t producers = table_.producers().size() + newcomers_ + sightings_.size();
+  memory_.Resize(static_cast<std::int64_t>(producers) * ProducerTable::kProducerBytes);
 }
 
 // A producer that starts above sequence 0 has expired, has outlived a deleted topic, or has an earlier batch that
@@ -123,10 +150,11 @@ bool PartitionWriter::AcceptsUnknownProducerLocked(const ProducerBatch& batch) {
   if (seen && batch.first_sequence > found->second.batch.first_sequence) return false;
   if (sightings_.size() >= context_.max_producers) sightings_.clear();
   sightings_[batch.producer_id] = Sighting{batch, last_batch_};
+  last_sighting_ = last_batch_;
   return false;
 }
 
-void PartitionWriter::StartAppendLocked(ValidBatch batch, Done done) {
+void PartitionWriter::StartAppendLocked(ValidBatch batch, Done done, bool newcomer) {
   if (!lane_) {
     Result<Log> lane =
         context_.gateway.catalog.OpenOwnedLog(topic_->stream, index_, [owner = owner_] { return owner->Alive(); });
@@ -135,6 +163,8 @@ void PartitionWriter::StartAppendLocked(ValidBatch batch, Done done) {
   }
   InFlight* const append = &in_flight_.emplace_back();
   append->batch = batch.info;
+  append->newcomer = newcomer;
+  newcomers_ += newcomer ? 1 : 0;
   append->waiters.push_back(std::move(done));
   in_flight_by_producer_[batch.info.producer_id].push_back(append);
   WhenAppended(lane_->Append(AssumeValidBatch(std::move(batch.bytes), batch.info.records)),
@@ -151,13 +181,14 @@ void PartitionWriter::FinishAppendsLocked() {
     const auto pending = in_flight_by_producer_.find(append.batch.producer_id);
     pending->second.erase(pending->second.begin());
     if (pending->second.empty()) in_flight_by_producer_.erase(pending);
+    newcomers_ -= append.newcomer ? 1 : 0;
 
     const Result<LogEntryHeader>& header = *append.result;
     AppendOutcome outcome;
     if (header.ok()) {
       append.batch.base_offset = header->offset.value();
       table_.Add(append.batch, context_.NowMs());
-      table_.Evict(context_.max_producers);
+      TrimProducersLocked();
       position_ = std::max(position_, header->end());
       NoteStoredLocked(append.batch, *header);
       outcome = StoredLocked(append.batch);
@@ -177,6 +208,7 @@ void PartitionWriter::FinishAppendsLocked() {
 void PartitionWriter::ActivateLocked() {
   if (std::exchange(lane_failed_, false)) lane_.reset();
   sightings_.clear();
+  TrimProducersLocked();
   phase_ = Phase::kActive;
   for (Waiting& waiting : std::exchange(waiting_, {}))
     SequenceLocked(std::move(waiting.batch), std::move(waiting.done));

@@ -48,9 +48,10 @@ class PartitionWriter : public std::enable_shared_from_this<PartitionWriter> {
 
   /// The result can cancel the append.
   AsyncResult<LogEntryHeader> AppendPlain(ValidBatch batch, Done done);
-  /// Batches are checked and stored in call order.
-  void AppendIdempotent(ValidBatch batch, Done done);
+  /// Batches are checked and stored in call order. The client that starts the sequencer is charged for its memory.
+  void AppendIdempotent(const PoolClient& client, ValidBatch batch, Done done);
 
+  LogId log_id() const { return log_.id(); }
   /// Whether the cluster view assigns the partition to this gateway.
   bool Leads() const;
   Task<Result<ProducerTable>> DescribeProducers();
@@ -72,6 +73,7 @@ class PartitionWriter : public std::enable_shared_from_this<PartitionWriter> {
   struct InFlight {
     ProducerBatch batch;
     std::vector<Done> waiters;  ///< the request and its retries
+    bool newcomer = false;
     std::optional<Result<LogEntryHeader>> result;
   };
   /// The lowest sequence that an unknown producer has sent.
@@ -82,8 +84,11 @@ class PartitionWriter : public std::enable_shared_from_this<PartitionWriter> {
 
   // partition_writer.cc
   void SequenceLocked(ValidBatch batch, Done done);
+  bool HasRoomForProducerLocked();
+  /// Forgets idle producers if there are too many, and charges the memory of the rest.
+  void TrimProducersLocked();
   bool AcceptsUnknownProducerLocked(const ProducerBatch& batch);
-  void StartAppendLocked(ValidBatch batch, Done done);
+  void StartAppendLocked(ValidBatch batch, Done done, bool newcomer);
   void FinishAppendsLocked();
   void ActivateLocked();
   void RefuseWaitingLocked(const AppendOutcome& outcome);
@@ -123,14 +128,18 @@ class PartitionWriter : public std::enable_shared_from_this<PartitionWriter> {
   bool leaving_ = false;
   Status doubt_;  ///< if not ok, `table_` may lack batches
   ProducerTable table_;
-  Offset position_;  ///< `table_` reflects every batch below it
+  std::string user_;          ///< who is charged for memory_
+  SharedPool::Lease memory_;  ///< of table_ and sightings_, and of new producers whose first batch is in flight
+  Offset position_;           ///< `table_` reflects every batch below it
   Offset first_offset_;
   std::optional<Log> lane_;
   bool lane_failed_ = false;
   std::vector<Waiting> waiting_;
   std::list<InFlight> in_flight_;  ///< in append order
   std::map<std::int64_t, std::vector<InFlight*>> in_flight_by_producer_;
+  std::size_t newcomers_ = 0;  ///< producers that are in flight, but not in table_
   std::map<std::int64_t, Sighting> sightings_;
+  MonotonicTime last_sighting_;
   MonotonicTime last_batch_;
   MonotonicTime last_snapshot_;
   std::int64_t unsaved_batches_ = 0;

@@ -13,6 +13,7 @@
 #include "lakestream/catalog.h"
 #include "runtime/gate.h"
 #include "runtime/semaphore.h"
+#include "server/core/limits.h"
 #include "server/core/service.h"
 #include "server/produce/claim_reads.h"
 #include "server/produce/owner_registry.h"
@@ -51,6 +52,8 @@ struct ProduceContext {
   std::int64_t NowMs() const { return ToMillis(runtime.clock.Wall()); }
   /// Producers whose last append was before this time have expired.
   std::int64_t ExpiryCutoffMs() const { return NowMs() - ToMillis(producer_expiration); }
+  /// Producers whose last append was after this time may still retry it, and are not evicted.
+  std::int64_t EvictionCutoffMs() const { return NowMs() - ToMillis(producer_retry_window); }
   /// Logs at most one failure per second, and a full disk only if it was not full in the last ten minutes.
   void ReportFailure(const Status& failure);
 
@@ -60,6 +63,9 @@ struct ProduceContext {
   const Duration producer_expiration;
   const Duration sequencer_idle;
   const std::size_t max_producers;
+  const Duration producer_retry_window;
+  const std::shared_ptr<SharedPool> producer_memory;
+  Limit& partition_producers;
 
   OwnerRegistry owners;
   ClaimReads claim_reads;

@@ -1,11 +1,13 @@
 #include "server/produce/produce_handler.h"
 
 #include <algorithm>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
 #include "api/engine_access.h"
 #include "base/try.h"
+#include "server/core/limits.h"
 #include "server/core/settings.h"
 #include "server/topics/topics_service.h"
 
@@ -47,9 +49,14 @@ class BatchOutcomes {
  public:
   explicit BatchOutcomes(Executor& executor) : complete_(executor) {}
 
-  /// `release` is called when the last batch has its outcome. Only the handler calls these two, before Seal.
-  void HoldMemory(std::function<void()> release) { release_ = std::move(release); }
-  bool has_memory() const { return release_ != nullptr; }
+  /// Keeps `memory`, and counts it in `total`, until the last batch has its outcome. Only the handler calls these two,
+  /// before Seal.
+  void HoldMemory(SharedPool::Lease memory, std::atomic<std::int64_t>& total) {
+    memory_ = std::move(memory);
+    total_ = &total;
+    total += memory_.amount();
+  }
+  bool has_memory() const { return total_ != nullptr; }
 
   std::size_t Add() {
     const std::lock_guard lock(mutex_);
@@ -76,12 +83,14 @@ class BatchOutcomes {
  private:
   void CountDownLocked() {
     if (--pending_ > 0) return;
-    if (release_) release_();
+    if (has_memory()) *total_ -= memory_.amount();
+    memory_.Resize(0);
     complete_.Set();
   }
 
   Event complete_;
-  std::function<void()> release_;
+  SharedPool::Lease memory_;
+  std::atomic<std::int64_t>* total_ = nullptr;
   std::mutex mutex_;  ///< guards the members below
   std::vector<AppendOutcome> outcomes_;
   std::size_t pending_ = 1;
@@ -102,6 +111,17 @@ bool HasPartitions(const TopicPtr& topic, const ProduceRequest::TopicProduceData
          });
 }
 
+// With its reserve, this is less than the writer's queue.
+std::shared_ptr<SharedPool> AddWriteBuffer(GatewayContext& gateway) {
+  const std::int64_t bytes = std::max<std::int64_t>(1, WriteBufferBytesOf(gateway.catalog) / 2);
+  return gateway.limits.AddPool("write_buffer", "writer.max_queued_bytes", {.limit = bytes, .reserve = bytes / 4});
+}
+
+std::shared_ptr<SharedPool> AddValidators(GatewayContext& gateway) {
+  const char* const setting = "num.validation.threads";
+  return gateway.limits.AddPool("validators", setting, {.limit = gateway.settings.Int(setting, 2, 1, 16)});
+}
+
 }  // namespace
 
 struct ProduceHandler::Call {
@@ -117,6 +137,7 @@ struct ProduceHandler::Call {
   std::vector<Submitted> submitted = {};  ///< by slot of `outcomes`
   std::vector<AsyncResult<LogEntryHeader>> plain_appends = {};
   std::optional<Status> refreshed = std::nullopt;
+  std::unordered_set<LogId> logs = {};  ///< those that the request has named so far
   std::size_t messages = 0;
   std::size_t work = 0;  ///< bytes processed since the last yield
 
@@ -131,9 +152,8 @@ ProduceHandler::ProduceHandler(ProduceContext& context, PartitionWriters& writer
       writers_(writers),
       max_uncompressed_bytes_(static_cast<std::uint64_t>(
           context.gateway.settings.Int("max.uncompressed.batch.bytes", 64 << 20, 1 << 20, 256 << 20))),
-      buffer_bytes_(std::max<std::int64_t>(1, WriteBufferBytesOf(context.gateway.catalog) / 2)),
-      buffer_(context.runtime, buffer_bytes_),
-      validators_(context.runtime, context.gateway.settings.Int("num.validation.threads", 2, 1, 16)) {}
+      buffer_(AddWriteBuffer(context.gateway)),
+      validators_(AddValidators(context.gateway)) {}
 
 Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, ProduceRequest request) {
   const Duration timeout = std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), kMinProduceTimeout,
@@ -144,7 +164,7 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
   auto memory = static_cast<std::int64_t>(request_context.request_bytes());
   for (const auto& topic : request.topic_data) memory += kBatchOverheadBytes * std::ssize(topic.partition_data);
   Call call{request_context, op.WithDeadline(context_.runtime.Now() + timeout),
-            std::make_shared<BatchOutcomes>(context_.runtime.executor), std::min(memory, buffer_bytes_)};
+            std::make_shared<BatchOutcomes>(context_.runtime.executor), std::min(memory, buffer_->limit())};
   const std::int16_t version = request_context.version();
 
   ProduceResponse response;
@@ -232,7 +252,8 @@ Task<BatchVerdict> ProduceHandler::Validate(Call& call, Buffer records, TopicCon
     BatchVerdict verdict = ValidateBatch(records, rules);
     if (!verdict.over_limit) co_return verdict;
   }
-  const Status turn = co_await validators_.Acquire(call.op, 1);
+  SharedPool::Lease validator(validators_, call.request.session().client);
+  const Status turn = co_await validator.Grow(call.op, 1);
   if (!turn.ok()) {
     BatchVerdict verdict;
     verdict.error = ErrorCode::kRequestTimedOut;
@@ -243,7 +264,6 @@ Task<BatchVerdict> ProduceHandler::Validate(Call& call, Buffer records, TopicCon
   Task<BatchVerdict> validation =
       RunBlocking(context_.runtime, [records, rules] { return ValidateBatch(records, rules); });
   BatchVerdict verdict = co_await validation;
-  validators_.Release(1);
   co_return verdict;
 }
 
@@ -252,6 +272,11 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
   const Result<std::shared_ptr<PartitionWriter>> writer = writers_.For(topic, data.index);
   if (!writer.ok()) {
     response.error_code = ErrorCode::kUnknownTopicOrPartition;
+    co_return;
+  }
+  if (!call.logs.insert((*writer)->log_id()).second) {
+    response.error_code = ErrorCode::kInvalidRequest;
+    if (call.messages++ < kMaxErrorMessages) response.error_message = "the request repeats the partition";
     co_return;
   }
   // Past the deadline, the rest of a request must not cost any more work.
@@ -273,26 +298,22 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
   }
 
   if (!call.outcomes->has_memory()) {
-    Status admitted;
-    if (!buffer_.TryAcquire(call.memory)) admitted = co_await buffer_.Acquire(call.op, call.memory);
+    SharedPool::Lease memory(buffer_, call.request.session().client);
+    const Status admitted = co_await memory.Grow(call.op, call.memory);
     if (!admitted.ok()) {
       ++context_.stats.failed;
       response.error_code = ErrorCode::kRequestTimedOut;
       response.error_message = "the gateway's write buffer is full";
       co_return;
     }
-    context_.stats.buffered_bytes += call.memory;
-    call.outcomes->HoldMemory([this, bytes = call.memory] {
-      context_.stats.buffered_bytes -= bytes;
-      buffer_.Release(bytes);
-    });
+    call.outcomes->HoldMemory(std::move(memory), context_.stats.buffered_bytes);
   }
   call.submitted.push_back(Call::Submitted{&response, topic->config.log_append_time});
   PartitionWriter::Done done = [outcomes = call.outcomes, slot = call.outcomes->Add()](const AppendOutcome& outcome) {
     outcomes->Set(slot, outcome);
   };
   if (verdict.batch.info.idempotent()) {
-    (*writer)->AppendIdempotent(std::move(verdict.batch), std::move(done));
+    (*writer)->AppendIdempotent(*call.request.session().client, std::move(verdict.batch), std::move(done));
   } else {
     call.plain_appends.push_back((*writer)->AppendPlain(std::move(verdict.batch), std::move(done)));
   }

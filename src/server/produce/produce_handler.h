@@ -28,9 +28,8 @@ class ProduceHandler {
   ProduceContext& context_;
   PartitionWriters& writers_;
   const std::uint64_t max_uncompressed_bytes_;
-  const std::int64_t buffer_bytes_;
-  AsyncSemaphore buffer_;      ///< bytes of requests whose batches are not yet stored
-  AsyncSemaphore validators_;  ///< batches being validated on the blocking pool
+  const std::shared_ptr<SharedPool> buffer_;      ///< bytes of requests whose batches are not yet stored
+  const std::shared_ptr<SharedPool> validators_;  ///< batches being validated on the blocking pool
 };
 
 }  // namespace lakestream::server

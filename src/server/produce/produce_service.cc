@@ -1,5 +1,7 @@
 #include "server/produce/produce_service.h"
 
+#include <map>
+#include <set>
 #include <utility>
 
 #include "kafka/protocol/messages/describe_producers.h"
@@ -22,8 +24,9 @@ using kafka::protocol::InitProducerIdResponse;
 
 constexpr Duration kProducerIdTimeout = std::chrono::seconds(5);
 constexpr Duration kDrainPoll = std::chrono::milliseconds(5);
-// Bounds a DescribeProducers response, which can name a partition many times.
+// Bounds a DescribeProducers response.
 constexpr std::size_t kMaxDescribedProducers = 1'000'000;
+constexpr std::size_t kDescribedProducerBytes = 128;
 
 Task<void> AwaitZero(Runtime& runtime, OpContext context, const std::atomic<std::int64_t>& count) {
   Status slept;
@@ -83,17 +86,21 @@ Task<DescribeProducersResponse> ProduceService::Impl::DescribeProducers(RequestC
   DescribeProducersResponse response;
   const Status refreshed = co_await context.topics.cache().Refresh(request_context.op());
   std::size_t described = 0;
+  bool has_memory = true;
+  std::map<std::string_view, std::set<std::int32_t>> seen;
   for (const DescribeProducersRequest::TopicRequest& wanted : request.topics) {
     DescribeProducersResponse::TopicResponse& out = response.topics.emplace_back();
     out.name = wanted.name;
     const bool allowed = request_context.Allowed(AclOperation::kRead, ResourceType::kTopic, wanted.name);
     const Result<TopicPtr> topic = context.topics.cache().Lookup(wanted.name);
+    std::set<std::int32_t>& seen_of_topic = seen[wanted.name];
     for (const std::int32_t index : wanted.partition_indexes) {
+      if (!seen_of_topic.insert(index).second) continue;
       DescribeProducersResponse::PartitionResponse& partition = out.partitions.emplace_back();
       partition.partition_index = index;
       if (!allowed) {
         partition.error_code = ErrorCode::kTopicAuthorizationFailed;
-      } else if (!refreshed.ok() || !topic.ok() || request_context.op().cancel.stop_requested()) {
+      } else if (!refreshed.ok() || !topic.ok() || !has_memory || request_context.op().cancel.stop_requested()) {
         partition.error_code = ErrorCode::kNotLeaderOrFollower;
       } else if (described > kMaxDescribedProducers) {
         partition.error_code = ErrorCode::kInvalidRequest;
@@ -101,6 +108,8 @@ Task<DescribeProducersResponse> ProduceService::Impl::DescribeProducers(RequestC
       } else {
         partition.error_code = co_await DescribePartition(*topic, partition);
         described += partition.active_producers.size();
+        has_memory = request_context.TryCharge(partition.active_producers.size() * kDescribedProducerBytes);
+        if (!has_memory) partition = {.partition_index = index, .error_code = ErrorCode::kNotLeaderOrFollower};
         co_await Yield(context.runtime);
       }
     }

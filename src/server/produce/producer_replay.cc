@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::int64_t kReplayReadBytes = std::int64_t{4} << 20;
 constexpr std::int64_t kShortReplayBytes = std::int64_t{256} << 10;
+// Other programs can append batches of more producers than a gateway accepts. A snapshot of this many still fits.
+constexpr std::size_t kMaxReplayedProducers = 28'000;
 constexpr Duration kReplayReadTimeout = std::chrono::seconds(60);
 
 void SkipTo(Offset offset, SequencerRecord& record) {
@@ -83,7 +85,8 @@ Task<Result<Replayed>> ReplayProducers(ProduceContext& context, Log log, Sequenc
     }
     for (const LogEntry& entry : *entries) {
       ReplayEntry(entry, context.NowMs(), record);
-      record.table.Evict(context.max_producers);
+      record.table.Evict(context.max_producers, context.EvictionCutoffMs());
+      record.table.Evict(kMaxReplayedProducers);
       context.stats.replayed_bytes += entry.header.entry_size;
       replayed.bytes += entry.header.entry_size;
       ++replayed.entries;

@@ -42,6 +42,10 @@ class ProducerTable {
  public:
   /// Clients keep at most this many batches in flight, so no older one is retried.
   static constexpr std::size_t kBatchesPerProducer = 5;
+  /// A partition refuses new producers beyond this many. Their snapshot fits into one metadata record.
+  static constexpr std::size_t kMaxProducers = 25'000;
+  /// The memory of a producer with all its batches, including the allocator's overhead.
+  static constexpr std::int64_t kProducerBytes = 288;
 
   struct Producer {
     std::int64_t last_append_ms = 0;     ///< by the gateway's clock: record timestamps are the client's choice
@@ -58,12 +62,14 @@ class ProducerTable {
   /// The same for one producer.
   void Expire(std::int64_t producer_id, std::int64_t cutoff_ms);
   /// If there are more than `limit` producers, forgets the least recently active until a tenth of `limit` is free.
-  void Evict(std::size_t limit);
+  /// It spares those that have appended after `cutoff_ms`.
+  void Evict(std::size_t limit, std::int64_t cutoff_ms = INT64_MAX);
 
   const std::map<std::int64_t, Producer>& producers() const { return producers_; }
 
  private:
   std::map<std::int64_t, Producer> producers_;
+  std::int64_t futile_cutoff_ms_ = INT64_MIN;  ///< of the last eviction that left too many
 };
 
 }  // namespace lakestream::server

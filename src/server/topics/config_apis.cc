@@ -20,6 +20,8 @@ using DescribedConfig = DescribeConfigsResponse::DescribeConfigsResourceResult;
 
 /// A described resource takes a few kilobytes, however small it is in the request.
 constexpr std::size_t kMaxDescribedResources = 20'000;
+/// With its strings and its encoding.
+constexpr std::size_t kDescribedConfigBytes = 320;
 constexpr std::size_t kResourcesPerYield = 256;
 
 bool IsKnownResourceType(std::int8_t type) {
@@ -145,10 +147,15 @@ Task<DescribeConfigsResponse> HandleDescribeConfigs(TopicAdmin& admin, RequestCo
     if (result.ok() && type == kTopicConfigs) result = DescribeTopic(admin, name, refreshed, configs);
     if (result.ok() && type == kBrokerConfigs) result = DescribeBroker(admin, name, refreshed, configs);
     if (result.ok() && type == kGroupConfigs) result = DescribeGroup(admin, name, configs);
+    if (!context.TryCharge(configs.size() * kDescribedConfigBytes)) {
+      result = AdminResult::ShortOfMemory();
+      configs.clear();
+    }
     result.CopyTo(out);
     std::set<std::string_view> keys;
     if (resource.configuration_keys)
       keys.insert(resource.configuration_keys->begin(), resource.configuration_keys->end());
+    if (keys.empty()) out.configs.reserve(configs.size());
     for (DescribedConfig& config : configs) {
       if (!keys.empty() && !keys.contains(config.name)) continue;
       if (!request.include_synonyms) config.synonyms = {};

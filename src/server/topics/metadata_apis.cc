@@ -160,6 +160,8 @@ Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, RequestContext& context
   }
   std::vector<MetadataItem> items;
   if (all) {
+    // Nothing is charged for the listing, so it must not be kept across a wait.
+    co_await admin.gateway.membership.NoticeCrashes(context.op());
     for (const TopicPtr& topic : admin.cache.List()) {
       if (MayDescribe(context, topic->name)) items.push_back(MetadataItem{topic->name, topic->id, topic});
     }
@@ -181,9 +183,9 @@ Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, RequestContext& context
       }
     }
     co_await AutoCreate(admin, context, &items);
+    co_await admin.gateway.membership.NoticeCrashes(context.op());
   }
 
-  co_await admin.gateway.membership.NoticeCrashes(context.op());
   const ClientView view(admin, context);
   MetadataResponse response;
   response.cluster_id = admin.gateway.cluster_id;

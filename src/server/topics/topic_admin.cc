@@ -34,6 +34,10 @@ AdminResult AdminResult::UnknownTopic() {
 
 AdminResult AdminResult::TopicDenied() { return {ErrorCode::kTopicAuthorizationFailed, "Topic authorization failed."}; }
 
+AdminResult AdminResult::ShortOfMemory() {
+  return {ErrorCode::kRequestTimedOut, "The gateway is short of memory for responses; try again."};
+}
+
 AdminResult ValidateTopicName(std::string_view name) {
   constexpr std::size_t kMaxTopicName = 249;
   if (name.empty() || name.size() > kMaxTopicName || name == "." || name == ".." || !CheckTopicName(name).ok()) {

@@ -31,6 +31,7 @@ struct AdminResult {
   static AdminResult OfStore(const Status& status);
   static AdminResult UnknownTopic();
   static AdminResult TopicDenied();
+  static AdminResult ShortOfMemory();
   template <class Response>
   void CopyTo(Response& response) const {
     response.error_code = code;

@@ -24,6 +24,8 @@ using namespace kafka::protocol;
 
 /// Limits the work that one request can start.
 constexpr std::int64_t kMaxPartitionsPerRequest = 100'000;
+/// The configs in the response for a new topic.
+constexpr std::size_t kCreatedTopicBytes = 8192;
 
 /// Keeps the first item of each name, and returns the names that occurred more than once.
 template <class Item>
@@ -138,6 +140,7 @@ Task<CreateTopicsResponse> HandleCreateTopics(TopicAdmin& admin, RequestContext&
                         planned.size() == static_cast<std::size_t>(kMaxTopicPartitions))) {
       result = {ErrorCode::kPolicyViolation, "One request may create at most 10000 topics and 100000 partitions."};
     }
+    if (result.ok() && !context.TryCharge(kCreatedTopicBytes)) result = AdminResult::ShortOfMemory();
     result.CopyTo(out);
     if (!result.ok()) continue;
     partitions += topic.num_partitions;

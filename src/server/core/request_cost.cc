@@ -1,0 +1,55 @@
+#include "server/core/request_cost.h"
+
+#include "base/try.h"
+#include "kafka/protocol/measure.h"
+
+namespace lakestream::server {
+namespace {
+
+constexpr std::size_t kMaxRequestCost = std::size_t{256} << 20;
+/// The coroutine frames of a handler.
+constexpr std::size_t kBaseRequestCost = 2048;
+/// A name is decoded, compared with the others, put into the response and encoded.
+constexpr std::size_t kTextCopies = 4;
+
+/// The defaults admit 100,000 topics of one partition each. Sizes include the handlers' working memory.
+struct ApiCost {
+  std::size_t max_entries = 120'000;
+  std::size_t max_elements = 250'000;
+  std::size_t entry_bytes = 640;
+  std::size_t inner_element_bytes = 512;
+};
+
+ApiCost CostOfApi(kafka::protocol::ApiKey api) {
+  using enum kafka::protocol::ApiKey;
+  switch (api) {
+    // These start a task for each partition.
+    case kListOffsets:
+    case kDeleteRecords: return {.inner_element_bytes = 1024};
+    // These list replicas or configs, which get no results of their own.
+    case kCreateTopics:
+    case kDescribeConfigs:
+    case kAlterPartitionReassignments: return {.max_elements = 600'000, .inner_element_bytes = 192};
+    case kCreatePartitions:
+    case kAlterConfigs:
+    case kIncrementalAlterConfigs: return {.max_elements = 600'000, .entry_bytes = 1536, .inner_element_bytes = 192};
+    default: return {};
+  }
+}
+
+}  // namespace
+
+Result<std::int64_t> RequestCost(kafka::protocol::ApiKey api, const kafka::protocol::MessageLayout& layout,
+                                 const Buffer& body, std::int16_t version) {
+  const ApiCost cost = CostOfApi(api);
+  const kafka::protocol::MessageSize limit{cost.max_entries, cost.max_elements, kMaxRequestCost / kTextCopies};
+  LS_ASSIGN(const kafka::protocol::MessageSize size, Measure(layout, body, version, limit));
+  const std::size_t bytes = kBaseRequestCost + size.entries * cost.entry_bytes +
+                            (size.elements - size.entries) * cost.inner_element_bytes + size.text_bytes * kTextCopies;
+  if (bytes > kMaxRequestCost) {
+    return ResourceExhausted("the request needs too much memory").With("bytes", bytes).With("limit", kMaxRequestCost);
+  }
+  return static_cast<std::int64_t>(bytes);
+}
+
+}  // namespace lakestream::server
