@@ -144,7 +144,8 @@ class SequencerTest(GatewayTest):
         self.assertEqual(p.metric(self.g, "sequencer_replayed_bytes_total"), len(p.numbered(1, 16)))
 
     def test_idle_partitions_are_released(self):
-        self.start(settings={"sequencer.idle.ms": 100, "max.producers.per.partition": 2})
+        settings = {"sequencer.idle.ms": 100, "max.producers.per.partition": 2, "producer.id.retry.window.ms": 0}
+        self.start(settings=settings)
         self.assertEqual([self.send(producer, 0) for producer in (1, 2, 3)], [0, 1, 2])
         wait_until(lambda: p.metric(self.g, "sequencers") == 0)
         self.assertEqual(self.send(3, 0), 2)

@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+"""Two users overload a gateway with default settings in every way at once, while a third is timed.
+
+The kernel limits the gateway's data to the figure in docs/gateway-limits.md. Exits with status 1 if the gateway dies,
+or if the third user gets an error or waits for more than a second. $LAKESTREAM names the command.
+"""
+
+import argparse
+import contextlib
+import itertools
+import multiprocessing
+import resource
+import statistics
+import struct
+import sys
+import threading
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests/gateway"))
+import accounts
+import group_members as gm
+import harness
+import producing
+import wide_requests
+import wire
+
+MEMORY_MIB = 4608
+Load = Callable[[Any], None]
+
+
+def send_frames(frames: list[bytes], turns: Any, connection: Any) -> None:
+    connection.send_raw(frames[next(turns) % len(frames)])
+    connection.receive_frame()
+
+
+def wide(count: int, *apis: str) -> Load:
+    """Sends requests with `count` elements, of these APIs or of all in turn."""
+    frames = [
+        wire.frame(wire.request_header(api, version) + build())
+        for api, (version, build) in wide_requests.bodies(count).items()
+        if api in apis or not apis
+    ]
+    return partial(send_frames, frames, itertools.count())
+
+
+def stall(connection: Any) -> None:
+    connection.send_raw(struct.pack(">i", 100 << 20) + bytes(32 << 20))
+    while True:
+        time.sleep(1)
+        connection.send_raw(b"\0")
+
+
+def join_groups(version: int, metadata: int, window: int) -> Load:
+    """From version 4, each request leaves a pending member. Before that, it leaves a member and its metadata."""
+    fields = {"group_id": "team.XXXXXXXX", "session_timeout_ms": 1_800_000, "rebalance_timeout_ms": 1_800_000}
+    fields |= {"protocol_type": "consumer", "protocols": [{"name": "range", "metadata": bytes(metadata)}]}
+    frame = wire.frame(wire.request_header("JoinGroup", version) + wire.encode("JoinGroupRequest", version, fields))
+    numbers = itertools.count()
+
+    def load(connection: Any) -> None:
+        names = (b"%d%07d" % (version, next(numbers)) for _ in range(window))
+        connection.send_raw(b"".join(frame.replace(b"XXXXXXXX", name) for name in names))
+        for _ in range(window):
+            connection.receive_frame()
+
+    return load
+
+
+def new_producers(numbers: Any, connection: Any) -> None:
+    for _ in range(100):
+        connection.send("Produce", 9, **producing.request("team.t", {0: producing.numbered(next(numbers), 0)}))
+    for _ in range(100):
+        connection.receive_frame()
+
+
+def repeat(gateway: Any, user: str, load: Load) -> None:
+    while True:
+        with contextlib.suppress(OSError), accounts.login(gateway, user) as connection:
+            while True:
+                load(connection)
+        time.sleep(0.5)
+
+
+def overload(gateway: Any, ready: Any) -> None:
+    loads: list[tuple[str, int, Load]] = [
+        ("nobody", 8, stall),
+        ("nobody", 2, wide(999_000, "DescribeGroups", "OffsetFetch")),
+        ("nobody", 24, wide(120_000, "DescribeGroups", "OffsetFetch")),
+        ("team", 4, wide(120_000)),
+        ("team", 1, wide(249_000, "Produce")),
+        ("team", 1, join_groups(5, 0, 500)),
+        ("team", 32, join_groups(3, 4_190_000, 1)),
+        ("team", 1, partial(new_producers, itertools.count())),
+    ]
+    for user, connections, load in loads:
+        for _ in range(connections):
+            threading.Thread(target=repeat, args=(gateway, user, load), daemon=True).start()
+    ready.set()
+    threading.Event().wait()
+
+
+def set_up(gateway: Any) -> None:
+    with wire.Connection(gateway.address) as admin:
+        users = [accounts.credential(user) for user in ("nobody", "team", "other")]
+        accounts.must(admin, "AlterUserScramCredentials", 0, upsertions=users)
+        for user in ("team", "other"):
+            rules = [accounts.acl(user, f"All {kind}:{user}...") for kind in ("Topic", "Group")]
+            accounts.must(admin, "CreateAcls", 3, creations=rules)
+            producing.create_topic(admin, f"{user}.t")
+
+
+def observe(connection: Any, seconds: float) -> dict[str, list[float]]:
+    """Returns the durations of each kind of request."""
+    durations: dict[str, list[float]] = {"produce": [], "fetch": [], "commit": []}
+    value, end = bytes(100_000), time.monotonic() + seconds
+    for offset in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count()):
+        times = [time.monotonic()]
+        stored = producing.produce(connection, "other.t", wire.batch([value], producer_id=1, epoch=0, sequence=offset))
+        times.append(time.monotonic())
+        fetched = producing.values(connection, "other.t", offset=offset)
+        times.append(time.monotonic())
+        errors = gm.commit(connection, f"other.{offset}", {("other.t", 0): offset})
+        times.append(time.monotonic())
+        if (stored.base_offset, fetched, errors) != (offset, [value], [0]):
+            raise SystemExit(f"wrong result at offset {offset}: {stored}, {len(fetched)} records, commit {errors}")
+        for kind, (start, stop) in zip(durations, itertools.pairwise(times)):
+            durations[kind].append(stop - start)
+        time.sleep(0.1)
+    return durations
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=60)
+    seconds = parser.parse_args().seconds
+    settings = {"super.users": "User:ANONYMOUS", "num.network.threads": None}
+    with harness.Gateway(settings, listeners=("PLAINTEXT", "SASL_PLAINTEXT")) as gateway:
+        resource.prlimit(gateway.process.pid, resource.RLIMIT_DATA, (MEMORY_MIB << 20, MEMORY_MIB << 20))
+        set_up(gateway)
+        ready = multiprocessing.Event()
+        others = multiprocessing.Process(target=overload, args=(gateway, ready), daemon=True)
+        others.start()
+        try:
+            if not ready.wait(120):
+                raise SystemExit("the load did not start")
+            with accounts.login(gateway, "other") as connection:
+                durations = observe(connection, seconds)
+        finally:
+            others.kill()
+        print(f"peak resident memory: {gateway.memory_mib('VmHWM'):.0f} MiB of {MEMORY_MIB}")
+        for name, count in gateway.metrics().items():
+            if "_limit_" in name and count:
+                print(f"{name} {count:.0f}")
+        gateway.kill()
+    for kind, seen in durations.items():
+        print(f"{kind}: {len(seen)} requests, median {statistics.median(seen):.2f} s, longest {max(seen):.2f} s")
+    return int(any(max(seen) > 1 for seen in durations.values()))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
