@@ -39,7 +39,7 @@ bool PeerHasLeft(int fd) {
 
 }  // namespace
 
-std::string AnonymousUser(const std::string& host) { return "ANONYMOUS@" + host; }
+std::string AnonymousUser(const std::string& host) { return "User:ANONYMOUS@" + host; }
 
 Connection::Connection(ConnectionEnvironment& environment, std::uint64_t id, SecurityProtocol protocol,
                        std::unique_ptr<Socket> socket, std::unique_ptr<Transport> transport)
