@@ -118,9 +118,8 @@ class ProduceTest(unittest.TestCase):
         self.assertEqual(self.values(), [])
 
     def test_error_messages_are_limited(self):
-        self.create(configs={"cleanup.policy": "compact"})
-        fields = p.request(self.topic, {0: wire.batch([b""] * 1500)})
-        fields["topic_data"][0]["partition_data"] *= 30
+        self.create(partitions=30, configs={"cleanup.policy": "compact"})
+        fields = p.request(self.topic, dict.fromkeys(range(30), wire.batch([b""] * 1500)))
         results = self.c.call("Produce", 9, **fields).responses[0].partition_responses
         self.assertEqual({result.error_code for result in results}, {p.INVALID_RECORD})
         self.assertEqual([len(result.record_errors) for result in results], [1000] * 10 + [0] * 20)
