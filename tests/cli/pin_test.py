@@ -91,7 +91,8 @@ class Pins(PinTestCase):
         self.assertEqual(len(self.ok("gc", "--dry-run", "--json").splitlines()), 1)
         self.assertEqual(self.json("fsck")["damage"], 0)
 
-        self.assertEqual(self.restore()["usable_until_ms"], backup["usable_until_ms"])
+        restored = self.restore()
+        self.assertEqual((restored["usable_until_ms"], restored["sessions_ended"]), (backup["usable_until_ms"], 0))
         self.assertEqual((self.ok("read", "trimmed"), self.ok("read", "dropped")), (b"a\nb\nc\n", b"d\ne\nf\n"))
         # The restored deployment has the pin too, so the backup can be restored again.
         for stream in ("trimmed", "dropped"):

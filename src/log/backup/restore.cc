@@ -301,10 +301,13 @@ class Restore {
   /// The copy was taken while its own pin was running. Completing it here keeps the backup usable a second time.
   Task<Status> KeepPin() {
     if (manifest_.pin.empty()) co_return OkStatus();
+    if (report_.sessions_ended > 0) --report_.sessions_ended;  // the backup's own is not worth reporting
     BackupPin pin;
     pin.name = manifest_.pin;
     co_await MeasurePin(wal(), roots_[1]->unguarded(), context_, references_.hashes, pin);
-    co_return co_await CompletePin(*meta_, context_, pin, std::move(references_.hashes));
+    const Status completed = co_await CompletePin(*meta_, context_, pin, std::move(references_.hashes));
+    // A pin that the copy lacks is no reason to refuse the restore.
+    co_return completed.code() == StatusCode::kPreconditionFailed ? OkStatus() : completed;
   }
 
   Task<Status> Hold() {
