@@ -86,6 +86,7 @@ class Disk(TestCase):
         self.mount("8m")
         self.ok("stream", "create", "s")
         self.assertIn(b"disk is full", self.command("append", "s", stdin=lines(0, 20_000, size=1000)).stderr)
+        self.assertIn(b"warning", [line for line in self.ok("doctor").splitlines() if b"deployment.disk" in line][0])
         self.ok("backup", self.folder + "/backup")
         self.ok("stream", "drop", "s")
         self.assertRegex(self.ok("cost").decode(), r"pinned by backups +\d\.\d MiB")

@@ -17,6 +17,7 @@
 #include "log/deployment/oxia_connection.h"
 #include "log/deployment/root_claim.h"
 #include "log/deployment/short_grace.h"
+#include "log/doctor/disk_check.h"
 #include "log/doctor/probes.h"
 #include "log/holds/holds.h"
 #include "objstore/s3/s3_probe.h"
@@ -199,6 +200,7 @@ class Doctor {
       const std::string period = FormatDuration(std::chrono::milliseconds(record.grace_ms));
       deployment_.Add("grace", Health::kWarning, "deleted data stays on disk for at least " + period, *advice);
     }
+    co_await CheckDiskSpace(runtime_, stores_->metadata(), urls_, Context(), deployment_);
     for (std::size_t i = 0; i < roots_.size(); ++i) {
       const Status owned = co_await CheckOwnership(i);
       if (!owned.ok()) root_lists_[i].Fail("owner", owned, "check the URL and this host's permissions");
