@@ -37,6 +37,7 @@ run    python3-venv         virtual environments for the wheels below
 test   libgtest-dev         unit tests
 test   python3              drives the tests; some of them are written in it
 test   strace               shows the fsync before each acknowledgement
+test   e2fsprogs            makes the small ext4 volumes that the deep tier fills
 test   e2fsprogs            creates and repairs the file systems of the power-cut test
 test   shellcheck           checks the scripts
 test   openjdk-17-jdk-headless  reads compacted files with the library of the reference
