@@ -18,6 +18,7 @@
 #include "log/deployment/root_claim.h"
 #include "log/deployment/short_grace.h"
 #include "log/doctor/disk_check.h"
+#include "log/doctor/oxia_checks.h"
 #include "log/doctor/probes.h"
 #include "log/holds/holds.h"
 #include "objstore/s3/s3_probe.h"
@@ -115,11 +116,12 @@ class Doctor {
     }
     metadata_.Add("access", Health::kOk,
                   fmt::format("{} responds; shards: {}", urls_.metadata.Location(), oxia_->ShardPartitions().size()));
+    co_await CheckOxia(*oxia_, options_.oxia, metadata_);
     co_return true;
   }
 
   Task<Status> ConnectAndReadShards(MonotonicTime deadline) {
-    LS_CO_ASSIGN(oxia_, co_await OpenOxia(runtime_, options_.metadata_url, options_.oxia, deadline));
+    LS_CO_ASSIGN(oxia_, co_await OpenOxia(runtime_, options_.metadata_url, options_.oxia, deadline, OnFailover::kFail));
     const OpContext context = OpContext().WithDeadline(deadline + std::chrono::seconds(1));
     const std::string key(kDeploymentKey);
     for (const Partition& shard : oxia_->ShardPartitions()) {
@@ -291,7 +293,7 @@ class Doctor {
   Checklist metadata_{"metadata", found_[1]};
   std::array<Checklist, 2> root_lists_{Checklist(std::string(kRootNames[0]), found_[2]),
                                        Checklist(std::string(kRootNames[1]), found_[3])};
-  std::unique_ptr<MetadataStore> oxia_;
+  std::unique_ptr<OxiaMetadataStore> oxia_;
   Roots roots_;
   std::atomic<bool> slow_listing_ = false;
   std::unique_ptr<DeploymentStores> stores_;
