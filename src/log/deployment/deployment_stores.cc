@@ -209,7 +209,7 @@ Task<Status> DeploymentStores::PermitMaintenance(OpContext context) {
 }
 
 Task<Status> DeploymentStores::DetectForeign() {
-  const OpContext context = OpContext().WithDeadline(runtime_.Now() + options_.oxia.connect_timeout);
+  const OpContext context = OpContext().WithDeadline(runtime_.Now() + FailoverTimeout(options_.oxia));
   const std::string generator(kLogIdGeneratorKey);
   LS_CO_ASSIGN(const ReadAnswer log_ids, co_await meta_->Get(context, Partition::OfKey(generator), generator));
   if (!log_ids) {
@@ -245,7 +245,7 @@ Task<Status> DeploymentStores::CheckCatalogOwner() {
     if (!separate_catalog()) co_return OkStatus();
     co_return PreconditionFailed("the deployment has no separate catalog; remove catalog from the configuration");
   }
-  const OpContext context = OpContext().WithDeadline(runtime_.Now() + options_.oxia.connect_timeout);
+  const OpContext context = OpContext().WithDeadline(runtime_.Now() + FailoverTimeout(options_.oxia));
   const std::string key(kCatalogOwnerKey);
   LS_CO_ASSIGN(const ReadAnswer owner, co_await meta_->Get(context, Partition::OfKey(key), key));
   if (owner && owner->value.text() == record_.deployment_id) co_return OkStatus();
