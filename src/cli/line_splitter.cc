@@ -29,14 +29,18 @@ void LineSplitter::Filled(std::size_t count) { end_ += count; }
 
 Result<std::optional<Buffer>> LineSplitter::Next() {
   const void* lf = nullptr;
-  if (cut_ == Cut::kLines && scanned_ < end_) lf = std::memchr(chunk_.get() + scanned_, '\n', end_ - scanned_);
+  if (cut_ == Cut::kLines && scanned_ < end_) {
+    lf = csv_ ? csv_->FindRowEnd(chunk_.get() + scanned_, chunk_.get() + end_)
+              : std::memchr(chunk_.get() + scanned_, '\n', end_ - scanned_);
+  }
   const std::size_t line_end =
       lf == nullptr ? end_ : static_cast<std::size_t>(static_cast<const std::uint8_t*>(lf) - chunk_.get());
   if (line_end - begin_ > max_line_bytes_) {
     begin_ = scanned_ = end_;
     finished_ = false;
-    return InvalidArgument(cut_ == Cut::kLines ? "line exceeds the maximum entry size"
-                                               : "input exceeds the maximum entry size")
+    return InvalidArgument(csv_                  ? "CSV row exceeds the maximum entry size; is a quote left open?"
+                           : cut_ == Cut::kLines ? "line exceeds the maximum entry size"
+                                                 : "input exceeds the maximum entry size")
         .With("line", lines_ + 1)
         .With("max_bytes", max_line_bytes_);
   }
@@ -44,6 +48,10 @@ Result<std::optional<Buffer>> LineSplitter::Next() {
   scanned_ = end_;
   const bool nothing_left = begin_ == end_ && (cut_ == Cut::kLines || lines_ > 0);
   if (!finished_ || nothing_left) return std::optional<Buffer>();
+  if (csv_ && csv_->in_quotes()) {
+    begin_ = end_;
+    return InvalidArgument("a CSV row has a quote that is never closed").With("line", lines_ + 1);
+  }
   ended_in_lf_ = false;
   return Take(line_end - begin_, 0);
 }
@@ -53,7 +61,8 @@ std::optional<Buffer> LineSplitter::Take(std::size_t length, std::size_t skip) {
   if (length > 0) line = Buffer::Share(chunk_, ByteSpan(chunk_.get() + begin_, length));
   begin_ += length + skip;
   scanned_ = begin_;
-  ++lines_;
+  first_line_ = ++lines_;
+  if (csv_) lines_ += std::ranges::count(line.text(), '\n');
   return line;
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 
+#include "cli/csv_row_scanner.h"
 #include "lakestream/buffer.h"
 #include "lakestream/status.h"
 
@@ -24,6 +25,9 @@ class LineSplitter {
   /// Lines up to `max_line_bytes` (1 or more, without the LF) are taken.
   LineSplitter(Cut cut, std::int64_t max_line_bytes, std::size_t chunk_bytes = std::size_t{256} << 10);
 
+  /// With Cut::kLines, makes an LF inside CSV quotes part of its "line". Call before any input.
+  void KeepCsvRowsWhole(CsvRowScanner scanner) { csv_ = scanner; }
+
   /// Where the next bytes of the input go; never empty. Valid until the next call of Space.
   std::span<std::uint8_t> Space();
   /// `count` bytes were put there.
@@ -32,11 +36,13 @@ class LineSplitter {
   void Finish() { finished_ = true; }
 
   /// The next line without its LF, or nothing until there is more input. Shares the chunk's memory.
-  /// Errors: invalid_argument with line= (a line is too long); the splitter then gives nothing more.
+  /// Errors: invalid_argument with line= (a line is too long, or ends in an open CSV quote); the splitter then gives nothing more.
   Result<std::optional<Buffer>> Next();
 
   /// Lines given so far; the number of the line given last, from 1.
   std::int64_t lines() const { return lines_; }
+  /// The number of the line on which the last CSV row started; otherwise the same as lines().
+  std::int64_t first_line() const { return first_line_; }
   /// False when the last line given ended with the input instead of LF.
   bool ended_in_lf() const { return ended_in_lf_; }
 
@@ -54,6 +60,8 @@ class LineSplitter {
   bool finished_ = false;
   bool ended_in_lf_ = true;
   std::int64_t lines_ = 0;
+  std::int64_t first_line_ = 0;
+  std::optional<CsvRowScanner> csv_;
 };
 
 }  // namespace lakestream

@@ -18,6 +18,7 @@ namespace lakestream {
 enum class InputFormat : std::uint8_t {
   kText,  ///< a line is a value, or with a key separator a key and a value
   kJson,  ///< a line is an object as `read --format json` writes it
+  kCsv,   ///< a row is a value, and may span lines within quotes
 };
 
 struct RecordSyntax {

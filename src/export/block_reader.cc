@@ -12,9 +12,9 @@ constexpr std::size_t kBlocksAhead = 3;
 
 }  // namespace
 
-BlockReader::BlockReader(Runtime& runtime, StreamScanner& scanner, const TableSchema& schema,
+BlockReader::BlockReader(Runtime& runtime, StreamScanner& scanner, HeaderScreen& screen, const TableSchema& schema,
                          std::function<bool()> should_stop)
-    : runtime_(runtime), scanner_(scanner), builder_(schema), should_stop_(std::move(should_stop)) {}
+    : runtime_(runtime), scanner_(scanner), screen_(screen), builder_(schema), should_stop_(std::move(should_stop)) {}
 
 BlockReader::~BlockReader() {
   for (const Pending& pending : ahead_) pending.rows.wait();
@@ -26,7 +26,15 @@ Status BlockReader::FillBlock() {
     read_error_ = more.status();
     scan_ended_ = !more.ok() || !*more;
     if (scan_ended_) return OkStatus();
-    LS_TRY(builder_.Add(scanner_.partition(), scanner_.record()));
+    const kafka::Record& record = scanner_.record();
+    switch (screen_.Screen(record)) {
+      case HeaderScreen::Verdict::kDecode: LS_TRY(builder_.Add(scanner_.partition(), record)); break;
+      case HeaderScreen::Verdict::kFlag:
+        LS_TRY(builder_.AddFlagged(scanner_.partition(), record, screen_.error()));
+        break;
+      case HeaderScreen::Verdict::kSkip: builder_.CountHeaderLine(); break;
+      case HeaderScreen::Verdict::kUnknownHeader: return PreconditionFailed("the CSV header line has changed");
+    }
   }
   scan_ended_ = should_stop_();
   return OkStatus();

@@ -6,6 +6,7 @@
 #include <future>
 #include <vector>
 
+#include "export/header_screen.h"
 #include "export/stream_scanner.h"
 #include "export/table/table_writer.h"
 #include "runtime/runtime.h"
@@ -22,8 +23,9 @@ class BlockReader {
     std::int64_t trimmed = 0;                 ///< StreamScanner::trimmed at that point
   };
 
-  /// `runtime` and `scanner` outlive this. `should_stop` is called after each block and ends the scan early.
-  BlockReader(Runtime& runtime, StreamScanner& scanner, const TableSchema& schema, std::function<bool()> should_stop);
+  /// `runtime`, `scanner` and `screen` outlive this. `should_stop` is called after each block and ends the scan early.
+  BlockReader(Runtime& runtime, StreamScanner& scanner, HeaderScreen& screen, const TableSchema& schema,
+              std::function<bool()> should_stop);
   /// Waits for the blocks that are being parsed.
   ~BlockReader();
   BlockReader(const BlockReader&) = delete;
@@ -31,7 +33,7 @@ class BlockReader {
 
   /// False before the first block, which may be empty.
   bool done() const { return scan_ended_ && ahead_.empty(); }
-  /// Both require !done(). Errors: those of RowBlockBuilder.
+  /// Both require !done(). Errors: those of RowBlockBuilder; precondition_failed if the screen met an unknown header.
   Result<bool> NextIsOversized();
   Result<Block> Next();
   /// The error that ended the scan, if any. The records before it are still returned.
@@ -50,6 +52,7 @@ class BlockReader {
 
   Runtime& runtime_;
   StreamScanner& scanner_;
+  HeaderScreen& screen_;
   RowBlockBuilder builder_;
   const std::function<bool()> should_stop_;
   std::deque<Pending> ahead_;

@@ -10,7 +10,21 @@
 namespace lakestream {
 namespace {
 
-constexpr std::int64_t kCheckpointVersion = 1;
+constexpr std::int64_t kLatestCheckpointVersion = 2;
+
+bool NeedsVersion2(const std::vector<TableColumn>& columns, ValueFormat format) {
+  return std::ranges::any_of(columns, [format](const TableColumn& column) {
+    return column.type == ColumnType::kDecimal || (column.type == ColumnType::kDate && format == ValueFormat::kJson) ||
+           NeedsVersion2(column.children, format);
+  });
+}
+
+/// The lowest that is enough, so that an earlier release can continue an export unless it would misread records.
+std::int64_t CheckpointVersion(const ExportCheckpoint& checkpoint) {
+  const TableSchema& schema = checkpoint.schema;
+  const bool new_state = !schema.dialect.quoting || !checkpoint.header_changes.empty();
+  return new_state || NeedsVersion2(schema.columns, schema.format) ? 2 : 1;
+}
 
 JsonValue EncodeColumns(const std::vector<TableColumn>& columns) {
   JsonValue array = JsonValue::Array();
@@ -18,13 +32,39 @@ JsonValue EncodeColumns(const std::vector<TableColumn>& columns) {
     JsonValue json = JsonValue::Object();
     json.Add("name", JsonValue::String(column.name)).Add("type", JsonValue::String(ColumnTypeName(column.type)));
     if (column.field != column.name) json.Add("field", JsonValue::String(column.field));
+    if (column.type == ColumnType::kDecimal) {
+      json.Add("precision", JsonValue::Int(column.precision)).Add("scale", JsonValue::Int(column.scale));
+    }
+    if (column.declared || column.type == ColumnType::kBoolean) json.Add("declared", JsonValue::Bool(column.declared));
+    if (column.epoch_unit != EpochUnit::kNone) {
+      json.Add("epoch_unit", JsonValue::String(EpochUnitName(column.epoch_unit)))
+          .Add("epoch_unit_guessed", JsonValue::Bool(column.epoch_unit_guessed));
+    }
     if (!column.children.empty()) json.Add("columns", EncodeColumns(column.children));
     array.Append(std::move(json));
   }
   return array;
 }
 
-Result<std::vector<TableColumn>> TakeColumns(JsonFields& parent) {
+Status TakeTypeDetails(JsonFields& fields, ValueFormat format, TableColumn* column) {
+  if (column->type == ColumnType::kDecimal) {
+    LS_ASSIGN(const std::int64_t precision, fields.TakeInt("precision", 1, kMaxDecimalDigits));
+    LS_ASSIGN(const std::int64_t scale, fields.TakeInt("scale", 0, precision));
+    column->precision = static_cast<int>(precision);
+    column->scale = static_cast<int>(scale);
+  }
+  // Earlier releases did not record this, and read 0 and 1 in every boolean CSV column.
+  const bool if_absent = column->type == ColumnType::kBoolean && format == ValueFormat::kCsv;
+  LS_ASSIGN(column->declared, fields.TakeOptionalBool("declared", if_absent));
+  LS_ASSIGN(const std::optional<std::string> unit_name, fields.TakeOptionalString("epoch_unit"));
+  const std::optional<EpochUnit> unit = FindEpochUnit(unit_name.value_or(""));
+  if (!unit) return fields.Fail("unknown unit", "epoch_unit");
+  column->epoch_unit = *unit;
+  LS_ASSIGN(column->epoch_unit_guessed, fields.TakeOptionalBool("epoch_unit_guessed", false));
+  return OkStatus();
+}
+
+Result<std::vector<TableColumn>> TakeColumns(JsonFields& parent, ValueFormat format) {
   LS_ASSIGN(std::vector<JsonValue> items, parent.TakeArray("columns"));
   std::vector<TableColumn> columns;
   for (JsonValue& item : items) {
@@ -37,7 +77,8 @@ Result<std::vector<TableColumn>> TakeColumns(JsonFields& parent) {
     const std::optional<ColumnType> type = FindColumnType(type_name);
     if (!type) return fields.Fail("unknown column type", "type");
     column.type = *type;
-    LS_ASSIGN(column.children, TakeColumns(fields));
+    LS_TRY(TakeTypeDetails(fields, format, &column));
+    LS_ASSIGN(column.children, TakeColumns(fields, format));
     const std::size_t children = column.children.size();
     if (type == ColumnType::kStruct ? children == 0 : children != (type == ColumnType::kList ? 1 : 0)) {
       return fields.Fail("nested columns do not match the column type", "columns");
@@ -52,19 +93,34 @@ Result<TableSchema> TakeSchema(JsonFields& fields) {
   const std::optional<ValueFormat> format = FindValueFormat(format_name);
   if (!format) return fields.Fail("unknown value format", "value_format");
   schema.format = *format;
-  LS_ASSIGN(schema.columns, TakeColumns(fields));
+  LS_ASSIGN(schema.columns, TakeColumns(fields, *format));
   if (schema.columns.empty() != (format == ValueFormat::kBinary || format == ValueFormat::kText)) {
     return fields.Fail("the columns do not match the value format", "columns");
   }
   if (format != ValueFormat::kCsv) return schema;
   LS_ASSIGN(const std::string delimiter, fields.TakeString("delimiter"));
   if (delimiter.size() != 1) return fields.Fail("the delimiter is not one character", "delimiter");
-  schema.delimiter = delimiter[0];
-  LS_ASSIGN(schema.space_after_delimiter, fields.TakeOptionalBool("space_after_delimiter", false));
+  schema.dialect.delimiter = delimiter[0];
+  LS_ASSIGN(schema.dialect.quoting, fields.TakeOptionalBool("quoting", true));
+  LS_ASSIGN(schema.dialect.space_after_delimiter, fields.TakeOptionalBool("space_after_delimiter", false));
   LS_ASSIGN(schema.decimal_comma, fields.TakeOptionalBool("decimal_comma", false));
   LS_ASSIGN(const std::string header, fields.TakeString("header_line_base64"));
   LS_ASSIGN(schema.header_line, Base64Decode(header));
+  const bool may_be_data = !header.empty() && !HasTypedColumn(schema.columns);
+  LS_ASSIGN(schema.header_guessed, fields.TakeOptionalBool("header_guessed", may_be_data));
   return schema;
+}
+
+Result<HeaderChanges> TakeHeaderChanges(JsonFields& fields) {
+  LS_ASSIGN(const std::vector<JsonValue> items, fields.TakeArray("header_changes"));
+  std::vector<std::int64_t> bounds;
+  for (const JsonValue& item : items) {
+    if (item.kind != JsonValue::Kind::kInt || (!bounds.empty() && item.integer <= bounds.back())) {
+      return fields.Fail("the positions are not increasing integers", "header_changes");
+    }
+    bounds.push_back(item.integer);
+  }
+  return HeaderChanges::FromBounds(bounds);
 }
 
 }  // namespace
@@ -72,16 +128,21 @@ Result<TableSchema> TakeSchema(JsonFields& fields) {
 std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint) {
   const TableSchema& schema = checkpoint.schema;
   JsonValue json = JsonValue::Object();
-  json.Add("version", JsonValue::Int(kCheckpointVersion))
+  json.Add("version", JsonValue::Int(CheckpointVersion(checkpoint)))
       .Add("deployment_id", JsonValue::String(checkpoint.deployment_id))
       .Add("stream", JsonValue::String(checkpoint.stream))
       .Add("value_format", JsonValue::String(ValueFormatName(schema.format)))
       .Add("columns", EncodeColumns(schema.columns));
   if (schema.format == ValueFormat::kCsv) {
-    json.Add("delimiter", JsonValue::String(std::string(1, schema.delimiter)))
-        .Add("space_after_delimiter", JsonValue::Bool(schema.space_after_delimiter))
+    json.Add("delimiter", JsonValue::String(std::string(1, schema.dialect.delimiter)))
+        .Add("space_after_delimiter", JsonValue::Bool(schema.dialect.space_after_delimiter))
+        .Add("quoting", JsonValue::Bool(schema.dialect.quoting))
         .Add("decimal_comma", JsonValue::Bool(schema.decimal_comma))
-        .Add("header_line_base64", JsonValue::String(Base64Encode(AsBytes(schema.header_line))));
+        .Add("header_line_base64", JsonValue::String(Base64Encode(AsBytes(schema.header_line))))
+        .Add("header_guessed", JsonValue::Bool(schema.header_guessed));
+    JsonValue bounds = JsonValue::Array();
+    for (const std::int64_t bound : checkpoint.header_changes.Bounds()) bounds.Append(JsonValue::Int(bound));
+    json.Add("header_changes", std::move(bounds));
   }
   JsonValue partitions = JsonValue::Array();
   for (const PartitionProgress& progress : checkpoint.partitions) {
@@ -97,13 +158,14 @@ std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint) {
 Result<ExportCheckpoint> DecodeExportCheckpoint(std::string_view text, std::string_view object) {
   LS_ASSIGN(JsonFields fields, JsonFields::Parse(text, object));
   LS_ASSIGN(const std::int64_t version, fields.TakeInt("version", 1));
-  if (version != kCheckpointVersion) {
+  if (version > kLatestCheckpointVersion) {
     return Unimplemented("the export was written by a later release").With("object", object).With("version", version);
   }
   ExportCheckpoint checkpoint;
   LS_ASSIGN(checkpoint.deployment_id, fields.TakeString("deployment_id"));
   LS_ASSIGN(checkpoint.stream, fields.TakeString("stream"));
   LS_ASSIGN(checkpoint.schema, TakeSchema(fields));
+  LS_ASSIGN(checkpoint.header_changes, TakeHeaderChanges(fields));
   LS_ASSIGN(const std::vector<JsonValue> partitions, fields.TakeArray("partitions"));
   if (partitions.empty()) return fields.Fail("the checkpoint has no partitions", "partitions");
   const auto is_count = [](const JsonValue& n) { return n.kind == JsonValue::Kind::kInt && n.integer >= 0; };

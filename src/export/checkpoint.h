@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "export/header_changes.h"
 #include "export/table_schema.h"
 #include "lakestream/status.h"
 #include "lakestream/types.h"
@@ -28,6 +29,7 @@ struct ExportCheckpoint {
   std::string stream;  ///< The stored name, which for a Kafka topic includes the topic ID.
   TableSchema schema;
   std::vector<PartitionProgress> partitions;
+  HeaderChanges header_changes = {};  ///< CSV only.
 };
 
 std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint);

@@ -1,12 +1,14 @@
 #include "export/exporter.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/try.h"
 #include "export/block_reader.h"
 #include "export/export_file.h"
-#include "export/schema_inference.h"
+#include "export/header_screen.h"
+#include "export/infer/schema_inference.h"
 #include "export/stream_scanner.h"
 #include "runtime/wait.h"
 
@@ -16,6 +18,8 @@ namespace {
 constexpr std::int64_t kSampleRecords = 50'000;
 constexpr std::int64_t kMinSampleRecordsPerPartition = 1'000;
 constexpr std::size_t kSampleBytes = std::size_t{2} << 20;
+// Those that were exported in full still apply to records that arrive late.
+constexpr std::size_t kHeaderChangesKept = 100;
 
 Status StreamWasDropped(const std::string& stream) { return NotFound("the stream was dropped").With("stream", stream); }
 
@@ -71,7 +75,10 @@ Status Exporter::TryExport() {
   LS_ASSIGN(ExportCheckpoint checkpoint, StartingPoint(stream, ranges));
   if (!folder_->checkpoint) {
     LS_ASSIGN(std::optional<TableSchema> schema, ChooseSchema(binding, checkpoint.partitions, ranges));
-    if (!schema) return OkStatus();
+    if (!schema) {
+      totals_.awaits_data = std::ranges::any_of(ranges, [](const LogRange& r) { return r.first < r.end; });
+      return OkStatus();
+    }
     checkpoint.schema = *std::move(schema);
   }
   return CopyRecords(binding, std::move(checkpoint), ranges);
@@ -92,12 +99,18 @@ Result<ExportCheckpoint> Exporter::StartingPoint(const StreamMetadata& stream,
           .With("exported_stream", checkpoint.stream)
           .With("exported_deployment", checkpoint.deployment_id);
     }
-    LS_TRY(CheckRequestMatches(options_.schema, checkpoint.schema));
+    LS_TRY(ConfirmExistingSchema(options_.schema, &checkpoint.schema));
   }
   for (std::size_t p = 0; p < partitions.size(); ++p) {
     if (p >= stream.logs.size() || partitions[p].log != stream.logs[p] || partitions[p].next > ranges[p].end) {
       return LogDivergedFromExport(p, partitions[p].next);
     }
+  }
+  if (partitions.size() == 1 && stream.logs.size() > 1) {
+    // Positions are timestamps from now on. Header lines that were not exported yet will be found again.
+    const bool changed = checkpoint.header_changes.Covers(partitions.front().next.value() - 1);
+    checkpoint.header_changes = HeaderChanges();
+    if (changed) checkpoint.header_changes.AddOtherHeader(std::numeric_limits<std::int64_t>::min());
   }
   // What was trimmed before the export began is not a gap in it.
   for (std::size_t p = partitions.size(); p < stream.logs.size(); ++p) {
@@ -123,24 +136,16 @@ Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const
     range.end = range.first + quota;
   }
   StreamScanner scanner(storage_, binding, ScanOrder::kByPartition, start, ranges);
-  std::vector<PartitionSample> sample;
-  std::vector<int> sampled_partitions;
-  std::size_t bytes = 0;
-  for (std::int64_t records = 0; records < kSampleRecords && bytes < kSampleBytes;) {
+  StreamSample sample{ranges.size() > 1, {}};
+  for (std::size_t bytes = 0; std::ssize(sample.records) < kSampleRecords && bytes < kSampleBytes;) {
     LS_ASSIGN(const bool more, scanner.Next());
     if (!more) break;
     const kafka::Record& record = scanner.record();
     if (!record.value) continue;
-    const auto index = static_cast<std::size_t>(std::ranges::find(sampled_partitions, scanner.partition()) -
-                                                sampled_partitions.begin());
-    if (index == sample.size()) {
-      sampled_partitions.push_back(scanner.partition());
-      sample.push_back(PartitionSample{record.offset, {}});
-    }
-    sample[index].values.emplace_back(*record.value);
+    sample.records.push_back({scanner.partition(), record.offset, record.timestamp_ms, std::string(*record.value)});
     bytes += record.value->size();
-    ++records;
   }
+  std::ranges::stable_sort(sample.records, {}, &SampledRecord::partition);
   LS_ASSIGN(std::optional<TableSchema> schema, InferTableSchema(request, sample));
   const auto fills_quota = [quota](const LogRange& range) { return range.end - range.first == quota; };
   if (!schema && std::ranges::any_of(ranges, fills_quota)) {
@@ -150,8 +155,28 @@ Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const
 }
 
 Status Exporter::CopyRecords(Binding binding, ExportCheckpoint checkpoint, const std::vector<LogRange>& ranges) {
+  // Only a survey finds the end of an open header change. Otherwise the records are almost always read just once.
+  if (!checkpoint.header_changes.open()) {
+    HeaderScreen screen(checkpoint, !folder_->checkpoint);
+    const std::int64_t next_file = folder_->next_file;
+    Status status = WriteFiles(binding, screen, checkpoint, ranges);
+    if (!screen.met_unknown_header()) return status;
+    if (folder_->next_file != next_file) checkpoint = *folder_->checkpoint;
+  }
+  std::optional<std::int64_t> late_header_ms;
+  {
+    StreamScanner scanner(storage_, binding, ScanOrder::kFastest, checkpoint.partitions, ranges);
+    LS_ASSIGN(late_header_ms, SurveyHeaderLines(scanner, &checkpoint));
+  }
+  if (late_header_ms) totals_.late_header_ms = late_header_ms;
+  HeaderScreen screen(checkpoint, !folder_->checkpoint);
+  return WriteFiles(binding, screen, std::move(checkpoint), ranges);
+}
+
+Status Exporter::WriteFiles(Binding binding, HeaderScreen& screen, ExportCheckpoint checkpoint,
+                            const std::vector<LogRange>& ranges) {
   StreamScanner scanner(storage_, binding, ScanOrder::kFastest, checkpoint.partitions, ranges);
-  BlockReader blocks(runtime_, scanner, checkpoint.schema, [this] { return ShouldStop(); });
+  BlockReader blocks(runtime_, scanner, screen, checkpoint.schema, [this] { return ShouldStop(); });
   const std::int64_t trimmed_before = totals_.trimmed;
   std::int64_t earlier_gap = 0;
   for (std::size_t p = 0; p < ranges.size(); ++p) {
@@ -171,6 +196,8 @@ Status Exporter::CopyRecords(Binding binding, ExportCheckpoint checkpoint, const
     }
     // The first file is written even without rows, so that the folder has a schema and opens as a table.
     if (file.counts().rows == 0 && (folder_->checkpoint || !blocks.read_error().ok())) break;
+    if (blocks.done() && blocks.read_error().ok() && !ShouldStop())
+      checkpoint.header_changes.KeepLast(kHeaderChangesKept);
     LS_ASSIGN(const std::int64_t bytes, file.Commit(checkpoint));
     if (!folder_->checkpoint) totals_.created_schema = checkpoint.schema;
     folder_ = ExportFolderState{folder_->next_file + 1, checkpoint};

@@ -8,12 +8,15 @@
 #include <vector>
 
 #include "export/export_folder.h"
+#include "export/requested_schema.h"
 #include "export/table/table_writer.h"
 #include "lakestream/catalog.h"
 #include "objstore/object_store.h"
 #include "runtime/runtime.h"
 
 namespace lakestream {
+
+class HeaderScreen;
 
 struct ExporterOptions {
   std::string stream;
@@ -32,6 +35,9 @@ struct ExportTotals {
   std::int64_t bytes = 0;
   std::int64_t trimmed = 0;  ///< Records that were trimmed after the export began and before it reached them.
   std::int64_t missed = 0;   ///< Records that were trimmed ahead of a call to ExportAvailable while it ran.
+  /// The timestamp of a CSV header line with other columns that was found only after later rows had been committed.
+  std::optional<std::int64_t> late_header_ms;
+  bool awaits_data = false;  ///< Nothing was written, because the stream's records give no columns yet.
   std::optional<TableSchema> created_schema;  ///< Set if the export's first file is among the files.
 };
 
@@ -62,6 +68,8 @@ class Exporter {
   Result<std::optional<TableSchema>> ChooseSchema(Binding binding, const std::vector<PartitionProgress>& start,
                                                   std::vector<LogRange> ranges) const;
   Status CopyRecords(Binding binding, ExportCheckpoint checkpoint, const std::vector<LogRange>& ranges);
+  Status WriteFiles(Binding binding, HeaderScreen& screen, ExportCheckpoint checkpoint,
+                    const std::vector<LogRange>& ranges);
   bool ShouldStop() const { return options_.should_stop && options_.should_stop(); }
 
   Runtime& runtime_;

@@ -8,19 +8,15 @@ namespace lakestream {
 namespace {
 
 constexpr std::array<std::string_view, 4> kValueFormatNames = {"binary", "text", "json", "csv"};
-constexpr std::array<std::string_view, 9> kColumnTypeNames = {"string",    "int64",       "double", "boolean", "date",
-                                                              "timestamp", "timestamptz", "list",   "struct"};
+constexpr std::array<std::string_view, 10> kColumnTypeNames = {
+    "string", "int64", "double", "decimal", "boolean", "date", "timestamp", "timestamptz", "list", "struct"};
+constexpr std::array<std::string_view, 5> kEpochUnitNames = {"", "s", "ms", "us", "ns"};
 
 template <class Enum, std::size_t N>
 std::optional<Enum> FindEnumerator(const std::array<std::string_view, N>& names, std::string_view name) {
   const auto found = std::find(names.begin(), names.end(), name);
   if (found == names.end()) return std::nullopt;
   return static_cast<Enum>(found - names.begin());
-}
-
-Status SchemaIsFixed(std::string_view what) {
-  return InvalidArgument("the existing export has " + std::string(what) +
-                         "; its schema cannot change, so export to a new folder");
 }
 
 }  // namespace
@@ -35,6 +31,25 @@ std::string_view ColumnTypeName(ColumnType type) { return kColumnTypeNames[stati
 
 std::optional<ColumnType> FindColumnType(std::string_view name) {
   return FindEnumerator<ColumnType>(kColumnTypeNames, name);
+}
+
+std::string_view EpochUnitName(EpochUnit unit) { return kEpochUnitNames[static_cast<std::size_t>(unit)]; }
+
+std::optional<EpochUnit> FindEpochUnit(std::string_view name) {
+  return FindEnumerator<EpochUnit>(kEpochUnitNames, name);
+}
+
+std::string DescribeType(const TableColumn& column) {
+  const std::string name(ColumnTypeName(column.type));
+  if (column.type == ColumnType::kDecimal) {
+    return name + "(" + std::to_string(column.precision) + "," + std::to_string(column.scale) + ")";
+  }
+  return column.epoch_unit == EpochUnit::kNone ? name
+                                               : name + "(" + std::string(EpochUnitName(column.epoch_unit)) + ")";
+}
+
+bool HasTypedColumn(const std::vector<TableColumn>& columns) {
+  return std::ranges::any_of(columns, [](const TableColumn& column) { return column.type != ColumnType::kString; });
 }
 
 std::string AsciiLowercase(std::string_view text) {
@@ -70,32 +85,6 @@ void AssignColumnNames(std::vector<TableColumn>* columns) {
       column.name = base + "_" + std::to_string(n);
     }
   }
-}
-
-Status CheckRequestMatches(const SchemaRequest& request, const TableSchema& schema) {
-  if (request.format && *request.format != schema.format) {
-    return SchemaIsFixed("another value format")
-        .With("existing", ValueFormatName(schema.format))
-        .With("requested", ValueFormatName(*request.format));
-  }
-  if (request.delimiter && *request.delimiter != schema.delimiter) {
-    return SchemaIsFixed("another delimiter").With("existing", std::string(1, schema.delimiter));
-  }
-  if (!request.csv_fields.empty() &&
-      !std::ranges::equal(request.csv_fields, schema.columns, {}, {}, &TableColumn::field)) {
-    return SchemaIsFixed("other columns");
-  }
-  for (const auto& [name, type] : request.types) {
-    const auto matches = [&wanted = name](const TableColumn& c) { return c.field == wanted || c.name == wanted; };
-    const auto column = std::ranges::find_if(schema.columns, matches);
-    if (column == schema.columns.end()) return SchemaIsFixed("no such column").With("column", name);
-    if (column->type != type) {
-      return SchemaIsFixed("another type for this column")
-          .With("column", name)
-          .With("existing", ColumnTypeName(column->type));
-    }
-  }
-  return OkStatus();
 }
 
 }  // namespace lakestream

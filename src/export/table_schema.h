@@ -5,10 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
-
-#include "lakestream/status.h"
 
 namespace lakestream {
 
@@ -19,6 +16,7 @@ enum class ColumnType : std::uint8_t {
   kString,
   kInt64,
   kDouble,
+  kDecimal,
   kBoolean,
   kDate,
   kTimestamp,    ///< without a time zone
@@ -27,6 +25,19 @@ enum class ColumnType : std::uint8_t {
   kStruct,
 };
 
+/// What a number in a timestamp column counts since 1970.
+enum class EpochUnit : std::uint8_t { kNone, kSeconds, kMillis, kMicros, kNanos };
+
+inline constexpr int kMaxDecimalDigits = 38;
+inline constexpr int kDefaultDecimalScale = 9;
+
+inline bool IsTimestamp(ColumnType type) { return type == ColumnType::kTimestamp || type == ColumnType::kTimestampTz; }
+inline bool IsValidDecimalType(int precision, int scale) {
+  return precision >= 1 && precision <= kMaxDecimalDigits && scale >= 0 && scale <= precision;
+}
+
+std::string_view EpochUnitName(EpochUnit unit);
+std::optional<EpochUnit> FindEpochUnit(std::string_view name);
 std::string_view ValueFormatName(ValueFormat format);
 std::optional<ValueFormat> FindValueFormat(std::string_view name);
 std::string_view ColumnTypeName(ColumnType type);
@@ -38,37 +49,48 @@ struct TableColumn {
   std::string name;   ///< The name in the table. It differs from `field` where that would be ambiguous.
   ColumnType type = ColumnType::kString;
   std::vector<TableColumn> children;  ///< The element of a list, or the fields of a struct.
+  int precision = 0;                  ///< Of a decimal.
+  int scale = 0;                      ///< Of a decimal.
+  /// The user chose the type. It then also takes notations that would have made an inferred column a string.
+  bool declared = false;
+  EpochUnit epoch_unit = EpochUnit::kNone;  ///< Of a timestamp. kNone: numbers are errors.
+  bool epoch_unit_guessed = false;          ///< Numbers whose size suggests another unit are errors.
+};
+
+/// The type as --type spells it, such as decimal(12,2).
+std::string DescribeType(const TableColumn& column);
+
+/// How a CSV row is cut into fields.
+struct CsvDialect {
+  char delimiter = ',';
+  bool space_after_delimiter = false;  ///< Spaces after a delimiter are not part of the field.
+  bool quoting = true;                 ///< If false, quotes are ordinary characters.
 };
 
 /// Everything needed to turn a record into a row. It is fixed by the first file of an export.
 struct TableSchema {
   ValueFormat format = ValueFormat::kBinary;
-  std::vector<TableColumn> columns;    ///< JSON and CSV only.
-  char delimiter = ',';                ///< CSV only.
-  bool space_after_delimiter = false;  ///< CSV only. Spaces after a delimiter are not part of the field.
-  bool decimal_comma = false;          ///< CSV only.
-  std::string header_line;             ///< CSV only. Records equal to it get no row. Empty if there is none.
+  std::vector<TableColumn> columns;  ///< JSON and CSV only.
+  // The rest is for CSV only.
+  CsvDialect dialect;
+  bool decimal_comma = false;
+  std::string header_line;      ///< Empty if there is none.
+  bool header_guessed = false;  ///< The header line could be data, so its repetitions get a row with an error.
 };
 
-/// What the user asked for. Anything unset is taken from the existing export, or else inferred.
-struct SchemaRequest {
-  std::optional<ValueFormat> format;
-  std::optional<char> delimiter;
-  std::vector<std::string> csv_fields;                    ///< All CSV column names, in order.
-  std::vector<std::pair<std::string, ColumnType>> types;  ///< Scalar types, by field or column name.
-};
+/// Whether any top-level column is not a string.
+bool HasTypedColumn(const std::vector<TableColumn>& columns);
 
 /// Bounds the memory of a row group and the size of a footer.
 inline constexpr std::size_t kMaxTableColumns = 500;
+/// Deeper JSON is stored as text.
+inline constexpr int kMaxNestingDepth = 16;
 
 /// The number of scalar columns, nested ones included.
 std::size_t CountLeafColumns(const std::vector<TableColumn>& columns);
 
 /// Sets the names of top-level columns so that they differ, ignoring case, from each other and from the fixed columns.
 void AssignColumnNames(std::vector<TableColumn>* columns);
-
-/// Errors: invalid_argument, if `request` contradicts the schema of an existing export.
-Status CheckRequestMatches(const SchemaRequest& request, const TableSchema& schema);
 
 std::string AsciiLowercase(std::string_view text);
 

@@ -215,10 +215,10 @@ class ExportValues(ExportTestCase):
         self.export("--value", "csv")
         self.assertEqual(self.sql("SELECT amount FROM TABLE"), [[517], [1.004], [0.125]])
 
-    def test_json_that_only_one_parser_accepts_keeps_its_bytes(self):
+    def test_json_beyond_a_double_or_with_a_nul_keeps_its_bytes(self):
         self.create(b'{"d":1.5}\n')
         self.export("--value", "json")
-        values = ['{"d":0e400}', '{"d":1}\0{"d":2}']
+        values = ['{"d":1e400}', '{"d":1}\0{"d":2}']
         for value in values:
             self.append(value.encode())
             self.assertEqual(self.export()["parse_errors"], 1)

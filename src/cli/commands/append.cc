@@ -17,6 +17,7 @@
 #include "cli/command.h"
 #include "cli/compression_choices.h"
 #include "cli/counted.h"
+#include "cli/csv_delimiter.h"
 #include "cli/exit_code.h"
 #include "cli/line_splitter.h"
 #include "cli/progress.h"
@@ -80,6 +81,7 @@ class AppendRun {
         parser_(options.syntax, binding),
         window_(environment.runtime(), std::move(logs)),
         progress_(environment, options.offsets) {
+    if (options.syntax.format == InputFormat::kCsv) splitter_.KeepCsvRowsWhole(CsvRowScanner(options.csv_delimiters));
     if (options.timestamp) timestamp_ms_ = options.timestamp->At(environment.runtime().clock.Wall());
     if (binding == Binding::kRaw || options.payload) return;
     BatchingOptions batching = options.batching;
@@ -126,7 +128,7 @@ class AppendRun {
   }
 
   Status Start(Buffer line) {
-    const std::int64_t number = splitter_.lines();
+    const std::int64_t number = splitter_.first_line();
     LS_ASSIGN(const InputRecord* const input, parser_.Parse(line.text(), number, timestamp_ms_));
     if (input == nullptr) return OkStatus();
     LS_ASSIGN(const int partition, PartitionOf(*input));
@@ -337,6 +339,7 @@ Result<int> Append(Environment& environment, const AppendOptions& options) {
 Status CheckAppend(const Command& command, AppendOptions& options) {
   const RecordSyntax& syntax = options.syntax;
   const bool json = syntax.format == InputFormat::kJson;
+  const bool csv = syntax.format == InputFormat::kCsv;
   for (const char* name : {"--key", "--key-separator", "--header", "--timestamp", "--compression", "--batch"}) {
     options.shapes_records |= command.Given(name);
   }
@@ -348,6 +351,9 @@ Status CheckAppend(const Command& command, AppendOptions& options) {
        "--raw appends one record and cannot be combined with --batch, --key-separator or --format json"},
       {(syntax.key ? 1 : 0) + (syntax.key_separator.empty() ? 0 : 1) + (json ? 1 : 0) > 1,
        "--key, --key-separator and --format json each set the key; use one of them"},
+      {csv && (options.raw || options.payload || syntax.keyed()),
+       "--format csv cannot be combined with --raw, --payload or --key-separator"},
+      {!csv && command.Given("--delimiter"), "--delimiter requires --format csv"},
       {options.partition && options.partitioner, "--partition cannot be combined with --partitioner"},
       {options.partitioner == Partitioner::kMurmur2 && !syntax.key && !syntax.keyed(),
        "--partitioner murmur2 requires keys from --key, --key-separator or --format json"},
@@ -361,13 +367,21 @@ Status CheckAppend(const Command& command, AppendOptions& options) {
 
 void DeclareRecordOptions(Command& command, AppendOptions& options) {
   RecordSyntax& syntax = options.syntax;
-  const Choices<InputFormat> formats = {{"text", InputFormat::kText}, {"json", InputFormat::kJson}};
+  const Choices<InputFormat> formats = {
+      {"text", InputFormat::kText}, {"csv", InputFormat::kCsv}, {"json", InputFormat::kJson}};
   command
       .Choice(
           "--format", &syntax.format, formats,
           "text (default): a line is a value\n"
+          "csv: a row is a value; a line break inside quotes does not end it\n"
           "json: a line is an object with value, key, headers and timestamp_ms, as \"read --format json\" prints it")
       .Value("FORMAT");
+  const auto delimiter = [&options](const std::string& text) -> Status {
+    LS_ASSIGN(options.csv_delimiters, ParseCsvDelimiter(text));
+    return OkStatus();
+  };
+  command.Custom("--delimiter", delimiter, "The delimiter for --format csv (default: comma, semicolon, tab or |)")
+      .Value("CHAR");
   const auto separator = [&syntax](const std::string& text) -> Status {
     LS_ASSIGN(syntax.key_separator, ParseSeparator(text));
     return OkStatus();

@@ -27,6 +27,7 @@ struct AppendOptions {
   bool offsets = false;                    ///< a line "LINE PARTITION OFFSET" per acknowledged record, at once
   bool json = false;                       ///< the summary as JSON on standard output
   RecordSyntax syntax;
+  std::string csv_delimiters = ",;\t|";  ///< what may precede an opening quote
   // The rest is for streams of binding kafka.
   BatchingOptions batching;
   std::optional<TimeArgument> timestamp;  ///< of records without their own; nothing: when they were read

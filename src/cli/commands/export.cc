@@ -13,12 +13,14 @@
 #include "base/try.h"
 #include "cli/command.h"
 #include "cli/counted.h"
+#include "cli/csv_delimiter.h"
 #include "cli/exit_code.h"
 #include "cli/stop_signals.h"
 #include "cli/words.h"
 #include "codec/utf8.h"
+#include "export/decode/csv_row.h"
+#include "export/decode/value_text.h"
 #include "export/exporter.h"
-#include "export/value_text.h"
 #include "format/json.h"
 #include "objstore/local/local_object_store.h"
 #include "objstore/open_object_store.h"
@@ -88,6 +90,11 @@ class ExportCommand {
       const Status status = exporter.ExportAvailable();
       const ExportTotals totals = exporter.TakeTotals();
       Report(totals, first && status.ok());
+      if (totals.late_header_ms) {
+        Status late = LateHeaderLine(*totals.late_header_ms);
+        if (!options_.follow && status.ok()) return late;
+        environment_.Warn(std::string(late.message()));
+      }
       if (!status.ok() && (first || !IsTransient(status))) return status;
       if (!status.ok()) environment_.Warn("will retry: " + status.ToString());
       if (first && exporter.schema() != nullptr) RemoveAbandonedUploads(destination.store());
@@ -106,6 +113,13 @@ class ExportCommand {
     const StatusCode code = status.code();
     return code == StatusCode::kUnavailable || code == StatusCode::kIndeterminate ||
            code == StatusCode::kDeadlineExceeded;
+  }
+
+  static Status LateHeaderLine(std::int64_t timestamp_ms) {
+    return PreconditionFailed(
+               "a CSV header line with other columns was read after later rows of other partitions had been exported; "
+               "rows from its timestamp on may have their fields in the wrong columns")
+        .With("timestamp_ms", timestamp_ms);
   }
 
   /// Killed exporters leave multipart uploads, which are invisible but billed. Failing to remove them is harmless.
@@ -132,6 +146,10 @@ class ExportCommand {
       environment_.Warn(fmt::format("{} did not parse; see the columns raw_value and parse_error. The first is at {}",
                                     Counted(totals.counts.parse_errors, "record"), totals.counts.first_error));
     }
+    if (totals.awaits_data) {
+      environment_.Warn(
+          "nothing is exported yet: the records have no fields, or are only a CSV header line (see --columns)");
+    }
     if (totals.trimmed > 0) {
       environment_.Warn("the export has a gap: " + Counted(totals.trimmed, "record") + " had already been trimmed");
     }
@@ -140,15 +158,25 @@ class ExportCommand {
   }
 
   void DescribeNewSchema(const TableSchema& schema) const {
-    if (schema.columns.empty() || environment_.quiet()) return;
-    std::string columns;
-    for (const TableColumn& column : schema.columns) {
-      columns += fmt::format("{}{} {}", columns.empty() ? "" : ", ", column.name, ColumnTypeName(column.type));
+    if (schema.header_guessed) {
+      environment_.Warn(
+          "guessed that the first line is the CSV header line; confirm that with --columns and its names, or if it is "
+          "data, export to a new folder with --columns and other names");
     }
-    PrintNote("columns: " + columns);
+    if (schema.columns.empty() || environment_.quiet()) return;
+    PrintNote("columns: " + DescribeColumns(schema.columns));
     if (schema.format == ValueFormat::kCsv && schema.header_line.empty()) {
       environment_.Warn("found no CSV header line; to name the columns, export to a new folder with --columns");
     }
+  }
+
+  static std::string DescribeColumns(const std::vector<TableColumn>& columns) {
+    std::string text;
+    for (const TableColumn& column : columns) {
+      text += fmt::format("{}{} {}", text.empty() ? "" : ", ", column.name, DescribeType(column));
+      if (!column.children.empty()) text += "<" + DescribeColumns(column.children) + ">";
+    }
+    return text;
   }
 
   static std::string TextLine(const ExportTotals& totals) {
@@ -179,38 +207,23 @@ class ExportCommand {
 };
 
 Status StoreCsvDelimiter(SchemaRequest* request, const std::string& text) {
-  const std::string delimiter = text == "\\t" || Lowercase(text) == "tab" ? "\t" : text;
-  if (delimiter.size() != 1 || !IsUtf8(delimiter) || delimiter.find_first_of("\"\r\n") != std::string::npos) {
-    return InvalidArgument("must be one ASCII character other than a quote or a line break, or the word tab");
-  }
-  request->delimiter = delimiter[0];
+  LS_ASSIGN(request->delimiter, ParseCsvDelimiter(text));
   return OkStatus();
 }
 
 Status StoreCsvColumns(SchemaRequest* request, const std::string& text) {
-  if (text.empty() || !IsUtf8(text) || SplitCsvLine(StripLineFraming(text), ',', &request->csv_fields) == 0) {
-    return InvalidArgument("must be names separated by commas");
-  }
-  for (std::string& field : request->csv_fields) field = std::string(Trimmed(field));
+  CsvRow row{CsvDialect()};
+  const std::size_t fields = row.Split(StripLineFraming(text));
+  if (text.empty() || !IsUtf8(text) || fields == 0) return InvalidArgument("must be names separated by commas");
+  if (fields > kMaxTableColumns) return InvalidArgument("must have at most 500 names");
+  request->csv_fields.clear();
+  for (const CsvField& field : row.fields()) request->csv_fields.emplace_back(Trimmed(field.text));
   return OkStatus();
 }
 
 Status StoreColumnType(SchemaRequest* request, const std::string& text) {
-  const std::size_t equals = text.rfind('=');
-  std::string word = equals == std::string::npos ? "" : Lowercase(Trimmed(text.substr(equals + 1)));
-  const Choices<std::string> synonyms = {{"text", "string"},   {"varchar", "string"}, {"int", "int64"},
-                                         {"integer", "int64"}, {"bigint", "int64"},   {"long", "int64"},
-                                         {"float", "double"},  {"bool", "boolean"}};
-  for (const auto& [synonym, name] : synonyms) {
-    if (word == synonym) word = name;
-  }
-  const std::optional<ColumnType> type = FindColumnType(word);
-  if (!type || type == ColumnType::kList || type == ColumnType::kStruct || equals == 0 || !IsUtf8(text)) {
-    return InvalidArgument(
-        "must be COLUMN=TYPE, where TYPE is string, int64, double, boolean, date, timestamp or "
-        "timestamptz");
-  }
-  request->types.emplace_back(text.substr(0, equals), *type);
+  LS_ASSIGN(RequestedType type, ParseRequestedType(text));
+  request->types.push_back(std::move(type));
   return OkStatus();
 }
 
@@ -253,7 +266,10 @@ void DefineExport(Command& root) {
                             {"csv", ValueFormat::kCsv}},
                            "binary (default) or text: one column; json or csv: typed columns")
       .Value("FORMAT");
-  command.Custom("--type", std::bind_front(StoreColumnType, schema), "Set a column's type")
+  command
+      .Custom("--type", std::bind_front(StoreColumnType, schema),
+              "Set the type of a column, or of a nested field such as order.items[].price:\n"
+              "string, int64, double, decimal(P,S), boolean, date, timestamp or timestamptz")
       .Value("COLUMN=TYPE")
       .Repeated();
   command

@@ -6,7 +6,7 @@
 
 #include "base/time.h"
 #include "cli/environment.h"
-#include "export/table_schema.h"
+#include "export/requested_schema.h"
 
 namespace lakestream {
 

@@ -3,9 +3,9 @@ find_package(ArrowParquet 18 REQUIRED)
 # The conversion code, which includes Arrow's headers.
 lakestream_library(export_table
   SOURCES memory_pool.cc table_writer.cc value_decoder.cc
-  DEPS base export_schema
+  DEPS base export_decode export_schema
   PRIVATE_DEPS ArrowParquet::parquet)
 
 lakestream_test(export_table
   SOURCES table_writer_test.cc
-  DEPS export_table)
+  DEPS export_infer export_table)

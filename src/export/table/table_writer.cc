@@ -18,7 +18,6 @@
 #include "codec/utf8.h"
 #include "export/table/memory_pool.h"
 #include "export/table/value_decoder.h"
-#include "export/value_text.h"
 #include "parquet/writer/memory_output_stream.h"
 
 namespace lakestream {
@@ -111,7 +110,7 @@ std::shared_ptr<parquet::WriterProperties> TableFileProperties(const RowBlock& f
 /// A block whose values are not parsed yet.
 struct SealedBlock {
   arrow::Result<RowBlock> Parse() const {
-    ARROW_ASSIGN_OR_RAISE(DecodedValues decoded, DecodeValues(*schema, values));
+    ARROW_ASSIGN_OR_RAISE(DecodedValues decoded, DecodeValues(*schema, values, flagged));
     if (schema->format != ValueFormat::kBinary) ARROW_RETURN_NOT_OK(AppendErrorColumns(*values, &decoded));
     arrow::ArrayVector columns = {partitions, offsets, timestamps, keys, headers};
     columns.insert(columns.end(), decoded.columns.begin(), decoded.columns.end());
@@ -137,6 +136,7 @@ struct SealedBlock {
   std::shared_ptr<arrow::Array> keys;
   std::shared_ptr<arrow::Array> headers;
   std::shared_ptr<arrow::BinaryArray> values;
+  RowErrors flagged;
   std::int64_t header_lines = 0;
   bool oversized = false;
 };
@@ -217,6 +217,7 @@ struct RowBlockBuilder::Impl {
   arrow::Status Seal(SealedBlock* block) {
     block->schema = schema;
     block->arrow_schema = arrow_schema;
+    block->flagged = std::exchange(flagged, RowErrors());
     block->header_lines = std::exchange(header_lines, 0);
     block->oversized = std::exchange(bytes, 0) > kOversizedBlockBytes;
     ARROW_RETURN_NOT_OK(PadKeysAndHeaders());
@@ -244,6 +245,7 @@ struct RowBlockBuilder::Impl {
   const std::shared_ptr<arrow::StructBuilder> header_structs = std::make_shared<arrow::StructBuilder>(
       HeaderType(), pool, std::vector<std::shared_ptr<arrow::ArrayBuilder>>{header_keys, header_values});
   arrow::ListBuilder headers{pool, header_structs};
+  RowErrors flagged;
   std::size_t bytes = 0;
   std::int64_t header_lines = 0;
   std::int64_t reserved_rows = 0;  // in partitions, offsets, timestamps and values
@@ -254,13 +256,16 @@ RowBlockBuilder::RowBlockBuilder(const TableSchema& schema) : impl_(std::make_un
 RowBlockBuilder::~RowBlockBuilder() = default;
 
 Status RowBlockBuilder::Add(int partition, const kafka::Record& record) {
-  const std::string& header_line = impl_->schema->header_line;
-  if (!header_line.empty() && record.value && StripLineFraming(*record.value) == header_line) {
-    ++impl_->header_lines;
-    return OkStatus();
-  }
   return FromArrow(impl_->Add(partition, record));
 }
+
+Status RowBlockBuilder::AddFlagged(int partition, const kafka::Record& record, std::string_view error) {
+  impl_->flagged.emplace(impl_->offsets.length(), error);
+  impl_->bytes += error.size();
+  return Add(partition, record);
+}
+
+void RowBlockBuilder::CountHeaderLine() { ++impl_->header_lines; }
 
 bool RowBlockBuilder::full() const { return impl_->bytes >= kBlockBytes || impl_->offsets.length() >= impl_->max_rows; }
 

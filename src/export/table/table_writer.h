@@ -47,6 +47,9 @@ class RowBlockBuilder {
 
   /// Copies the record.
   Status Add(int partition, const kafka::Record& record);
+  /// The same, but its row gets null columns and `error`. Requires: the format is CSV or JSON.
+  Status AddFlagged(int partition, const kafka::Record& record, std::string_view error);
+  void CountHeaderLine();
   /// True once Seal should be called.
   bool full() const;
   /// True if a record has made the block several times its usual size.

@@ -6,12 +6,23 @@
 #include <vector>
 
 #include "export/checkpoint.h"
-#include "export/schema_inference.h"
+#include "export/infer/schema_inference.h"
 
 namespace lakestream::table_writer_test {
 namespace {
 
-TableSchema Infer(ValueFormat format, const std::vector<PartitionSample>& sample) {
+struct PartitionSample {
+  std::int64_t first_offset = 0;
+  std::vector<std::string> values;
+};
+
+TableSchema Infer(ValueFormat format, const std::vector<PartitionSample>& partitions) {
+  StreamSample sample{partitions.size() > 1, {}};
+  for (std::size_t p = 0; p < partitions.size(); ++p) {
+    std::int64_t offset = partitions[p].first_offset;
+    for (const std::string& value : partitions[p].values)
+      sample.records.push_back({static_cast<int>(p), offset++, 0, value});
+  }
   SchemaRequest request;
   request.format = format;
   return InferTableSchema(request, sample).value().value_or(TableSchema());

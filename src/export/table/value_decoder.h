@@ -13,15 +13,20 @@
 
 namespace lakestream {
 
+/// By row: why its columns do not hold exactly what the value says.
+using RowErrors = std::map<std::int64_t, std::string>;
+
 struct DecodedValues {
-  arrow::ArrayVector columns;                  ///< One for each of ValueFields, with one row for each value.
-  std::map<std::int64_t, std::string> errors;  ///< By row: why its columns do not hold the whole value.
+  arrow::ArrayVector columns;  ///< One for each of ValueFields, with one row for each value.
+  RowErrors errors;
 };
 
 /// The columns that values become.
 arrow::FieldVector ValueFields(const TableSchema& schema);
 
-/// Parses `values` with Arrow's readers. A null value gives null columns and no error.
-arrow::Result<DecodedValues> DecodeValues(const TableSchema& schema, const std::shared_ptr<arrow::BinaryArray>& values);
+/// Turns `values` into Arrow's arrays. A null value gives null columns and no error. CSV and JSON rows that are in
+/// `flagged` get null columns and that error.
+arrow::Result<DecodedValues> DecodeValues(const TableSchema& schema, const std::shared_ptr<arrow::BinaryArray>& values,
+                                          const RowErrors& flagged);
 
 }  // namespace lakestream

@@ -2,7 +2,9 @@
 
 #include <array>
 #include <cstddef>
+#include <string>
 
+#include "export/decode/number_text.h"
 #include "export/table_schema.h"
 
 namespace lakestream {
@@ -15,27 +17,25 @@ class TypeVotes {
     ++votes_[static_cast<std::size_t>(type)];
     ++total_;
   }
-  /// For a value that would parse as a number but lose information: 007, or an integer beyond 64 bits.
+  void AddNumber(const NumberText& number);
+  /// For a value that rules out every other type, however rare it is.
   void RequireString() { requires_string_ = true; }
 
-  ColumnType Winner() const {
-    using enum ColumnType;
-    if (total_ == 0 || requires_string_) return kString;
-    const std::size_t needed = total_ - total_ / 100;
-    if (Count(kInt64) + Count(kDouble) >= needed) return Count(kDouble) > 0 ? kDouble : kInt64;
-    if (Count(kDate) + Count(kTimestamp) >= needed) return Count(kTimestamp) > 0 ? kTimestamp : kDate;
-    for (const ColumnType type : {kBoolean, kTimestampTz, kList, kStruct}) {
-      if (Count(type) >= needed) return type;
-    }
-    return kString;
-  }
+  ColumnType Winner() const;
+  /// A column of the winning type, without children.
+  TableColumn ToColumn(const std::string& field) const;
 
  private:
   std::size_t Count(ColumnType type) const { return votes_[static_cast<std::size_t>(type)]; }
+  ColumnType NumberType() const;
 
   std::array<std::size_t, static_cast<std::size_t>(ColumnType::kStruct) + 1> votes_{};
   std::size_t total_ = 0;
   bool requires_string_ = false;
+  bool beyond_int64_ = false;
+  bool beyond_double_ = false;
+  std::size_t rounded_by_double_ = 0;
+  DecimalWidth width_;  // that holds all numbers
 };
 
 }  // namespace lakestream

@@ -1,0 +1,11 @@
+# Record values to columns, without Arrow.
+lakestream_library(export_decode
+  SOURCES column_values.cc csv_decoder.cc csv_header.cc csv_row.cc json_decoder.cc json_reader.cc number_text.cc
+    row_decoder.cc time_text.cc value_text.cc
+  DEPS base codec export_schema format)
+
+lakestream_test(export_decode
+  SOURCES number_text_test.cc
+  DEPS export_decode)
+
+lakestream_fuzz(row_decoder DEPS export_decode)

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "export/decode/column_values.h"
+#include "export/table_schema.h"
+
+namespace lakestream {
+
+/// Turns the values of one format into rows. Each value is decoded on its own. Not thread-safe.
+class RowDecoder {
+ public:
+  /// `schema` outlives this.
+  explicit RowDecoder(const TableSchema& schema);
+  virtual ~RowDecoder() = default;
+  RowDecoder(const RowDecoder&) = delete;
+  RowDecoder& operator=(const RowDecoder&) = delete;
+
+  /// Appends one cell to every column. Returns why they do not hold exactly what `value` says; empty if they do.
+  virtual std::string AppendRow(std::string_view value) = 0;
+  void AppendNullRow();
+
+  std::vector<ColumnValues>& columns() { return columns_; }
+
+ private:
+  std::vector<ColumnValues> columns_;
+};
+
+/// Requires: the format is CSV or JSON. `schema` outlives the result.
+std::unique_ptr<RowDecoder> MakeRowDecoder(const TableSchema& schema);
+
+}  // namespace lakestream
