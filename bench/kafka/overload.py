@@ -28,7 +28,7 @@ import producing
 import wide_requests
 import wire
 
-MEMORY_MIB = 4608
+MEMORY_MIB = 5120
 Load = Callable[[Any], None]
 
 
