@@ -22,8 +22,8 @@ namespace {
 /// A loop of blocking appends, and a plain loop that asks the same of the disk.
 class BlockingLoops {
  public:
-  BlockingLoops(StreamCatalog catalog, Log log, std::string directory, std::int64_t count)
-      : catalog_(std::move(catalog)), log_(std::move(log)), directory_(std::move(directory)), count_(count) {}
+  BlockingLoops(const StreamCatalog& catalog, const Log& log, std::string directory, std::int64_t count)
+      : catalog_(catalog), log_(log), directory_(std::move(directory)), count_(count) {}
 
   /// Returns appends per second, and notes what an average one wrote.
   Result<double> Append() {
