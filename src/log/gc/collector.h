@@ -25,7 +25,7 @@ struct CollectorOptions {
   Duration grace = std::chrono::hours(24);  ///< the deployment's own; greater than 0
   /// The deployment record's short grace period applies, if it has one. Each pass reads the record.
   bool allow_short_grace = false;
-  /// Set while `grace` is a short one: the period that still applies to unfinished uploads, unfinished passes and clocks.
+  /// Set while `grace` is a short one: the period that still applies to unfinished uploads and clocks.
   std::optional<Duration> full_grace;
   /// Names the boot whose time Clock::Boot tells, for a deployment whose processes all run in one; else empty. Waiting is
   /// told by the smaller of the two clocks then.
