@@ -1,6 +1,7 @@
 """The memory of consumer groups is bounded and shared among users, and `lakestream group delete` removes a group."""
 
 import hashlib
+import subprocess
 import unittest
 
 import group_members as gm
@@ -31,7 +32,7 @@ class SharedGroupsTestCase(GroupTestCase):
         return self.enterContext(login(self.g, user))
 
     def hits(self, limit):
-        return self.metric(f'group_limit_hits_total{{limit="{limit}"}}')
+        return self.metric(f'limit_reached_total{{limit="group_{limit}"}}')
 
     def join(self, connection, group, size=0):
         member = ClassicMember(connection, group, version=3)
@@ -57,11 +58,11 @@ class GroupCount(SharedGroupsTestCase):
         self.assertEqual(self.metric("groups_active"), 20)
         self.assertEqual(waiting.join().error_code, 0)
         self.assert_other_works()
-        self.assertIn("group.max.active is reached user=User:team", self.g.log())
+        self.assertRegex(self.g.log(), "group_eviction user=User:team.*group.max.active")
 
     def test_groups_with_members_give_way_only_to_a_smaller_user(self):
         self.assertEqual([self.join(self.team, f"g{n}") for n in range(21)], [0] * 20 + [gm.LOADING])
-        self.assertEqual(self.hits("active"), 1)
+        self.assertEqual(self.hits("count"), 1)
         self.assertEqual([self.join(self.other, f"o{n}") for n in range(11)], [0] * 10 + [gm.LOADING])
         self.assertEqual(len(self.listed()), 30)
 
@@ -72,7 +73,7 @@ class GroupCount(SharedGroupsTestCase):
         nobody.call("DeleteGroups", 2, groups_names=names)
         nobody.call("OffsetFetch", 8, groups=[{"group_id": name} for name in names])
         self.assertEqual((self.join(nobody, "g"), commit(nobody, "g", {("t", 0): 1})), (30, [30]))
-        self.assertEqual((self.metric("groups_active"), self.metric("group_evictions_total")), (0, 0))
+        self.assertEqual((self.metric("groups_active"), self.hits("eviction")), (0, 0))
 
 
 class GroupMemory(SharedGroupsTestCase):
@@ -86,7 +87,7 @@ class GroupMemory(SharedGroupsTestCase):
         self.assertEqual((early.join().error_code, early.sync().error_code, early.commit({("t", 0): 1})), (0, 0, [0]))
         self.assertEqual([self.join(self.team, f"g{n}", MIB) for n in range(15)], [0] * 13 + [gm.LOADING] * 2)
         self.assertEqual((early.heartbeat(), early.commit({("t", 0): 2})), (0, [0]))
-        self.assertEqual((self.hits("memory"), self.g.log().count("refusing to load")), (2, 1))
+        self.assertEqual((self.hits("memory"), self.g.log().count("group_memory user=")), (2, 1))
         self.assertEqual([self.join(self.other, f"o{n}", MIB) for n in range(6)], [0] * 6)
         self.assert_other_works()
         self.assert_bounded()
@@ -94,7 +95,7 @@ class GroupMemory(SharedGroupsTestCase):
     def test_assignments_and_topic_names_count(self):
         member = ClassicMember(self.team)
         member.join()
-        self.assertEqual((member.sync({member: bytes(9 * MIB)}).error_code, self.hits("group_size")), (-1, 1))
+        self.assertEqual((member.sync({member: bytes(9 * MIB)}).error_code, self.hits("size")), (-1, 1))
         fields = {"member_id": "m", "rebalance_timeout_ms": 9000, "topic_partitions": []}
         fields["subscribed_topic_names"] = [f"{n:0240}" for n in range(4000)]
         errors = [self.team.call("ConsumerGroupHeartbeat", 1, group_id=f"c{n}", **fields).error_code for n in range(15)]
@@ -106,7 +107,7 @@ class GroupMemory(SharedGroupsTestCase):
         offsets = {("wide", p): p for p in range(250)}
         for n in range(20):
             self.assertEqual(set(commit(self.team, f"g{n}", offsets, metadata="m" * 4096)), {0})
-        self.assertGreater(self.metric("group_evictions_total"), 0)
+        self.assertGreater(self.hits("eviction"), 0)
         self.assert_bounded()
         self.assertEqual(committed(self.team, "g0"), offsets)
 
@@ -114,12 +115,25 @@ class GroupMemory(SharedGroupsTestCase):
         commit(self.team, "g", {("t", 0): 1}, metadata="m" * 4096)
         topics = [{"name": "t", "partition_indexes": [0] * 4000}]
         self.assertEqual(self.team.call("OffsetFetch", 7, group_id="g", topics=topics).error_code, gm.INVALID_REQUEST)
-        self.assertEqual(self.hits("response_size"), 1)
+        self.assertEqual(self.hits("response"), 1)
         names = [f"g{n}" for n in range(12)]
         self.assertEqual({self.join(self.team, name, MIB) for name in names}, {0})
         described = self.team.call("DescribeGroups", 5, groups=names).groups
         self.assertEqual({group.error_code for group in described}, {0, gm.LOADING})
         self.assertEqual({self.describe(name, self.team).error_code for name in names}, {0})
+
+    def test_a_full_queue_of_the_offsets_topic_still_takes_the_commits_of_others(self):
+        self.create("wide", 1000)
+        self.c.call("Metadata", 12, topics=[{"name": "__consumer_offsets"}])
+        # Each record repeats the group ID, so this one commit would queue 30 MiB.
+        self.assertEqual(set(commit(self.team, "g" * 32_000, {("wide", p): 1 for p in range(1000)})), {0})
+        self.assertEqual(commit(self.other, "bystander", {("t", 0): 1}), [0])
+        wait_until(lambda: "bystander" in self.copied_keys())
+        self.assertEqual(self.metric('limit_reached_total{limit="offsets_topic"}'), 1)
+
+    def copied_keys(self):
+        command = ["kcat", "-b", self.g.address, "-C", "-t", "__consumer_offsets", "-e", "-q", "-f", "%k"]
+        return subprocess.run(command, capture_output=True, timeout=60, check=True).stdout.decode("latin-1")
 
     def test_repeated_groups_are_answered_once(self):
         commit(self.team, "g", {("t", 0): 1})

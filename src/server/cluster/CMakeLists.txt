@@ -2,4 +2,5 @@ lakestream_library(server_cluster
   SOURCES cluster_view.cc node_record.cc membership.cc mismatch.cc record_update.cc
   DEPS base meta runtime server_core)
 
-lakestream_test(server_cluster SOURCES node_record_test.cc DEPS server_cluster)
+lakestream_test(server_cluster SOURCES membership_test.cc node_record_test.cc
+  DEPS server_cluster meta_memory runtime_sim)

@@ -9,7 +9,7 @@ add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 lakestream_library(server_group_state
   SOURCES classic_group.cc consumer_protocol.cc offset_table.cc group.cc assignors.cc consumer_group.cc migration.cc
     group_records.cc group_store.cc group_bytes.cc group_deletion.cc group_memory.cc
-  DEPS base kafka_protocol meta runtime
+  DEPS base kafka_protocol meta runtime server_core
   PRIVATE_DEPS codec codec_compression OpenSSL::Crypto)
 
 lakestream_library(server_groups

@@ -35,7 +35,7 @@ Coordinator::Coordinator(GatewayContext& gateway, TopicCache& topics, const Grou
               GroupStore(gateway.runtime, gateway.metadata),
               config,
               OffsetsTopic(gateway, topics),
-              GroupMemory(gateway.runtime, config.memory_bytes, config.max_active_groups)},
+              GroupMemory(gateway.limits, config.memory_bytes, config.max_active_groups)},
       gate_(gateway.runtime) {
   gateway.membership.OnChange([this] { ReviewAll(); });
 }

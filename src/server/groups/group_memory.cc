@@ -10,6 +10,15 @@ constexpr std::size_t kMaxGroupResponseBytes = std::size_t{100} << 20U;
 
 }  // namespace
 
+GroupMemory::GroupMemory(Limits& limits, std::size_t max_bytes, std::size_t max_groups)
+    : memory_limit_(limits.Add("group_memory", "group.memory.bytes")),
+      count_limit_(limits.Add("group_count", "group.max.active")),
+      group_limit_(limits.Add("group_size", "group.memory.bytes")),
+      response_limit_(limits.Add("group_response", nullptr)),
+      evictions_(limits.Add("group_eviction", "group.memory.bytes or group.max.active")),
+      max_bytes_(max_bytes),
+      max_groups_(max_groups) {}
+
 GroupMemory::Charge::Charge(GroupMemory& memory, const std::string& user, Kind kind) : memory_(memory), kind_(kind) {
   const std::lock_guard lock(memory_.mutex_);
   memory_.Attach(*this, user);
@@ -102,22 +111,10 @@ void GroupMemory::Report(const Charge& charge, Verdict verdict) {
   std::unique_lock lock(mutex_);
   if (charge.released_) return;
   const std::string user = charge.account_->first;
-  const std::size_t held = charge.account_->second.bytes;
-  const bool by_count = LacksPlace(charge);
+  Limit& full = LacksPlace(charge) ? count_limit_ : memory_limit_;
+  Limit& too_large = charge.kind_ == Charge::Kind::kGroup ? group_limit_ : response_limit_;
   lock.unlock();
-  const auto report = [&](LimitLog& limit, std::string_view why) {
-    const Status details = ResourceExhausted(why).With("user", user.empty() ? "none" : user).With("user_bytes", held);
-    limit.Hit(runtime_.Now(), "refusing to load, extend or describe a consumer group", details);
-  };
-  if (verdict == Verdict::kFull && by_count) {
-    report(count_limit, "group.max.active is reached");
-  } else if (verdict == Verdict::kFull) {
-    report(memory_limit, "group.memory.bytes is reached");
-  } else if (charge.kind_ == Charge::Kind::kGroup) {
-    report(group_limit, "one group may take half of group.memory.bytes");
-  } else {
-    report(response_limit, "the response would exceed 100 MiB or group.memory.bytes");
-  }
+  (verdict == Verdict::kFull ? full : too_large).Reached(user);
 }
 
 void GroupMemory::Update(Charge& charge, std::size_t bytes, bool idle) {
@@ -170,12 +167,10 @@ void GroupMemory::Evict(const Charge* requester, std::size_t bytes) {
     victim->evicted_ = true;
     Enlist(*victim, nullptr);
     const std::function<void()> evict = victim->evict_;
-    const std::string& user = victim->account_->first;
-    const Status details = ResourceExhausted(by_count ? "group.max.active is reached" : "group.memory.bytes is reached")
-                               .With("user", user.empty() ? "none" : user);
+    const std::string user = victim->account_->first;
     lock.unlock();
     evict();
-    evictions.Hit(runtime_.Now(), "evicting consumer groups from memory", details);
+    evictions_.Reached(user);
     lock.lock();
   }
 }

@@ -9,8 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/runtime.h"
-#include "server/core/limit_log.h"
+#include "server/core/limits.h"
 
 namespace lakestream::server::groups {
 
@@ -26,8 +25,7 @@ class GroupMemory {
   class Charge;
   enum class Verdict : std::uint8_t { kAdded, kFull, kTooLarge };
 
-  GroupMemory(Runtime& runtime, std::size_t max_bytes, std::size_t max_groups)
-      : runtime_(runtime), max_bytes_(max_bytes), max_groups_(max_groups) {}
+  GroupMemory(Limits& limits, std::size_t max_bytes, std::size_t max_groups);
 
   /// Evicts nothing and reports nothing.
   Verdict TryAdd(Charge& charge, std::size_t bytes);
@@ -45,12 +43,6 @@ class GroupMemory {
 
   std::size_t bytes() const;
   std::size_t groups() const;
-
-  LimitLog memory_limit;
-  LimitLog count_limit;
-  LimitLog group_limit;
-  LimitLog response_limit;
-  LimitLog evictions;
 
  private:
   struct Account {
@@ -73,7 +65,11 @@ class GroupMemory {
   void Resize(Charge& charge, std::size_t bytes);
   static void Enlist(Charge& charge, std::list<Charge*>* list);
 
-  Runtime& runtime_;
+  Limit& memory_limit_;
+  Limit& count_limit_;
+  Limit& group_limit_;
+  Limit& response_limit_;
+  Limit& evictions_;
   const std::size_t max_bytes_;
   const std::size_t max_groups_;
 

@@ -38,14 +38,14 @@ class GroupMemoryTest : public ::testing::Test {
   }
 
   SimScheduler sim_{1};
-  GroupMemory memory_{sim_.runtime(), 6400, 100};
+  Limits limits_{sim_.runtime()};
+  GroupMemory memory_{limits_, 6400, 100};
   std::deque<Charge> charges_;
   std::vector<std::string> evicted_;
 };
 
 TEST_F(GroupMemoryTest, OneUserMayTakeEverythingUntilOthersNeedTheirShare) {
   EXPECT_EQ(OpenAll("a", 200), 28);
-  EXPECT_EQ(memory_.memory_limit.hits(), 1);
   EXPECT_EQ(OpenAll("b", 200), 14);
   EXPECT_EQ(OpenAll("a", 200), 0);
   EXPECT_EQ(OpenAll("c", 200), 9);
@@ -58,7 +58,6 @@ TEST_F(GroupMemoryTest, TheNumberOfGroupsIsSharedToo) {
   EXPECT_EQ(OpenAll("a", 1), 100);
   EXPECT_EQ(OpenAll("b", 1), 50);
   EXPECT_EQ(memory_.groups(), 100U);
-  EXPECT_EQ(memory_.count_limit.hits(), 2);
 }
 
 TEST_F(GroupMemoryTest, ALargeUserEvictsUnclaimedAndItsOwnIdleGroupsButNotThoseOfSmallerUsers) {

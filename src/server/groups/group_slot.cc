@@ -363,8 +363,8 @@ bool GroupSlot::FinishRound(Entry& entry, Round& round, const Status& written) {
 
 ErrorCode GroupSlot::NoteFailure(const Entry& entry, const Status& status) {
   if (status.code() == StatusCode::kCancelled) return ErrorCode::kNotCoordinator;
-  context_.store_failures.Hit(context_.runtime.Now(), "cannot load or store a consumer group",
-                              status.With("group", entry.id));
+  ++context_.store_failures;
+  LogMessage(LogLevel::kWarning, "cannot load or store a consumer group", status.With("group", entry.id));
   if (status.code() == StatusCode::kFenced) return ErrorCode::kNotCoordinator;
   // A state that is too large would be refused again. Kafka reports it with the same code.
   if (status.code() == StatusCode::kInvalidArgument) return ErrorCode::kUnknownServerError;

@@ -30,7 +30,7 @@ struct SlotContext {
 
   std::atomic<std::int64_t> rebalances = 0;
   std::atomic<std::int64_t> records_written = 0;
-  LimitLog store_failures = {};
+  std::atomic<std::int64_t> store_failures = 0;
 };
 
 /// One request to a group.

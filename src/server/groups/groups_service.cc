@@ -80,23 +80,12 @@ void GroupsService::Collect(MetricSink& sink) const {
              static_cast<double>(shared.memory.groups()));
   sink.Gauge("lakestream_gateway_group_memory_bytes", "Memory of consumer groups and of responses about them.",
              static_cast<double>(shared.memory.bytes()));
-  sink.Counter("lakestream_gateway_group_evictions_total", "Consumer groups that left memory to make room.",
-               shared.memory.evictions.hits());
-  const auto hits = [&sink](const char* limit, const LimitLog& log) {
-    sink.Counter("lakestream_gateway_group_limit_hits_total", "Refusals at a limit of consumer groups.", log.hits(),
-                 {{"limit", limit}});
-  };
-  hits("memory", shared.memory.memory_limit);
-  hits("active", shared.memory.count_limit);
-  hits("group_size", shared.memory.group_limit);
-  hits("response_size", shared.memory.response_limit);
-  hits("offsets_topic", shared.offsets_topic.overflows());
   sink.Counter("lakestream_gateway_group_rebalances_total", "Generations and target assignments of consumer groups.",
                value(shared.rebalances));
   sink.Counter("lakestream_gateway_group_writes_total", "Writes and deletions of group and offset records.",
                value(shared.records_written));
   sink.Counter("lakestream_gateway_group_store_failures_total", "Failed loads and writes of consumer groups.",
-               shared.store_failures.hits());
+               value(shared.store_failures));
 }
 
 }  // namespace lakestream::server

@@ -63,8 +63,7 @@ void OffsetsTopic::Add(int slot, const std::string& user, const std::string& gro
 bool OffsetsTopic::Enqueue(const std::string& user, Records::key_type key, Records::mapped_type value) {
   std::size_t& user_bytes = user_bytes_[user];
   if (pending_bytes_ >= (user_bytes < kSmallCopyShareBytes ? kMaxPendingCopyBytes : kMaxPendingCopyBytes / 4 * 3)) {
-    overflows_.Hit(gateway_.runtime.Now(), "some commits were not copied to __consumer_offsets",
-                   ResourceExhausted("too many commits").With("user", user));
+    full_.Reached(user);
     return false;
   }
   const std::size_t before = pending_bytes_;

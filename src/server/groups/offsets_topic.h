@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "runtime/gate.h"
-#include "server/core/limit_log.h"
+#include "server/core/limits.h"
 #include "server/core/service.h"
 #include "server/groups/offset_table.h"
 #include "server/topics/topic_cache.h"
@@ -26,12 +26,14 @@ class OffsetsTopic {
   using Changes = std::vector<std::pair<TopicPartition, std::optional<CommittedOffset>>>;
 
   OffsetsTopic(GatewayContext& gateway, const TopicCache& topics)
-      : gateway_(gateway), topics_(topics), gate_(gateway.runtime) {}
+      : gateway_(gateway),
+        topics_(topics),
+        full_(gateway.limits.Add("offsets_topic", nullptr)),
+        gate_(gateway.runtime) {}
 
   bool exists() const { return topics_.Find(kOffsetsTopic) != nullptr; }
   /// Drops the changes for which `user` has no room. Requires: they are durable.
   void Add(int slot, const std::string& user, const std::string& group_id, const Changes& changes);
-  const LimitLog& overflows() const { return overflows_; }
   /// Submits what is pending. Closing the catalog completes those appends.
   Task<void> Close();
 
@@ -46,8 +48,8 @@ class OffsetsTopic {
 
   GatewayContext& gateway_;
   const TopicCache& topics_;
+  Limit& full_;
   std::stop_source closing_;
-  LimitLog overflows_;
 
   std::mutex mutex_;  ///< guards the members below
   Records pending_;

@@ -58,7 +58,8 @@ Authenticator::Authenticator(GatewayContext& gateway, const UserStore& users, Lo
       mechanisms_(ReadMechanisms(gateway.settings)),
       failure_delay_(gateway.settings.Millis("connection.failed.authentication.delay.ms", 100)),
       session_lifetime_(gateway.settings.Millis("connections.max.reauth.ms", 0)),
-      hashing_(gateway.runtime.executor, kMaxConcurrentHashes) {}
+      hashing_(gateway.runtime.executor, kMaxConcurrentHashes),
+      hashing_limit_(gateway.limits.Add("password_checks", nullptr)) {}
 
 // A decoy's salt must be the same on every gateway, like a real one, and clients must not be able to compute it.
 Task<Status> Authenticator::ShareDecoySeed(OpContext op, MetadataStore& metadata) {
@@ -184,9 +185,7 @@ Task<Result<std::string>> Authenticator::StepPlain(OpContext op, Login& login, B
   LS_CO_ASSIGN(const ScramCredential credential, co_await FindCredential(op, login, name));
   const Result<FairQueue::Turn> turn = co_await hashing_.Acquire(op, login.host);
   login.unchecked = !turn.ok();
-  if (turn.status().code() == StatusCode::kDeadlineExceeded) {
-    hashing_timeouts_.Hit(runtime_.Now(), "too many PLAIN logins", turn.status().With("host", login.host));
-  }
+  if (turn.status().code() == StatusCode::kDeadlineExceeded) hashing_limit_.Reached(login.host);
   LS_CO_TRY(turn.status());
   Task<bool> hashing = RunBlocking(runtime_, [&credential, password] { return credential.MatchesPassword(password); });
   login.complete = co_await hashing;
@@ -227,8 +226,6 @@ void Authenticator::Collect(MetricSink& sink) const {
     sink.Counter("lakestream_gateway_authentications_total", "SASL logins; error means that the store was unavailable.",
                  static_cast<double>(count), {{"result", result}});
   }
-  sink.Counter("lakestream_gateway_login_timeouts_total", "PLAIN logins that waited too long for their password check.",
-               hashing_timeouts_.hits());
 }
 
 }  // namespace lakestream::server

@@ -9,7 +9,7 @@
 #include "kafka/protocol/messages/sasl_authenticate.h"
 #include "kafka/protocol/messages/sasl_handshake.h"
 #include "server/core/fair_queue.h"
-#include "server/core/limit_log.h"
+#include "server/core/limits.h"
 #include "server/core/request_context.h"
 #include "server/core/service.h"
 #include "server/security/login_watcher.h"
@@ -49,7 +49,7 @@ class Authenticator {
   const Duration failure_delay_;
   const Duration session_lifetime_;  // zero for no limit
   FairQueue hashing_;                // by client address
-  LimitLog hashing_timeouts_;
+  Limit& hashing_limit_;
   std::atomic<std::int64_t> successes_ = 0;
   std::atomic<std::int64_t> failures_ = 0;
   std::atomic<std::int64_t> errors_ = 0;

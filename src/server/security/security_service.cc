@@ -4,6 +4,7 @@
 #include <atomic>
 #include <stop_token>
 
+#include "base/logging.h"
 #include "base/try.h"
 #include "runtime/gate.h"
 #include "server/cluster/membership.h"
