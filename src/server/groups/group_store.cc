@@ -18,6 +18,8 @@ namespace {
 
 constexpr int kScanPageRecords = 64;
 constexpr int kReadsPerShard = 4;
+// Turns are shared by time, so that many small records do not each wait for another user's large one.
+constexpr Duration kDecompressionTurn = std::chrono::milliseconds(50);
 
 std::string MembershipPrefix(int slot) { return "/lakestream/gateway/groups/" + std::to_string(slot) + "/"; }
 
@@ -128,12 +130,18 @@ Task<Status> GroupStore::DecodeAll(OpContext context, const std::vector<Metadata
     for (const MetadataRecord& record : records) waiting += static_cast<std::ptrdiff_t>(record.value.size());
     if (!account.room(waiting)) co_return ResourceExhausted("there is no memory for the consumer group");
   }
+  FairQueue::Turn turn;
+  MonotonicTime turn_ends = MonotonicTime::min();
   for (const MetadataRecord& record : records) {
     if (!IsCompressed(record.value)) {
       LS_CO_TRY(decode(record));
       continue;
     }
-    LS_CO_ASSIGN(const FairQueue::Turn turn, co_await decompressing_.Acquire(context, account.user));
+    if (runtime_.Now() >= turn_ends) {
+      turn.reset();
+      LS_CO_ASSIGN(turn, co_await decompressing_.Acquire(context, account.user));
+      turn_ends = runtime_.Now() + kDecompressionTurn;
+    }
     Task<Status> decoding = RunBlocking(runtime_, [&decode, &record] { return decode(record); });
     LS_CO_TRY(co_await decoding);
   }
