@@ -67,7 +67,7 @@ struct GroupConfig {
   std::size_t consumer_max_size = 10'000;
   std::size_t max_metadata_bytes = 4096;
   std::size_t max_active_groups = 100'000;
-  std::size_t memory_bytes = std::size_t{192} << 20U;
+  std::size_t memory_bytes = std::size_t{384} << 20U;
   bool upgrade = true;    ///< a classic group with members may become a consumer group
   bool downgrade = true;  ///< and the reverse
 };
