@@ -28,7 +28,8 @@ import producing
 import wide_requests
 import wire
 
-MEMORY_MIB = 5120
+MEMORY_MIB = 7512  # without TLS
+TOPIC_PARTITIONS = 10_000
 Load = Callable[[Any], None]
 
 
@@ -45,6 +46,21 @@ def wide(count: int, *apis: str) -> Load:
         if api in apis or not apis
     ]
     return partial(send_frames, frames, itertools.count())
+
+
+def produce_to_all(topics: int) -> Load:
+    """Sends one idempotent batch to each partition of the wide topics, as a new producer each time."""
+    text, array = wide_requests.text, wide_requests.array
+    producers = itertools.count(1 << 40)
+
+    def load(connection: Any) -> None:
+        batch = text(producing.numbered(next(producers), 0))
+        partitions = array([struct.pack(">i", i) + batch + b"\0" for i in range(TOPIC_PARTITIONS)])
+        data = array([text(b"team.wide%d" % i) + partitions + b"\0" for i in range(topics)])
+        connection.send_body("Produce", 9, b"\0\xff\xff" + struct.pack(">i", 60_000) + data + b"\0")
+        connection.receive_frame()
+
+    return load
 
 
 def stall(connection: Any) -> None:
@@ -85,13 +101,14 @@ def repeat(gateway: Any, user: str, load: Load) -> None:
         time.sleep(0.5)
 
 
-def overload(gateway: Any, ready: Any) -> None:
+def overload(gateway: Any, topics: int, ready: Any) -> None:
     loads: list[tuple[str, int, Load]] = [
         ("nobody", 8, stall),
         ("nobody", 2, wide(999_000, "DescribeGroups", "OffsetFetch")),
         ("nobody", 24, wide(120_000, "DescribeGroups", "OffsetFetch")),
         ("team", 4, wide(120_000)),
         ("team", 1, wide(249_000, "Produce")),
+        ("team", 1, produce_to_all(topics)),
         ("team", 1, join_groups(5, 0, 500)),
         ("team", 32, join_groups(3, 4_190_000, 1)),
         ("team", 1, partial(new_producers, itertools.count())),
@@ -103,7 +120,7 @@ def overload(gateway: Any, ready: Any) -> None:
     threading.Event().wait()
 
 
-def set_up(gateway: Any) -> None:
+def set_up(gateway: Any, topics: int) -> None:
     with wire.Connection(gateway.address) as admin:
         users = [accounts.credential(user) for user in ("nobody", "team", "other")]
         accounts.must(admin, "AlterUserScramCredentials", 0, upsertions=users)
@@ -111,6 +128,8 @@ def set_up(gateway: Any) -> None:
             rules = [accounts.acl(user, f"All {kind}:{user}...") for kind in ("Topic", "Group")]
             accounts.must(admin, "CreateAcls", 3, creations=rules)
             producing.create_topic(admin, f"{user}.t")
+        for i in range(topics):
+            producing.create_topic(admin, f"team.wide{i}", TOPIC_PARTITIONS)
 
 
 def observe(connection: Any, seconds: float) -> dict[str, list[float]]:
@@ -136,19 +155,20 @@ def observe(connection: Any, seconds: float) -> dict[str, list[float]]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=float, default=60)
-    seconds = parser.parse_args().seconds
+    parser.add_argument("--wide-topics", type=int, default=2, help="topics of 10,000 partitions, at most 10")
+    arguments = parser.parse_args()
     settings = {"super.users": "User:ANONYMOUS", "num.network.threads": None}
     with harness.Gateway(settings, listeners=("PLAINTEXT", "SASL_PLAINTEXT")) as gateway:
         resource.prlimit(gateway.process.pid, resource.RLIMIT_DATA, (MEMORY_MIB << 20, MEMORY_MIB << 20))
-        set_up(gateway)
+        set_up(gateway, arguments.wide_topics)
         ready = multiprocessing.Event()
-        others = multiprocessing.Process(target=overload, args=(gateway, ready), daemon=True)
+        others = multiprocessing.Process(target=overload, args=(gateway, arguments.wide_topics, ready), daemon=True)
         others.start()
         try:
             if not ready.wait(120):
                 raise SystemExit("the load did not start")
             with accounts.login(gateway, "other") as connection:
-                durations = observe(connection, seconds)
+                durations = observe(connection, arguments.seconds)
         finally:
             others.kill()
         print(f"peak resident memory: {gateway.memory_mib('VmHWM'):.0f} MiB of {MEMORY_MIB}")

@@ -13,6 +13,7 @@ from harness import GatewayTest, wait_until
 from kafka_calls import Client
 
 FOREVER = 600_000
+GROUP_AUTHORIZATION_FAILED, POLICY_VIOLATION = 30, 44
 CLOSED = 'closed_connections_total{reason="limit"}'
 
 
@@ -77,7 +78,20 @@ class RequestSizes(SharingTestCase):
         self.assertGreater(len(self.admin.receive_frame()), 100_000 * 249)
         wait_until(lambda: self.usage("handlers") == self.usage("requests") == self.usage("responses") == 0)
 
-    def test_a_repeated_partition_is_handled_once(self):
+    def test_offsets_of_many_groups_and_a_member_with_many_topics_are_not_too_many(self):
+        self.start()
+        text, array = wide_requests.text, wide_requests.array
+        topics = array([text(b"team.t") + array([struct.pack(">i", i) for i in range(1000)]) + b"\0"])
+        nobody = self.login("nobody")
+        nobody.send_body("OffsetFetch", 8, array([text(b"%d" % i) + topics + b"\0" for i in range(300)]) + b"\0\0")
+        self.assertEqual(len(nobody.receive().groups), 300)
+        names = array([text(b"%06d" % i) for i in range(100_000)])
+        owned = array([bytes(16) + array([bytes(4)]) + b"\0"] * 100_000)
+        member = text(b"g") + text(b"m") + b"\0\0\0\1\0\0\xff\xff\xff\xff"
+        nobody.send_body("ConsumerGroupHeartbeat", 0, member + names + b"\0" + owned + b"\0")
+        self.assertEqual(nobody.receive().error_code, GROUP_AUTHORIZATION_FAILED)
+
+    def test_repeated_partitions(self):
         self.start()
         team, requests = self.login("team"), wide_requests.bodies(3)
 
@@ -86,10 +100,10 @@ class RequestSizes(SharingTestCase):
             return team.receive()
 
         produced = call("Produce").responses[0].partition_responses
-        self.assertEqual([result.error_code for result in produced], [p.NONE, p.INVALID_REQUEST, p.INVALID_REQUEST])
-        self.assertEqual(p.values(team, "team.t"), [b"x"])
+        self.assertEqual([result.base_offset for result in produced], [0, 1, 2])
+        self.assertEqual(p.values(team, "team.t"), [b"x"] * 3)
         self.assertEqual(len(call("DescribeProducers").topics[0].partitions), 1)
-        team.produce("team.t", [b"y"] * 4)
+        team.produce("team.t", [b"y"] * 2)
         entries = [{"partition_index": 0, "offset": offset} for offset in (1, 3, 9, 2)]
         deleted = team.call("DeleteRecords", 2, topics=[{"name": "team.t", "partitions": entries}], timeout_ms=60000)
         self.assertEqual([result.low_watermark for result in deleted.topics[0].partitions], [3, 3, -1, 3])
@@ -146,6 +160,54 @@ class SharedPools(SharingTestCase):
         self.assertEqual(p.first(team.receive()).base_offset, 1)
         self.assert_reported("write_buffer")
 
+    def test_new_partitions_reach_the_writer_a_few_at_a_time(self):
+        writer = 'put_budget_per_second = 0.001\nlinger_max = "1000s"\ntarget_object_bytes = 100000\n'
+        self.start({"max.paced.batches": 4}, writer)
+        p.create_topic(self.admin, "team.wide", 500)
+        other = self.login("other")
+        other.produce("other.t", [b"first"])
+        batches = dict.fromkeys(range(500), wire.batch([b"x"]))
+        self.login("team").send("Produce", 9, **p.request("team.wide", batches))
+        wait_until(lambda: self.reached("paced_batches") > 0)
+        other.produce("other.t", [bytes(150_000)])
+        self.assertLess(p.metric(self.g, 'produce_batches_total{outcome="stored"}'), 500)
+
+    def test_paced_batches_keep_their_order_and_partitions_in_use_are_not_paced(self):
+        self.start({"max.paced.batches": 4})
+        p.create_topic(self.admin, "team.wide", 40)
+        team = self.login("team")
+
+        def request(sequence):
+            batches = dict.fromkeys(range(40), p.numbered(1, sequence))
+            return p.request("team.wide", batches)
+
+        def offsets():
+            return {result.base_offset for result in team.receive().responses[0].partition_responses}
+
+        for sequence in (0, 1):
+            team.send("Produce", 9, **request(sequence))
+        self.assertEqual([offsets(), offsets()], [{0}, {1}])
+        self.assert_reported("paced_batches")
+        waits = self.reached("paced_batches")
+        team.send("Produce", 9, **request(2))
+        self.assertEqual((offsets(), self.reached("paced_batches"), self.usage("paced_batches")), ({2}, waits, 0))
+
+    def test_large_batches_are_charged_before_they_are_read(self):
+        self.start({"fetch.large.batch.memory.bytes": 1 << 20, "message.max.bytes": 8 << 20})
+        team = self.login("team")
+        team.produce("team.t", [bytes(3 << 20)])
+        readers = [self.login("team") for _ in range(8)]
+
+        def contended():
+            for reader in readers:
+                reader.send_fetch("team.t", {0: 0}, max_wait_ms=FOREVER)
+            for reader in readers:
+                self.assertGreater(len(reader.receive_frame()), 3 << 20)
+            return self.reached("fetch_large_batches") > 0
+
+        wait_until(contended)
+        self.assertEqual(self.usage("fetch_large_batches"), 0)
+
     def test_fetch_sessions(self):
         self.start({"max.incremental.fetch.session.cache.slots": 4})
 
@@ -171,6 +233,67 @@ class SharedPools(SharingTestCase):
         for connection in greedy:
             must(connection, "ApiVersions", 0)
         self.assert_reported("connections")
+
+
+class PartitionLimit(SharingTestCase):
+    def create(self, connection, **counts):
+        """Returns the error codes. An underscore in a name stands for a dot."""
+        topics = [
+            {"name": name.replace("_", "."), "num_partitions": count, "replication_factor": 1}
+            for name, count in counts.items()
+        ]
+        return [t.error_code for t in connection.call("CreateTopics", 7, topics=topics, timeout_ms=60000).topics]
+
+    def grow(self, connection, topic, count):
+        topics = [{"name": topic, "count": count}]
+        return connection.call("CreatePartitions", 3, topics=topics, timeout_ms=60000).results[0]
+
+    def test_no_api_exceeds_it_and_existing_topics_stay_served(self):
+        self.start({"max.partitions": 9})
+        self.assertEqual(self.create(self.admin, a=4, b=4, c=3), [p.NONE, POLICY_VIOLATION, p.NONE])
+        self.assertIn("max.partitions", self.grow(self.admin, "a", 5).error_message)
+        created = self.admin.call("Metadata", 12, topics=[{"name": "new"}], allow_auto_topic_creation=True)
+        self.assertEqual(created.topics[0].error_code, POLICY_VIOLATION)
+        self.assertEqual(p.metric(self.g, "partitions"), 9)
+        self.assert_reported("partitions")
+        must(self.admin, "DeleteTopics", 5, topic_names=["c"], timeout_ms=60000)
+        self.assertEqual([self.grow(self.admin, "a", n).error_code for n in (8, 7)], [POLICY_VIOLATION, p.NONE])
+        self.g.kill()
+        self.g.settings["max.partitions"] = 1
+        self.g.start()
+        admin = self.enterContext(Client(self.g.address))
+        self.assertEqual(p.produce(admin, "a", p.numbered(1, 0), 6).base_offset, 0)
+        self.assertEqual(self.create(admin, d=1), [POLICY_VIOLATION])
+
+    def test_concurrent_requests_do_not_exceed_it(self):
+        self.start({"max.partitions": 100})
+        connections = [self.enterContext(Client(self.g.address)) for _ in range(8)]
+        for i, connection in enumerate(connections):
+            topic = {"name": f"t{i}", "num_partitions": 60, "replication_factor": 1}
+            connection.send("CreateTopics", 7, topics=[topic], timeout_ms=60000)
+        errors = sorted(connection.receive().topics[0].error_code for connection in connections)
+        self.assertEqual(errors, [p.NONE] + [POLICY_VIOLATION] * 7)
+
+    def test_one_user_cannot_take_the_last_tenth(self):
+        self.start({"max.partitions": 100})
+        team, other = self.login("team"), self.login("other")
+        self.assertEqual(self.create(team, team_a=88, team_b=1), [p.NONE, POLICY_VIOLATION])
+        self.assertEqual(self.grow(team, "team.t", 2).error_code, POLICY_VIOLATION)
+        self.assertEqual(self.create(other, other_a=4, other_b=1), [p.NONE, POLICY_VIOLATION])
+        self.assertEqual(self.create(self.admin, rest=6), [p.NONE])
+
+    def test_large_configs_count(self):
+        self.start({"max.partitions": 9})
+
+        def alter(topic, size):
+            configs = [{"name": "leader.replication.throttled.replicas", "value": "0:1," * (size // 4) + "0:2"}]
+            resources = [{"resource_type": 2, "resource_name": topic, "configs": configs}]
+            return self.admin.call("IncrementalAlterConfigs", 1, resources=resources).responses[0].error_code
+
+        self.assertEqual([alter("team.t", 15_000), alter("other.t", 2000)], [p.NONE, POLICY_VIOLATION])
+        self.assertEqual([alter("other.t", 1000), alter("team.t", 0), alter("other.t", 2000)], [p.NONE] * 3)
+        with self.assertRaisesRegex(AssertionError, "max.partitions"):
+            p.create_topic(self.admin, "new", configs={"cleanup.policy": "delete," * 4000 + "delete"})
 
 
 class ProducerTables(SharingTestCase):

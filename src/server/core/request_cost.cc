@@ -33,6 +33,10 @@ ApiCost CostOfApi(kafka::protocol::ApiKey api) {
     case kCreatePartitions:
     case kAlterConfigs:
     case kIncrementalAlterConfigs: return {.max_elements = 600'000, .entry_bytes = 1536, .inner_element_bytes = 192};
+    // One request can ask for the partitions of many groups.
+    case kOffsetFetch: return {.max_elements = 500'000};
+    // A member lists each topic twice: as subscribed and as owned.
+    case kConsumerGroupHeartbeat: return {.max_entries = 240'000, .max_elements = 360'000};
     default: return {};
   }
 }

@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "lakestream/catalog.h"
 #include "server/cluster/membership.h"
 #include "server/core/router.h"
 #include "server/fetch/fetch_records.h"
@@ -26,6 +27,8 @@ constexpr Duration kFailureDelay = std::chrono::milliseconds(500);
 constexpr std::int64_t kTailLagBytes = std::int64_t{8} << 20;
 /// Sizes are estimated from a log's average, so a read always asks for at least this much.
 constexpr std::int64_t kMinReadBytes = std::int64_t{1} << 20;
+/// A smaller first batch exceeds the smallest grant by too little to be charged before it is read.
+constexpr std::int64_t kLargeBatchBytes = std::int64_t{2} << 20;
 
 /// One Fetch request.
 class FetchCall {
@@ -52,6 +55,7 @@ class FetchCall {
     /// The log's cumulative size at the fetch offset. With it, the bytes available are known without a read.
     std::optional<std::int64_t> size_before;
     std::int32_t preferred_replica = -1;
+    std::int32_t max_batch_bytes = 0;  ///< the topic's max.message.bytes
     BufferChain records;
   };
 
@@ -76,6 +80,11 @@ class FetchCall {
     return item.error == ErrorCode::kNone && item.preferred_replica < 0 && positions_[k].offset < item.range.end;
   }
   std::int64_t EstimateLagAt(std::size_t k) const;
+  std::int64_t LargestBatchAt(std::size_t k) const {
+    const Item& item = ItemAt(k);
+    return std::min<std::int64_t>({item.max_batch_bytes, item.range.cumulative_size - item.size_before.value_or(0),
+                                   state_.gateway.catalog.max_entry_bytes()});
+  }
   ErrorCode UnknownTopicError() const {
     return context_.version() >= 13 ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
   }
@@ -130,6 +139,7 @@ bool FetchCall::Resolve(bool fresh) {
     } else if (error = CheckLeaderEpoch(slot.wanted.current_leader_epoch); error == ErrorCode::kNone) {
       positions_.push_back(StreamPosition{*log, Offset(slot.wanted.fetch_offset)});
       slots_.push_back(i);
+      items_[i].max_batch_bytes = topic->config.max_message_bytes;
     }
   }
   return complete;
@@ -244,16 +254,23 @@ Duration FetchCall::ReadTimeout(const std::vector<LogReadRequest>& requests) con
 Task<bool> FetchCall::Read() {
   std::vector<std::size_t> readable;
   std::int64_t lag = 0;
+  std::int64_t largest = 0;
   std::int64_t expected = 0;
   for (std::size_t k = 0; k < positions_.size(); ++k) {
     if (!HasRecordsAt(k)) continue;
     readable.push_back(k);
     lag += EstimateLagAt(k);
+    largest = std::max(largest, LargestBatchAt(k));
     expected += std::min(2 * EstimateLagAt(k), LimitAt(k));
   }
   if (readable.empty()) co_return false;
   FetchMemory& pool = lag > kTailLagBytes ? *state_.catch_up_memory : *state_.tail_memory;
   const OpContext patient = context_.op().WithDeadline(std::max(wait_until_, runtime_.Now() + kFailureDelay));
+  SharedPool::Lease first_batch(state_.large_batches, context_.session().client);
+  if (largest > kLargeBatchBytes) {
+    const Status room = co_await first_batch.Grow(patient, largest);
+    if (!room.ok()) co_return true;
+  }
   grant_ = co_await pool.Acquire(patient, context_.session().client,
                                  std::min(max_bytes_, std::max(expected, kMinReadBytes)));
   if (grant_ == nullptr) co_return true;

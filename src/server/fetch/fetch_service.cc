@@ -13,6 +13,12 @@ constexpr std::int64_t kMiB = std::int64_t{1} << 20;
 constexpr std::int64_t kSearchesAtOnce = 16;
 constexpr const char* kSessionsSetting = "max.incremental.fetch.session.cache.slots";
 
+std::shared_ptr<SharedPool> AddLargeBatches(GatewayContext& gateway) {
+  const char* const setting = "fetch.large.batch.memory.bytes";
+  const std::int64_t bytes = gateway.settings.Int(setting, 512 * kMiB, kMiB, kMiB * kMiB);
+  return gateway.limits.AddPool("fetch_large_batches", setting, {.limit = bytes, .reserve = bytes / 4});
+}
+
 }  // namespace
 
 FetchState::FetchState(GatewayContext& gateway_context, TopicsService& topics_service)
@@ -23,7 +29,8 @@ FetchState::FetchState(GatewayContext& gateway_context, TopicsService& topics_se
       ranges(gateway.runtime, gateway.metadata, storage),
       sessions(gateway.runtime, gateway.limits.Add("fetch_sessions", kSessionsSetting),
                static_cast<std::size_t>(gateway.settings.Int(kSessionsSetting, 10'000, 0, 1'000'000))),
-      searches(gateway.limits.AddPool("time_searches", nullptr, {.limit = kSearchesAtOnce})) {
+      searches(gateway.limits.AddPool("time_searches", nullptr, {.limit = kSearchesAtOnce})),
+      large_batches(AddLargeBatches(gateway)) {
   const char* const setting = "fetch.memory.bytes";
   const std::int64_t half = gateway.settings.Int(setting, 128 * kMiB, 2 * kMiB, kMiB * kMiB) / 2;
   const SharedPool::Options options{.limit = half, .reserve = half / 4, .overshoot = true};

@@ -32,6 +32,8 @@ struct FetchState {
   std::shared_ptr<FetchMemory> tail_memory;
   std::shared_ptr<FetchMemory> catch_up_memory;
   const std::shared_ptr<SharedPool> searches;  ///< searches by timestamp in flight
+  /// For reads whose first batch, which is returned whole, may be far larger than their grant.
+  const std::shared_ptr<SharedPool> large_batches;
   std::atomic<std::int64_t> fetched_bytes = 0;
   std::atomic<std::int64_t> waiting_fetches = 0;
   std::atomic<std::int64_t> failed_reads = 0;

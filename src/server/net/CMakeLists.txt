@@ -12,3 +12,4 @@ lakestream_library(server_net
   SOURCES transport.cc tls.cc frame_reader.cc output_queue.cc connection.cc server.cc
   DEPS base runtime server_core server_socket
   PRIVATE_DEPS OpenSSL::SSL)
+lakestream_test(server_net SOURCES output_queue_test.cc DEPS server_net)

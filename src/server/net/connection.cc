@@ -92,6 +92,7 @@ void Connection::Abort(CloseReason reason) {
 void Connection::CheckDeadlines(MonotonicTime now) {
   Update([&] {
     if (const std::optional<CloseReason> reason = Expired(now)) Close(*reason);
+    output_.Unshare(now - kStallTimeout / 2);
     // While the socket is not being read, nothing else notices a disconnect, and a long poll can last for weeks.
     const bool unwatched = !replies_.empty() && read_blocked_ == Direction::kNone;
     if (unwatched && !cancelled_ && now - active_ > kStallTimeout) cancelled_ = PeerHasLeft(socket_->fd());

@@ -8,7 +8,7 @@ namespace lakestream::server {
 void OutputQueue::Push(std::vector<Buffer> parts, std::shared_ptr<void> held, MonotonicTime now) {
   for (Buffer& part : parts) {
     bytes_ += part.size();
-    parts_.push_back({std::move(part), now, nullptr});
+    parts_.push_back({std::move(part), now, nullptr, held != nullptr});
   }
   parts_.back().held = std::move(held);
 }
@@ -29,6 +29,12 @@ IoResult OutputQueue::Write(Transport& transport, std::vector<std::shared_ptr<vo
     parts_.pop_front();
   }
   return result;
+}
+
+void OutputQueue::Unshare(MonotonicTime time) {
+  for (Part& part : parts_) {
+    if (part.queued < time && std::exchange(part.shared, false)) part.bytes = Buffer::CopyOf(part.bytes.span());
+  }
 }
 
 void OutputQueue::Clear(std::vector<std::shared_ptr<void>>& released) {

@@ -18,6 +18,9 @@ class OutputQueue {
   void Push(std::vector<Buffer> parts, std::shared_ptr<void> held, MonotonicTime now);
   /// Writes once. Requires: not empty.
   IoResult Write(Transport& transport, std::vector<std::shared_ptr<void>>& released);
+  /// Copies the unsent parts of responses with a `held` that were queued before `time`. Fetched records are slices,
+  /// which keep far larger objects in memory than they are charged for.
+  void Unshare(MonotonicTime time);
   void Clear(std::vector<std::shared_ptr<void>>& released);
 
   bool empty() const { return parts_.empty(); }
@@ -32,6 +35,7 @@ class OutputQueue {
     Buffer bytes;
     MonotonicTime queued;
     std::shared_ptr<void> held;
+    bool shared = false;
   };
 
   std::deque<Part> parts_;

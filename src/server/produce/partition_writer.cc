@@ -14,7 +14,10 @@ namespace {
 using kafka::protocol::ErrorCode;
 
 constexpr Duration kSightingLifetime = std::chrono::seconds(30);
+// The default of writer.lease_idle.
+constexpr Duration kInUseTime = std::chrono::seconds(60);
 
+constexpr AppendOutcome kDeletedTopic{ErrorCode::kUnknownTopicOrPartition, "the topic was deleted"};
 constexpr AppendOutcome kOtherLeader{ErrorCode::kNotLeaderOrFollower, "another gateway leads the partition"};
 constexpr AppendOutcome kUnknownProducer{ErrorCode::kNotLeaderOrFollower,
                                          "the producer is new to the partition; retry from its earliest batch"};
@@ -29,7 +32,7 @@ constexpr AppendOutcome kOldEpoch{ErrorCode::kInvalidProducerEpoch, "the produce
 AppendOutcome OutcomeOfFailure(const Status& failure) {
   if (IsReserveRefusal(failure)) return {ErrorCode::kKafkaStorageError, "the gateway's disk is full"};
   switch (failure.code()) {
-    case StatusCode::kFenced: return {ErrorCode::kUnknownTopicOrPartition, "the topic was deleted"};
+    case StatusCode::kFenced: return kDeletedTopic;
     case StatusCode::kPreconditionFailed: return kOtherLeader;
     case StatusCode::kIndeterminate:
       return {ErrorCode::kRequestTimedOut, "a store did not respond; the batch may have been written"};
@@ -37,13 +40,20 @@ AppendOutcome OutcomeOfFailure(const Status& failure) {
   }
 }
 
-PartitionWriter::PartitionWriter(ProduceContext& context, TopicPtr topic, std::int32_t index, Log log)
-    : context_(context), topic_(std::move(topic)), index_(index), log_(log) {}
+PartitionWriter::PartitionWriter(ProduceContext& context, const Topic& topic, std::int32_t index, Log log)
+    : context_(context), topic_id_(topic.id), index_(index), log_(log) {}
 
 bool PartitionWriter::Leads() const {
   if (deleted_ || context_.draining) return false;
   const std::shared_ptr<const ClusterView> view = context_.gateway.membership.view();
   return view->IsSelf(view->LeaderOf(log_.id()));
+}
+
+bool PartitionWriter::NoteUse(bool idempotent) {
+  const MonotonicTime now = context_.runtime.Now();
+  const std::lock_guard lock(mutex_);
+  const bool idle = std::exchange(in_use_until_, now + kInUseTime) < now;
+  return idle || (idempotent && phase_ == Phase::kIdle);
 }
 
 AsyncResult<LogEntryHeader> PartitionWriter::AppendPlain(ValidBatch batch, Done done) {
@@ -156,8 +166,10 @@ bool PartitionWriter::AcceptsUnknownProducerLocked(const ProducerBatch& batch) {
 
 void PartitionWriter::StartAppendLocked(ValidBatch batch, Done done, bool newcomer) {
   if (!lane_) {
+    const TopicPtr topic = context_.topics.cache().Find(topic_id_);
+    if (topic == nullptr) return done(kDeletedTopic);
     Result<Log> lane =
-        context_.gateway.catalog.OpenOwnedLog(topic_->stream, index_, [owner = owner_] { return owner->Alive(); });
+        context_.gateway.catalog.OpenOwnedLog(topic->stream, index_, [owner = owner_] { return owner->Alive(); });
     if (!lane.ok()) return done(OutcomeOfFailure(lane.status()));
     lane_ = *lane;
   }

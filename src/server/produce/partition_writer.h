@@ -44,12 +44,15 @@ class PartitionWriter : public std::enable_shared_from_this<PartitionWriter> {
   using Done = std::function<void(const AppendOutcome&)>;
 
   /// Requires: `log` is partition `index` of `topic`.
-  PartitionWriter(ProduceContext& context, TopicPtr topic, std::int32_t index, Log log);
+  PartitionWriter(ProduceContext& context, const Topic& topic, std::int32_t index, Log log);
 
   /// The result can cancel the append.
   AsyncResult<LogEntryHeader> AppendPlain(ValidBatch batch, Done done);
   /// Batches are checked and stored in call order. The client that starts the sequencer is charged for its memory.
   void AppendIdempotent(const PoolClient& client, ValidBatch batch, Done done);
+
+  /// Call it before each batch. Returns whether the batch probably needs a write lease or a claim first.
+  bool NoteUse(bool idempotent);
 
   LogId log_id() const { return log_.id(); }
   /// Whether the cluster view assigns the partition to this gateway.
@@ -112,7 +115,7 @@ class PartitionWriter : public std::enable_shared_from_this<PartitionWriter> {
   void WakeLocked();
 
   ProduceContext& context_;
-  const TopicPtr topic_;
+  const kafka::protocol::Uuid topic_id_;  ///< a TopicPtr would keep one revision of the topic for each partition
   const std::int32_t index_;
   const Log log_;
   std::atomic<bool> deleted_ = false;
@@ -139,6 +142,7 @@ class PartitionWriter : public std::enable_shared_from_this<PartitionWriter> {
   std::map<std::int64_t, std::vector<InFlight*>> in_flight_by_producer_;
   std::size_t newcomers_ = 0;  ///< producers that are in flight, but not in table_
   std::map<std::int64_t, Sighting> sightings_;
+  MonotonicTime in_use_until_ = MonotonicTime::min();
   MonotonicTime last_sighting_;
   MonotonicTime last_batch_;
   MonotonicTime last_snapshot_;

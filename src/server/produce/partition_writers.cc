@@ -15,7 +15,7 @@ Result<std::shared_ptr<PartitionWriter>> PartitionWriters::For(const TopicPtr& t
   // If the cache still has the topic, OnTopicDeleted comes after this and removes the new writer.
   if (context_.topics.cache().Find(topic->id) == nullptr) return NotFound("the topic was deleted");
   LS_ASSIGN(Log log, context_.gateway.catalog.OpenLog(topic->stream, index));
-  return writers_[*id] = std::make_shared<PartitionWriter>(context_, topic, index, log);
+  return writers_[*id] = std::make_shared<PartitionWriter>(context_, *topic, index, log);
 }
 
 void PartitionWriters::OnViewChanged() {

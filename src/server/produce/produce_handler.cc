@@ -1,7 +1,6 @@
 #include "server/produce/produce_handler.h"
 
 #include <algorithm>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -40,6 +39,12 @@ constexpr std::size_t kBytesBetweenYields = std::size_t{2} << 20;
 
 // More than the writer charges for an append, so that its queue never refuses what the buffer has admitted.
 constexpr std::int64_t kBatchOverheadBytes = 1024;
+
+// The writer and the metadata store serve logs in order of arrival, so a burst of them delays every other producer. A
+// batch is paced if its partition is not in use, which costs several writes, or if its request has more than this many.
+constexpr std::int64_t kMaxUnpacedBatches = 10'000;
+// Turns that a silent shard holds must not stop the partitions of other shards.
+constexpr Duration kTurnPatience = std::chrono::seconds(1);
 
 constexpr AppendOutcome kProduceTimedOut{ErrorCode::kRequestTimedOut,
                                          "the batch was not stored in time, but may yet be"};
@@ -122,6 +127,12 @@ std::shared_ptr<SharedPool> AddValidators(GatewayContext& gateway) {
   return gateway.limits.AddPool("validators", setting, {.limit = gateway.settings.Int(setting, 2, 1, 16)});
 }
 
+std::shared_ptr<SharedPool> AddTurns(GatewayContext& gateway) {
+  const char* const setting = "max.paced.batches";
+  const std::int64_t batches = gateway.settings.Int(setting, 1024, 1, INT32_MAX);
+  return gateway.limits.AddPool("paced_batches", setting, {.limit = batches, .reserve = batches / 4});
+}
+
 }  // namespace
 
 struct ProduceHandler::Call {
@@ -133,11 +144,13 @@ struct ProduceHandler::Call {
   RequestContext& request;
   OpContext op;
   std::shared_ptr<BatchOutcomes> outcomes;
-  std::int64_t memory;                    ///< its share of the write buffer
+  std::int64_t memory;  ///< its share of the write buffer
+  bool wide;            ///< all its batches are paced
+  bool acknowledged;
   std::vector<Submitted> submitted = {};  ///< by slot of `outcomes`
   std::vector<AsyncResult<LogEntryHeader>> plain_appends = {};
   std::optional<Status> refreshed = std::nullopt;
-  std::unordered_set<LogId> logs = {};  ///< those that the request has named so far
+  std::int64_t free_turns = 0;  ///< left after a wait for a turn has timed out
   std::size_t messages = 0;
   std::size_t work = 0;  ///< bytes processed since the last yield
 
@@ -153,18 +166,25 @@ ProduceHandler::ProduceHandler(ProduceContext& context, PartitionWriters& writer
       max_uncompressed_bytes_(static_cast<std::uint64_t>(
           context.gateway.settings.Int("max.uncompressed.batch.bytes", 64 << 20, 1 << 20, 256 << 20))),
       buffer_(AddWriteBuffer(context.gateway)),
-      validators_(AddValidators(context.gateway)) {}
+      validators_(AddValidators(context.gateway)),
+      turns_(AddTurns(context.gateway)) {}
 
 Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, ProduceRequest request) {
   const Duration timeout = std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), kMinProduceTimeout,
                                                 request.acks == 0 ? kMaxUnacknowledgedTimeout : kMaxProduceTimeout);
   // With acks=0, a client may disconnect right after its last request.
   const OpContext op = request.acks == 0 ? OpContext() : request_context.op();
+  std::int64_t batches = 0;
+  for (const auto& topic : request.topic_data) batches += std::ssize(topic.partition_data);
   // Each batch keeps the whole request in memory.
-  auto memory = static_cast<std::int64_t>(request_context.request_bytes());
-  for (const auto& topic : request.topic_data) memory += kBatchOverheadBytes * std::ssize(topic.partition_data);
-  Call call{request_context, op.WithDeadline(context_.runtime.Now() + timeout),
-            std::make_shared<BatchOutcomes>(context_.runtime.executor), std::min(memory, buffer_->limit())};
+  const std::int64_t memory =
+      static_cast<std::int64_t>(request_context.request_bytes()) + kBatchOverheadBytes * batches;
+  Call call{request_context,
+            op.WithDeadline(context_.runtime.Now() + timeout),
+            std::make_shared<BatchOutcomes>(context_.runtime.executor),
+            std::min(memory, buffer_->limit()),
+            batches > kMaxUnpacedBatches,
+            request.acks != 0};
   const std::int16_t version = request_context.version();
 
   ProduceResponse response;
@@ -267,16 +287,25 @@ Task<BatchVerdict> ProduceHandler::Validate(Call& call, Buffer records, TopicCon
   co_return verdict;
 }
 
+Task<std::shared_ptr<SharedPool::Lease>> ProduceHandler::AwaitTurn(Call& call) {
+  if (call.free_turns > 0 || context_.draining) {
+    --call.free_turns;
+    co_return nullptr;
+  }
+  auto turn = std::make_shared<SharedPool::Lease>(turns_, call.request.session().client);
+  const MonotonicTime asked = context_.runtime.Now();
+  const Status granted = co_await turn->Grow(OpContext().WithDeadline(asked + kTurnPatience), 1);
+  // A client with acks=0 would not learn that pacing has made its last batches miss the deadline.
+  if (!call.acknowledged) call.op.deadline += context_.runtime.Now() - asked;
+  if (!granted.ok()) call.free_turns = turns_->limit();
+  co_return turn;
+}
+
 Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::PartitionProduceData data,
                                   PartitionResponse& response) {
   const Result<std::shared_ptr<PartitionWriter>> writer = writers_.For(topic, data.index);
   if (!writer.ok()) {
     response.error_code = ErrorCode::kUnknownTopicOrPartition;
-    co_return;
-  }
-  if (!call.logs.insert((*writer)->log_id()).second) {
-    response.error_code = ErrorCode::kInvalidRequest;
-    if (call.messages++ < kMaxErrorMessages) response.error_message = "the request repeats the partition";
     co_return;
   }
   // Past the deadline, the rest of a request must not cost any more work.
@@ -308,8 +337,13 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
     }
     call.outcomes->HoldMemory(std::move(memory), context_.stats.buffered_bytes);
   }
+  const bool idle = (*writer)->NoteUse(verdict.batch.info.idempotent());
+  std::shared_ptr<SharedPool::Lease> turn;
+  if (idle || call.wide) turn = co_await AwaitTurn(call);
   call.submitted.push_back(Call::Submitted{&response, topic->config.log_append_time});
-  PartitionWriter::Done done = [outcomes = call.outcomes, slot = call.outcomes->Add()](const AppendOutcome& outcome) {
+  PartitionWriter::Done done = [outcomes = call.outcomes, slot = call.outcomes->Add(),
+                                turn = std::move(turn)](const AppendOutcome& outcome) {
+    if (turn != nullptr) turn->Resize(0);
     outcomes->Set(slot, outcome);
   };
   if (verdict.batch.info.idempotent()) {

@@ -22,6 +22,8 @@ class ProduceHandler {
   Task<void> YieldIfDue(Call& call);
   Task<Result<TopicPtr>> FindTopic(Call& call, const kafka::protocol::ProduceRequest::TopicProduceData& data);
   Task<BatchVerdict> Validate(Call& call, Buffer records, TopicConfig config);
+  /// Null if the batch goes without a turn.
+  Task<std::shared_ptr<SharedPool::Lease>> AwaitTurn(Call& call);
   Task<void> Submit(Call& call, TopicPtr topic, kafka::protocol::ProduceRequest::PartitionProduceData data,
                     kafka::protocol::ProduceResponse::PartitionProduceResponse& response);
 
@@ -30,6 +32,7 @@ class ProduceHandler {
   const std::uint64_t max_uncompressed_bytes_;
   const std::shared_ptr<SharedPool> buffer_;      ///< bytes of requests whose batches are not yet stored
   const std::shared_ptr<SharedPool> validators_;  ///< batches being validated on the blocking pool
+  const std::shared_ptr<SharedPool> turns_;       ///< paced batches that are not yet stored
 };
 
 }  // namespace lakestream::server

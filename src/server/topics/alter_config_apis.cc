@@ -87,7 +87,8 @@ struct AlterMode {
   bool validate_only = false;
 };
 
-Task<AdminResult> AlterTopic(TopicAdmin& admin, OpContext op, const ResourceChange* resource, AlterMode mode) {
+Task<AdminResult> AlterTopic(TopicAdmin& admin, const RequestContext& context, PartitionQuota::Claim& claim,
+                             OpContext op, const ResourceChange* resource, AlterMode mode) {
   while (true) {
     TopicPtr topic;
     if (AdminResult found = admin.Resolve(OkStatus(), resource->resource_name, topic); !found.ok()) co_return found;
@@ -109,9 +110,11 @@ Task<AdminResult> AlterTopic(TopicAdmin& admin, OpContext op, const ResourceChan
     for (const auto& property : defaults) {
       if (topic->stream.properties.contains(property.first)) change.set.insert(property);
     }
-    if (mode.validate_only) co_return AdminResult();
-    const Result<StreamProperties> set = co_await AwaitOrDetach(
-        admin.gateway.runtime, op, admin.gateway.catalog.SetStreamProperties(topic->stream.id.name, change));
+    const Status room = claim.Add(context, topic->name, TopicWeight(topic->partitions(), change.set));
+    if (!room.ok() || mode.validate_only) co_return AdminResult::OfQuota(room);
+    const Result<StreamProperties> set =
+        co_await AwaitOrDetach(admin.gateway.runtime, op,
+                               claim.Cover(admin.gateway.catalog.SetStreamProperties(topic->stream.id.name, change)));
     const StatusCode code = set.status().code();
     if (code == StatusCode::kNotFound) co_return AdminResult::UnknownTopic();
     if (code != StatusCode::kPreconditionFailed) co_return AdminResult::OfStore(set.status());
@@ -169,6 +172,7 @@ Task<std::vector<AdminResult>> AlterResources(TopicAdmin& admin, RequestContext&
   const Status refreshed = co_await admin.cache.Refresh(op);
   std::map<std::pair<std::int8_t, std::string_view>, int> counts;
   for (const ResourceChange& resource : *resources) ++counts[{resource.resource_type, resource.resource_name}];
+  const auto claim = admin.quota.NewClaim();
   std::vector<AdminResult> results;
   std::vector<Task<AdminResult>> changes;
   std::vector<std::size_t> positions;
@@ -182,7 +186,7 @@ Task<std::vector<AdminResult>> AlterResources(TopicAdmin& admin, RequestContext&
       result = admin.Resolve(refreshed, resource.resource_name, topic);
       if (!result.ok()) continue;
       topics.push_back(topic->name);
-      changes.push_back(AlterTopic(admin, op, &resource, mode));
+      changes.push_back(AlterTopic(admin, context, *claim, op, &resource, mode));
     } else if (resource.resource_type == kBrokerConfigs) {
       result = CheckBrokerName(admin, resource.resource_name);
       if (!result.ok()) continue;

@@ -147,7 +147,12 @@ Task<DescribeConfigsResponse> HandleDescribeConfigs(TopicAdmin& admin, RequestCo
     if (result.ok() && type == kTopicConfigs) result = DescribeTopic(admin, name, refreshed, configs);
     if (result.ok() && type == kBrokerConfigs) result = DescribeBroker(admin, name, refreshed, configs);
     if (result.ok() && type == kGroupConfigs) result = DescribeGroup(admin, name, configs);
-    if (!context.TryCharge(configs.size() * kDescribedConfigBytes)) {
+    std::size_t bytes = configs.size() * kDescribedConfigBytes;
+    for (const DescribedConfig& config : configs) {
+      // A long value is also among the synonyms, and both are encoded.
+      if (config.value && config.value->size() > kDescribedConfigBytes / 4) bytes += 4 * config.value->size();
+    }
+    if (!context.TryCharge(bytes)) {
       result = AdminResult::ShortOfMemory();
       configs.clear();
     }

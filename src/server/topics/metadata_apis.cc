@@ -125,6 +125,7 @@ MetadataItem ResolveByName(TopicAdmin& admin, const RequestContext& context, con
 Task<void> AutoCreate(TopicAdmin& admin, RequestContext& context, std::vector<MetadataItem>* items) {
   std::vector<TopicAdmin::NewTopic> topics;
   std::vector<MetadataItem*> missing;
+  const auto claim = admin.quota.NewClaim();
   for (MetadataItem& item : *items) {
     if (!item.create || missing.size() == kMaxAutoCreations) continue;
     TopicAdmin::NewTopic topic = {item.name.value_or(""), admin.default_partitions};
@@ -132,11 +133,17 @@ Task<void> AutoCreate(TopicAdmin& admin, RequestContext& context, std::vector<Me
       topic.partitions = 1;
       topic.properties = {{"cleanup.policy", "delete"}, {"retention.bytes", "-1"}, {"retention.ms", "86400000"}};
     }
+    admin.cache.configs()->AddRetentionDefaults(topic.properties);
+    if (topic.name != kOffsetsTopic &&
+        !claim->Add(context, topic.name, TopicWeight(topic.partitions, topic.properties)).ok()) {
+      item.error = ErrorCode::kPolicyViolation;
+      continue;
+    }
     topics.push_back(std::move(topic));
     missing.push_back(&item);
   }
   const OpContext op = admin.WithTimeout(context, kAutoCreateTimeoutMs);
-  const std::vector<Result<StreamMetadata>> created = co_await admin.Create(op, std::move(topics));
+  const std::vector<Result<StreamMetadata>> created = co_await admin.Create(op, std::move(topics), *claim);
   for (std::size_t i = 0; i < missing.size(); ++i) {
     MetadataItem& item = *missing[i];
     const std::string name = item.name.value_or("");

@@ -23,9 +23,6 @@ namespace {
 constexpr Duration kStoreInterval = std::chrono::seconds(5);
 /// Appends and searches that were in flight can add spans for this long after a topic is deleted.
 constexpr Duration kLateSpanTime = std::chrono::minutes(5);
-constexpr std::size_t kMaxStoredSpans = 2048;
-/// More spans than this are stored even if they are small, as when several gateways append to one log.
-constexpr std::size_t kMaxSmallSpans = 32;
 constexpr std::size_t kStoresAtOnce = 32;
 
 std::string TimeIndexKey(LogId log) { return GatewayLogKey(log, "time-index"); }
@@ -49,6 +46,9 @@ class TimeIndex::Impl {
     const auto found = pending.find(log);
     return found == pending.end() ? std::vector<TimeSpan>() : found->second;
   }
+  void DropLocked(LogId log) {
+    if (const auto node = pending.extract(log)) pending_spans -= node.mapped().size();
+  }
   Task<void> Run();
   Task<void> StoreAll(OpContext context);
 
@@ -56,6 +56,7 @@ class TimeIndex::Impl {
   MetadataStore& metadata;
   std::mutex mutex;
   std::unordered_map<LogId, std::vector<TimeSpan>> pending;  ///< not stored yet; guarded by mutex
+  std::size_t pending_spans = 0;                             ///< guarded by mutex
   std::set<LogId> due;                                       ///< guarded by mutex
   std::deque<std::pair<MonotonicTime, LogId>> deleted;       ///< oldest first; guarded by mutex
   std::stop_source stop;
@@ -77,6 +78,7 @@ std::vector<TimeSpan> TimeIndex::Impl::TakeComplete(LogId log) {
     found->second.push_back(complete.back());
     complete.pop_back();
   }
+  pending_spans -= complete.size();
   return complete;
 }
 
@@ -121,7 +123,7 @@ void TimeIndex::Impl::DropLateSpans() {
   const MonotonicTime now = runtime.Now();
   const std::lock_guard lock(mutex);
   for (; !deleted.empty() && deleted.front().first + kLateSpanTime <= now; deleted.pop_front()) {
-    pending.erase(deleted.front().second);
+    DropLocked(deleted.front().second);
   }
 }
 
@@ -141,11 +143,9 @@ TimeIndex::~TimeIndex() = default;
 void TimeIndex::Add(LogId log, const TimeSpan& span) {
   const std::lock_guard lock(impl_->mutex);
   std::vector<TimeSpan>& spans = impl_->pending[log];
-  InsertSpan(spans, span);
-  if (spans.empty()) return;
-  if (spans.size() > 2 * kMaxStoredSpans) LimitSpans(spans, kMaxStoredSpans);
-  const bool large = spans.front().bytes >= kTimeSpanBytes || spans.back().bytes >= kTimeSpanBytes;
-  if (large || spans.size() > kMaxSmallSpans) impl_->due.insert(log);
+  const std::size_t in_other_logs = impl_->pending_spans - spans.size();
+  if (AddPendingSpan(spans, span, impl_->pending_spans)) impl_->due.insert(log);
+  impl_->pending_spans = in_other_logs + spans.size();
 }
 
 Task<Result<std::vector<TimeSpan>>> TimeIndex::Spans(OpContext context, LogId log) {
@@ -160,7 +160,7 @@ Task<Result<std::vector<TimeSpan>>> TimeIndex::Spans(OpContext context, LogId lo
 
 void TimeIndex::Forget(LogId log) {
   const std::lock_guard lock(impl_->mutex);
-  impl_->pending.erase(log);
+  impl_->DropLocked(log);
   impl_->due.erase(log);
   impl_->deleted.emplace_back(impl_->runtime.Now(), log);
 }

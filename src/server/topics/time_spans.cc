@@ -32,6 +32,19 @@ void InsertSpan(std::vector<TimeSpan>& spans, const TimeSpan& span) {
   }
 }
 
+bool AddPendingSpan(std::vector<TimeSpan>& spans, const TimeSpan& span, std::size_t all_logs) {
+  // More spans than this are stored even if they are small, as when several gateways append to one log.
+  constexpr std::size_t kMaxSmallSpans = 32;
+  if (all_logs >= kMaxPendingSpans && spans.size() >= 2) return true;
+  InsertSpan(spans, span);
+  if (spans.empty()) return false;
+  if (spans.size() > 2 * kMaxStoredSpans) {
+    LimitSpans(spans, kMaxStoredSpans);
+    spans.shrink_to_fit();
+  }
+  return spans.front().bytes >= kTimeSpanBytes || spans.back().bytes >= kTimeSpanBytes || spans.size() > kMaxSmallSpans;
+}
+
 void LimitSpans(std::vector<TimeSpan>& spans, std::size_t limit) {
   constexpr std::int64_t kLargestMerge = std::int64_t{1} << 50;
   for (std::int64_t bytes = kTimeSpanBytes; spans.size() > limit && bytes < kLargestMerge; bytes *= 2) {

@@ -27,6 +27,15 @@ TEST(TimeSpans, AreMergedOnlyWithoutAGap) {
   EXPECT_EQ(spans, Spans(1, Span(9, 10, 1)));
 }
 
+TEST(TimeSpans, AreStoredInsteadOfGrowingWhenMemoryIsShort) {
+  Spans spans;
+  EXPECT_FALSE(AddPendingSpan(spans, Span(0, 1, 5, 1), kMaxPendingSpans));
+  EXPECT_FALSE(AddPendingSpan(spans, Span(2, 3, 5, 1), kMaxPendingSpans));
+  EXPECT_TRUE(AddPendingSpan(spans, Span(4, 5, 5, 1), kMaxPendingSpans));
+  EXPECT_FALSE(AddPendingSpan(spans, Span(6, 7, 5, 1), kMaxPendingSpans - 1));
+  EXPECT_EQ(spans, (Spans{Span(0, 1, 5, 1), Span(2, 3, 5, 1), Span(6, 7, 5, 1)}));
+}
+
 TEST(TimeSpans, HaveTheDocumentedBytes) {
   const std::string bytes("\x01\x05\x0a\xac\x02\xe9\x07\x00\x01\x46\x00", 11);
   const Spans spans = {Span(5, 15, 1000, 300), Span(15, 16, -1, 70)};

@@ -28,6 +28,11 @@ AdminResult AdminResult::OfStore(const Status& status) {
   return {permanent ? ErrorCode::kUnknownServerError : ErrorCode::kRequestTimedOut, status.ToString()};
 }
 
+AdminResult AdminResult::OfQuota(const Status& status) {
+  if (status.ok()) return {};
+  return {ErrorCode::kPolicyViolation, std::string(status.message())};
+}
+
 AdminResult AdminResult::UnknownTopic() {
   return {ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic-partition."};
 }
@@ -78,6 +83,7 @@ struct TopicAdmin::Drops {
 TopicAdmin::TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache)
     : gateway(gateway_context),
       cache(topic_cache),
+      quota(gateway, cache),
       default_partitions(static_cast<std::int32_t>(gateway.settings.Int("num.partitions", 1, 1, kMaxTopicPartitions))),
       default_replication_factor(
           static_cast<std::int16_t>(gateway.settings.Int("default.replication.factor", 1, 1, INT16_MAX))),
@@ -126,7 +132,8 @@ OpContext TopicAdmin::WithTimeout(const RequestContext& request, std::int32_t ti
   return request.op().WithDeadline(gateway.runtime.Now() + timeout);
 }
 
-Task<std::vector<Result<StreamMetadata>>> TopicAdmin::Create(OpContext context, std::vector<NewTopic> topics) {
+Task<std::vector<Result<StreamMetadata>>> TopicAdmin::Create(OpContext context, std::vector<NewTopic> topics,
+                                                             PartitionQuota::Claim& claim) {
   constexpr std::size_t kCreationsAtOnce = 64;
   std::vector<Result<StreamMetadata>> results;
   if (topics.empty()) co_return results;
@@ -138,10 +145,10 @@ Task<std::vector<Result<StreamMetadata>>> TopicAdmin::Create(OpContext context, 
     std::vector<Task<Result<StreamMetadata>>> creations;
     for (std::size_t i = results.size(); i < std::min(topics.size(), results.size() + kCreationsAtOnce); ++i) {
       NewTopic& topic = topics[i];
-      cache.configs()->AddRetentionDefaults(topic.properties);
-      creations.push_back(AwaitOrDetach(
-          gateway.runtime, context,
-          gateway.catalog.CreateStream(topic.name, topic.partitions, Binding::kKafka, std::move(topic.properties))));
+      creations.push_back(
+          AwaitOrDetach(gateway.runtime, context,
+                        claim.Cover(gateway.catalog.CreateStream(topic.name, topic.partitions, Binding::kKafka,
+                                                                 std::move(topic.properties)))));
     }
     std::vector<Result<StreamMetadata>> created = co_await WhenAll(gateway.runtime, std::move(creations));
     std::ranges::move(created, std::back_inserter(results));

@@ -10,6 +10,7 @@
 #include "kafka/protocol/error_code.h"
 #include "server/core/request_context.h"
 #include "server/core/service.h"
+#include "server/topics/partition_quota.h"
 #include "server/topics/topic_cache.h"
 #include "server/topics/topic_configs.h"
 
@@ -29,6 +30,8 @@ struct AdminResult {
   bool ok() const { return code == kafka::protocol::ErrorCode::kNone; }
   /// A failure of the store. It is retriable unless retrying cannot help.
   static AdminResult OfStore(const Status& status);
+  /// The result of PartitionQuota::Claim::Add.
+  static AdminResult OfQuota(const Status& status);
   static AdminResult UnknownTopic();
   static AdminResult TopicDenied();
   static AdminResult ShortOfMemory();
@@ -58,8 +61,9 @@ class TopicAdmin {
 
   TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache);
 
-  /// Creates topics, and returns once the cache shows them.
-  Task<std::vector<Result<StreamMetadata>>> Create(OpContext context, std::vector<NewTopic> topics);
+  /// Creates topics, and returns once the cache shows them. Requires: they were added to `claim`.
+  Task<std::vector<Result<StreamMetadata>>> Create(OpContext context, std::vector<NewTopic> topics,
+                                                   PartitionQuota::Claim& claim);
   /// Starts to delete a stream, which continues after the request has ended.
   Future<Status> StartDrop(const std::string& stored_name);
   /// Leaves unfinished deletions to garbage collection, so that they do not delay a shutdown.
@@ -71,6 +75,7 @@ class TopicAdmin {
 
   GatewayContext& gateway;
   TopicCache& cache;
+  const PartitionQuota quota;
   const std::int32_t default_partitions;
   const std::int16_t default_replication_factor;
   const bool auto_create;

@@ -122,6 +122,7 @@ Task<CreateTopicsResponse> HandleCreateTopics(TopicAdmin& admin, RequestContext&
   const Status refreshed = co_await admin.cache.Refresh(op);
   const std::set<std::string> duplicates = RemoveDuplicates(request.topics);
   const bool on_cluster = context.AllowedOnCluster(AclOperation::kCreate);
+  const auto claim = admin.quota.NewClaim();
   CreateTopicsResponse response;
   std::vector<TopicAdmin::NewTopic> planned;
   std::vector<std::size_t> positions;
@@ -141,6 +142,9 @@ Task<CreateTopicsResponse> HandleCreateTopics(TopicAdmin& admin, RequestContext&
       result = {ErrorCode::kPolicyViolation, "One request may create at most 10000 topics and 100000 partitions."};
     }
     if (result.ok() && !context.TryCharge(kCreatedTopicBytes)) result = AdminResult::ShortOfMemory();
+    if (result.ok()) {
+      result = AdminResult::OfQuota(claim->Add(context, topic.name, TopicWeight(topic.num_partitions, properties)));
+    }
     result.CopyTo(out);
     if (!result.ok()) continue;
     partitions += topic.num_partitions;
@@ -150,7 +154,7 @@ Task<CreateTopicsResponse> HandleCreateTopics(TopicAdmin& admin, RequestContext&
   }
   if (request.validate_only) co_return response;
 
-  const std::vector<Result<StreamMetadata>> created = co_await admin.Create(op, std::move(planned));
+  const std::vector<Result<StreamMetadata>> created = co_await admin.Create(op, std::move(planned), *claim);
   for (std::size_t i = 0; i < created.size(); ++i) {
     auto& out = response.topics[positions[i]];
     if (created[i].ok()) {
@@ -306,6 +310,7 @@ Task<CreatePartitionsResponse> HandleCreatePartitions(TopicAdmin& admin, Request
   const OpContext op = admin.WithTimeout(context, request.timeout_ms);
   const Status refreshed = co_await admin.cache.Refresh(op);
   const std::set<std::string> duplicates = RemoveDuplicates(request.topics);
+  const auto claim = admin.quota.NewClaim();
   CreatePartitionsResponse response;
   std::vector<Task<Result<int>>> growths;
   std::vector<std::string> names;
@@ -321,12 +326,17 @@ Task<CreatePartitionsResponse> HandleCreatePartitions(TopicAdmin& admin, Request
     if (result.ok() && partitions > kMaxPartitionsPerRequest) {
       result = {ErrorCode::kPolicyViolation, "One request may create at most 100000 partitions."};
     }
+    if (result.ok()) {
+      const std::int64_t weight = TopicWeight(wanted.count, topic->stream.properties);
+      result = AdminResult::OfQuota(claim->Add(context, wanted.name, weight));
+    }
     auto& out = response.results.emplace_back();
     out.name = wanted.name;
     result.CopyTo(out);
     if (!result.ok() || request.validate_only) continue;
-    growths.push_back(AwaitOrDetach(admin.gateway.runtime, op,
-                                    admin.gateway.catalog.IncreasePartitions(topic->stream.id.name, wanted.count)));
+    growths.push_back(
+        AwaitOrDetach(admin.gateway.runtime, op,
+                      claim->Cover(admin.gateway.catalog.IncreasePartitions(topic->stream.id.name, wanted.count))));
     positions.push_back(response.results.size() - 1);
     names.push_back(wanted.name);
   }

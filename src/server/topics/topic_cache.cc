@@ -102,6 +102,7 @@ class TopicCache::Impl {
   std::vector<Observer> observers;
   std::atomic<std::uint64_t> generation = 0;
   std::atomic<std::int64_t> scans = 0;
+  std::atomic<std::int64_t> weight = 0;
   mutable std::shared_mutex index_mutex;
   // Written under index_mutex, and only by the running round.
   std::shared_ptr<const TopicConfigs> configs;
@@ -398,6 +399,7 @@ void TopicCache::Impl::Publish(Streams found) {
     }
 
     const std::lock_guard lock(index_mutex);
+    weight += TopicWeight(next.topic) - TopicWeight(before.topic);
     by_id.erase(before.id);
     unreadable.erase(name);
     if (!next.failure.ok()) unreadable[name] = next.id;
@@ -486,6 +488,7 @@ std::vector<std::string> TopicCache::UnfinishedStreams(std::string_view name) co
 }
 
 std::uint64_t TopicCache::generation() const { return impl_->generation; }
+std::int64_t TopicCache::weight() const { return impl_->weight; }
 std::int64_t TopicCache::scans() const { return impl_->scans; }
 
 Task<Status> TopicCache::Refresh(OpContext context) {

@@ -53,6 +53,8 @@ class TopicCache {
   std::vector<std::string> UnfinishedStreams(std::string_view name) const;
   /// Increases with every change of the cache.
   std::uint64_t generation() const;
+  /// The sum of TopicWeight over the cached topics.
+  std::int64_t weight() const;
   /// How often the definitions of all topics have been read.
   std::int64_t scans() const;
 

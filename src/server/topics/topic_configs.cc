@@ -125,6 +125,20 @@ Result<std::string> NormalizeValue(const ConfigDefinition& definition, std::stri
 
 }  // namespace
 
+std::int64_t TopicWeight(std::int32_t partitions, const Properties& properties) {
+  constexpr std::int64_t kConfigOverheadBytes = 128;
+  constexpr std::int64_t kConfigBytesPerPartition = 2048;
+  std::int64_t bytes = 0;
+  for (const auto& [name, value] : properties) {
+    if (TopicConfigs::Find(name) != nullptr) bytes += kConfigOverheadBytes + std::ssize(value);
+  }
+  return partitions + bytes / kConfigBytesPerPartition;
+}
+
+std::int64_t TopicWeight(const TopicPtr& topic) {
+  return topic == nullptr ? 0 : TopicWeight(topic->partitions(), topic->stream.properties);
+}
+
 std::vector<std::string> SplitList(std::string_view text) {
   std::vector<std::string> items;
   while (!Trimmed(text).empty()) {

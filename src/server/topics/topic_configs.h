@@ -85,6 +85,11 @@ class TopicConfigs {
   Properties dynamic_cluster_;
 };
 
+/// What a topic counts toward max.partitions: its partitions, and one more for each 2 KiB that its configs take.
+std::int64_t TopicWeight(std::int32_t partitions, const Properties& properties);
+/// 0 for null.
+std::int64_t TopicWeight(const TopicPtr& topic);
+
 /// Splits at commas and trims each item.
 std::vector<std::string> SplitList(std::string_view text);
 std::string JoinList(const std::vector<std::string>& items);
