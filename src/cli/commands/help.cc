@@ -47,11 +47,10 @@ std::string Overview(const Command& root) {
   const std::vector<std::pair<std::string, std::vector<std::string>>> groups = {
       {"Streams and records", {"serve", "group", "stream", "append", "read", "export", "trim", "user"}},
       {"Maintenance", {"run", "compact", "retain", "gc", "grace", "backup", "restore", "move", "hold", "pin", "adopt"}},
-      {"Diagnostics", {"doctor", "fsck", "inspect", "cost", "bench"}},
-      {"Other", {"completion", "version", "help"}}};
+      {"Diagnostics and help", {"doctor", "fsck", "inspect", "cost", "bench", "completion", "version", "help"}}};
   std::vector<const Command*> left;
   for (const Command& command : root.subcommands()) left.push_back(&command);
-  std::string text = root.summary() + "\nUsage: lakestream COMMAND [OPTIONS] | --help | --version\n\n";
+  std::string text = root.summary() + "\nUsage: lakestream COMMAND [OPTIONS] | --help | --version\n";
   for (const auto& [title, names] : groups) {
     text += title + ":\n";
     for (const std::string& name : names) {
