@@ -28,7 +28,7 @@ import producing
 import wide_requests
 import wire
 
-MEMORY_MIB = 7512  # without TLS
+MEMORY_MIB = 7512  # just below the documented figure without TLS
 TOPIC_PARTITIONS = 10_000
 Load = Callable[[Any], None]
 
