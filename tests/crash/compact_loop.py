@@ -124,9 +124,19 @@ class Loop:
             seconds.append(time.monotonic() - began)
         return sorted(seconds)[2]
 
+    def read_whole(self, partition):
+        """A read that a trim overtakes rightly fails, and is repeated."""
+        for _ in range(10):
+            try:
+                return self.ok("read", STREAM, "--partition", partition)
+            except Failed as failure:
+                if "records were trimmed before they could be read" not in str(failure):
+                    raise
+        raise Failed(f"partition {partition}: ten reads in a row reported trimmed records")
+
     def check(self, partition, at_least):
         """Reads a partition from its start: its lines follow each other from the trim marker's entry to the end."""
-        lines = self.ok("read", STREAM, "--partition", partition).decode().split("\n")[:-1]
+        lines = self.read_whole(partition).decode().split("\n")[:-1]
         numbers = [int(line.split()[1]) for line in lines]
         if any(int(line.split()[0]) != partition for line in lines):
             raise Failed(f"partition {partition} holds a line of another one")

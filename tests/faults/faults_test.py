@@ -85,7 +85,9 @@ class Disk(TestCase):
     def test_a_pin_is_released_on_a_full_disk(self):
         self.mount("8m")
         self.ok("stream", "create", "s")
-        self.assertIn(b"disk is full", self.command("append", "s", stdin=lines(0, 20_000, size=1000)).stderr)
+        # In small steps, because a large object is refused while there is still room.
+        appends = (self.command("append", "s", stdin=lines(0, 200, size=1000)) for _ in range(100))
+        self.assertIn(b"disk is full", next(result for result in appends if result.returncode != 0).stderr)
         self.assertIn(b"warning", [line for line in self.ok("doctor").splitlines() if b"deployment.disk" in line][0])
         self.ok("backup", self.folder + "/backup")
         self.ok("stream", "drop", "s")
