@@ -105,7 +105,7 @@ if(LAKESTREAM_TESTS)
   target_link_libraries(precompiled_test PRIVATE GTest::gtest)
   # To optimize the body of a test takes far longer than to run it. The libraries that it calls are the product's.
   # With -Og g++ 12 has a false alarm in std::stop_source.
-  target_compile_options(precompiled_test PRIVATE "$<$<CONFIG:Release>:-Og;-g0;-Wno-maybe-uninitialized>")
+  target_compile_options(precompiled_test PRIVATE "$<$<CONFIG:Release>:-Og;-g0;-Wno-maybe-uninitialized>" "$<$<CONFIG:None>:-O0>")
 endif()
 
 # lakestream_precompiled(TARGET std|light|test): compiled with these headers and their options.
