@@ -40,8 +40,8 @@ Task<Status> TopicReader::AwaitChange(OpContext context, TrackedLogs logs, std::
 Result<PartitionRange> TopicReader::RangeOf(const Result<LogEnds>& ends) {
   LS_TRY(ends.status());
   const LogExtent& extent = ends->extent;
-  LS_ASSIGN(const Offset log_start, ends->log_start.value_or(Offset(0)));
-  const Offset start = std::max(extent.first, log_start);
+  LS_ASSIGN(const LogStart log_start, ends->log_start.value_or(LogStart()));
+  const Offset start = log_start.Effective(extent.first);
   // The log start is read after the last record.
   const Offset end = ends->log_start ? std::max(start, extent.end) : extent.end;
   return PartitionRange{.start = start,

@@ -23,6 +23,11 @@ Result<Offset> MarkerOf(const ReadAnswer& answer) {
   return DecodeTrimMarker(answer->value.text(), answer->key);
 }
 
+Result<LogStart> LogStartOf(const ReadAnswer& answer) {
+  if (!answer) return LogStart();
+  return DecodeLogStart(answer->value.text(), answer->key);
+}
+
 /// The answer where it is an index record of the log, and not a neighbour that sorts after or before it.
 const MetadataRecord* OwnRecord(const ReadAnswer& answer, LogId log) {
   const bool own = answer && IsIndexKeyOf(answer->key, log);
@@ -357,7 +362,7 @@ Task<Result<std::vector<Result<LogEnds>>>> LogIndex::Ends(OpContext context, std
         ends[i] = found.status();
       } else if (*found) {
         ends[i] = **found;
-        if (query.log_start) ends[i]->log_start = MarkerOf(answers[3]);
+        if (query.log_start) ends[i]->log_start = LogStartOf(answers[3]);
       } else {
         again.push_back(i);
       }

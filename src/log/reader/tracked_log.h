@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "format/log_start_record.h"
 #include "log/reader/index_record.h"
 #include "log/reader/log_reader.h"
 
@@ -15,8 +16,8 @@ namespace lakestream {
 struct LogEnds {
   LogExtent extent;
   IndexRecordPtr last;  ///< null if the log has no records
-  /// Kafka's log start record, if the lookup included it; 0 if there is none.
-  std::optional<Result<Offset>> log_start;
+  /// Kafka's log start record, if the lookup included it; the default if there is none.
+  std::optional<Result<LogStart>> log_start;
 };
 
 /// A log that a call reads or waits for. LogWatch fills in its ends, and reads reuse them.

@@ -72,10 +72,11 @@ Task<Status> RetentionWalk::ReadState(OpContext context) {
   if (rules_.table) requests.push_back(ReadRequest{partition, TableOffsetKey(log_), KeyComparison::kEqual});
   LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
   if (rules_.table) {
-    LS_CO_ASSIGN(rules_.table->from, DecodeLogStart(answers.back()));
+    LS_CO_ASSIGN(rules_.table->from, DecodeTableOffset(answers.back()));
   }
   if (rules_.kafka_topic) {
-    LS_CO_ASSIGN(look_.stored_log_start, DecodeLogStart(answers[3]));
+    LS_CO_ASSIGN(const LogStart stored, DecodeLogStart(answers[3]));
+    look_.stored_log_start = stored.start;
   }
   look_.fenced = answers[2].has_value();
   if (answers[0]) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,11 +11,15 @@
 
 namespace lakestream::server {
 
+/// What gateways of earlier releases lack, and may be used only once every gateway has it.
+enum class Feature : std::uint8_t { kCleaning, kTransactions, kZones };
+
 /// A live gateway.
 struct Node {
   std::int32_t id = -1;
   std::string zone;  ///< Kafka's rack; may be empty
   std::vector<Endpoint> endpoints;
+  std::set<Feature> features = {};
 
   /// The address for the clients of a listener: that of the same name and protocol, else the first of the protocol,
   /// because a gateway of an earlier release has no names. Null if there is none.
@@ -36,6 +41,8 @@ struct ClusterView {
   const Node* CoordinatorOf(std::int64_t slot) const;
   /// The distinct zones that are not empty, in order.
   std::vector<std::string> Zones() const;
+  /// Whether every gateway announces the feature. False if the view is empty.
+  bool AllSupport(Feature feature) const;
 
   bool IsSelf(const Node* node) const { return node != nullptr && node->id == self_id; }
   friend bool operator==(const ClusterView&, const ClusterView&) = default;

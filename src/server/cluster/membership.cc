@@ -54,6 +54,7 @@ class Membership::Impl {
     self_.instance = runtime.random.Uuid();
     self_.node.id = fixed_id_;
     self_.node.zone = settings.Text("broker.rack");
+    self_.node.features = {Feature::kCleaning, Feature::kTransactions, Feature::kZones};
     const std::string policy = settings.Text("cluster.mismatch.policy");
     self_.forbids_mismatch = policy == "refuse";
     joins_anyway_ = policy == "join";
