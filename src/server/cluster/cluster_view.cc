@@ -47,6 +47,12 @@ const Node* ClusterView::LeaderOf(LogId log) const {
   return HighestScore(nodes, static_cast<std::uint64_t>(log.value()), std::nullopt);
 }
 
+const Node* ClusterView::LeaderOf(LogId log, ZoneId zone) const {
+  const bool listed = zone != 0 && zone <= zone_list.size() && UsesZones();
+  const Node* const local = listed ? ReplicaOf(log, zone_list[zone - 1U]) : nullptr;
+  return local != nullptr ? local : LeaderOf(log);
+}
+
 const Node* ClusterView::ReplicaOf(LogId log, std::string_view zone) const {
   return HighestScore(nodes, static_cast<std::uint64_t>(log.value()), zone);
 }

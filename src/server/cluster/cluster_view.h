@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lakestream/types.h"
+#include "server/cluster/zone.h"
 #include "server/core/endpoint.h"
 
 namespace lakestream::server {
@@ -33,9 +34,13 @@ struct Node {
 struct ClusterView {
   std::vector<Node> nodes;    ///< ordered by ID
   std::int32_t self_id = -1;  ///< -1 while this gateway is not a member
+  /// By ZoneId, from 1. It is read when a gateway has a zone that it lacks, so it is empty in a cluster without zones.
+  std::vector<std::string> zone_list = {};
 
   const Node* Find(std::int32_t id) const;
   const Node* LeaderOf(LogId log) const;
+  /// The leader for the producers of a zone. It is the usual leader unless zones are in use and this one has a gateway.
+  const Node* LeaderOf(LogId log, ZoneId zone) const;
   /// The gateway in `zone` that serves reads of the log. It is the leader if that is in the zone.
   const Node* ReplicaOf(LogId log, std::string_view zone) const;
   const Node* CoordinatorOf(std::int64_t slot) const;
@@ -43,6 +48,7 @@ struct ClusterView {
   std::vector<std::string> Zones() const;
   /// Whether every gateway announces the feature. False if the view is empty.
   bool AllSupport(Feature feature) const;
+  bool UsesZones() const { return !zone_list.empty() && AllSupport(Feature::kZones); }
 
   bool IsSelf(const Node* node) const { return node != nullptr && node->id == self_id; }
   friend bool operator==(const ClusterView&, const ClusterView&) = default;

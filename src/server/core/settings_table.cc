@@ -125,7 +125,8 @@ constexpr auto kRows = std::to_array<Row>({
 
     Section("Process"),
     Int("node.id", -1, -1, kMaxInt, "The broker ID; -1 for the lowest free one."),
-    Text("broker.rack", "", "The zone.").Checked(CheckZone),
+    Text("broker.rack", "", "The [zone](zones.md).").Checked(CheckZone),
+    Text("client.zone", "", "The zone of a listener's clients that name none.").Checked(CheckZone).PerListener(),
     Choice("cluster.mismatch.policy", "standby,refuse,join",
            "What a gateway does that lacks a protocol of the others or would bypass the ACLs."),
     Int("broker.session.timeout.ms", 6 * kSecond, 2 * kSecond, 5 * kMinute,

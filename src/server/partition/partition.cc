@@ -19,8 +19,8 @@ KafkaPartition::KafkaPartition(Partitions& owner, TopicPtr topic, LogId log)
   tracked_.target.bounds.headers_only = true;
 }
 
-bool KafkaPartition::OpenWriter() {
-  writer_ = owner_->writers_->For(*topic_, log());
+bool KafkaPartition::OpenWriter(ZoneId zone) {
+  writer_ = owner_->writers_->For(*topic_, log(), zone);
   return writer_ != nullptr;
 }
 
@@ -98,8 +98,7 @@ Task<Result<Offset>> KafkaPartition::DeleteBefore(OpContext context, Offset offs
   }
   // The client's next request may arrive before the change hint.
   owner_->deployment_.reader().watch().Invalidate(log());
-  const std::shared_ptr<PartitionWriter> writer = owner_->writers_->For(*topic_, log());
-  if (start.ok() && writer != nullptr) writer->NoteLogStart(*start);
+  if (start.ok()) owner_->writers_->NoteLogStart(*topic_, log(), *start);
   co_return start;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lakestream/buffer.h"
+#include "server/cluster/zone.h"
 #include "server/partition/time_search.h"
 #include "server/topics/topic.h"
 #include "topic/topic_reader.h"
@@ -37,8 +38,8 @@ class KafkaPartition {
 
   // Appending. The other calls require that OpenWriter has succeeded.
 
-  /// False if the topic was deleted.
-  bool OpenWriter();
+  /// For the producers of one zone. False if the topic was deleted.
+  bool OpenWriter(ZoneId zone = 0);
   /// Call it before each batch. Returns whether the batch probably needs a write lease or a claim first.
   bool NoteUse(bool idempotent) const;
   /// Batches are stored in call order, idempotent ones only once, and only by the leader. Each joins the time index.

@@ -1,6 +1,7 @@
 #include "server/produce/produce_handler.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -144,6 +145,7 @@ struct ProduceHandler::Call {
     std::shared_ptr<RequestBatch> batch;
     PartitionResponse* response;
     bool log_append_time;
+    std::optional<ZoneId> zone;  ///< of an idempotent batch's producer
   };
 
   RequestContext& request;
@@ -168,6 +170,7 @@ ProduceHandler::ProduceHandler(TopicCache& topics, Partitions& partitions)
     : context_(partitions.produce_context()),
       topics_(topics),
       partitions_(partitions),
+      zones_(context_.gateway),
       max_uncompressed_bytes_(
           static_cast<std::uint64_t>(context_.gateway.settings.Int("max.uncompressed.batch.bytes"))),
       buffer_(AddWriteBuffer(context_.gateway)),
@@ -234,13 +237,16 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
   }
   request_context.Proceed();
   const Status waited = co_await call.countdown->complete().WaitFor(call.op);
+  std::optional<ZoneId> refused_zone;
   for (const Call::Submitted& submitted : call.submitted) {
     // The client will retry, and nothing detects duplicates of plain batches.
     const bool withdrawn = waited.code() == StatusCode::kDeadlineExceeded && submitted.batch->Cancel();
     const AppendOutcome outcome = withdrawn ? AppendOutcome{kProduceTimedOut} : submitted.batch->outcome();
     if (outcome.error.code != ErrorCode::kNone) ++context_.stats.failed;
     SetOutcome(outcome, submitted.log_append_time, version, *submitted.response);
+    if (outcome.error.code == ErrorCode::kNotLeaderOrFollower) refused_zone = submitted.zone;
   }
+  if (refused_zone) co_await zones_.Steer(request_context, *refused_zone);
   co_return response;
 }
 
@@ -329,6 +335,13 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
     co_return;
   }
 
+  std::optional<ZoneId> zone;
+  if (verdict.batch.info.idempotent()) zone = ZoneOfProducer(verdict.batch.info.producer_id);
+  if (zone && *zone != 0 && !partition.OpenWriter(*zone)) {
+    response.error_code = ErrorCode::kUnknownTopicOrPartition;
+    co_return;
+  }
+
   if (!call.countdown->has_memory()) {
     SharedPool::Lease memory(buffer_, call.request.session().client);
     const Status admitted = co_await memory.Grow(call.op, call.memory);
@@ -344,7 +357,7 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
   SharedPool::Lease turn;
   if (idle || call.wide) turn = co_await AwaitTurn(call);
   auto batch = std::make_shared<RequestBatch>(std::move(verdict.batch), call.countdown, std::move(turn));
-  call.submitted.push_back(Call::Submitted{batch, &response, topic->config.log_append_time});
+  call.submitted.push_back(Call::Submitted{batch, &response, topic->config.log_append_time, zone});
   partition.Append(*call.request.session().client, std::move(batch));
 }
 

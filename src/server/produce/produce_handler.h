@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "kafka/protocol/messages/produce.h"
+#include "server/cluster/client_zones.h"
 #include "server/core/request_context.h"
 #include "server/produce/batch_validator.h"
 
@@ -34,6 +35,7 @@ class ProduceHandler {
   ProduceContext& context_;
   TopicCache& topics_;
   Partitions& partitions_;
+  const ClientZones zones_;
   const std::uint64_t max_uncompressed_bytes_;
   const std::shared_ptr<SharedPool> buffer_;      ///< bytes of requests whose batches are not yet stored
   const std::shared_ptr<SharedPool> validators_;  ///< batches being validated on the blocking pool

@@ -48,8 +48,8 @@ struct ClaimResult {
   LogSpan replayed = {};
 };
 
-/// Makes this gateway the only one that appends a partition's idempotent batches (docs/adr/0020-sequencer.md): claims
-/// the partition, recovers its producers, runs a Sequencer, writes snapshots, and releases the partition.
+/// Makes this gateway the only one that appends one zone's idempotent batches to a partition (ADRs 0020 and 0043):
+/// claims the partition, recovers its producers, runs a Sequencer, writes snapshots, and releases the partition.
 class Claim {
  public:
   /// Batches are checked and appended in call order.
@@ -80,6 +80,7 @@ class Claim {
     kAwaitingPuts,
     kReplaying,
     kServing,
+    kCatchingUp,
     kSaving,
     kReleasing,
     kCheckingDeletion,
@@ -103,6 +104,7 @@ class Claim {
   ClaimAction Replay();
   ClaimAction Open(SequencerStep& step, LogSpan replayed);
   ClaimAction Serve(SequencerStep& step);
+  ClaimAction CatchUp(SequencerStep& step, Offset end);
   ClaimAction Snapshot(SequencerStep& step, State state, std::string_view owner);
   ClaimAction End(SequencerStep& step, const Status& status);
   ClaimAction Enter(State state, ClaimAction::Kind kind);
@@ -111,6 +113,7 @@ class Claim {
 
   void CountStored(SequencerStep& step, const LogEntryHeader& header);
   MonotonicTime NextSnapshot() const;
+  MonotonicTime NextCatchUp(const SequencerStep& step) const;
   void RefuseWaiting(SequencerStep& step, KafkaError error);
 
   State state_ = State::kIdle;
@@ -134,6 +137,7 @@ class Claim {
   Status doubt_;  ///< if not ok, the sequencer may lack batches
   MonotonicTime last_batch_;
   MonotonicTime last_snapshot_;
+  MonotonicTime last_catch_up_;
   LogSpan unsaved_;
 };
 

@@ -34,8 +34,12 @@ void PendingBatch::OnAppendDone(Result<LogEntryHeader> header) {
   writer.Apply();
 }
 
-PartitionWriter::PartitionWriter(ProduceContext& context, LogId log)
-    : context_(context), log_(log), fence_(context.fence), step_{context.config, *this, context.runtime.random} {}
+PartitionWriter::PartitionWriter(ProduceContext& context, LogId log, ZoneId zone)
+    : context_(context),
+      log_(log),
+      zone_(zone),
+      fence_(context.fence),
+      step_{context.config, *this, context.runtime.random} {}
 
 void PartitionWriter::NoteLogStart(Offset start) {
   const MutexLock lock(mutex_);
@@ -154,7 +158,7 @@ Task<Result<ClaimResult>> PartitionWriter::Perform(ClaimAction action) {
   using Kind = ClaimAction::Kind;
   MetadataStore& metadata = context_.gateway.metadata;
   const auto partition = lakestream::Partition::OfLog(log_);
-  const std::string key = SequencerKey(log_);
+  const std::string key = SequencerKey(log_, zone_);
   const OpContext call = context_.StoreCall();
   ClaimResult result;
   if (action.kind == Kind::kRegister) {
@@ -185,7 +189,7 @@ Task<Result<ClaimResult>> PartitionWriter::Perform(ClaimAction action) {
   } else if (action.kind == Kind::kReplay) {
     ++context_.stats.replays;
     result.record = std::move(action.record);
-    LS_CO_ASSIGN(result.replayed, co_await ReplayProducers(context_, log_, result.record));
+    LS_CO_ASSIGN(result.replayed, co_await ReplayProducers(context_, log_, zone_, result.record));
   }
   co_return result;
 }
@@ -193,7 +197,7 @@ Task<Result<ClaimResult>> PartitionWriter::Perform(ClaimAction action) {
 Task<Result<ClaimResult>> PartitionWriter::ReadRecord() {
   const auto partition = lakestream::Partition::OfLog(log_);
   LS_CO_ASSIGN(const ReadAnswer stored,
-               co_await context_.gateway.metadata.Get(context_.StoreCall(), partition, SequencerKey(log_)));
+               co_await context_.gateway.metadata.Get(context_.StoreCall(), partition, SequencerKey(log_, zone_)));
   ClaimResult result;
   if (!stored) co_return result;
   LS_CO_ASSIGN(result.record, DecodeSequencerRecord(stored->value.span(), stored->key));
@@ -207,7 +211,9 @@ Task<Result<ProducerTable>> PartitionWriter::DescribeProducers() {
     if (const ProducerTable* const table = claim_.Producers(BeginStep())) co_return *table;
   }
   LS_CO_ASSIGN(ClaimResult stored, co_await ReadRecord());
-  if (!stored.record.owner.empty()) LS_CO_TRY((co_await ReplayProducers(context_, log_, stored.record)).status());
+  if (!stored.record.owner.empty()) {
+    LS_CO_TRY((co_await ReplayProducers(context_, log_, zone_, stored.record)).status());
+  }
   stored.record.table.Expire(context_.config.ExpiryCutoffMs(context_.NowMs()));
   co_return std::move(stored.record.table);
 }
@@ -226,8 +232,10 @@ void PartitionWriter::OnDeleted() {
 bool PartitionWriter::Leads() const {
   if (deleted_ || context_.draining) return false;
   const std::shared_ptr<const ClusterView> view = context_.gateway.membership.view();
-  return view->IsSelf(view->LeaderOf(log_));
+  return view->IsSelf(view->LeaderOf(log_, zone_));
 }
+
+bool PartitionWriter::SharesLog() const { return context_.gateway.membership.view()->UsesZones(); }
 
 bool PartitionWriter::OwnerAlive() const {
   mutex_.AssumeHeld();

@@ -11,12 +11,12 @@
 
 namespace lakestream::server {
 
-/// Appends to one partition. Any gateway appends plain batches. Idempotent ones go through a Claim, whose actions this
-/// class performs. There must be only one for a partition, because two claims under one owner token would not exclude
-/// each other. Thread safety: any thread.
+/// Appends the batches of one zone's producers to one partition. Any gateway appends plain batches, as zone 0.
+/// Idempotent ones go through a Claim, whose actions this class performs. There must be only one for a partition and
+/// zone, because two claims under one owner token would not exclude each other. Thread safety: any thread.
 class PartitionWriter final : public std::enable_shared_from_this<PartitionWriter>, private SequencerHost {
  public:
-  PartitionWriter(ProduceContext& context, LogId log);
+  PartitionWriter(ProduceContext& context, LogId log, ZoneId zone);
 
   /// Batches are stored in call order. The client that starts a claim is charged for the memory of its producers.
   void Append(const PoolClient& client, std::shared_ptr<PendingBatch> pending);
@@ -35,6 +35,7 @@ class PartitionWriter final : public std::enable_shared_from_this<PartitionWrite
   friend class PendingBatch;
 
   bool Deleted() const override { return deleted_; }
+  bool SharesLog() const override;
   bool OwnerAlive() const override;
   bool MemoryIsFull() const override { return context_.producer_memory->full(); }
   bool TryChargeProducer() override;
@@ -52,6 +53,7 @@ class PartitionWriter final : public std::enable_shared_from_this<PartitionWrite
 
   ProduceContext& context_;
   const LogId log_;
+  const ZoneId zone_;
   const std::shared_ptr<CallbackFence> fence_;
   std::atomic<bool> deleted_ = false;
 

@@ -21,14 +21,15 @@ void SkipTo(Offset offset, SequencerRecord& record) {
   record.offset = offset;
 }
 
-void ReplayEntry(const LogEntry& entry, std::int64_t now_ms, SequencerRecord& record) {
+void ReplayEntry(const LogEntry& entry, ZoneId zone, std::int64_t now_ms, SequencerRecord& record) {
   if (entry.header.offset > record.offset) SkipTo(entry.header.offset, record);
   Offset offset = entry.header.offset;
   for (ByteSpan rest = entry.payload.span(); !rest.empty();) {
     const Result<kafka::BatchHeader> header = kafka::DecodeBatchHeader(rest, kafka::BatchSource());
     // The gateway writes only valid batches, so this entry is not one of its producers'.
     if (!header.ok() || header->record_count < 1) break;
-    if (header->producer_id >= 0 && header->base_sequence >= 0 && offset >= record.offset) {
+    const bool own = header->producer_id >= 0 && ZoneOfProducer(header->producer_id) == zone;
+    if (own && header->base_sequence >= 0 && offset >= record.offset) {
       record.table.Add(ProducerBatch{header->producer_id, header->producer_epoch, header->base_sequence,
                                      header->record_count, header->max_timestamp, offset.value()},
                        now_ms);
@@ -63,7 +64,7 @@ Task<std::vector<LogEntry>> ReadShared(ProduceContext& context, LogId log, Offse
 
 }  // namespace
 
-Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, SequencerRecord& record) {
+Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, ZoneId zone, SequencerRecord& record) {
   LS_CO_ASSIGN(const LogExtent range, co_await context.claim_reads.Extent(log));
   LogSpan replayed;
   // A restored backup can hold a snapshot that is newer than the log's index.
@@ -88,7 +89,7 @@ Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, Sequen
       continue;
     }
     for (const LogEntry& entry : *entries) {
-      ReplayEntry(entry, context.NowMs(), record);
+      ReplayEntry(entry, zone, context.NowMs(), record);
       record.table.Evict(context.config.max_producers, context.config.EvictionCutoffMs(context.NowMs()));
       record.table.Evict(kMaxReplayedProducers);
       context.stats.replayed_bytes += entry.header.entry_size;

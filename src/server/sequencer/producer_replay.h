@@ -7,7 +7,7 @@ namespace lakestream::server {
 
 /// Advances `record` to the end of the log by reading the batches after its offset, soft-trimmed ones included. If some
 /// are gone or unreadable, the producers from before that gap are forgotten, since their sequences may be out of date.
-/// Errors: fenced, and the stores' transient errors.
-Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, SequencerRecord& record);
+/// Producers of other zones are skipped. Errors: fenced, and the stores' transient errors.
+Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, ZoneId zone, SequencerRecord& record);
 
 }  // namespace lakestream::server

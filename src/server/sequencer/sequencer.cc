@@ -114,9 +114,11 @@ void Sequencer::OnAppended(SequencerStep& step, Submission& submission, const Re
   }
 }
 
-// Spares a successor from replaying plain batches.
-void Sequencer::OnPlainStored(const LogEntryHeader& header) {
-  if (in_flight_.empty()) position_ = std::max(position_, header.end());
+// Spares a successor from replaying plain batches and those of other zones.
+bool Sequencer::SkipTo(Offset end) {
+  if (!in_flight_.empty() || end <= position_) return false;
+  position_ = end;
+  return true;
 }
 
 void Sequencer::Resume(SequencerStep& step) {

@@ -12,7 +12,7 @@
 namespace lakestream::server {
 
 /// Decides for each idempotent batch of one partition whether it is new, a duplicate or out of order. It is right only
-/// while nobody else appends such batches, which Claim ensures.
+/// while nobody else appends batches of its producers, which Claim ensures.
 class Sequencer {
  public:
   /// `table` reflects every batch below `position`.
@@ -23,8 +23,8 @@ class Sequencer {
   /// Results may come in any order; replies follow the order of the appends. After a failure, submit nothing until no
   /// append is in flight, so that new batches are checked against what was stored.
   void OnAppended(SequencerStep& step, Submission& submission, const Result<LogEntryHeader>& header);
-  /// A batch without a producer ID was stored.
-  void OnPlainStored(const LogEntryHeader& header);
+  /// The log has reached `end` through appends of others. Returns whether that has moved the position.
+  bool SkipTo(Offset end);
   /// Batches were refused for a while, so the next one of an unknown producer may not be its earliest.
   void Resume(SequencerStep& step);
 

@@ -39,6 +39,8 @@ class SequencerHost {
   /// Whether the cluster view assigns the partition to this gateway.
   virtual bool Leads() const = 0;
   virtual bool Deleted() const = 0;
+  /// Whether the sequencers of other zones may be appending to the partition too.
+  virtual bool SharesLog() const = 0;
   /// Whether no other gateway can have seen the token of the current claim as dead.
   virtual bool OwnerAlive() const = 0;
 
