@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "log/deployment/deployment.h"
 #include "log/reader/log_reader.h"
+#include "topic/segment_detour.h"
 #include "topic/topic_reader.h"
 
 namespace lakestream::api {
@@ -91,16 +92,18 @@ Task<Result<std::vector<LogEntry>>> ReadLogEntries(Core& core, OpContext context
 
 Task<Result<std::vector<Result<ReadResult>>>> ReadLogs(Core& core, OpContext context,
                                                        std::vector<LogReadRequest> requests, ReadLimits limits,
-                                                       bool topic) {
+                                                       LogView view) {
   LS_CO_TRY(CheckLimit("max_bytes", limits.max_bytes));
   if (requests.empty()) co_return std::vector<Result<ReadResult>>();
   std::vector<ReadTarget> targets;
   for (const LogReadRequest& request : requests) {
     LS_CO_ASSIGN(ReadTarget target, MakeTarget(request.log, request.offset, limits.max_records, request.max_bytes));
     target.bounds.until = request.until.value_or(kMaxOffset);
+    target.bounds.prefer_log = view == LogView::kTopicHistory;
     LS_CO_TRY(CheckOffset(target.bounds.until));
     targets.push_back(target);
   }
+  const bool topic = view != LogView::kLog;
   const TopicReader topics(core.deployment().reader());
   const std::int64_t max_bytes = std::min(limits.max_bytes, kUnlimited);
   const std::optional<MonotonicTime> wait_until = WaitUntil(core, limits.max_wait);
@@ -118,6 +121,10 @@ Task<Result<std::vector<Result<ReadResult>>>> ReadLogs(Core& core, OpContext con
     }
   }
   co_return results;
+}
+
+Task<Result<Offset>> FindTopicTime(Core& core, OpContext context, LogId log, std::int64_t timestamp_ms) {
+  return FindAppendTime(core.deployment().reader(), std::move(context), log, std::max<std::int64_t>(timestamp_ms, 0));
 }
 
 Task<Result<std::vector<std::size_t>>> AwaitLogs(Core& core, OpContext context, std::vector<StreamPosition> positions,

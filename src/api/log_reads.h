@@ -32,10 +32,15 @@ Task<Result<ReadResult>> ReadLog(Core& core, OpContext context, LogId log, Offse
                                  bool include_trimmed);
 Task<Result<std::vector<LogEntry>>> ReadLogEntries(Core& core, OpContext context, LogId log, Offset start,
                                                    ReadLimits limits, bool include_trimmed);
-/// `topic`: through TopicReader.
+enum class LogView : std::uint8_t {
+  kLog,
+  kTopic,         ///< through TopicReader
+  kTopicHistory,  ///< the same, with ReadBounds::prefer_log
+};
 Task<Result<std::vector<Result<ReadResult>>>> ReadLogs(Core& core, OpContext context,
                                                        std::vector<LogReadRequest> requests, ReadLimits limits,
-                                                       bool topic);
+                                                       LogView view);
+Task<Result<Offset>> FindTopicTime(Core& core, OpContext context, LogId log, std::int64_t timestamp_ms);
 Task<Result<std::vector<std::size_t>>> AwaitLogs(Core& core, OpContext context, std::vector<StreamPosition> positions,
                                                  std::chrono::milliseconds max_wait);
 Task<Result<LogEntry>> ReadEntryAt(Core& core, OpContext context, LogId log, Offset offset, bool headers_only);

@@ -143,7 +143,7 @@ AsyncResult<ReadResult> LogStorage::Read(LogId log, Offset start, ReadLimits lim
 AsyncResult<std::vector<Result<ReadResult>>> LogStorage::ReadMany(std::vector<LogReadRequest> requests,
                                                                   ReadLimits limits) const {
   return handle_->handle.Call<std::vector<Result<ReadResult>>>(Effect::kRead, api::ReadLogs, std::move(requests),
-                                                               limits, false);
+                                                               limits, api::LogView::kLog);
 }
 
 AsyncResult<std::vector<std::size_t>> LogStorage::AwaitAny(std::vector<StreamPosition> positions,
@@ -194,9 +194,14 @@ AsyncResult<std::vector<Result<LogRange>>> GetTopicRanges(const LogStorage& stor
 }
 
 AsyncResult<std::vector<Result<ReadResult>>> ReadTopic(const LogStorage& storage, std::vector<LogReadRequest> requests,
-                                                       ReadLimits limits) {
+                                                       ReadLimits limits, bool prefer_log) {
   const api::Handle& handle = api::Access::HandleOf(storage)->handle;
-  return handle.Call<std::vector<Result<ReadResult>>>(Effect::kRead, api::ReadLogs, std::move(requests), limits, true);
+  return handle.Call<std::vector<Result<ReadResult>>>(Effect::kRead, api::ReadLogs, std::move(requests), limits,
+                                                      prefer_log ? api::LogView::kTopicHistory : api::LogView::kTopic);
+}
+
+AsyncResult<Offset> FindTopicOffsetByTime(const LogStorage& storage, LogId log, std::int64_t timestamp_ms) {
+  return api::Access::HandleOf(storage)->handle.Call<Offset>(Effect::kRead, api::FindTopicTime, log, timestamp_ms);
 }
 
 AsyncResult<LogOffset> LogStorage::GetFirstOffset(LogId log, bool include_trimmed) const {

@@ -11,8 +11,11 @@ namespace lakestream {
 /// As LogStorage::GetRanges, for the records of a topic. A range ends at the last stable offset.
 AsyncResult<std::vector<Result<LogRange>>> GetTopicRanges(const LogStorage& storage, std::vector<LogId> logs);
 
-/// As LogStorage::ReadMany, for the records of a topic.
+/// As LogStorage::ReadMany, for the records of a topic. `prefer_log`: as in ReadBounds.
 AsyncResult<std::vector<Result<ReadResult>>> ReadTopic(const LogStorage& storage, std::vector<LogReadRequest> requests,
-                                                       ReadLimits limits);
+                                                       ReadLimits limits, bool prefer_log = false);
+
+/// As Log::FindOffsetByTime, for the records of a topic.
+AsyncResult<Offset> FindTopicOffsetByTime(const LogStorage& storage, LogId log, std::int64_t timestamp_ms);
 
 }  // namespace lakestream

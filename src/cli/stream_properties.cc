@@ -128,7 +128,7 @@ Result<TypedProperties> ParseProperties(const std::vector<std::string>& assignme
     }
     if (name == kCleanupPolicyProperty && !ContainsAny(*canonical, {"delete"})) {
       properties.warnings.emplace_back(
-          "a cleanup.policy without delete turns retention off; Lakestream does not compact by key");
+          "a cleanup.policy without delete turns retention off; compaction by key also needs lakestream.cleaning=true");
     }
   }
   return properties;

@@ -248,7 +248,8 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
       checkpoint.header_changes.KeepLast(kHeaderChangesKept);
     LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before));
   }
-  totals_.missed += std::max<std::int64_t>((grown ? trimmed : scanner.trimmed()) - earlier_gap, 0);
+  totals_.missed +=
+      std::max<std::int64_t>((grown ? trimmed : scanner.trimmed()) - earlier_gap - scanner.superseded(), 0);
   if (!grown) LS_TRY(blocks.read_error());
   if (grown) checkpoint.schema = *grown;
   return grown.has_value();

@@ -33,8 +33,10 @@ class StreamScanner {
 
   /// The position after the last record returned.
   const std::vector<PartitionProgress>& progress() const { return progress_; }
-  /// Offsets that the scan skipped because they had been trimmed.
+  /// Offsets that the scan skipped because they had been trimmed or compacted by key.
   std::int64_t trimmed() const { return trimmed_; }
+  /// Of those, the latter.
+  std::int64_t superseded() const { return superseded_; }
 
  private:
   /// An entry, an error, or neither if the read found only that the log starts later.
@@ -43,12 +45,15 @@ class StreamScanner {
     Offset first_offset;
     std::optional<LogEntry> entry;
     Status status;
+    Offset next = Offset(0);  ///< without an entry: the read has left out the offsets up to here
+    bool segments = false;    ///< it has read segments, because the log no longer has every record
   };
 
   void StartRead();
   Status FinishRead(AsyncResult<std::vector<Result<ReadResult>>> read);
   Result<ReadResult> ReadAlone(const LogReadRequest& request) const;
   Result<bool> OpenEntry();
+  void SkipTo(Offset offset);
 
   const LogStorage storage_;
   const Binding binding_;
@@ -63,6 +68,7 @@ class StreamScanner {
   kafka::Record raw_record_;
   const kafka::Record* record_ = &raw_record_;
   std::int64_t trimmed_ = 0;
+  std::int64_t superseded_ = 0;
 };
 
 /// The error for a log that does not continue the export, as after a restore from an older backup.

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "log/reader/log_watch.h"
+#include "topic/segment_detour.h"
 
 namespace lakestream {
 namespace {
@@ -48,22 +49,27 @@ Result<PartitionRange> TopicReader::RangeOf(const Result<LogEnds>& ends) {
                         .stable = end,
                         .end = end,
                         .cumulative_size = extent.cumulative_size,
-                        .stored_size = extent.stored_size};
+                        .stored_size = extent.stored_size,
+                        .covered = log_start.covered};
 }
 
 Task<std::vector<TargetRead>> TopicReader::Read(OpContext context, TrackedLogs logs, std::int64_t max_bytes) const {
-  return logs_->ReadTracked(std::move(context), logs, max_bytes);
+  const ReadLogsFunction read_logs = [reader = logs_](OpContext own, TrackedLogs some, std::int64_t bytes) {
+    return reader->ReadTracked(std::move(own), some, bytes);
+  };
+  return ReadWithSegments(*logs_, std::move(context), logs, max_bytes, read_logs);
 }
 
 Task<Result<std::vector<Result<PartitionRange>>>> TopicReader::Ranges(OpContext context,
                                                                       std::vector<LogId> logs) const {
-  LS_CO_ASSIGN(const std::vector<Result<LogExtent>> extents,
-               co_await logs_->Extents(std::move(context), std::move(logs)));
+  std::vector<ReadTarget> targets;
+  targets.reserve(logs.size());
+  for (const LogId log : logs) targets.push_back(ReadTarget{log, Offset(0), ReadBounds{.headers_only = true}});
+  const TrackedLogList list(targets);
+  if (!logs.empty()) LS_CO_TRY(co_await logs_->Locate(std::move(context), list.logs(), std::nullopt, true));
   std::vector<Result<PartitionRange>> ranges;
-  ranges.reserve(extents.size());
-  for (const Result<LogExtent>& extent : extents) {
-    ranges.push_back(extent.ok() ? RangeOf(LogEnds{*extent, nullptr, std::nullopt}) : extent.status());
-  }
+  ranges.reserve(logs.size());
+  for (const TrackedLog* log : list.logs()) ranges.push_back(RangeOf(log->ends));
   co_return ranges;
 }
 
@@ -71,7 +77,10 @@ Task<Result<std::vector<TargetRead>>> TopicReader::ReadMany(OpContext context, s
                                                             std::int64_t max_bytes,
                                                             std::optional<MonotonicTime> wait_until) const {
   const TrackedLogList list(targets);
-  LS_CO_TRY(co_await logs_->Locate(context, list.logs(), wait_until));
+  LS_CO_TRY(co_await logs_->Locate(context, list.logs(), wait_until, true));
+  for (TrackedLog* log : list.logs()) {
+    if (const Status readable = RangeOf(log->ends).status(); !readable.ok()) log->ends = readable;
+  }
   co_return co_await Read(std::move(context), list.logs(), max_bytes);
 }
 

@@ -130,11 +130,12 @@ TEST_F(TopicReaderTest, ALostHintHidesATrimForASecondAndAnAppendForTen) {
   EXPECT_EQ(Fetch(2), "[3,4)");
 }
 
-TEST_F(TopicReaderTest, CommandsSeeEveryTrimAndStartAtTheMarker) {
+TEST_F(TopicReaderTest, CommandsSeeEveryTrimAndStartAtTheLogStart) {
   meta_.deaf = true;
   world_.PutMeta(kLog, LogStartKey(kLog), "damaged");
   EXPECT_EQ(Fetch(0), "corrupt");
-  world_.SetMarker(kLog, 1);
+  EXPECT_EQ(world_.sim.Run(reader_.Ranges(OpContext(), {kLog}))->front().status().code(), StatusCode::kCorrupt);
+  world_.PutMeta(kLog, LogStartKey(kLog), "1");
   const auto ranges = world_.sim.Run(reader_.Ranges(OpContext(), {kLog}));
   EXPECT_EQ(ranges->front()->start, Offset(1));
   const auto reads = world_.sim.Run(reader_.ReadMany(OpContext(), {{kLog, Offset(0)}}, 1000, MonotonicTime::max()));

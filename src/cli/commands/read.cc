@@ -132,8 +132,7 @@ class ReadRun {
     while (offsets.size() < cursors_.size()) {
       std::vector<AsyncResult<Offset>> searches;
       for (std::size_t i = offsets.size(); i < cursors_.size() && searches.size() < kSearchesInFlight; ++i) {
-        LS_ASSIGN(const Log log, environment_.catalog().OpenLog(stream_, cursors_[i].partition));
-        searches.push_back(log.FindOffsetByTime(ms));
+        searches.push_back(FindTopicOffsetByTime(storage_, cursors_[i].log, ms));
       }
       for (const AsyncResult<Offset>& search : searches) {
         LS_ASSIGN(const Offset offset, search.Get());

@@ -75,8 +75,7 @@ Task<Status> RetentionWalk::ReadState(OpContext context) {
     LS_CO_ASSIGN(rules_.table->from, DecodeTableOffset(answers.back()));
   }
   if (rules_.kafka_topic) {
-    LS_CO_ASSIGN(const LogStart stored, DecodeLogStart(answers[3]));
-    look_.stored_log_start = stored.start;
+    LS_CO_ASSIGN(look_.start_record, DecodeLogStart(answers[3]));
   }
   look_.fenced = answers[2].has_value();
   if (answers[0]) {
@@ -88,6 +87,7 @@ Task<Status> RetentionWalk::ReadState(OpContext context) {
   if (!answers[1] || !IsIndexKeyOf(answers[1]->key, log_)) co_return OkStatus();
   LS_CO_ASSIGN(last_, DecodeIndexRecord(*answers[1]));
   look_.end = last_->span.end;
+  look_.cumulative_size = last_->span.cumulative_size;
   look_.last_start = last_->span.start;
   size_at_marker_ = last_->span.cumulative_size;
   co_return OkStatus();
@@ -127,7 +127,7 @@ Task<Status> RetentionWalk::Walk(OpContext context, model::RetentionCut& cut) {
 }
 
 Task<Status> RetentionWalk::WalkLastRecord(OpContext context, IndexRecordPtr record) {
-  const Offset from = std::max({record->span.start, look_.marker, look_.stored_log_start});
+  const Offset from = std::max({record->span.start, look_.marker, look_.start_record.start, look_.start_record.covered});
   // An append or a compaction since ReadState leaves this to the next pass.
   if (from >= look_.end || record->span.end != look_.end) co_return OkStatus();
   model::RetentionCut cut(rules_, from, look_.end, last_->span.cumulative_size, now_ms_);

@@ -6,10 +6,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/half_done.h"
 #include "base/try.h"
 #include "format/entry_index.h"
+#include "format/gateway_keys.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/trim/log_start.h"
 #include "model/read_plan.h"
 #include "model/trim.h"
 #include "runtime/backoff.h"
@@ -72,6 +75,14 @@ Task<Status> WriteMarker(MetadataStore& meta, OpContext context, LogId log, Offs
   co_return created.status();
 }
 
+Task<Status> RaiseStartIfCleaned(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log, Offset start) {
+  LS_CO_ASSIGN(const ReadAnswer stored, co_await meta.Get(context, Partition::OfLog(log), LogStartKey(log)));
+  LS_CO_ASSIGN(const LogStart record, DecodeLogStart(stored));
+  if (!record.cleaned || record.start >= start) co_return OkStatus();
+  const Result<Offset> raised = co_await RaiseLogStart(runtime, meta, std::move(context), log, start);
+  co_return raised.status();
+}
+
 enum class Settled { kDone, kNotDone, kUnknown };
 
 /// What became of a write of `target` over `before` whose answer was lost. Once the marker has another version
@@ -88,7 +99,7 @@ Task<Settled> SettleWrite(MetadataStore& meta, OpContext context, LogId log, Mar
 }  // namespace
 
 Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, LeaseKeeper& leases, OpContext context,
-                                       LogId log, Offset through) {
+                                       LogId log, Offset through, TrimPurpose purpose) {
   if (log.value() < 0) co_return InvalidArgument("log ID must be non-negative").With("log", log.value());
   if (through.value() < 0) co_return InvalidArgument("offset must be non-negative").With("got", through.value());
   for (int attempt = 0; attempt < kMaxSwaps; ++attempt) {
@@ -97,6 +108,9 @@ Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, Le
     LS_CO_ASSIGN(const TrimState state, co_await ReadState(meta, context, log));
     const model::TrimDecision decision = model::DecideTrim(state.marker.marker, state.last_record_start, through);
     SoftTrimOutcome outcome = {state.marker.marker, decision.marker, decision.capped};
+    const bool deletes = purpose == TrimPurpose::kDeletion;
+    const Offset start = through < decision.marker ? through + 1 : decision.marker;
+    if (deletes) LS_CO_TRY(co_await RaiseStartIfCleaned(runtime, meta, context, log, start));
     if (!decision.write) co_return outcome;
     if (!lease.Usable()) continue;
 
@@ -104,6 +118,8 @@ Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, Le
     const Status written = co_await write;
     switch (written.code()) {
       case StatusCode::kOk:
+        // The log's first pass may have begun meanwhile, and missed this marker.
+        if (deletes) LS_CO_TRY(HalfDone(co_await RaiseStartIfCleaned(runtime, meta, context, log, start)));
         co_return outcome;
       case StatusCode::kAlreadyExists:
       case StatusCode::kPreconditionFailed:

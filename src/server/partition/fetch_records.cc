@@ -68,17 +68,18 @@ Result<bool> AddEntry(RecordsBuilder& builder, const LogEntry& entry, Offset fro
   for (std::size_t at = 0; at < entry.payload.size() || offset < entry.header.end();) {
     LS_ASSIGN(const kafka::BatchHeader header,
               kafka::DecodeBatchHeader(entry.payload.span().subspan(at), kafka::BatchSource()));
-    if (header.record_count < 1 || header.record_count > entry.header.end() - offset ||
-        header.last_offset_delta != header.record_count - 1) {
+    const std::int64_t offsets = std::int64_t{header.last_offset_delta} + 1;
+    if (header.record_count < 1 || offsets > entry.header.end() - offset || header.record_count > offsets ||
+        (header.record_count < offsets && header.base_offset != kafka::kBatchWithGaps)) {
       return Corrupt("record batch does not match the offsets of its entry");
     }
-    if (offset + header.record_count > from) {
+    if (offset + offsets > from) {
       const bool fits = builder.size() + static_cast<std::int64_t>(header.size_bytes) <= max_bytes;
       if (!fits && !(at_least_one && builder.size() == 0)) return false;
       LS_TRY(builder.Add(entry.payload, at, header, offset));
     }
     at += header.size_bytes;
-    offset = offset + header.record_count;
+    offset = offset + offsets;
   }
   return true;
 }

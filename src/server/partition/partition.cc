@@ -91,10 +91,12 @@ Task<TimeSearch::Found> KafkaPartition::FindLatestTime(OpContext context) const 
 Task<Result<Offset>> KafkaPartition::DeleteBefore(OpContext context, Offset offset) const {
   GatewayContext& gateway = owner_->gateway_;
   LS_CO_TRY(context.Check(gateway.runtime.Now()));
-  const Result<SoftTrimOutcome> trimmed = co_await owner_->deployment_.SoftTrim(context, log(), offset - 1);
-  Result<Offset> start = trimmed.ok() ? Result<Offset>(trimmed->after) : Result<Offset>(trimmed.status());
-  if (start.ok() && *start < offset) {
-    start = co_await RaiseLogStart(gateway.runtime, gateway.metadata, context, log(), offset);
+  // The start comes first, because the marker deletes nothing where the log is compacted by key.
+  Result<Offset> start = co_await RaiseLogStart(gateway.runtime, gateway.metadata, context, log(), offset);
+  if (start.ok()) {
+    // If this fails, retention moves the marker up to the start.
+    (void)co_await owner_->deployment_.SoftTrim(context, log(), offset - 1);
+    start = std::max(*start, range_.start);
   }
   // The client's next request may arrive before the change hint.
   owner_->deployment_.reader().watch().Invalidate(log());

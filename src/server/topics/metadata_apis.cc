@@ -157,6 +157,7 @@ Task<void> AutoCreate(TopicAdmin& admin, RequestContext& context, std::vector<Me
       topic.properties = {{"cleanup.policy", "delete"}, {"retention.bytes", "-1"}, {"retention.ms", "86400000"}};
     }
     admin.cache.configs()->AddRetentionDefaults(topic.properties);
+    admin.cache.configs()->SetCleaningDefaults(Properties(), topic.properties, admin.adopted);
     DeclareReplicationFactor(admin.default_replication_factor, topic.properties);
     if (topic.name != kOffsetsTopic &&
         !claim->Add(context, topic.name, TopicWeight(topic.partitions, topic.properties)).ok()) {

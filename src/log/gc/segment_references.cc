@@ -1,0 +1,60 @@
+#include "log/gc/segment_references.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/try.h"
+#include "format/cleaning_record.h"
+#include "format/log_records.h"
+#include "log/gc/object_names.h"
+
+namespace lakestream {
+namespace {
+
+constexpr std::size_t kCleaningRecordsPerRead = 250;
+
+void KeepReferencedSegments(const ReadAnswer& stored, bool fenced, const std::vector<std::string_view>& keys,
+                            std::vector<std::uint64_t>* kept) {
+  if (!stored && fenced) return;
+  std::optional<std::set<std::string, std::less<>>> names;
+  if (stored) {
+    const Result<CleaningRecord> record = DecodeCleaningRecord(stored->value.text(), stored->key);
+    const std::vector<std::string> files = record.ok() ? record->AllFiles() : std::vector<std::string>();
+    if (record.ok()) names.emplace(files.begin(), files.end());
+  }
+  for (const std::string_view key : keys) {
+    const std::optional<std::uint64_t> reference = ReferenceOf(ObjectRoot::kCompacted, key);
+    if (reference && (!names || names->contains(key.substr(key.rfind('/') + 1)))) kept->push_back(*reference);
+  }
+}
+
+}  // namespace
+
+Task<Result<std::vector<std::uint64_t>>> FindReferencedSegments(MetadataStore& meta, OpContext context,
+                                                                std::span<const ObjectInfo> objects) {
+  std::map<LogId, std::vector<std::string_view>> logs;
+  for (const ObjectInfo& object : objects) {
+    if (const std::optional<LogId> log = LogOfSegment(object.key)) logs[*log].push_back(object.key);
+  }
+  std::vector<std::uint64_t> kept;
+  for (auto next = logs.begin(); next != logs.end();) {
+    auto log = next;
+    std::vector<ReadRequest> requests;
+    for (; next != logs.end() && requests.size() < 2 * kCleaningRecordsPerRead; ++next) {
+      const Partition partition = Partition::OfLog(next->first);
+      requests.push_back(ReadRequest{partition, CleaningKey(next->first), KeyComparison::kEqual});
+      requests.push_back(ReadRequest{partition, WriteFenceKey(next->first), KeyComparison::kEqual});
+    }
+    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(context, std::move(requests)));
+    for (std::size_t i = 0; log != next; ++log, i += 2) {
+      KeepReferencedSegments(answers[i], answers[i + 1].has_value(), log->second, &kept);
+    }
+  }
+  std::ranges::sort(kept);
+  co_return kept;
+}
+
+}  // namespace lakestream
