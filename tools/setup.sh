@@ -39,6 +39,7 @@ run    libboost1.81-dev     event loop and sockets of the gateway
 run    python3-venv         virtual environments for the wheels below
 test   libgtest-dev         unit tests
 test   python3              drives the tests; some of them are written in it
+test   python3-dev          headers for the Python package
 test   strace               shows the fsync before each acknowledgement
 test   e2fsprogs            makes the small ext4 volumes that the deep tier fills
 test   e2fsprogs            creates and repairs the file systems of the power-cut test
@@ -74,6 +75,7 @@ wheels='
 run    pyarrow==26.0.1      headers and libraries of Arrow and Parquet, of which Debian has no package
 run    pyiceberg==0.12.0    reads Iceberg tables
 long   chdb==4.5.1          ClickHouse, likewise
+test   nanobind==3.1.0      binds the library for the Python package
 test   duckdb==2.0.1        reads the Parquet files of the tests
 test   polars==2.2.0        reads exported tables
 test   kafka-python==3.0.12 Kafka client, and the independent codec of the gateway tests
