@@ -58,6 +58,9 @@ test   file                 likewise
 test   clang-format-16      lint
 test   clang-tidy-16        lint
 test   mypy                 lint
+test   node-typescript      checks the types of the console
+test   eslint               lints its scripts
+test   chromium             runs it in the tests
 long   mmdebstrap           makes a base for the container image
 long   buildah              builds the image
 long   podman               runs it

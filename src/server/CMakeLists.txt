@@ -1,4 +1,5 @@
 set(parts core cluster net http security topics sequencer partition produce fetch groups quotas monitor registry tables)
+list(APPEND parts console)
 foreach(part IN LISTS parts)
   add_subdirectory(${part})
 endforeach()

@@ -122,6 +122,8 @@ constexpr auto kRows = std::to_array<Row>({
     Text("http.address", "", "`HOST:PORT` of the [HTTP address](security.md#the-http-address), or `off`. Flag: `--http`.")
         .Computed("`127.0.0.1:9465`, if free"),
     Text("http.allowed.hosts", "", "More host names that HTTP clients may use without TLS or a password; `*` for any."),
+    Bool("console.enable", true, "Serve the [web console](console.md) at `/ui/` of the HTTP address."),
+    Bool("console.read.only", false, "Refuse every change through the console, whatever the user's ACLs allow."),
 
     Section("Process"),
     Int("node.id", -1, -1, kMaxInt, "The broker ID; -1 for the lowest free one."),

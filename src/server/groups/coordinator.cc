@@ -132,6 +132,12 @@ void Coordinator::ReviewAll() {
   }
 }
 
+void Coordinator::SetBorrowed(int slot, bool borrowed) {
+  const MutexLock lock(mutex_);
+  StateOf(slot).borrowed = borrowed;
+  Review(slot);
+}
+
 bool Coordinator::Settled(const SlotState& state) {
   return state.wanted ? state.serving && state.serving->alive() : !state.serving && !state.may_hold_claim;
 }
@@ -139,8 +145,8 @@ bool Coordinator::Settled(const SlotState& state) {
 void Coordinator::Review(int index) {
   SlotState& state = StateOf(index);
   const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
-  state.wanted = !closing_.stop_requested() && view->IsSelf(view->CoordinatorOf(index)) &&
-                 !requested_.test(static_cast<std::size_t>(index));
+  const bool placed = view->IsSelf(view->CoordinatorOf(index)) && !requested_.test(static_cast<std::size_t>(index));
+  state.wanted = !closing_.stop_requested() && (placed || state.borrowed);
   if (!state.wanted) Notify(state.changed);
   if (!state.in_transition && !Settled(state)) state.in_transition = gate_.Spawn(Transition(index));
 }

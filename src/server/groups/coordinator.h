@@ -33,6 +33,9 @@ class Coordinator {
   /// The same for an operation that does not wait for a reply.
   Task<ErrorCode> Run(const RequestContext& request, std::string group_id, GroupOperation operation);
 
+  /// Makes this gateway claim a slot that the view places elsewhere, or ends that. See GroupsService::Coordinate.
+  void SetBorrowed(int slot, bool borrowed);
+
   GatewayContext& gateway() { return gateway_; }
   TopicCache& topics() { return shared_.topics; }
   GroupMemory& memory() { return shared_.memory; }
@@ -43,6 +46,7 @@ class Coordinator {
   struct SlotState {
     std::shared_ptr<GroupSlot> serving;
     bool wanted = false;
+    bool borrowed = false;
     bool in_transition = false;
     bool may_hold_claim = false;
     /// Until then, a claim whose outcome was unknown may still appear.

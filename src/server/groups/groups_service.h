@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,6 +12,7 @@
 
 namespace lakestream::server {
 
+class RequestContext;
 class TopicsService;
 namespace groups {
 class Coordinator;
@@ -39,6 +41,10 @@ class GroupsService final : public Service {
   /// Reads the groups that this gateway coordinates from the store, one at a time, and leaves out those for which there
   /// is no memory. Errors: those of `visit`, and the store's.
   Task<Status> VisitOffsets(OpContext context, const OffsetsVisitor& visit);
+  /// Runs `work` while this gateway coordinates the group, which must have no members. Another gateway's slot is
+  /// borrowed as `lakestream group delete` borrows it, which pauses its other groups for a moment.
+  /// Errors: those of `work`; before it runs, not_found, precondition_failed, unavailable and the store's.
+  Task<Status> Coordinate(const RequestContext& request, std::string group_id, Task<Status> work);
 
   void Register(Router& router) override;
   Task<Status> Start(OpContext context) override;
@@ -48,6 +54,7 @@ class GroupsService final : public Service {
 
  private:
   std::unique_ptr<groups::Coordinator> coordinator_;
+  std::atomic<MonotonicTime> next_borrowing_ = MonotonicTime::min();
 };
 
 }  // namespace lakestream::server
