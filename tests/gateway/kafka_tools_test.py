@@ -74,8 +74,12 @@ class KafkaTools(ClientTestCase):
             (self.tmp / folder / "lost+found").mkdir(0, parents=True)
         roots = "".join(f'{root} = "file://{self.tmp}/{root}"\n' for root in ("wal", "compacted"))
         (self.tmp / "lake.toml").write_text(f'metadata = "lmdb://{self.tmp}/meta"\n{roots}')
-        for words in ("stream create s", "append s", "compact --now", "export s table", "gc", "fsck", "cost", "read s"):
-            command = [*restricted, LAKESTREAM, *words.split(), "--deployment", "lake.toml"]
+        steps = ("stream create s", "append s", "compact --now", "export s table", "gc", "cost", "backup saved")
+        for words in (*steps, "restore saved", "fsck", "read s"):
+            if words == "restore saved":
+                (self.tmp / "meta/data.mdb").unlink()
+            flag = "--to" if words.startswith("restore") else "--deployment"
+            command = [*restricted, LAKESTREAM, *words.split(), flag, "lake.toml"]
             done = subprocess.run(command, cwd=self.tmp, input="one\n", capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, 0, f"{words}: {done.stderr}")
         self.assertEqual(done.stdout, "one\n")

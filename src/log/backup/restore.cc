@@ -1,5 +1,7 @@
 #include "log/backup/restore.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <array>
 #include <filesystem>
@@ -39,11 +41,33 @@ constexpr Duration kStopTime = std::chrono::seconds(30);
 /// out in the days that a copy is usable.
 constexpr std::int64_t kSkippedIds = std::int64_t{1} << 32;
 constexpr std::string_view kDataFile = "data.mdb";
+constexpr std::string_view kFolderInVolume = "restored";
 
 namespace fs = std::filesystem;
 
+/// The root of a volume can be neither removed nor renamed, so a restore builds its folder inside it.
+bool IsVolumeRoot(const std::string& directory) {
+  struct stat self = {};
+  struct stat parent = {};
+  if (::stat(directory.c_str(), &self) != 0 || ::stat((directory + "/..").c_str(), &parent) != 0) return false;
+  std::error_code error;
+  return self.st_dev != parent.st_dev || fs::exists(directory + "/lost+found", error);
+}
+
+/// Moves the data file out of the finished folder inside a volume.
+Status MoveIntoVolume(const std::string& volume) {
+  const fs::path folder = fs::path(volume) / kFolderInVolume;
+  std::error_code error;
+  fs::create_hard_link(folder / kDataFile, fs::path(volume) / kDataFile, error);  // never replaces a file
+  if (error) return ErrnoStatus(error.value(), "cannot move the restored metadata into place", folder.string());
+  const Status synced = SyncDirectory(volume);
+  if (!synced.ok()) return synced.As(StatusCode::kIndeterminate);
+  fs::remove_all(folder, error);
+  return OkStatus();
+}
+
 /// Removes a metadata directory that has lost its data and holds only what LMDB and sessions leave beside it.
-Status RemoveEmptyMetadata(const std::string& directory) {
+Status RemoveEmptyMetadata(const std::string& directory, bool volume) {
   constexpr std::array<std::string_view, 4> kLeftovers = {kDataFile, "lock.mdb", "sessions", "changes"};
   std::error_code error;
   if (!fs::exists(fs::symlink_status(directory, error))) return OkStatus();
@@ -55,6 +79,7 @@ Status RemoveEmptyMetadata(const std::string& directory) {
   for (const auto& entry : fs::directory_iterator(directory, error)) {
     const std::string name = entry.path().filename().string();
     if (std::find(kLeftovers.begin(), kLeftovers.end(), name) != kLeftovers.end()) continue;
+    if (volume && (name == "lost+found" || name == std::string(kFolderInVolume) + ".partial")) continue;
     return AlreadyExists("the metadata directory is not empty; move it away first")
         .With("metadata", directory)
         .With("found", name);
@@ -63,7 +88,7 @@ Status RemoveEmptyMetadata(const std::string& directory) {
   for (const std::string_view name : kLeftovers) {
     if (!error) fs::remove_all(directory + "/" + std::string(name), error);
   }
-  if (!error) fs::remove(directory, error);
+  if (!error && !volume) fs::remove(directory, error);
   if (!error) return OkStatus();
   return ErrnoStatus(error.value(), "the metadata's place could not be cleared", directory);
 }
@@ -147,11 +172,13 @@ class Restore {
       LS_ASSIGN(folder_, NewFolder::Begin(temporary_.path() + "/meta"));
       return folder_->CopyFile(backup_ + "/" + std::string(kBackupMetadataFile), kDataFile);
     }
-    LS_TRY(RemoveEmptyMetadata(urls_.metadata.path));
-    LS_TRY(MakeDirectories(fs::path(urls_.metadata.path).parent_path().string()));
-    LS_ASSIGN(folder_, NewFolder::Begin(urls_.metadata.path));
+    into_volume_ = IsVolumeRoot(urls_.metadata.path);
+    LS_TRY(RemoveEmptyMetadata(urls_.metadata.path, into_volume_));
+    const fs::path place = into_volume_ ? fs::path(urls_.metadata.path) / kFolderInVolume : fs::path(urls_.metadata.path);
+    LS_TRY(MakeDirectories(place.parent_path().string()));
+    LS_ASSIGN(folder_, NewFolder::Begin(place.string()));
     LS_TRY(folder_->CopyFile(backup_ + "/" + std::string(kBackupMetadataFile), kDataFile));
-    const UniqueFd parent = OpenParent(fs::path(urls_.metadata.path).parent_path().string());
+    const UniqueFd parent = OpenParent(place.parent_path().string());
     const UniqueFd folder = OpenAt(AT_FDCWD, folder_->partial(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
     InheritAccess(OpenAt(folder.get(), std::string(kDataFile), O_RDONLY | O_NOFOLLOW).get(), parent.get());
     InheritAccess(folder.get(), parent.get());
@@ -167,7 +194,7 @@ class Restore {
     }
     const Status ended = done.ok() ? folder_->Finish() : done;
     if (!ended.ok() && folder_) folder_->Abandon();
-    return ended;
+    return ended.ok() && into_volume_ ? MoveIntoVolume(urls_.metadata.path) : ended;
   }
 
   Task<Status> OpenAndChange() {
@@ -365,6 +392,7 @@ class Restore {
   DeploymentRecord record_;
   TemporaryFolder temporary_;
   std::unique_ptr<NewFolder> folder_;
+  bool into_volume_ = false;
   Roots roots_;
   std::unique_ptr<LmdbMetadataStore> meta_;
   RestoreReport report_;
