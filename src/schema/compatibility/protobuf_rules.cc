@@ -1,5 +1,7 @@
 #include <map>
 #include <set>
+#include <string>
+#include <string_view>
 #include <utility>
 
 #include "schema/compatibility/comparison.h"
@@ -35,12 +37,19 @@ std::string_view OneofName(const Type& message, const Field& field) {
   return field.oneof < 0 ? std::string_view() : message.oneofs[static_cast<std::size_t>(field.oneof)];
 }
 
+/// A file's package may change, since it is not part of a record.
+std::string_view NameInPackage(const Type& message, std::string_view package) {
+  const std::string_view name = message.name;
+  return name.starts_with(package) ? name.substr(package.size()) : name;
+}
+
 class ProtobufComparer {
  public:
   explicit ProtobufComparer(Comparison& comparison) : comparison_(comparison) {}
 
   bool CanRead(const Type& reader_file, const Type& writer_file) {
-    if (reader_file.name != writer_file.name) return comparison_.Fail("the packages differ");
+    reader_package_ = reader_file.name + ".";
+    writer_package_ = writer_file.name + ".";
     if (!HasMessages(reader_file, writer_file)) return false;
     while (!pending_.empty()) {
       const auto [reader, writer] = pending_.back();
@@ -61,10 +70,10 @@ class ProtobufComparer {
 
   bool HasMessages(const Type& reader, const Type& writer) {
     std::map<std::string_view, const Type*> known;
-    for (const Type* message : reader.nested) known.emplace(message->name, message);
+    for (const Type* message : reader.nested) known.emplace(NameInPackage(*message, reader_package_), message);
     for (const Type* message : writer.nested) {
       if (message->map_entry) continue;
-      const auto found = known.find(message->name);
+      const auto found = known.find(NameInPackage(*message, writer_package_));
       if (found == known.end()) return comparison_.Fail("the reader lacks the message " + message->name);
       Enqueue(*found->second, *message);
     }
@@ -96,7 +105,9 @@ class ProtobufComparer {
                               std::string(KindName(writer.kind)));
     }
     if (reader.kind == Kind::kRecord) {
-      if (reader.name != writer.name && !(reader.map_entry && writer.map_entry)) {
+      const bool same_name = reader.name == writer.name ||
+                             NameInPackage(reader, reader_package_) == NameInPackage(writer, writer_package_);
+      if (!same_name && !(reader.map_entry && writer.map_entry)) {
         return comparison_.Fail("the reader's " + reader.name + " cannot read " + writer.name);
       }
       Enqueue(reader, writer);
@@ -126,6 +137,8 @@ class ProtobufComparer {
   }
 
   Comparison& comparison_;
+  std::string reader_package_;  // with a final dot
+  std::string writer_package_;
   std::set<std::pair<const Type*, const Type*>> seen_;
   std::vector<std::pair<const Type*, const Type*>> pending_;
 };
