@@ -101,6 +101,7 @@ class HttpProtocol(HttpTestCase):
         command = [LAKESTREAM, "serve", "--deployment", self.tmp / "other", "--listen", "127.0.0.1:0", "--http"]
         for address, code, message in (
             (urlsplit(first.http_url).netloc, 1, "choose another with --http"),
+            (str(urlsplit(first.http_url).port), 1, "choose another with --http"),
             ("0.0.0.0:0", 2, "--allow-unauthenticated"),
             ("http://127.0.0.1:0", 2, "must be HOST:PORT"),
         ):

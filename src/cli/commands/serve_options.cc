@@ -19,7 +19,8 @@ struct ServeFlags {
     std::map<std::string, std::string>& settings = options.settings.flags;
     if (!listen.empty()) settings["listeners"] = model::JoinList(listen);
     if (!advertise.empty()) settings["advertised.listeners"] = model::JoinList(advertise);
-    if (!http.empty()) settings["http.address"] = http;
+    const bool only_port = http.find_first_not_of("0123456789") == std::string::npos;
+    if (!http.empty()) settings["http.address"] = only_port ? "127.0.0.1:" + http : http;
     if (allow_unauthenticated) settings["allow.unauthenticated"] = "true";
     if (no_maintenance) settings["maintenance.enable"] = "false";
     if (options.common.metrics) settings["metrics.address"] = options.common.metrics->ToString();
