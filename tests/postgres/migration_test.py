@@ -95,6 +95,7 @@ class Migration(PostgresTestCase):
             kill_before_the_commit() if step == "commit" else self.kill_at(step)
             self.assertIn("was migrated", self.on(self.data, "append", "s", input="x\n", status=1))
         self.assertEqual(len(self.markers()), 6)
+        self.assertIn("or partly", self.migrate(self.config(self.pg.new_url(), "second"), status=1))
         self.assertIn("already migrated", self.migrate())
         self.assertEqual(self.on(self.lake, "read", "s", "--format", "json"), before)
         self.assertEqual(len(self.markers()), 2)

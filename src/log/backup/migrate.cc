@@ -108,11 +108,28 @@ class Migration {
     co_return OkStatus();
   }
 
+  /// An interrupted migration to another store may have committed its import, and that store may be in use.
+  Task<Status> CheckNoOtherTarget(Root& root, std::vector<std::string> markers) {
+    if (old_.migrated_to.empty() || old_.migrated_to == to_.metadata.Location()) co_return OkStatus();
+    for (const std::string& key : markers) {
+      const OwnerMarker marker = co_await root.ReadMarker(context_, key);
+      const Result<StoreUrl> owner = StoreUrl::Parse(marker.metadata_url);
+      if (!owner.ok() || owner->Location() != old_.migrated_to) continue;
+      co_return PreconditionFailed(
+          "the metadata has been migrated already, or partly; repeat that migration, or delete its marker to abandon "
+          "it")
+          .With("to", old_.migrated_to)
+          .With("marker", root.url().Location() + "/" + key);
+    }
+    co_return OkStatus();
+  }
+
   /// The old markers are removed last, so without them the records may have changed in another store since.
   Task<Status> CheckOldMarkers() {
     const std::string key = OwnerMarkerKey(old_.owner_id);
     for (const std::unique_ptr<Root>& root : roots_) {
       LS_CO_ASSIGN(const std::vector<std::string> markers, co_await root->ListMarkers(context_));
+      LS_CO_TRY(co_await CheckNoOtherTarget(*root, markers));
       if (std::ranges::find(markers, key) != markers.end()) continue;
       if (!old_.migrated_to.empty()) {
         co_return PreconditionFailed("the metadata has been migrated already").With("to", old_.migrated_to);
