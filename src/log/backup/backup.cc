@@ -36,7 +36,9 @@ class Backup {
     Status filled = co_await Fill(destination, std::move(config));
     if (filled.ok() && bucket != nullptr) filled = co_await UploadBackup(runtime_, context_, path, *bucket);
     Status released;
-    if (pin_ && (!filled.ok() || !report_.pin)) {
+    // A backup that may be complete promises its 24 hours.
+    const bool failed = !filled.ok() && filled.code() != StatusCode::kIndeterminate;
+    if (pin_ && (failed || !report_.pin)) {
       released = co_await ReleasePin(deployment_.metadata(), Briefly(), pin_->name);
     }
     if (!released.ok()) LogMessage(LogLevel::kInfo, "the pin of a failed backup was not released", released);

@@ -263,7 +263,11 @@ begin
   results := @.apply(p_generation, p_trust, p_token, p_writes, p_held, p_stripes, p_kinds, p_keys, p_values, p_first,
     p_second, p_guards, p_owners, p_extras);
   commit;
-  perform @.announce(p_hints);
+  -- An error now would look like a failed write, and hints may be lost.
+  begin
+    perform @.announce(p_hints);
+  exception when others then null;
+  end;
 end $$;
 )sql";
 
