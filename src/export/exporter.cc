@@ -177,6 +177,9 @@ Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const
   std::ranges::stable_sort(sample.records, {}, &SampledRecord::partition);
   Result<std::optional<TableSchema>> inferred =
       untyped.format == ValueFormat::kSchema ? SchemaFromRegistry(sample) : InferTableSchema(request, sample);
+  if (target_.evolves() && inferred.ok() && *inferred && !FitsTableMetadata(**inferred)) {
+    inferred = InvalidArgument("the names of the fields are too long for a table; export the values as text");
+  }
   const bool no_columns = inferred.ok() ? !*inferred : inferred.status().code() == StatusCode::kInvalidArgument;
   if (options_.unattended && no_columns) return std::optional<TableSchema>(std::move(untyped));
   LS_ASSIGN(std::optional<TableSchema> schema, std::move(inferred));

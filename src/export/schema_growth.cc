@@ -8,6 +8,7 @@
 #include "export/decode/schema_columns.h"
 #include "export/infer/schema_inference.h"
 #include "export/table/iceberg_rows.h"
+#include "format/json.h"
 
 namespace lakestream {
 namespace {
@@ -33,12 +34,19 @@ void AdaptNames(std::vector<TableColumn>& columns, bool nested) {
   }
 }
 
+/// JavaScript writes 10.0 as 10, so a price may begin as an integer, and Iceberg cannot promote that type.
+bool NeedsFractionColumn(const TableColumn& known, const TableColumn& found, const std::vector<TableColumn>& columns) {
+  return known.type == ColumnType::kInt64 && !known.declared &&
+         (found.type == ColumnType::kDouble || found.type == ColumnType::kDecimal) &&
+         std::ranges::count(columns, known.field, &TableColumn::field) == 1;
+}
+
 /// `room` is the number of scalar columns that may still be added.
 void AddMissingColumns(const std::vector<TableColumn>& found, bool nested, std::vector<TableColumn>& columns,
                        std::size_t& room) {
   for (const TableColumn& column : found) {
     const auto known = std::ranges::find(columns, column.field, &TableColumn::field);
-    if (known != columns.end()) {
+    if (known != columns.end() && !NeedsFractionColumn(*known, column, columns)) {
       if (known->type == column.type) AddMissingColumns(column.children, true, known->children, room);
       continue;
     }
@@ -50,7 +58,18 @@ void AddMissingColumns(const std::vector<TableColumn>& found, bool nested, std::
   }
 }
 
+std::size_t MetadataBytes(const std::vector<TableColumn>& columns) {
+  constexpr std::size_t kBytesBesideName = 64;
+  std::size_t bytes = 0;
+  for (const TableColumn& column : columns) {
+    bytes += kBytesBesideName + DumpJson(JsonValue::String(column.field)).size() + MetadataBytes(column.children);
+  }
+  return bytes;
+}
+
 }  // namespace
+
+bool FitsTableMetadata(const TableSchema& schema) { return MetadataBytes(schema.columns) <= kMaxTableSchemaBytes; }
 
 void AdaptNamesForIceberg(TableSchema& schema) { AdaptNames(schema.columns, false); }
 
@@ -61,7 +80,7 @@ std::optional<TableSchema> GrowSchema(const TableSchema& schema, const RowBlock&
     ColumnGrowth growth;
     bool changed = false;
     for (const std::string_view value : UnparsedValues(block)) changed |= growth.Add(value, &grown);
-    return changed ? std::optional(std::move(grown)) : std::nullopt;
+    return changed && FitsTableMetadata(grown) ? std::optional(std::move(grown)) : std::nullopt;
   }
   const std::size_t leaves = CountLeafColumns(schema.columns);
   if (schema.format != ValueFormat::kJson || leaves >= kMaxTableColumns) return std::nullopt;
@@ -74,7 +93,7 @@ std::optional<TableSchema> GrowSchema(const TableSchema& schema, const RowBlock&
   TableSchema grown = schema;
   std::size_t room = kMaxTableColumns - leaves;
   AddMissingColumns((*found)->columns, false, grown.columns, room);
-  if (CountLeafColumns(grown.columns) == leaves) return std::nullopt;
+  if (CountLeafColumns(grown.columns) == leaves || !FitsTableMetadata(grown)) return std::nullopt;
   return grown;
 }
 

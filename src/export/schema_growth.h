@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <optional>
 
 #include "export/table/table_writer.h"
@@ -7,8 +8,13 @@
 
 namespace lakestream {
 
+/// A table's metadata holds a schema for each snapshot, and producers choose the names.
+inline constexpr std::size_t kMaxTableSchemaBytes = std::size_t{128} << 10;
+bool FitsTableMetadata(const TableSchema& schema);
+
 /// `schema` with columns for the fields that it lacks, judging by the rows of `block` that have a parse error. Nothing
 /// if no column can be added. Existing columns keep their names and types, except that a decimal may get wider.
+/// A JSON field of integers gets a second column for the numbers that are not.
 std::optional<TableSchema> GrowSchema(const TableSchema& schema, const RowBlock& block);
 
 /// Renames columns that could make a table unreadable: Iceberg confuses the name "a.b" with the field b of a, and a

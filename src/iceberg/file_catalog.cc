@@ -93,6 +93,7 @@ class FileCatalog final : public Catalog {
  private:
   Result<TableMetadata> Publish(JsonValue json, const JsonValue& updates, std::int64_t version) {
     ApplyUpdates(updates, ToMillis(runtime_.clock.Wall()), json);
+    RemoveUnusedSchemas(json);
     LS_TRY(files_.Put(VersionName(version), DumpJson(json)));
     // Old versions are deleted, so a writer that stalled can create one again. That file is never current.
     const Result<std::vector<std::int64_t>> versions = Wait(ListVersions(files_));

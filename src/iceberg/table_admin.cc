@@ -42,6 +42,7 @@ Status ReadWholeFile(const Table& table, const std::string& name) {
 Status FinishDrop(TopicTables& tables, MetadataStore& meta, const TableRecord& record, const std::vector<LogId>& logs) {
   // A later table of the topic starts from its oldest record.
   for (const LogId log : logs) LS_TRY(Wait(SetTableOffset(meta, OpContext(), log, Offset(0))));
+  if (!tables.Owns(record)) return Wait(DeleteTableRecord(meta, OpContext(), record));
   const Result<std::unique_ptr<Table>> table = tables.Open(record, OpContext());
   if (table.status().code() != StatusCode::kNotFound) {
     LS_TRY(table.status());
@@ -175,7 +176,12 @@ TableMove::~TableMove() = default;
 Status TableMove::Copy(MetadataStore& meta) {
   LS_ASSIGN(const std::vector<TableRecord> records, Wait(ListTableRecords(meta, OpContext(), "")));
   left_ = std::ranges::count_if(records, [](const TableRecord& record) { return !record.root.empty(); });
-  for (const TableRecord& record : records) {
+  for (TableRecord record : records) {
+    // The old objects stay, so the moved deployment would look like a copy.
+    if (!record.owner.empty() && source_.Owns(record)) {
+      record.owner.clear();
+      LS_TRY(Wait(WriteTableRecord(meta, OpContext(), record)));
+    }
     if (!record.root.empty() || record.state == TableRecord::State::kDropping) continue;
     LS_ASSIGN(const std::string old_root, source_.ResolveRoot(""));
     LS_ASSIGN(const std::string new_root, target_.ResolveRoot(""));

@@ -27,6 +27,9 @@ std::string_view WithoutScheme(std::string_view uri) {
 }  // namespace
 
 Status TableFiles::Put(std::string_view name, std::string bytes) const {
+  if (bytes.size() > kMaxWholeFileBytes) {
+    return ResourceExhausted("a file of the table would be larger than 64 MiB").With("file", UriOf(name));
+  }
   return Wait(store->objects().Put(context, KeyOf(name), BufferChain(Buffer(std::move(bytes))), PutMode::kCreate));
 }
 

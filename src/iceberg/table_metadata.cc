@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 #include "base/try.h"
@@ -265,6 +266,15 @@ void ApplyUpdates(const JsonValue& updates, std::int64_t now_ms, JsonValue& meta
   now_ms = std::max(now_ms, Member(metadata, "last-updated-ms").integer);
   for (const JsonValue& update : updates.items) ApplyUpdate(update, now_ms, metadata);
   Slot(metadata, "last-updated-ms") = JsonValue::Int(now_ms);
+}
+
+void RemoveUnusedSchemas(JsonValue& metadata) {
+  std::set<std::int64_t> used = {Member(metadata, "current-schema-id").integer};
+  for (const JsonValue& snapshot : Member(metadata, "snapshots").items) {
+    used.insert(Member(snapshot, "schema-id").integer);
+  }
+  std::erase_if(Slot(metadata, "schemas", JsonValue::Array()).items,
+                [&used](const JsonValue& schema) { return !used.contains(Member(schema, "schema-id").integer); });
 }
 
 void LogPreviousMetadata(const TableMetadata& previous, std::size_t keep, JsonValue& metadata) {

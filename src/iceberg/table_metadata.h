@@ -62,6 +62,8 @@ JsonValue MakeSpec(Partitioning partitioning, const JsonValue& schema, std::int6
 JsonValue NewTableMetadata(std::string_view uuid, std::string_view location);
 /// Applies the updates that this project makes.
 void ApplyUpdates(const JsonValue& updates, std::int64_t now_ms, JsonValue& metadata);
+/// Keeps the current schema and those of snapshots.
+void RemoveUnusedSchemas(JsonValue& metadata);
 /// Adds a metadata file to the log of earlier ones, which keeps the last `keep`.
 void LogPreviousMetadata(const TableMetadata& previous, std::size_t keep, JsonValue& metadata);
 

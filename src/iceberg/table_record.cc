@@ -47,6 +47,7 @@ std::string EncodeTableRecord(const TableRecord& record) {
       .Add("state", JsonValue::String(TableStateName(record.state)))
       .Add("folder", JsonValue::String(record.folder));
   if (!record.root.empty()) json.Add("root", JsonValue::String(record.root));
+  if (!record.owner.empty()) json.Add("owner", JsonValue::String(record.owner));
   if (record.catalog.uri.empty()) return DumpJson(json);
   return DumpJson(json.Add("catalog_uri", JsonValue::String(record.catalog.uri))
                       .Add("warehouse", JsonValue::String(record.catalog.warehouse))
@@ -73,15 +74,17 @@ Result<TableRecord> DecodeTableRecord(std::string_view text, std::string_view ke
     return fields.Fail("invalid table folder", "folder");
   }
   for (const auto& [name, value] :
-       {std::pair("root", &record.root), std::pair("catalog_uri", &record.catalog.uri),
-        std::pair("warehouse", &record.catalog.warehouse), std::pair("namespace", &record.catalog.ns)}) {
+       {std::pair("root", &record.root), std::pair("owner", &record.owner),
+        std::pair("catalog_uri", &record.catalog.uri), std::pair("warehouse", &record.catalog.warehouse),
+        std::pair("namespace", &record.catalog.ns)}) {
     LS_ASSIGN(const std::optional<std::string> given, fields.TakeOptionalString(name));
     if (given) *value = *given;
   }
   return record;
 }
 
-Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpContext context, std::string topic) {
+Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpContext context, std::string topic,
+                                                        bool skip_unreadable) {
   KeyRange range;
   range.from = topic.empty() ? std::string(kTableKeyPrefix) + "!" : TableKey(topic, "");
   range.to = TableKey(topic, "~");
@@ -89,8 +92,9 @@ Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpC
   for (std::optional<std::string> cursor = ""; cursor;) {
     LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, kTableRecordsPerPage));
     for (const MetadataRecord& stored : page.records) {
-      LS_CO_ASSIGN(TableRecord record, DecodeStored(stored));
-      records.push_back(std::move(record));
+      Result<TableRecord> record = DecodeStored(stored);
+      if (record.ok()) records.push_back(*std::move(record));
+      if (!record.ok() && !skip_unreadable) co_return record.status();
     }
     cursor = std::move(page.next);
   }

@@ -22,6 +22,7 @@ struct TableRecord {
   std::string root;           ///< Empty for the deployment's default root.
   std::string folder;         ///< Within the root.
   CatalogAddress catalog;
+  std::string owner;  ///< With a root: the compacted root of the deployment that made the table. May be empty.
 
   // Not stored.
   std::int64_t version = -1;  ///< -1 for a record that does not exist yet.
@@ -38,7 +39,9 @@ std::string EncodeTableRecord(const TableRecord& record);
 Result<TableRecord> DecodeTableRecord(std::string_view text, std::string_view key);
 
 /// The tables of all topics that have had the name `topic`, or of all topics if it is empty. Ordered by name.
-Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpContext context, std::string topic);
+/// With `skip_unreadable`, a damaged record or one of a later release is left out instead of failing the call.
+Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpContext context, std::string topic,
+                                                        bool skip_unreadable = false);
 /// By its name, or by the topic's name and ID. Errors: not_found.
 Task<Result<TableRecord>> FindTableRecord(MetadataStore& meta, OpContext context, std::string name);
 /// Does not set the name. Errors: not_found.

@@ -52,6 +52,7 @@ class TableBatch final : public ExportBatch {
     draft.missing_records = trimmed;
     const auto files = static_cast<std::int64_t>(writer_->file_count());
     LS_TRY(table_.WriteManifests(std::move(writer_->files()), /*settled=*/false, draft));
+    LS_TRY(CheckUnchanged(/*prepared=*/true));
     LS_TRY(table_.Commit(draft, checkpoint));
     return Written{files, draft.added_bytes};
   }
@@ -59,13 +60,19 @@ class TableBatch final : public ExportBatch {
  private:
   using Period = std::optional<std::int32_t>;
 
+  /// Any commit may load a later version of the table, with another writer's rows. New columns store `start_`.
+  Status CheckUnchanged(bool prepared) const {
+    const std::string loaded = table_.exists() ? EncodeExportCheckpoint(table_.checkpoint()) : "";
+    if (loaded == expected_ || (prepared && loaded == EncodeExportCheckpoint(start_))) return OkStatus();
+    return AlreadyExists("another writer has committed to the table");
+  }
+
   Status Prepare() {
     if (writer_) return OkStatus();
     LS_TRY(table_.Refresh());
-    if ((table_.exists() ? EncodeExportCheckpoint(table_.checkpoint()) : "") != expected_) {
-      return AlreadyExists("another writer has committed to the table");
-    }
+    LS_TRY(CheckUnchanged(/*prepared=*/false));
     if (table_.exists()) LS_TRY(Relocate(table_));
+    LS_TRY(CheckUnchanged(/*prepared=*/false));
     LS_TRY(table_.PrepareColumns(fields_, start_, options_.partitioning.value_or(Partitioning::kDay)));
     const TableMetadata& metadata = table_.metadata();
     const JsonValue* const usual = metadata.FindSpec(Member(metadata.json, "default-spec-id").integer);

@@ -1,5 +1,7 @@
 #include "iceberg/topic_tables.h"
 
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "base/try.h"
@@ -39,6 +41,21 @@ Result<TableFiles> TopicTables::FilesOf(const TableRecord& record, OpContext con
     LS_ASSIGN(store, ExportStore::Open(runtime_, url, record.state == TableRecord::State::kNew));
   }
   return TableFiles{store, record.folder, std::move(context)};
+}
+
+std::string TopicTables::Owner() const {
+  const Result<StoreUrl> compacted = StoreUrl::Parse(deployment_.compacted_url);
+  return compacted.ok() ? compacted->Location() : std::string();
+}
+
+bool TopicTables::Owns(const TableRecord& record) const {
+  if (record.owner.empty() || record.owner == Owner()) return true;
+  // A folder may have been renamed, or be reached by another path.
+  const Result<StoreUrl> owner = StoreUrl::Parse(record.owner);
+  const Result<StoreUrl> self = StoreUrl::Parse(deployment_.compacted_url);
+  if (!owner.ok() || !self.ok() || owner->kind == StoreUrl::Kind::kS3) return false;
+  std::error_code error;
+  return !std::filesystem::exists(owner->path, error) || std::filesystem::equivalent(owner->path, self->path, error);
 }
 
 Result<std::unique_ptr<Table>> TopicTables::Open(const TableRecord& record, OpContext context) {

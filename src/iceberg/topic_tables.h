@@ -22,6 +22,10 @@ class TopicTables {
   Result<std::string> ResolveRoot(const std::string& root) const;
   /// Errors also: not_found, if a local root does not exist and the record's state is not kNew.
   Result<TableFiles> FilesOf(const TableRecord& record, OpContext context);
+  /// This deployment, as TableRecord::owner.
+  std::string Owner() const;
+  /// False in a copy of the deployment, whose records name the original's tables.
+  bool Owns(const TableRecord& record) const;
   /// The table is not loaded yet.
   Result<std::unique_ptr<Table>> Open(const TableRecord& record, OpContext context);
 

@@ -117,6 +117,33 @@ class Export(TableTestCase):
         self.assertEqual(rows(table, "items")[:2], [([{"sku": "x", "n": None}],), (grown["items"],)])
         self.assertEqual([error is not None for (error,) in rows(table, "parse_error")], [0, 0, 1, 1, 0])
 
+    def test_fractions_in_an_integer_field_get_a_second_column(self):
+        self.create()
+        self.append([{"price": 10, "item": {"weight": 1}}])
+        self.export("--value", "json")
+        for records in ([{"price": 10.5, "item": {"weight": 0.25}}], [{"price": 2**60 + 1}, {"price": 1.5}]):
+            self.append(records)
+            self.assertEqual(self.export()["parse_errors"], 0)
+        self.assertEqual(
+            rows(load(self.table), "price", "price_2", "item"),
+            [
+                (10, None, {"weight": 1, "weight_2": None}),
+                (None, 10.5, {"weight": None, "weight_2": 0.25}),
+                (2**60 + 1, None, None),
+                (None, 1.5, None),
+            ],
+        )
+
+    def test_producers_cannot_inflate_the_metadata(self):
+        self.create()
+        self.append([{"id": 0}])
+        self.export("--value", "json")
+        for name, errors in (("x" * 900_000, 1), ("y" * 100_000, 0), ("z" * 100_000, 1), ("short", 0)):
+            self.append([{name: 1}])
+            self.assertEqual(self.export()["parse_errors"], errors, name[:9])
+        self.assertEqual(rows(load(self.table), "short")[-1], (1,))
+        self.assertLess(max(path.stat().st_size for path in self.table.glob("metadata/*")), 1 << 20)
+
     def test_size_levels_off(self):
         self.create()
         exporter = self.start("export", "s", self.table, "--iceberg", "--value=text", "-f", "--interval=10ms")

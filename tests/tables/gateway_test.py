@@ -22,6 +22,8 @@ import wire
 from accounts import PASSWORD, acl, credential, must
 from confluent_kafka import Producer
 from harness import wait_until
+from oxia_server import Oxia
+from postgres_server import Postgres
 from producing import await_cluster, create_topic, metric, produce
 from pyiceberg.catalog.rest import RestCatalog
 from s3_proxy import S3Proxy
@@ -128,7 +130,7 @@ class Gateway(GatewayTableTestCase):
         self.assertEqual([metric(gateway, name) for name in ("tables", "failing_tables")], [1, 0])
         listed = self.listed()["orders"]
         self.assertEqual((listed["rows"], listed["lag"], listed["missing"]), (40, 0, 0))
-        self.assertTrue(listed["location"].startswith(f"file://{self.deployment.resolve()}/tables/orders-"), listed)
+        self.assertTrue(listed["location"].startswith(f"file://{self.tmp.resolve()}/data/tables/orders-"), listed)
 
     def test_the_readmes_example(self):
         section = (harness.ROOT / "README.md").read_text().split("## Tables\n")[1]
@@ -210,7 +212,7 @@ class Gateway(GatewayTableTestCase):
         self.assert_numbers_once(self.await_table(gateway, old, 5), 0, 5)
         self.run_command("table", "drop", old)
         self.run_command("table", "drop", old, status=4)
-        self.assertEqual(len(list((self.deployment / "tables").glob("t-*"))), 1)
+        self.assertEqual(len(list((self.tmp / "data/tables").glob("t-*"))), 1)
 
         # The format is fixed, so changing it takes a new table, which starts from the oldest record.
         self.run_command("stream", "set", "t", "lakestream.table=binary")
@@ -279,6 +281,47 @@ class Gateway(GatewayTableTestCase):
         [old] = wait_until(lambda: set(self.listed()) - {"secret", "own"})
         self.assertEqual(access(old), expected)
 
+    def test_with_acls_only_the_topics_own_subject_decodes(self):
+        gateway = self.serve(listeners=("PLAINTEXT", "SASL_PLAINTEXT"), settings={"super.users": "User:ANONYMOUS"})
+        admin = self.connect(gateway)
+        must(admin, "AlterUserScramCredentials", 0, upsertions=[credential("owner")])
+        must(admin, "CreateAcls", 3, creations=[acl("owner", "All Topic:own"), acl("owner", "All Topic:secret")])
+        create_topic(admin, "own", configs=table_configs("schema"))
+        records = []
+        for topic in ("own", "secret"):
+            schema = json.dumps({"type": "record", "name": "R", "fields": [{"name": f"{topic}_id", "type": "long"}]})
+            status, body = call(gateway, f"/subjects/{topic}-value/versions", "POST", "owner", {"schema": schema})
+            self.assertEqual(status, 200, body)
+            records.append(b"\0" + body["id"].to_bytes(4, "big") + b"\x02")
+        self.send(admin, "own", records)
+        wait_until(lambda: row_count(gateway, "own", "owner") == 2, 120)
+        table = load(self.listed()["own"]["location"])
+        self.assertEqual(rows(table, "own_id", "raw_value"), [(1, None), (None, records[1])])
+        self.assertNotIn("secret_id", repr((table.schema(), rows(table))))
+
+
+class OnPostgresDeep(GatewayTableTestCase):
+    """Tables and the registry keep their records in whichever metadata store the deployment has."""
+
+    def configure(self):
+        roots = "".join(f'{root} = "file://{self.tmp}/data/{root}"\n' for root in ("wal", "compacted"))
+        (self.tmp / "lake.toml").write_text(f'metadata = "{self.enterContext(Postgres()).new_url()}"\n{roots}')
+        return self.tmp / "lake.toml"
+
+    def setUp(self):
+        super().setUp()
+        self.deployment = self.configure()
+
+    test_history = Gateway.test_a_config_turns_a_topic_with_history_into_a_table
+    test_schemas = Gateway.test_a_table_follows_the_registrys_schemas
+    test_dropping = Gateway.test_a_table_outlives_its_topic_until_it_is_dropped
+
+
+class OnOxiaDeep(OnPostgresDeep):
+    def configure(self):
+        (self.tmp / "data").mkdir()
+        return harness.oxia_deployment(self.tmp / "data", self.enterContext(Oxia()))
+
 
 class Retention(GatewayTableTestCase):
     def retain(self):
@@ -346,6 +389,24 @@ class Commands(GatewayTableTestCase):
         self.deployment = shutil.move(self.deployment, self.tmp / "renamed")
         self.append_numbers(5, 8)
         self.assert_numbers_once(self.await_table(self.serve(), "s", 8), 0, 8)
+
+    def test_a_copy_of_the_deployment_leaves_the_originals_table_alone(self):
+        settings = {"table.root": str(self.tmp / "shared")}
+        self.create("t", **table_configs())
+        self.append_numbers(0, 5, "t")
+        gateway = self.serve(settings=settings)
+        self.await_table(gateway, "t", 5)
+        gateway.stop()
+        original, self.deployment = self.deployment, shutil.copytree(self.deployment, self.tmp / "copy")
+        self.append_numbers(100, 103, "t")
+        gateway = self.serve(settings=settings)
+        wait_until(lambda: "belongs to the original" in gateway.log())
+        gateway.stop()
+        self.run_command("stream", "drop", "t")
+        self.run_command("table", "drop", "t")
+        self.deployment = shutil.move(original, self.tmp / "renamed")
+        self.append_numbers(5, 8, "t")
+        self.assert_numbers_once(self.await_table(self.serve(settings=settings), "t", 8), 0, 8)
 
     def test_move_takes_the_table_to_a_bucket(self):
         minio = self.enterContext(Minio())

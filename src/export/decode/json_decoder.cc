@@ -43,7 +43,11 @@ std::string JsonRowReader::AppendRow(std::string_view value, std::vector<ColumnV
 /// Returns fields.size() for an unknown name. Records usually repeat the order of their fields.
 std::size_t JsonRowReader::FindField(const std::vector<ColumnValues>& fields, std::size_t expected,
                                      std::string_view name) {
-  if (hidden_.empty() && expected < fields.size() && fields[expected].column->field == name) return expected;
+  if (hidden_.empty() && expected < fields.size()) {
+    // The second column of a field has a longer name.
+    const TableColumn& column = *fields[expected].column;
+    if (column.name.size() == name.size() && column.field == name) return expected;
+  }
   auto& indexes = field_indexes_[fields.data()];
   for (std::size_t i = indexes.empty() ? 0 : fields.size(); i < fields.size(); ++i) {
     if (!hidden_.contains(fields[i].column)) indexes.emplace(fields[i].column->field, i);
@@ -68,7 +72,7 @@ void JsonRowReader::ReadMembers(std::vector<ColumnValues>& fields, const Path* p
     ColumnValues& values = fields[index];
     const Path path{parent, values.column->field};
     if (values.size() == row) {
-      ReadValue(values, path);
+      ReadValue(values, path, std::span(fields).subspan(index + 1));
       continue;
     }
     Note(path, "appears more than once");
@@ -82,7 +86,7 @@ void JsonRowReader::ReadMembers(std::vector<ColumnValues>& fields, const Path* p
 }
 
 /// Appends one cell, also after a syntax error.
-void JsonRowReader::ReadValue(ColumnValues& values, const Path& path) {
+void JsonRowReader::ReadValue(ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields) {
   const JsonToken token = reader_.Next();
   if (token == JsonToken::kNull || token == JsonToken::kError) return values.AppendNull();
   const ColumnType type = values.column->type;
@@ -93,14 +97,15 @@ void JsonRowReader::ReadValue(ColumnValues& values, const Path& path) {
     ReadMembers(values.children, &path);
   } else if (type == ColumnType::kList && token == JsonToken::kArray) {
     const Path element{&path, {}, true};
-    while (reader_.NextElement()) ReadValue(values.children[0], element);
+    while (reader_.NextElement()) ReadValue(values.children[0], element, {});
   } else {
-    return ReadScalar(token, values, path);
+    return ReadScalar(token, values, path, later_fields);
   }
   values.FinishCell();
 }
 
-void JsonRowReader::ReadScalar(JsonToken token, ColumnValues& values, const Path& path) {
+void JsonRowReader::ReadScalar(JsonToken token, ColumnValues& values, const Path& path,
+                               std::span<ColumnValues> later_fields) {
   const TableColumn& column = *values.column;
   // "12.50" is a number only if the user says so.
   const bool takes_strings = column.declared || column.type == ColumnType::kDate || IsTimestamp(column.type);
@@ -108,6 +113,15 @@ void JsonRowReader::ReadScalar(JsonToken token, ColumnValues& values, const Path
       token == JsonToken::kString ? takes_strings : token != JsonToken::kObject && token != JsonToken::kArray;
   const Fit fit = scalar ? values.AppendScalar(reader_.text(), ScalarNotation{'.', true}) : Fit::kNone;
   if (fit == Fit::kExact) return;
+  if (token == JsonToken::kNumber && column.type == ColumnType::kInt64 && hidden_.empty()) {
+    // A table gives an integer field a second column when fractions appear (schema_growth.h).
+    for (ColumnValues& other : later_fields) {
+      if (other.column->field != column.field || other.size() != values.size()) continue;
+      const Fit other_fit = other.AppendScalar(reader_.text(), ScalarNotation{'.', true});
+      if (other_fit == Fit::kApproximate) Note(path, DescribeMisfit(*other.column, other_fit));
+      if (other_fit != Fit::kNone) return values.AppendNull();
+    }
+  }
   if (error_.empty()) Note(path, DescribeMisfit(column, fit));
   if (fit == Fit::kNone) values.Reject();
   reader_.Finish(token);

@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -27,8 +28,8 @@ class JsonRowReader {
 
   std::size_t FindField(const std::vector<ColumnValues>& fields, std::size_t expected, std::string_view name);
   void ReadMembers(std::vector<ColumnValues>& fields, const Path* parent);
-  void ReadValue(ColumnValues& values, const Path& path);
-  void ReadScalar(JsonToken token, ColumnValues& values, const Path& path);
+  void ReadValue(ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields);
+  void ReadScalar(JsonToken token, ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields);
   void Note(const Path& path, std::string_view problem);
 
   const std::set<const TableColumn*> hidden_;

@@ -79,7 +79,8 @@ HttpResponse LoadNamespace(const HttpRequest& request) {
 
 Task<HttpResponse> ListTables(GatewayContext& gateway, RequestContext& context, HttpRequest request) {
   if (request.captures[0] != kOnlyNamespace) co_return NoSuchNamespace();
-  const auto records = co_await iceberg::ListTableRecords(gateway.metadata, context.op(), std::string());
+  const auto records =
+      co_await iceberg::ListTableRecords(gateway.metadata, context.op(), std::string(), /*skip_unreadable=*/true);
   if (!records.ok()) co_return CatalogUnavailable(records.status());
   JsonValue identifiers = JsonValue::Array();
   for (const iceberg::TableRecord& record : *records) {

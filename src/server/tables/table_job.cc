@@ -35,6 +35,12 @@ Status TableJob::Run(const TopicPtr& topic, Outcome& outcome) {
   if (record->state == TableRecord::State::kDropping) {
     return PreconditionFailed("the topic's previous table is being dropped; run \"lakestream table drop\" to finish");
   }
+  if (!context_.tables.Owns(*record)) {
+    if (topic == nullptr) return OkStatus();
+    return PreconditionFailed(
+               "the table belongs to the original of this deployment; \"lakestream table drop\" detaches it")
+        .With("original", record->owner);
+  }
   const bool thorough = gateway.runtime.Now() >= next_thorough_upkeep_;
   const auto config = topic == nullptr ? std::nullopt : model::ParseTableConfig(topic->stream.properties);
   // Opening it again also notices what another engine has done to an idle table.
@@ -56,7 +62,8 @@ Status TableJob::Run(const TopicPtr& topic, Outcome& outcome) {
 
 Result<TableRecord> TableJob::CreateRecord(const Topic& topic) {
   GatewayContext& gateway = context_.gateway;
-  LS_ASSIGN(const auto existing, Wait(iceberg::ListTableRecords(gateway.metadata, context_.op, "")));
+  LS_ASSIGN(const auto existing,
+            Wait(iceberg::ListTableRecords(gateway.metadata, context_.op, "", /*skip_unreadable=*/true)));
   if (std::ssize(existing) >= context_.settings.max_tables) {
     return ResourceExhausted("the deployment has max.tables tables; drop some, or raise that setting");
   }
@@ -74,6 +81,7 @@ Result<TableRecord> TableJob::CreateRecord(const Topic& topic) {
   if (!record.catalog.uri.empty()) {
     LS_ASSIGN(record.root, context_.tables.ResolveRoot(record.root));
   }
+  if (!record.root.empty()) record.owner = context_.tables.Owner();
   LS_TRY(context_.tables.FilesOf(record, context_.op).status());
   const Status written = Wait(iceberg::WriteTableRecord(gateway.metadata, context_.op, record));
   if (written.code() == StatusCode::kAlreadyExists) {

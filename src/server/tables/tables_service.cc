@@ -75,7 +75,8 @@ class TablesService::Impl {
 
   /// A gateway has no threads for tables until the deployment has one.
   Task<void> Start(OpContext context) {
-    const auto records = co_await iceberg::ListTableRecords(gateway_.metadata, std::move(context), std::string());
+    const auto records = co_await iceberg::ListTableRecords(gateway_.metadata, std::move(context), std::string(),
+                                                            /*skip_unreadable=*/true);
     const bool needed = (records.ok() && !records->empty()) || std::ranges::any_of(topics_.List(), HasTable);
     if (needed) StartThreads();
   }
@@ -169,7 +170,7 @@ class TablesService::Impl {
 
   /// Tables that no longer grow still need upkeep now and then, as after the deployment's folder was moved.
   void AssignRetiredTables() {
-    const auto records = Wait(iceberg::ListTableRecords(gateway_.metadata, context_.op, ""));
+    const auto records = Wait(iceberg::ListTableRecords(gateway_.metadata, context_.op, "", /*skip_unreadable=*/true));
     const MutexLock lock(mutex_);
     if (!records.ok()) {
       retired_due_ = gateway_.runtime.Now() + kRetiredTablesRetry;
