@@ -11,6 +11,7 @@
 #include "api/core.h"
 #include "lakestream/log_storage.h"
 #include "lakestream/task.h"
+#include "lakestream/topic.h"
 #include "log/cursor/cursor_record.h"
 
 // The read side of LogStorage, Log, StreamReader and LogCursor, as coroutines on the engine. Each validates its
@@ -36,6 +37,7 @@ enum class LogView : std::uint8_t {
   kLog,
   kTopic,         ///< through TopicReader
   kTopicHistory,  ///< the same, with ReadBounds::prefer_log
+  kUncommitted,   ///< as kTopic, with the records of open and aborted transactions
 };
 Task<Result<std::vector<Result<ReadResult>>>> ReadLogs(Core& core, OpContext context,
                                                        std::vector<LogReadRequest> requests, ReadLimits limits,
@@ -50,7 +52,8 @@ Task<Result<std::vector<LogEntryHeader>>> ReadHeaders(Core& core, OpContext cont
 
 Task<Result<LogRange>> ReadRange(Core& core, OpContext context, LogId log);
 Task<Result<std::vector<Result<LogRange>>>> ReadRanges(Core& core, OpContext context, std::vector<LogId> logs);
-Task<Result<std::vector<Result<LogRange>>>> ReadTopicRanges(Core& core, OpContext context, std::vector<LogId> logs);
+Task<Result<std::vector<Result<LogRange>>>> ReadTopicRanges(Core& core, OpContext context, std::vector<LogId> logs,
+                                                            Isolation isolation);
 Task<Result<LogOffset>> ReadFirstOffset(Core& core, OpContext context, LogId log, bool include_trimmed);
 Task<Result<LogOffset>> ReadLastOffset(Core& core, OpContext context, LogId log);
 

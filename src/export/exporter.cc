@@ -74,6 +74,7 @@ Status Exporter::TryExport() {
     LS_TRY(range.status());
     ranges.push_back(*range);
   }
+  if (state_->checkpoint) LS_TRY(KeepExportedEnds(storage_, state_->checkpoint->partitions, stream.logs, ranges));
   LS_ASSIGN(ExportCheckpoint checkpoint, StartingPoint(stream, ranges));
   if (!state_->checkpoint) {
     LS_ASSIGN(std::optional<TableSchema> schema, ChooseSchema(binding, checkpoint.partitions, ranges));

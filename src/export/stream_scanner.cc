@@ -28,6 +28,17 @@ std::vector<ScanScheduler::Cursor> MakeScanCursors(const std::vector<PartitionPr
 
 }  // namespace
 
+Status KeepExportedEnds(const LogStorage& storage, const std::vector<PartitionProgress>& progress,
+                        const std::vector<LogId>& logs, std::vector<LogRange>& ranges) {
+  for (std::size_t p = 0; p < std::min(progress.size(), ranges.size()); ++p) {
+    if (progress[p].next <= ranges[p].end) continue;
+    LS_ASSIGN(const std::vector<Result<LogRange>> whole, storage.GetRanges({logs[p]}).Get());
+    LS_TRY(whole.front().status());
+    ranges[p].end = std::min(progress[p].next, whole.front()->end);
+  }
+  return OkStatus();
+}
+
 Status LogDivergedFromExport(std::size_t partition, Offset exported_end) {
   return PreconditionFailed(
              "the stream no longer holds the records that were exported, as after a restore from an older backup; "
@@ -55,13 +66,13 @@ void StreamScanner::StartRead() {
   if (requests_.empty()) return;
   ReadLimits limits;
   limits.max_bytes = kScanReadBytes;
-  read_.emplace(ReadTopic(storage_, requests_, limits, true));
+  read_.emplace(ReadTopicHistory(storage_, requests_, limits));
 }
 
 Result<ReadResult> StreamScanner::ReadAlone(const LogReadRequest& request) const {
   ReadLimits limits;
   limits.max_bytes = kScanReadBytes;
-  LS_ASSIGN(std::vector<Result<ReadResult>> results, ReadTopic(storage_, {request}, limits, true).Get());
+  LS_ASSIGN(std::vector<Result<ReadResult>> results, ReadTopicHistory(storage_, {request}, limits).Get());
   return std::move(results.front());
 }
 

@@ -39,7 +39,7 @@ class StreamScanner {
   std::int64_t superseded() const { return superseded_; }
 
  private:
-  /// An entry, an error, or neither if the read found only that the log starts later.
+  /// An entry, an error, or neither if the read found only trimmed or aborted offsets.
   struct Fetched {
     std::size_t partition = 0;
     Offset first_offset;
@@ -70,6 +70,10 @@ class StreamScanner {
   std::int64_t trimmed_ = 0;
   std::int64_t superseded_ = 0;
 };
+
+/// The last stable offset can step back. Raises each range's end to what was exported, unless the log is shorter.
+Status KeepExportedEnds(const LogStorage& storage, const std::vector<PartitionProgress>& progress,
+                        const std::vector<LogId>& logs, std::vector<LogRange>& ranges);
 
 /// The error for a log that does not continue the export, as after a restore from an older backup.
 Status LogDivergedFromExport(std::size_t partition, Offset exported_end);

@@ -26,6 +26,8 @@
 #include "server/security/security_service.h"
 #include "server/tables/tables_service.h"
 #include "server/topics/topics_service.h"
+#include "server/transactions/transaction_apis.h"
+#include "server/transactions/transactions.h"
 
 namespace lakestream::server {
 namespace {
@@ -81,10 +83,12 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
       server_(context_.runtime, settings, limits_, router_, std::move(listeners)),
       security_(Add<SecurityService>(server_)) {
   TopicsService& topics = Add<TopicsService>();
-  Partitions& partitions = Add<Partitions>(topics);
+  Transactions& transactions = Add<Transactions>(topics);
+  Partitions& partitions = Add<Partitions>(topics, transactions);
   Add<ProduceService>(topics, partitions);
+  Add<TransactionApis>(topics, transactions);
   Add<FetchService>(topics, partitions);
-  GroupsService& groups = Add<GroupsService>(topics);
+  GroupsService& groups = Add<GroupsService>(topics, transactions);
   Add<QuotasService>();
   monitor_ = &Add<MonitorService>(topics, partitions, groups);
   Add<RegistryService>();

@@ -38,7 +38,7 @@ Task<Result<std::string>> FetchOne(TopicReader reader, OpContext waiting, Offset
     if (!waited.ok()) break;
     co_await reader.LookUp(OpContext(), list.logs(), since, fresh);
   }
-  const Result<PartitionRange> range = TopicReader::RangeOf(log.ends);
+  const Result<PartitionRange> range = TopicReader::RangeOf(log.ends, log.scope);
   if (!range.ok()) co_return std::string(StatusCodeName(range.status().code()));
   const std::string text = "[" + std::to_string(range->start.value()) + "," + std::to_string(range->end.value()) + ")";
   if (from < range->start) co_return text;

@@ -1,6 +1,6 @@
 lakestream_library(log_fsck
   SOURCES catalog_pass.cc compacted_check.cc finding.cc fsck.cc fsck_job.cc index_pass.cc object_check.cc placement.cc
-    section_table.cc segment_check.cc
+    section_table.cc transaction_check.cc segment_check.cc
   DEPS base codec format log_gc log_reader log_trim log_writer meta model objstore runtime)
 
 lakestream_test(log_fsck

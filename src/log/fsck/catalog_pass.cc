@@ -17,6 +17,7 @@
 #include "format/metadata_record.h"
 #include "log/fsck/placement.h"
 #include "log/fsck/segment_check.h"
+#include "log/fsck/transaction_check.h"
 #include "model/index_check.h"
 #include "runtime/when_all.h"
 
@@ -416,6 +417,9 @@ class CatalogPass {
     while (cursor) {
       Task<Result<std::vector<MetadataRecord>>> next = job_.NextPage(range, &cursor);
       LS_CO_ASSIGN(std::vector<MetadataRecord> records, co_await next);
+      for (const MetadataRecord& record : records) {
+        if (record.key.starts_with("/lakestream/gateway/")) LS_CO_TRY(co_await CheckTransactionRecord(job_, record));
+      }
       // The gateway decides where its records are and whether they are ephemeral.
       std::vector<MetadataRecord> of_cleaning;
       std::ranges::copy_if(records, std::back_inserter(of_cleaning), ConcernsKeyCompaction);

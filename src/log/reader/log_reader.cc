@@ -56,7 +56,7 @@ std::int64_t EntryBytes(const LogRead& read) {
 TargetRead Unread(const TrackedLog& log) {
   const ReadTarget& target = log.target;
   TargetRead result;
-  result.status = log.ends.status();
+  result.status = log.status();
   if (log.ends.ok()) result.extent = log.ends->extent;
   result.read.next = target.bounds.include_trimmed ? target.from : std::max(target.from, result.extent.trim_marker);
   return result;
@@ -242,12 +242,12 @@ Task<std::vector<TargetRead>> LogReader::ReadTracked(OpContext context, TrackedL
   std::vector<LogScan> scans;
   scans.reserve(static_cast<std::size_t>(std::ranges::count_if(logs, &TrackedLog::ready)));
   std::vector<std::size_t> again;
-  const auto readable = [](const TrackedLog& log) { return log.ends.ok() && log.ends->last != nullptr && log.ready(); };
+  const auto readable = [](const TrackedLog& log) { return log.status().ok() && log.ends->last && log.ready(); };
   for (const TrackedLog* log : logs) {
     results.push_back(Unread(*log));
     if (!readable(*log) || log->target.bounds.include_trimmed) continue;
     ReadBounds bounds = log->target.bounds;
-    bounds.until = std::min(bounds.until, log->ends->extent.end);
+    bounds.until = std::min(bounds.until, log->limit());
     scans.emplace_back(log->target.log, results.back().read.next, bounds, log->ends->last);
   }
   model::ReadAllowance total(kNoBound, max_bytes);

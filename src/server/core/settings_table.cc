@@ -210,6 +210,16 @@ constexpr auto kRows = std::to_array<Row>({
     Millis("sequencer.idle.ms", 5 * kMinute, 100,
            "How long a partition's producer state stays in memory without idempotent batches."),
 
+    Section("Transactions"),
+    Choice("transactions.enable", "auto,true,false",
+           "Whether producers may use [transactions](transactions.md). `auto`: unless the deployment is adopted."),
+    Int("transaction.max.timeout.ms", 15 * kMinute, 1, kMaxInt, "The longest `transaction.timeout.ms` of a producer."),
+    Millis("transaction.abort.timed.out.transaction.cleanup.interval.ms", 5 * kSecond, 10,
+           "How often overdue and unfinished transactions are looked for."),
+    Millis("transactional.id.expiration.ms", 7 * kDay, 1, "How long an idle transactional ID is kept."),
+    Int("max.transactional.ids.per.user", 100'000, 1, kMaxInt,
+        "Near it, a user's IDs that are idle for an hour are deleted; at it, new ones are refused. Ten times it for all."),
+
     Section("Fetching"),
     Int("fetch.max.bytes", 55 * kMiB, kKiB, 1024 * kMiB, "Largest Fetch response, apart from its first batch."),
     Int("fetch.memory.bytes", 128 * kMiB, 2 * kMiB, kTiB,

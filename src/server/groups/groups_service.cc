@@ -68,8 +68,9 @@ Task<Status> AwaitBorrowedSlot(groups::Coordinator& coordinator, const RequestCo
 
 }  // namespace
 
-GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics)
-    : coordinator_(std::make_unique<groups::Coordinator>(gateway, topics.cache(), ReadGroupConfig(gateway.settings))) {}
+GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions)
+    : coordinator_(std::make_unique<groups::Coordinator>(gateway, topics.cache(), transactions,
+                                                         ReadGroupConfig(gateway.settings))) {}
 
 GroupsService::~GroupsService() = default;
 
@@ -135,7 +136,6 @@ void GroupsService::Register(Router& router) {
   groups::AddOffsetApis(router, *coordinator_);
   groups::AddAdminApis(router, *coordinator_);
   groups::AddFeatureApi(router);
-  groups::AddTransactionApis(router);
 }
 
 Task<Status> GroupsService::Start(OpContext /*context*/) {

@@ -14,6 +14,7 @@ namespace lakestream::server {
 
 class RequestContext;
 class TopicsService;
+class Transactions;
 namespace groups {
 class Coordinator;
 }
@@ -34,7 +35,7 @@ struct GroupOffsets {
 /// Consumer groups of both protocols, their committed offsets and their admin APIs.
 class GroupsService final : public Service {
  public:
-  GroupsService(GatewayContext& gateway, TopicsService& topics);
+  GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions);
   ~GroupsService() override;
 
   using OffsetsVisitor = std::function<Task<Status>(const GroupOffsets&)>;

@@ -5,7 +5,9 @@
 
 #include "base/try.h"
 #include "codec/byte_writer.h"
+#include "format/ledger.h"
 #include "kafka/records/entry_payload.h"
+#include "kafka/records/stamp.h"
 #include "server/topics/topic.h"
 
 namespace lakestream::server {
@@ -41,6 +43,8 @@ class RecordsBuilder {
     }
     return OkStatus();
   }
+
+  void AddWhole(const Buffer& batch) { own_.append(batch.text()); }
 
   BufferChain Finish() {
     const Buffer own(std::move(own_));
@@ -86,13 +90,19 @@ Result<bool> AddEntry(RecordsBuilder& builder, const LogEntry& entry, Offset fro
 
 }  // namespace
 
-Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, Offset from, std::int64_t max_bytes,
-                                    bool at_least_one) {
+Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, Offset from, Offset next,
+                                    std::int64_t max_bytes, bool at_least_one) {
   RecordsBuilder builder;
   for (const LogEntry& entry : entries) {
     const Result<bool> more = AddEntry(builder, entry, from, max_bytes, at_least_one);
     if (!more.ok() && builder.size() == 0) return more.status().With("entry", entry.header.offset.value());
-    if (!more.ok() || !*more) break;
+    if (!more.ok() || !*more) return builder.Finish();
+  }
+  if (next > (entries.empty() ? from : entries.back().header.end())) {
+    const std::int64_t timestamp = entries.empty() ? -1 : entries.back().header.timestamp_ms;
+    const Buffer marker = kafka::CommitMarker(next.value() - 1, kLeaderEpoch, kFirstStamp + kMaxSerials - 1, timestamp);
+    const bool fits = builder.size() + static_cast<std::int64_t>(marker.size()) <= max_bytes;
+    if (fits || (at_least_one && builder.size() == 0)) builder.AddWhole(marker);
   }
   return builder.Finish();
 }

@@ -89,7 +89,8 @@ Task<Result<std::vector<LogEntry>>> TimeSearch::ReadPart(OpContext context, Part
   std::vector<ReadTarget> targets(1, ReadTarget{log_, part->begin});
   targets.front().bounds.until = part->end;
   LS_CO_ASSIGN(std::vector<TargetRead> results,
-               co_await reader_.ReadMany(std::move(context), std::move(targets), kSearchReadBytes, std::nullopt));
+               co_await reader_.ReadMany(std::move(context), std::move(targets), kSearchReadBytes, std::nullopt,
+                                         ReadScope::kLog));
   LS_CO_TRY(results.front().status);
   LogRead& read = results.front().read;
   range_.start = std::max(range_.start, results.front().extent.first);

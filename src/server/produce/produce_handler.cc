@@ -11,6 +11,7 @@
 #include "server/core/settings.h"
 #include "server/partition/partition.h"
 #include "server/partition/partitions.h"
+#include "server/produce/transactional_batches.h"
 #include "server/sequencer/pending_batch.h"
 #include "server/sequencer/produce_context.h"
 #include "server/topics/topic_cache.h"
@@ -155,6 +156,8 @@ struct ProduceHandler::Call {
   bool wide;            ///< all its batches are paced
   bool acknowledged;
   std::vector<Submitted> submitted = {};
+  std::vector<TransactionalBatch> transactional = {};  ///< they are submitted together
+  std::vector<PartitionResponse*> transactional_responses = {};
   std::optional<Status> refreshed = std::nullopt;
   std::int64_t free_turns = 0;  ///< left after a wait for a turn has timed out
   std::size_t messages = 0;
@@ -227,6 +230,7 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
     }
   }
   request.topic_data.clear();
+  if (!call.transactional.empty()) co_await SubmitTransactional(call, std::move(request.transactional_id));
   call.countdown->Done();
 
   if (request.acks == 0) {
@@ -353,12 +357,39 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
     }
     call.countdown->HoldMemory(std::move(memory), context_.stats.buffered_bytes);
   }
+  if (verdict.batch.transactional) {
+    call.transactional.push_back(TransactionalBatch{std::move(partition), std::move(verdict.batch)});
+    call.transactional_responses.push_back(&response);
+    co_return;
+  }
   const bool idle = partition.NoteUse(verdict.batch.info.idempotent());
   SharedPool::Lease turn;
   if (idle || call.wide) turn = co_await AwaitTurn(call);
   auto batch = std::make_shared<RequestBatch>(std::move(verdict.batch), call.countdown, std::move(turn));
   call.submitted.push_back(Call::Submitted{batch, &response, topic->config.log_append_time, zone});
   partition.Append(*call.request.session().client, std::move(batch));
+}
+
+Task<void> ProduceHandler::SubmitTransactional(Call& call, std::optional<std::string> transactional_id) {
+  co_await JoinTransaction(context_, call.request, call.op, std::move(transactional_id), call.transactional);
+  for (std::size_t i = 0; i < call.transactional.size(); ++i) {
+    TransactionalBatch& one = call.transactional[i];
+    const bool joined = one.error.code == ErrorCode::kNone;
+    SharedPool::Lease turn;
+    if (joined && (one.partition.NoteUse(true) || call.wide)) turn = co_await AwaitTurn(call);
+    auto batch = std::make_shared<RequestBatch>(std::move(one.valid), call.countdown, std::move(turn));
+    batch->transaction = one.entry;
+    call.submitted.push_back(Call::Submitted{batch, call.transactional_responses[i],
+                                             one.partition.topic().config.log_append_time,
+                                             ZoneOfProducer(batch->batch.producer_id)});
+    if (joined) {
+      one.partition.Append(*call.request.session().client, std::move(batch));
+    } else {
+      one.partition.NoteRefused(batch->batch.producer_id);
+      batch->OnOutcome(AppendOutcome{one.error});
+    }
+    co_await YieldIfDue(call);
+  }
 }
 
 }  // namespace lakestream::server

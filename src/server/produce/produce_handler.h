@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string>
 
 #include "kafka/protocol/messages/produce.h"
 #include "server/cluster/client_zones.h"
@@ -31,6 +33,7 @@ class ProduceHandler {
   Task<SharedPool::Lease> AwaitTurn(Call& call);
   Task<void> Submit(Call& call, TopicPtr topic, kafka::protocol::ProduceRequest::PartitionProduceData data,
                     kafka::protocol::ProduceResponse::PartitionProduceResponse& response);
+  Task<void> SubmitTransactional(Call& call, std::optional<std::string> transactional_id);
 
   ProduceContext& context_;
   TopicCache& topics_;

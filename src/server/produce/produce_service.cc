@@ -33,11 +33,6 @@ constexpr std::size_t kMaxDescribedProducers = 1'000'000;
 constexpr std::size_t kDescribedProducerBytes = 128;
 
 ErrorCode CheckInitProducerId(const RequestContext& context, const InitProducerIdRequest& request) {
-  if (request.transactional_id) {
-    // The response has no message, and every client treats this code as fatal.
-    return request.transactional_id->empty() ? ErrorCode::kInvalidRequest
-                                             : ErrorCode::kTransactionalIdAuthorizationFailed;
-  }
   if (!context.AllowedOnCluster(AclOperation::kIdempotentWrite) &&
       !context.AllowedOnAny(AclOperation::kWrite, ResourceType::kTopic)) {
     return ErrorCode::kClusterAuthorizationFailed;
@@ -68,6 +63,7 @@ struct ProduceService::Impl {
   ProducerIds ids;
 };
 
+// TransactionApis serves requests with a transactional ID.
 // As in Kafka, a producer without a transactional ID gets a new ID even if it names its current one.
 Task<InitProducerIdResponse> ProduceService::Impl::InitProducerId(RequestContext& request_context,
                                                                   InitProducerIdRequest request) {
@@ -134,18 +130,29 @@ Task<ErrorCode> ProduceService::Impl::DescribePartition(TopicPtr topic,
     co_return ErrorCode::kUnknownTopicOrPartition;
   // The leader for clients without a zone is also the leader in its own zone.
   if (!partition.Leads()) co_return ErrorCode::kNotLeaderOrFollower;
+  const Result<std::shared_ptr<const Ledger>> ledger = co_await partition.ReadLedger(context.StoreCall());
+  if (!ledger.ok()) co_return ErrorCode::kNotLeaderOrFollower;
+  std::map<std::int64_t, std::int64_t> begins;
+  for (const LedgerEntry& entry : (*ledger)->entries) begins.try_emplace(entry.producer_id, entry.begin.value());
   for (ZoneId zone = 0; zone <= view->zone_list.size(); ++zone) {
     if (!partition.OpenWriter(zone)) co_return ErrorCode::kUnknownTopicOrPartition;
     const Result<ProducerTable> table = co_await partition.Producers();
     if (!table.ok()) co_return ErrorCode::kNotLeaderOrFollower;
     for (const auto& [id, producer] : table->producers()) {
       const ProducerBatch& last = producer.batches.back();
+      const auto begin = begins.extract(id);
       response.active_producers.push_back({.producer_id = id,
                                            .producer_epoch = last.epoch,
                                            .last_sequence = last.last_sequence(),
                                            .last_timestamp = last.max_timestamp,
-                                           .coordinator_epoch = -1});
+                                           .coordinator_epoch = -1,
+                                           .current_txn_start_offset = begin ? begin.mapped() : -1});
     }
+  }
+  // An entry holds readers back even without a batch.
+  for (const auto& [id, begin] : begins) {
+    response.active_producers.push_back(
+        {.producer_id = id, .coordinator_epoch = -1, .current_txn_start_offset = begin});
   }
   co_return ErrorCode::kNone;
 }

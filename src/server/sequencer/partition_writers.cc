@@ -17,8 +17,9 @@ Task<void> AwaitZero(Runtime& runtime, OpContext context, const std::atomic<std:
 
 }  // namespace
 
-PartitionWriters::PartitionWriters(GatewayContext& gateway, TopicCache& topics, StoredHook on_stored)
-    : context_(gateway, std::move(on_stored)), topics_(topics) {
+PartitionWriters::PartitionWriters(GatewayContext& gateway, TopicCache& topics, Transactions& transactions,
+                                   StoredHook on_stored)
+    : context_(gateway, transactions, std::move(on_stored)), topics_(topics) {
   gateway.membership.OnChange([this] { OnViewChanged(); });
   topics_.OnChange([this](const TopicPtr& before, const TopicPtr& after) {
     if (after == nullptr) OnTopicDeleted(*before);

@@ -15,7 +15,7 @@ class TopicCache;
 /// Thread safety: any thread.
 class PartitionWriters {
  public:
-  PartitionWriters(GatewayContext& gateway, TopicCache& topics, StoredHook on_stored);
+  PartitionWriters(GatewayContext& gateway, TopicCache& topics, Transactions& transactions, StoredHook on_stored);
 
   /// Null if the topic was deleted.
   std::shared_ptr<PartitionWriter> For(const Topic& topic, LogId log, ZoneId zone = 0);

@@ -14,6 +14,7 @@
 #include "runtime/random.h"
 #include "server/core/kafka_errors.h"
 #include "server/sequencer/producer_table.h"
+#include "server/sequencer/transaction_entry.h"
 
 // The inputs and outputs of Sequencer and Claim, which do no I/O, take no lock and read no clock.
 
@@ -63,6 +64,9 @@ using SubmissionPtr = std::shared_ptr<Submission>;
 /// A batch, from its arrival until its reply.
 struct Submission {
   ProducerBatch batch;
+  std::optional<TransactionEntry> transaction;  ///< with whose serial the batch is stamped
+  /// Stores nothing. Its reply follows the claim and the replies to the producer's earlier batches.
+  bool barrier = false;
 
   // The sequencer's, while the batch is in flight.
   bool new_producer = false;

@@ -65,7 +65,8 @@ Task<DescribeLogDirsResponse> HandleDescribeLogDirs(TopicAdmin& admin, RequestCo
     if (!out.partitions.empty()) directory.topics.push_back(std::move(out));
   }
   const TopicReader reader(DeploymentOf(admin.gateway.catalog).reader());
-  const Result<std::vector<Result<PartitionRange>>> ranges = co_await reader.Ranges(op, std::move(logs));
+  const Result<std::vector<Result<PartitionRange>>> ranges =
+      co_await reader.Ranges(op, std::move(logs), ReadScope::kLog);
   bool failed = !refreshed.ok() || !ranges.ok();
   std::size_t next = 0;
   for (auto& topic : directory.topics) {
