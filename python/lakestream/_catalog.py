@@ -3,6 +3,8 @@
 import atexit
 import os
 import signal
+import sys
+import time
 from collections.abc import Mapping
 
 from . import _native
@@ -120,6 +122,9 @@ def _close_at_exit() -> None:
     if interruptible:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
     try:
+        # After an uncaught KeyboardInterrupt, the process ends by its signal and runs no destructors.
+        while _native.in_transition() and not isinstance(getattr(sys, "last_value", None), KeyboardInterrupt):
+            time.sleep(0.01)
         _native.close_all()
     finally:
         if interruptible:

@@ -4,12 +4,10 @@ import collections
 from collections.abc import Iterable
 
 from . import _native
-from ._errors import Error, IndeterminateError, InvalidArgumentError, PreconditionFailedError
+from ._errors import Error, IndeterminateError, InvalidArgumentError
 from ._read import Reader, check_offset, new_scan
 from ._steps import Steps, asynchronous, blocking, result_of
 from ._types import Record, Span
-
-_MAX_ACKNOWLEDGED = 2**31 - 1  # offsets in one call
 
 
 class Cursor(Reader):
@@ -19,15 +17,15 @@ class Cursor(Reader):
     call returns. Once the cursor is opened again, in any process, this holder's acknowledgements raise FencedError.
     """
 
-    def __init__(
-        self, stream: _native.Stream, partition: int, cursor: _native.Cursor, compacted: bool, follow: bool
-    ) -> None:
+    def __init__(self, stream: _native.Stream, partition: int, cursor: _native.Cursor, follow: bool) -> None:
         self._stream = stream
         self._partition = partition
         self._cursor = cursor
-        self._compacted = compacted
         self._expected = cursor.position
         self._taken: collections.deque[Record] = collections.deque()  # not yet filtered
+        # Offsets without a record (aborted, superseded or trimmed) would hold the position back for ever, so they are
+        # acknowledged with the next record. This maps that record's offset to the first of them, in rising order.
+        self._gaps: collections.OrderedDict[int, int] = collections.OrderedDict()
         super().__init__(self._scan_from(self._expected), follow)
 
     def _scan_from(self, offset: int) -> _native.Scan:
@@ -37,18 +35,16 @@ class Cursor(Reader):
         if not self._taken:
             scan.take(self._taken)
         position, has_gaps = self._cursor.position, self._cursor.has_gaps
+        while self._gaps and next(iter(self._gaps)) < position:
+            self._gaps.popitem(last=False)
         while self._taken:
-            # It is removed last: if Ctrl-C dropped it, it would be acknowledged as an offset without a record.
+            # It is removed last: if Ctrl-C dropped it, it would count as an offset without a record.
             record = self._taken[0]
-            # Offsets without a record, such as aborted ones, would hold the position back for ever. If acknowledging
-            # them fails, the cursor's next holder does it.
-            while self._expected < record.offset and not self._compacted:
-                count = min(record.offset - self._expected, _MAX_ACKNOWLEDGED)
-                self._cursor.acknowledge(self._expected, count)
-                self._expected += count
             if record.offset >= position and not (has_gaps and self._cursor.is_acknowledged(record.offset)):
+                if self._expected < record.offset:
+                    self._gaps[record.offset] = self._expected
                 self._records.append(record)
-            self._expected = max(self._expected, record.offset + 1)
+                self._expected = record.offset + 1
             self._taken.popleft()
 
     def _offset_of(self, record: Record | int) -> int:
@@ -72,12 +68,9 @@ class Cursor(Reader):
 
     @blocking
     def ack(self, records: Record | int | Iterable[Record | int]) -> Steps[None]:
-        """Acknowledges only these records or offsets, in any order. A topic that is compacted by key needs `commit`."""
-        if self._compacted:
-            # The engine would acknowledge everything below the log's trim marker, where such a topic has records.
-            raise PreconditionFailedError("the topic is compacted by key; use commit() instead of ack()")
+        """Acknowledges only these records or offsets, in any order."""
         offsets = [self._offset_of(each) for each in ([records] if isinstance(records, Record | int) else records)]
-        started = [self._cursor.acknowledge(offset, 1) for offset in offsets]
+        started = [self._cursor.acknowledge(self._gaps.get(offset, offset), offset + 1) for offset in offsets]
         failures: list[Error] = []
         for pending in started:
             try:
@@ -99,6 +92,7 @@ class Cursor(Reader):
             self._open_scan()
             self._records.clear()
             self._taken.clear()
+            self._gaps.clear()
             self._expected = offset
             self._scan = self._scan_from(offset)
 

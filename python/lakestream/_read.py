@@ -3,8 +3,10 @@
 import collections
 import contextlib
 import math
+import os
 import threading
 import time
+import weakref
 from collections.abc import Mapping
 from datetime import datetime, timedelta, timezone
 from typing import TypeVar
@@ -85,6 +87,7 @@ class Reader:
         self._follow = follow
         self._records: collections.deque[Record] = collections.deque()
         self._lock = threading.Lock()  # never held while waiting
+        _readers.add(self)
         self._growing = growing
         self._growth: _native.Pending[_native.Stream] | None = None
         self._next_growth_check = time.monotonic() + _FETCH_WAIT_SECONDS
@@ -118,8 +121,8 @@ class Reader:
         deadline = time.monotonic() + timeout
         fetched = False
         while True:
-            scan = self._open_scan()
             with self._lock:
+                scan = self._open_scan()
                 if not self._records:
                     self._take(scan)
                 if self._records:
@@ -212,6 +215,19 @@ class Reader:
 
     async def __aexit__(self, *_: object) -> None:
         await self.close_async()
+
+
+_readers: weakref.WeakSet[Reader] = weakref.WeakSet()
+
+
+def _after_fork() -> None:
+    """Makes the next read reach the native scan, which raises ForkError."""
+    for reader in _readers:
+        reader._records.clear()
+        reader._lock = threading.Lock()
+
+
+os.register_at_fork(after_in_child=_after_fork)
 
 
 class ArrowRange:

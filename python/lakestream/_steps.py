@@ -33,7 +33,7 @@ def result_of(pending: "_native.Pending[T]") -> Steps[T]:
 
 
 def in_thread(call: Callable[[], T]) -> Steps[T]:
-    """For the library's blocking calls. An interrupted call continues, and does not delay the program's exit."""
+    """For the library's blocking calls. An interrupted call continues in the background."""
     future: concurrent.futures.Future[T] = concurrent.futures.Future()
 
     def work() -> None:

@@ -118,13 +118,9 @@ class Log(_Partitions):
 
         Iterating ends when it has caught up, unless `follow` is set.
         """
-        stream = yield from result_of(self._stream.reload())
-        trim_marker = yield from result_of(stream.trim_marker(self.partition))
-        (stored,) = yield from find_spans(stream, [self.partition], None, None)
-        (span,) = [stored] if start is None else (yield from find_spans(stream, [self.partition], start, None))
-        compacted = stored.start < trim_marker or "compact" in stream.properties.get("cleanup.policy", "")
-        cursor = yield from result_of(stream.open_cursor(self.partition, name, span.start - 1))
-        return Cursor(stream, self.partition, cursor, compacted, follow)
+        (span,) = yield from find_spans(self._stream, [self.partition], start, None)
+        cursor = yield from result_of(self._stream.open_cursor(self.partition, name, span.start - 1))
+        return Cursor(self._stream, self.partition, cursor, follow)
 
     cursor_async = asynchronous(cursor)
 

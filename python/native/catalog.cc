@@ -2,11 +2,13 @@
 #include <nanobind/stl/optional.h>
 #include <nanobind/stl/string.h>
 #include <nanobind/stl/vector.h>
+#include <pthread.h>
 
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "api/cursor_handle.h"
 #include "api/topic_access.h"
 #include "pending.h"
 #include "session.h"
@@ -58,6 +60,7 @@ nb::object OpenSession(const nb::bytes& location, bool create, bool read_only, b
   options.maintenance.enabled = maintenance;
   options.threads = threads;
   const std::string path(location.c_str(), location.size());
+  const InTransition opening;
   Session* session = nullptr;
   WithoutGil([&] { session = new Session(Checked(StreamCatalog::Open(path, options))); });
   const Local<Session> opened(session);
@@ -79,6 +82,8 @@ void BindSession(nb::module_& module) {
   using Self = Local<Session>;
   module.def("open", OpenSession);
   module.def("close_all", CloseAllSessions);
+  module.def("in_transition", [] { return InTransition::count.load(); });
+  pthread_atfork(nullptr, nullptr, [] { InTransition::count = 0; });
   nb::class_<Self>(module, "Catalog")
       .def("close",
            [](const Self& self) {
@@ -153,14 +158,10 @@ void BindStream(nb::module_& module) {
            })
       .def("ranges",
            [](const Self& self, const std::vector<int>& partitions) { return TrackRanges(*self, partitions); })
-      .def("trim_marker",
-           [](const Self& self, int partition) {
-             return Track(self->OpenLog(partition).GetRange(),
-                          [](const LogRange& range) { return nb::cast(range.first.value()); });
-           })
       .def("offset_at",
            [](const Self& self, int partition, std::int64_t timestamp_ms) {
-             return Track(self->OpenLog(partition).FindOffsetByTime(timestamp_ms),
+             return Track(FindTopicOffsetByTime(self->session->catalog->log_storage(), self->OpenLog(partition).id(),
+                                                timestamp_ms),
                           [](Offset offset) { return nb::cast(offset.value()); });
            })
       .def("trim",
@@ -193,8 +194,12 @@ void BindCursor(nb::module_& module) {
              return self->cursor.IsOffsetIndividuallyDeleted(Offset(offset));
            })
       .def("acknowledge",
-           [](const Self& self, std::int64_t offset, std::int32_t count) {
-             return Track(self->cursor.IndividualDelete(Offset(offset), count));
+           [](const Self& self, std::int64_t start, std::int64_t end) {
+             api::CursorChange change{.kind = api::CursorChange::Kind::kIndividualDelete,
+                                      .from = Offset(start),
+                                      .end = Offset(end),
+                                      .exact = true};
+             return Track(api::Access::HandleOf(self->cursor)->Submit(std::move(change)));
            })
       .def("commit",
            [](const Self& self, std::int64_t offset) { return Track(self->cursor.MarkDelete(Offset(offset))); })

@@ -49,13 +49,15 @@ void WithoutGil(const std::function<void()>& work) {
   PyThreadState* const state = PyGILState_GetThisThreadState();
   if (state == nullptr || state != _PyThreadState_UncheckedGet()) return work();
   PyEval_SaveThread();
+  std::exception_ptr thrown;
   try {
     work();
   } catch (...) {
-    AcquireGil(state);
-    throw;
+    thrown = std::current_exception();
   }
+  // Outside the handler, in which the unwinding of a thread could not be caught.
   AcquireGil(state);
+  if (thrown) std::rethrow_exception(thrown);
 }
 
 }  // namespace lakestream::python

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -39,11 +40,19 @@ class WriteBudget {
   std::deque<std::pair<SharedAppend, std::int64_t>> appends_;
 };
 
+/// Counts the catalogs that are being opened or destroyed. They have threads, but the exit handler cannot close them.
+struct InTransition {
+  InTransition() { ++count; }
+  ~InTransition() { --count; }
+  static inline std::atomic<int> count = 0;
+};
+
 /// An open catalog. Everything that was obtained from it shares it, so it closes when the last of them is destroyed.
 struct Session {
   explicit Session(const StreamCatalog& opened)
       : catalog(std::make_unique<StreamCatalog>(opened)), budget(WriteBufferBytesOf(opened)) {}
   ~Session() {
+    const InTransition closing;
     WithoutGil([this] { catalog.reset(); });
   }
 

@@ -239,8 +239,7 @@ class Readers(PackageTestCase):
 class Cursors(PackageTestCase):
     def setUp(self):
         super().setUp()
-        self.lake = self.open()
-        self.log = self.lake.create_stream("t", 2).log(1)
+        self.log = self.open().create_stream("t", 2).log(1)
         self.log.append_many(numbered(10))
 
     def test_what_is_not_acknowledged_is_delivered_again(self):
@@ -272,8 +271,6 @@ class Cursors(PackageTestCase):
         self.assertEqual(cursor.position, 0)
         self.assertRaises(lakestream.IndeterminateError, cursor.ack, [0, 10])
         self.assertEqual(cursor.position, 1)
-        self.lake.stream("t").set_properties({"cleanup.policy": "compact"})
-        self.assertRaisesRegex(lakestream.PreconditionFailedError, "commit", self.log.cursor("c").ack, 1)
 
     def test_trimmed_records_are_skipped(self):
         cursor = self.log.cursor("c")

@@ -23,6 +23,8 @@ class Interpreter(PackageTestCase):
             stream = lake.create_stream("t")
             asyncio.run(stream.append_async("parent"))
             reader, cursor, table = stream.read(), stream.log().cursor("c"), stream.arrow()
+            stream.append("parent")
+            next(cursor)  # it buffers the second record
             if os.fork() == 0:
                 for call in (lake.list_streams, lake.close, lambda: stream.append("x"), reader.poll, cursor.poll,
                              table.__arrow_c_stream__, lambda: asyncio.run(stream.read_async())):
@@ -34,11 +36,11 @@ class Interpreter(PackageTestCase):
                 lakestream.open("data").stream("t").append("child")
                 sys.exit(7)
             print(os.waitstatus_to_exitcode(os.wait()[1]))
-            stream.append("parent")
             cursor.commit(0)
+            stream.append("parent")
             print(*[record.value.decode() for record in stream.read()])
         """)
-        self.assertEqual(output, "refused\n" * 7 + "7\nparent child parent\n")
+        self.assertEqual(output, "refused\n" * 7 + "7\nparent parent child parent\n")
 
     def test_exit_while_daemon_threads_are_inside_the_library(self):
         for _ in range(3):
@@ -97,6 +99,26 @@ class Interpreter(PackageTestCase):
             with silent.accept()[0]:
                 process.send_signal(signal.SIGINT)
                 self.assertEqual(process.wait(120), -signal.SIGINT, process.stderr.read())
+
+    def test_exit_waits_for_an_abandoned_open(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            self.config(metadata=f"postgres://lake@127.0.0.1:{silent.getsockname()[1]}/lake")
+            process = self.start_python("""
+                import asyncio, atexit
+                atexit.register(lambda: print(lakestream._native.in_transition()))
+                import lakestream
+                async def main():
+                    task = asyncio.create_task(lakestream.open_async("lake.toml"))
+                    await asyncio.to_thread(input)
+                    task.cancel()
+                asyncio.run(main())
+                print(lakestream._native.in_transition())
+            """)
+            silent.settimeout(120)
+            with silent.accept()[0]:
+                print(file=process.stdin, flush=True)
+                self.assertEqual(process.stdout.readline(), "1\n")
+        self.assertEqual((process.stdout.read(), process.wait(120)), ("0\n", 0))
 
     def test_acknowledged_records_survive_a_kill(self):
         process = self.start_python("""
