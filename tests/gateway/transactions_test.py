@@ -134,6 +134,18 @@ class TransactionRequests(TransactionsTestCase):
         self.assertEqual([producer.end(True), producer.end(True)], [t.LOADING, 0])
         self.assertEqual(t.committed(self.c, "a"), [b"y"])
 
+    def test_pipelined_requests_keep_the_order_of_each_partition(self):
+        self.serve(4)
+        producer = t.Producer(self.c)
+        targets = [[0], [1], [0, 2], [3], [2, 1], [0]] * 5
+        for i, partitions in enumerate(targets):
+            self.c.send("Produce", 12, **producer.request("a", [b"%d" % i], partitions))
+        self.assertEqual(error_codes([self.c.receive() for _ in targets]), set())
+        producer.commit()
+        for partition in range(4):
+            expected = [b"%d" % i for i, partitions in enumerate(targets) if partition in partitions]
+            self.assertEqual(t.committed(self.c, "a", partition=partition), expected)
+
     def test_a_batch_cannot_overtake_one_that_was_refused(self):
         self.serve()
         producer = t.Producer(self.c)

@@ -11,7 +11,6 @@
 #include "server/core/settings.h"
 #include "server/partition/partition.h"
 #include "server/partition/partitions.h"
-#include "server/produce/transactional_batches.h"
 #include "server/sequencer/pending_batch.h"
 #include "server/sequencer/produce_context.h"
 #include "server/topics/topic_cache.h"
@@ -371,6 +370,11 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
 }
 
 Task<void> ProduceHandler::SubmitTransactional(Call& call, std::optional<std::string> transactional_id) {
+  const std::uint64_t connection = call.request.session().connection_id;
+  const auto submitted = std::make_shared<Event>(context_.runtime.executor);
+  const std::vector<SubmissionOrder::EventPtr> earlier = order_.Enter(connection, call.transactional, submitted);
+  if (call.acknowledged) call.request.Proceed();
+  for (const SubmissionOrder::EventPtr& event : earlier) co_await event->Wait();
   co_await JoinTransaction(context_, call.request, call.op, std::move(transactional_id), call.transactional);
   for (std::size_t i = 0; i < call.transactional.size(); ++i) {
     TransactionalBatch& one = call.transactional[i];
@@ -390,6 +394,7 @@ Task<void> ProduceHandler::SubmitTransactional(Call& call, std::optional<std::st
     }
     co_await YieldIfDue(call);
   }
+  order_.Leave(connection, call.transactional, submitted);
 }
 
 }  // namespace lakestream::server

@@ -8,6 +8,7 @@
 #include "server/cluster/client_zones.h"
 #include "server/core/request_context.h"
 #include "server/produce/batch_validator.h"
+#include "server/produce/transactional_batches.h"
 
 namespace lakestream::server {
 
@@ -43,6 +44,7 @@ class ProduceHandler {
   const std::shared_ptr<SharedPool> buffer_;      ///< bytes of requests whose batches are not yet stored
   const std::shared_ptr<SharedPool> validators_;  ///< batches being validated on the blocking pool
   const std::shared_ptr<SharedPool> turns_;       ///< paced batches that are not yet stored
+  SubmissionOrder order_;
 };
 
 }  // namespace lakestream::server

@@ -82,6 +82,28 @@ Task<KafkaError> Join(ProduceContext& context, const RequestContext& request, Op
 
 }  // namespace
 
+std::vector<SubmissionOrder::EventPtr> SubmissionOrder::Enter(std::uint64_t connection,
+                                                              const std::vector<TransactionalBatch>& batches,
+                                                              const EventPtr& submitted) {
+  std::vector<EventPtr> earlier;
+  const MutexLock lock(mutex_);
+  for (const TransactionalBatch& batch : batches) {
+    EventPtr previous = std::exchange(last_[{connection, batch.partition.log()}], submitted);
+    if (previous != nullptr && previous != submitted) earlier.push_back(std::move(previous));
+  }
+  return earlier;
+}
+
+void SubmissionOrder::Leave(std::uint64_t connection, const std::vector<TransactionalBatch>& batches,
+                            const EventPtr& submitted) {
+  submitted->Set();
+  const MutexLock lock(mutex_);
+  for (const TransactionalBatch& batch : batches) {
+    const auto found = last_.find({connection, batch.partition.log()});
+    if (found != last_.end() && found->second == submitted) last_.erase(found);
+  }
+}
+
 Task<void> JoinTransaction(ProduceContext& context, const RequestContext& request, OpContext op,
                            std::optional<std::string> transactional_id, std::vector<TransactionalBatch>& batches) {
   const bool allowed =

@@ -1,7 +1,10 @@
 #pragma once
 
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/core/request_context.h"
@@ -17,6 +20,22 @@ struct TransactionalBatch {
   ValidBatch valid;
   KafkaError error = {};
   std::optional<TransactionEntry> entry = std::nullopt;
+};
+
+/// Keeps a connection's transactional batches for one partition in order, while requests for different partitions wait
+/// for the store side by side. librdkafka sends one request per partition. Thread safety: any thread.
+class SubmissionOrder {
+ public:
+  using EventPtr = std::shared_ptr<Event>;
+
+  /// Call it in request order. Returns the `submitted` of the requests that must go first.
+  std::vector<EventPtr> Enter(std::uint64_t connection, const std::vector<TransactionalBatch>& batches,
+                              const EventPtr& submitted);
+  void Leave(std::uint64_t connection, const std::vector<TransactionalBatch>& batches, const EventPtr& submitted);
+
+ private:
+  Mutex mutex_;
+  std::map<std::pair<std::uint64_t, LogId>, EventPtr> last_ LS_GUARDED_BY(mutex_);
 };
 
 /// Makes the batches part of their producer's open transaction, and stamps them. Each ends with an error or an entry.
