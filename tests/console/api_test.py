@@ -143,6 +143,19 @@ class Routes(ConsoleTestCase):
         client.delete_records("t", 10)
         self.assertEqual(api.records("t")["error"], "OFFSET_OUT_OF_RANGE")
 
+    def test_a_short_record_cannot_decode_to_a_long_text(self):
+        gateway = self.gateway()
+        client, registry = self.connect(gateway), Registry(gateway)
+        self.addCleanup(registry.connection.close)
+        symbols = {"type": "enum", "name": "E", "symbols": ["S" * 100_000]}
+        schema = registry.register("t-value", {"type": "array", "items": symbols})
+        client.create("t")
+        client.produce("t", [struct.pack(">bib", 0, schema, 120) + bytes(61)] * 10_000)
+        value = Api(gateway).records("t", limit=1)["records"][0]["value"]
+        self.assertEqual((value["format"], value["problem"]), ("hex", "a value is larger than 4 MiB as JSON"))
+        # Decoding all of them would write 40 GiB.
+        self.assertIn(Api(gateway).records("t", end=10_000, text="absent")["to"], range(1, 10_000))
+
     def test_an_open_overview_lists_no_objects_and_starts_no_survey(self):
         gateway = self.gateway(arguments=["--no-maintenance"])
         self.fill(self.connect(gateway))
@@ -179,13 +192,16 @@ class Routes(ConsoleTestCase):
         join(gateways[1], busy, {"t": [0, 1]})
         self.assertEqual(api("group", group=busy)["members"][0]["assignment"], [{"topic": "t", "partitions": [0, 1]}])
         self.assertEqual((api.reset(busy, "t", 2), api.reset("none", "t", 2)), (409, 404))
+        self.assertEqual(error_names(api.reset(idle, "none", 2)), {"UNKNOWN_TOPIC_OR_PARTITION"})
+        self.assertNotIn("borrow_slot", gateways[0].log())
 
         # The coordinator has the old offset in memory, and must not return it.
         self.assertEqual(committed(clients[1], idle), {("t", 0): 0})
         self.assertEqual(error_names(api.reset(idle, "t", 2)), {"NONE"})
         wait_until(lambda: clients[1].call("OffsetFetch", 7, group_id=idle, topics=None).error_code == 0)
         self.assertEqual(committed(clients[1], idle), {("t", 0): 2})
-        self.assertIn(f"action=reset_offsets resource=Group:{idle}", gateways[0].log())
+        for action in ("borrow_slot", "reset_offsets"):
+            self.assertIn(f"action={action} resource=Group:{idle}", gateways[0].log())
         first = api("groups", sort="lag", limit=1)["groups"]
         self.assertEqual([(group["id"], group["lag"]) for group in first], [(idle, end - 2)])
 

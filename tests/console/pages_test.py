@@ -8,8 +8,9 @@ from urllib.parse import quote
 from console_case import PASSWORD, Api, BrowserTestCase, create_topics, join
 from group_members import commit, committed
 from harness import kcat, wait_until
-from producing import read_all
+from producing import await_cluster, leaders, read_all
 from registry_client import Registry, record
+from transacting import Producer
 
 MARKUP = "<img src=x onerror=alert(1)><script>alert(2)</script>\"'&amp;"
 VALUE = 5  # the column of a record's value
@@ -67,7 +68,11 @@ class Pages(BrowserTestCase):
         browser.click("Delete")
         browser.expect("Produce your first record")
         self.assertNotIn("t", client.topics())
+        browser.click("Create topic")
         gateway.stop()
+        browser.fill(name="u")
+        browser.click("Create")
+        browser.expect("The change may have been made")
         self.show(gateway, "overview", "The gateway does not respond")
 
     def test_finding_records(self):
@@ -105,6 +110,34 @@ class Pages(BrowserTestCase):
         client.produce("t", [b"%d" % i for i in range(1000)])
         browser.expect("1,000 new records. 900 were left out")
         self.assertEqual(self.column(VALUE)[0], "999")
+
+    def test_transactions_and_compaction_by_key(self):
+        gateways = [self.gateway(arguments=["--no-maintenance"]) for _ in range(2)]
+        await_cluster(gateways)
+        gateway, client = gateways[0], self.connect(gateways[0])
+        client.create("t", 1, {"cleanup.policy": "compact"})
+        client.produce("t", [b"<%d>" % i for i in range(6)], keys=[b"a", b"b", b"c", b"b", b"c", b"d"])
+        client.produce("t", [b"<6>"], keys=[b"d"])
+        gateway.run("compact", "--keys", "--now")
+        self.show(gateway, "records", topic="t")
+        self.expect_column(VALUE, ["<6>", "<4>", "<3>", "<0>"])
+        self.show(gateway, "record", "no record at this offset", topic="t", offset=1)
+        self.show(gateway, "partitions", "compacted by key", topic="t")
+
+        client.create("u")
+        leader = self.connect(next(each for each in gateways if each.port == leaders(gateway, "u")[0]))
+        names = [MARKUP, *"abcde"]
+        producers = [Producer(leader, name) for name in names]
+        for value, end in [(b"first", "commit"), (b"aborted", "abort"), (b"second", "commit"), (b"aborted", "abort")]:
+            producers[0].send("u", value)
+            getattr(producers[0], end)()
+        for producer in producers:
+            producer.send("u", b"open")
+        for start, values in (("", ["second", "first"]), ("oldest", ["first", "second"])):
+            self.show(gateway, "records", "oldest open transaction", topic="u", start=start)
+            self.expect_column(VALUE, values)
+        self.show(gateway, "transactions", "Ongoing", "u 0")
+        self.expect_column(1, names)
 
     def test_markup_stays_text(self):
         gateway, browser = self.gateway({"broker.rack": MARKUP.replace(" ", "/")}), self.browser

@@ -15,9 +15,10 @@ from console_case import Api, BrowserTestCase, join
 from group_members import commit
 from harness import ROOT, wait_until
 from postgres_server import Postgres
-from producing import await_cluster
+from producing import await_cluster, leaders
 from registry_client import Registry, record
 from s3_server import Minio
+from transacting import Producer
 
 LISTS = ["overview", "topics", "groups", "transactions", "schemas", "tables"]
 FLIGHTS = (ROOT / "examples/data/flights-5000.csv").read_text().splitlines()
@@ -64,6 +65,9 @@ class Scenes(BrowserTestCase):
         for group, topic, offset in [("archive", "flights", 1666), ("delay-alerts", "departures", 790)]:
             offsets = {(topic, partition): offset - 9 * partition for partition in range(3)}
             wait_until(lambda g=group, o=offsets: any(commit(each, g, o)[0] == 0 for each in clients))
+        client.create("bookings", 2)
+        owner = next(each for each in gateways if each.port == leaders(gateway, "bookings")[0])
+        Producer(self.connect(owner), "booking-service-1").send("bookings", b"UA 960, seat 12A")
         coordinator = Api(gateway)("group", group="delay-alerts")["coordinator"]
         owner = next(each for each in gateways if each.node_id == coordinator)
         join(owner, "delay-alerts", {"departures": list(range(6))}, client_id="alerts-1")

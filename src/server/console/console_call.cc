@@ -102,7 +102,7 @@ Task<Status> Exchange(const ConsoleCall& call, KafkaExchange& exchange) {
   RequestContext context(session, call.state.router.authorizer(), call.context.op(), nullptr);
   exchange.reply = co_await call.state.router.Handle(context, request.Flatten());
   http.muted_until = session.muted_until;
-  if (exchange.reply.frame.empty()) co_return InvalidArgument("The Kafka request got no response.");
+  if (exchange.reply.frame.empty()) co_return Indeterminate("the Kafka request got no response");
 
   BufferChain parts;
   for (Buffer& part : std::exchange(exchange.reply.frame, std::vector<Buffer>())) parts.Append(std::move(part));

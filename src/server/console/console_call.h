@@ -34,7 +34,9 @@ struct ConsoleState {
   const bool read_only;
   groups::GroupStore group_store;
   schema::RegistryReader registry;
-  FairQueue turns;  ///< bounds the memory and the store reads of all views together
+  // These bound the memory and the store reads of all users together.
+  FairQueue lists;
+  FairQueue scans;
 };
 
 /// The members of a JSON object. One that is missing or has another type is empty, or the lowest allowed number.
@@ -100,7 +102,7 @@ struct KafkaExchange {
 };
 
 /// Sends the request through the router, as if the console's user had sent it to a Kafka listener.
-/// Errors: invalid_argument if the router sends no response.
+/// Errors: indeterminate if the router sends no response.
 Task<Status> Exchange(const ConsoleCall& call, KafkaExchange& exchange);
 
 inline JsonValue Count(std::size_t count) { return JsonValue::Int(static_cast<std::int64_t>(count)); }

@@ -14,7 +14,8 @@ namespace {
 
 using namespace console;
 
-constexpr int kConcurrentViews = 4;
+constexpr int kConcurrentLists = 4;
+constexpr int kConcurrentScans = 2;
 constexpr Duration kViewTimeout = std::chrono::seconds(10);
 constexpr std::size_t kMaxArgumentBytes = std::size_t{2} << 20;
 constexpr std::size_t kMaxArgumentValues = 100'000;
@@ -27,13 +28,17 @@ constexpr const char* kContentSecurityPolicy =
 struct ConsoleView {
   std::string_view name;
   Task<Result<JsonValue>> (*handler)(const ConsoleCall&);
-  bool takes_turn;
+  FairQueue ConsoleState::*queue = nullptr;
 };
 
 constexpr ConsoleView kConsoleViews[] = {
-    {"session", ViewSession, false},      {"cluster", ViewCluster, false}, {"topics", ViewTopics, true},
-    {"partitions", ViewPartitions, true}, {"records", ViewRecords, true},  {"groups", ViewGroups, true},
-    {"group", ViewGroup, true},
+    {"session", ViewSession},
+    {"cluster", ViewCluster},
+    {"topics", ViewTopics, &ConsoleState::lists},
+    {"partitions", ViewPartitions, &ConsoleState::lists},
+    {"groups", ViewGroups, &ConsoleState::lists},
+    {"group", ViewGroup, &ConsoleState::lists},
+    {"records", ViewRecords, &ConsoleState::scans},
 };
 
 HttpResponse ConsoleResponse(int status, const char* type, std::string body) {
@@ -59,8 +64,8 @@ Task<Result<JsonValue>> RunView(const ConsoleCall& call) {
   for (const ConsoleView& view : kConsoleViews) {
     if (view.name != call.name) continue;
     FairQueue::Turn turn;
-    if (view.takes_turn) {
-      LS_CO_ASSIGN(turn, co_await call.state.turns.Acquire(call.op, call.context.session().client->user));
+    if (view.queue != nullptr) {
+      LS_CO_ASSIGN(turn, co_await (call.state.*view.queue).Acquire(call.op, call.context.session().client->user));
     }
     co_return co_await view.handler(call);
   }
@@ -115,7 +120,8 @@ ConsoleService::ConsoleService(GatewayContext& gateway, Router& router, TopicsSe
                               gateway.settings.Bool("console.read.only"),
                               groups::GroupStore(gateway.runtime, gateway.metadata),
                               schema::RegistryReader(gateway.runtime, gateway.metadata),
-                              FairQueue(gateway.runtime.executor, kConcurrentViews)}) {}
+                              FairQueue(gateway.runtime.executor, kConcurrentLists),
+                              FairQueue(gateway.runtime.executor, kConcurrentScans)}) {}
 
 ConsoleService::~ConsoleService() = default;
 

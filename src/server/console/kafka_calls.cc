@@ -8,6 +8,7 @@
 #include "kafka/protocol/messages/create_topics.h"
 #include "kafka/protocol/messages/delete_topics.h"
 #include "kafka/protocol/messages/describe_configs.h"
+#include "kafka/protocol/messages/describe_transactions.h"
 #include "kafka/protocol/messages/incremental_alter_configs.h"
 #include "kafka/protocol/messages/list_offsets.h"
 #include "kafka/protocol/messages/list_transactions.h"
@@ -43,6 +44,7 @@ struct ConsoleApi {
 // These versions identify topics by name.
 constexpr ConsoleApi kConsoleApis[] = {
     {"DescribeConfigs", NewExchange<wire::DescribeConfigsRequest, 4>, false},
+    {"DescribeTransactions", NewExchange<wire::DescribeTransactionsRequest, 0>, false},
     {"ListOffsets", NewExchange<wire::ListOffsetsRequest, 10>, false},
     {"ListTransactions", NewExchange<wire::ListTransactionsRequest, 0>, false},
     {"CreateTopics", NewExchange<wire::CreateTopicsRequest, 6>, true},
@@ -52,12 +54,25 @@ constexpr ConsoleApi kConsoleApis[] = {
     {"Produce", NewExchange<wire::ProduceRequest, 9>, true},
 };
 
+/// Whether OffsetCommit would accept any of the offsets.
+bool MayCommitAny(const ConsoleCall& call, const wire::OffsetCommitRequest& request) {
+  if (!call.context.Allowed(AclOperation::kRead, ResourceType::kGroup, request.group_id)) return false;
+  for (const auto& wanted : request.topics) {
+    const TopicPtr topic = call.state.topics.Find(wanted.name);
+    if (topic == nullptr || !call.context.Allowed(AclOperation::kRead, ResourceType::kTopic, wanted.name)) continue;
+    for (const auto& partition : wanted.partitions) {
+      if (topic->LogOf(partition.partition_index)) return true;
+    }
+  }
+  return false;
+}
+
 /// A Kafka client would turn to the group's coordinator, which a browser cannot reach.
 Task<Status> ResetOffsets(const ConsoleCall& call, KafkaExchange& exchange) {
-  const std::string group = static_cast<const wire::OffsetCommitRequest*>(exchange.request)->group_id;
-  if (!call.context.Allowed(AclOperation::kRead, ResourceType::kGroup, group)) {
-    co_return co_await Exchange(call, exchange);
-  }
+  const auto& request = *static_cast<const wire::OffsetCommitRequest*>(exchange.request);
+  const std::string& group = request.group_id;
+  LS_CO_TRY(co_await call.state.topics.Refresh(call.op));
+  if (!MayCommitAny(call, request)) co_return co_await Exchange(call, exchange);
   LS_CO_TRY(co_await call.state.groups.Coordinate(call.context, group, Exchange(call, exchange)));
   for (const auto& topic : static_cast<const wire::OffsetCommitResponse*>(exchange.response)->topics) {
     std::size_t count = 0;

@@ -102,7 +102,8 @@ bool HasText(const kafka::Record& record, const RecordPart& key, const RecordPar
 }  // namespace
 
 Status UnpackRecords(ByteSpan batches, ScanBudget& budget, RecordWindow& window) {
-  const kafka::BatchSource source{.max_record_headers = 1'000'000};
+  const kafka::BatchSource source{
+      .max_uncompressed_bytes = 64 << 20, .max_record_headers = 100'000, .allow_gaps = true};
   std::int64_t next = window.from;
   while (!batches.empty() && next < window.to && budget.unpacked_bytes > 0 && budget.records_and_headers > 0) {
     LS_ASSIGN(const kafka::BatchHeader header, kafka::DecodeBatchHeader(batches, source));
@@ -110,7 +111,9 @@ Status UnpackRecords(ByteSpan batches, ScanBudget& budget, RecordWindow& window)
     if (header.base_offset >= window.to) return OkStatus();
     // The gateway leaves out aborted batches, and ends a run of them with a control batch.
     if (!header.control && header.record_count > 0) {
-      LS_ASSIGN(kafka::RecordCursor opened, kafka::RecordCursor::Open(batches, header, header.base_offset, source));
+      kafka::BatchHeader stored = header;
+      if (header.record_count <= header.last_offset_delta) stored.base_offset = kafka::kBatchWithGaps;
+      LS_ASSIGN(kafka::RecordCursor opened, kafka::RecordCursor::Open(batches, stored, header.base_offset, source));
       kafka::RecordCursor& cursor = window.cursors.emplace_back(std::move(opened));
       for (kafka::Record record; cursor.remaining() > 0;) {
         LS_TRY(cursor.Next(&record));
@@ -139,7 +142,7 @@ JsonValue SelectRecords(const RecordWindow& window, const RecordQuery& query, Sc
   const std::size_t count = window.records.size();
   for (std::size_t i = 0; i < count; ++i) {
     const kafka::Record& record = window.records[query.backward ? count - 1 - i : i];
-    if (records.items.size() == query.limit || budget.shown_bytes <= 0) {
+    if (records.items.size() == query.limit || budget.shown_bytes <= 0 || budget.out_of_time) {
       (query.backward ? from : to) = query.backward ? record.offset + 1 : record.offset;
       break;
     }

@@ -21,6 +21,7 @@ struct ScanBudget {
   std::int64_t unpacked_bytes = 32 << 20;
   std::int64_t records_and_headers = 200'000;
   std::int64_t shown_bytes = 2 << 20;
+  bool out_of_time = false;  ///< for RecordQuery::decode to set
 };
 
 /// All records of a partition from `from` to `to`. They refer to the batches and to `cursors`.

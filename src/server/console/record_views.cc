@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "kafka/protocol/messages/fetch.h"
+#include "schema/json_writer.h"
 #include "schema/store/writer_schemas.h"
 #include "server/console/console_call.h"
 #include "server/console/record_scan.h"
@@ -20,6 +21,9 @@ using kafka::protocol::FetchResponse;
 
 constexpr std::size_t kMaxWindows = 500;
 constexpr std::int32_t kMaxFetchBytes = 8 << 20;
+constexpr std::size_t kMaxDecodedMiB = 4;
+/// Decoding can take far longer than a record's size suggests.
+constexpr Duration kMaxDecodingTime = std::chrono::milliseconds(500);
 
 struct FetchedWindow {
   std::int64_t wanted_to = 0;
@@ -49,13 +53,26 @@ class RecordSchemas {
   std::optional<Result<std::string>> Decode(std::string_view bytes, bool is_key) {
     if (!schema::SchemaIdOf(bytes)) return std::nullopt;
     const auto writer = (is_key ? keys_ : values_).Find(bytes);
-    if (writer.ok()) return bodies_.ToJson(**writer, bytes);
+    if (writer.ok()) return ToJson(**writer, bytes);
     // Binary keys such as big-endian numbers often start with a zero byte.
     if (is_key) return std::nullopt;
     return Result<std::string>(failure_.ok() ? writer.status() : Unavailable("the schema registry cannot be read"));
   }
 
  private:
+  /// Unlike BodyDecoder::ToJson, it takes little memory for any record.
+  Result<std::string> ToJson(const schema::Schema& writer, std::string_view bytes) {
+    if (bytes.size() > kMaxDecodedMiB << 20) return InvalidArgument("it is too large to decode here");
+    LS_ASSIGN(const schema::FramedRecord record, OpenFrame(writer, bytes));
+    if (writer.language == schema::Language::kJson) return std::string(record.body);
+    std::string json;
+    schema::JsonWriter out;
+    out.Reset(&json, kMaxDecodedMiB);
+    LS_TRY(bodies_.Decode(writer.language, record, out));
+    if (!out.problem().empty()) return InvalidArgument("a value " + out.problem());
+    return json;
+  }
+
   schema::WriterSchemas keys_;
   schema::WriterSchemas values_;
   schema::BodyDecoder bodies_;
@@ -125,7 +142,12 @@ Task<Result<JsonValue>> ViewRecords(const ConsoleCall& call) {
   LS_CO_TRY(co_await unpacking);
   RecordSchemas schemas(call, topic->name);
   for (const FetchedWindow& one : windows) co_await schemas.Load(call.op, one.window);
-  query.decode = std::bind_front(&RecordSchemas::Decode, &schemas);
+  const MonotonicTime deadline = call.runtime().Now() + kMaxDecodingTime;
+  query.decode = [&](std::string_view bytes, bool is_key) {
+    std::optional<Result<std::string>> decoded = schemas.Decode(bytes, is_key);
+    if (decoded && call.runtime().Now() > deadline) budget.out_of_time = true;
+    return decoded;
+  };
   Task<JsonValue> selecting = RunBlocking(call.runtime(), [&] {
     JsonValue list = JsonValue::Array();
     for (const FetchedWindow& one : windows) {

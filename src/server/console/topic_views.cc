@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/engine_access.h"
 #include "base/try.h"
 #include "format/log_records.h"
+#include "log/deployment/deployment.h"
 #include "log/inspect/log_summary.h"
+#include "log/reader/segment_reader.h"
 #include "log/trim/table_offset.h"
 #include "model/table_config.h"
 #include "runtime/when_all.h"
@@ -45,6 +48,16 @@ std::int64_t RecordsFrom(Offset next, const PartitionRange& range) {
   return range.end - std::clamp(next, range.start, range.end);
 }
 
+/// What compaction by key has kept of the records that the log no longer has. 0 if that cannot be read.
+Task<std::int64_t> SegmentBytes(const ConsoleCall& call, LogId log, Offset covered) {
+  SegmentReader& reader = DeploymentOf(call.state.gateway.catalog).reader().segments();
+  const Result<SegmentReader::RecordPtr> record = co_await reader.Record(call.op, log, covered, false);
+  std::int64_t bytes = 0;
+  if (!record.ok()) co_return bytes;
+  for (const SegmentInfo& segment : (*record)->segments) bytes += segment.payload_bytes;
+  co_return bytes;
+}
+
 struct TopicRow {
   TopicPtr topic;
   std::int64_t records = 0;
@@ -71,6 +84,7 @@ Task<Status> MeasureTopics(const ConsoleCall& call, std::span<TopicRow> rows, bo
       if (!range.ok()) continue;
       row.records += range->end - range->start;
       row.bytes += range->stored_size;
+      if (range->covered > Offset(0)) row.bytes += co_await SegmentBytes(call, logs[next].log, range->covered);
       if (tables) row.table_lag += RecordsFrom(table_offsets[next], *range);
     }
   }
@@ -135,8 +149,12 @@ Task<Result<JsonValue>> ViewTopics(const ConsoleCall& call) {
   if (by_size) {
     LS_CO_TRY(co_await MeasureTopics(call, rows, tables));
     std::int64_t bytes = 0;
-    for (const TopicRow& row : rows) bytes += row.bytes;
-    json.Add("bytes", JsonValue::Int(bytes));
+    bool complete = true;
+    for (const TopicRow& row : rows) {
+      bytes += row.bytes;
+      complete = complete && row.unreadable == 0;
+    }
+    if (complete) json.Add("bytes", JsonValue::Int(bytes));
   }
   SortTopics(rows, column, call.arguments.Flag("descending"));
   const Page page = call.PageOf(rows.size(), 200);
@@ -176,13 +194,16 @@ Task<Result<JsonValue>> ViewPartitions(const ConsoleCall& call) {
   for (std::size_t i = 0; i < logs.size(); ++i) {
     JsonValue& row = list.items.emplace_back(JsonValue::Object());
     const PartitionRange range = ranges[i].ok() ? *ranges[i] : PartitionRange();
+    std::int64_t segment_bytes = 0;
+    if (range.covered > Offset(0)) segment_bytes = co_await SegmentBytes(call, logs[i].log, range.covered);
     const Node* const leader = view->LeaderOf(logs[i].log);
     row.Add("partition", Count(page.begin + i))
         .Add("leader", JsonValue::Int(leader != nullptr ? leader->id : -1))
         .Add("start", JsonValue::Int(range.start.value()))
         .Add("stable", JsonValue::Int(range.stable.value()))
         .Add("end", JsonValue::Int(range.end.value()))
-        .Add("bytes", JsonValue::Int(range.stored_size));
+        .Add("bytes", JsonValue::Int(range.stored_size + segment_bytes))
+        .Add("segment_bytes", JsonValue::Int(segment_bytes));
     if (!ranges[i].ok()) row.Add("error", JsonValue::String(call.Explain(ranges[i].status())));
     if (!table_offsets.empty()) row.Add("table_lag", JsonValue::Int(RecordsFrom(table_offsets[i], range)));
   }

@@ -2,6 +2,7 @@
 
 #include "base/try.h"
 #include "server/cluster/membership.h"
+#include "server/core/admin_log.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 #include "server/groups/handlers.h"
@@ -121,6 +122,7 @@ Task<Status> GroupsService::Coordinate(const RequestContext& request, std::strin
   LS_CO_ASSIGN(const auto session, co_await gateway.metadata.OpenSession(opening, kSessionTimeout));
   Status status = co_await groups::RequestSlot(gateway.runtime, gateway.metadata, request.op(), key.slot, session);
   if (status.ok()) {
+    LogAdminChange(request, {"borrow_slot", "Group", group_id}, {{"slot", std::to_string(key.slot)}});
     coordinator_->SetBorrowed(key.slot, true);
     status = co_await AwaitBorrowedSlot(*coordinator_, request, group_id);
     if (status.ok()) status = co_await work;

@@ -61,7 +61,7 @@ export const view = (name, parameters, signal) => post(name, parameters, signal)
  */
 export const get = (path, signal) => request(path, { signal });
 
-const IN_DOUBT = "The gateway could not confirm this. If it was a change, check whether it was made.";
+const IN_DOUBT = /TIMED_OUT|STORAGE_ERROR|COORDINATOR|LEADER|SERVER_ERROR/;
 
 /** @type {Record<string, string>} */
 const KAFKA_ERRORS = {
@@ -70,22 +70,27 @@ const KAFKA_ERRORS = {
   CLUSTER_AUTHORIZATION_FAILED: "Your ACLs do not allow this on the cluster.",
   UNKNOWN_TOPIC_OR_PARTITION: "There is no such topic or partition.",
   UNKNOWN_MEMBER_ID: "The group has members. Stop its consumers first.",
-  REQUEST_TIMED_OUT: IN_DOUBT,
-  NOT_COORDINATOR: IN_DOUBT,
-  COORDINATOR_NOT_AVAILABLE: IN_DOUBT,
+  REQUEST_TIMED_OUT: "A store did not respond in time.",
   KAFKA_STORAGE_ERROR: "A store failed. Run “lakestream doctor”, and see the gateway's log.",
 };
 
 /** @param {string} code */
 export const explainKafkaError = (code) => KAFKA_ERRORS[code] ?? `The gateway responded with ${code}.`;
 
-/** @param {any} value part of a Kafka response */
-function throwFirstError(value) {
-  if (value === null || typeof value !== "object") return;
-  const code = value.error_code ?? "NONE";
-  if (code === "NONE") return Object.values(value).forEach(throwFirstError);
-  const known = code in KAFKA_ERRORS || !value.error_message;
-  throw new Failure(known ? explainKafkaError(code) : value.error_message, 0, known ? value.error_message ?? "" : "");
+/**
+ * The parts of a Kafka response that have an error code.
+ * @param {any} value
+ * @returns {{ error_code: string, error_message?: string }[]}
+ */
+function resultsOf(value) {
+  if (value === null || typeof value !== "object") return [];
+  return [...("error_code" in value ? [value] : []), ...Object.values(value).flatMap(resultsOf)];
+}
+
+/** @param {{ error_code: string, error_message?: string }} result */
+function kafkaFailure({ error_code, error_message }) {
+  if (error_message && !(error_code in KAFKA_ERRORS)) return new Failure(error_message);
+  return new Failure(explainKafkaError(error_code), 0, error_message ?? "");
 }
 
 /**
@@ -96,22 +101,33 @@ function throwFirstError(value) {
  */
 export async function kafka(api, message, signal) {
   const response = await post(api, message, signal);
-  throwFirstError(response);
+  const failed = resultsOf(response).find((result) => result.error_code !== "NONE");
+  if (failed) throw kafkaFailure(failed);
   return response;
 }
 
 /**
- * The same for an API that makes a change.
+ * The same for an API that makes a change. Unless the gateway clearly refused it, the error warns of a repetition.
  * @param {string} api
  * @param {object} message
  */
 export async function change(api, message) {
+  const warning = "The change may have been made. Check before you repeat it.";
   const response = await post(api, message).catch((error) => {
-    if (error.status !== 0) throw error;
-    throw new Failure("The gateway did not respond, but may have made the change. Check before you repeat it.");
+    if (error.status >= 400 && error.status < 500) throw error;
+    throw new Failure(`${error.message} ${warning}`, error.status, error.detail);
   });
-  throwFirstError(response);
-  return response;
+  const results = resultsOf(response);
+  const failed = results.filter((result) => result.error_code !== "NONE");
+  if (failed.length === 0) return response;
+  const { message: text, detail } = kafkaFailure(failed[0]);
+  const done = results.length - failed.length;
+  const parts = [
+    text,
+    done > 0 && `The change was made for ${done} of ${results.length} partitions.`,
+    failed.some((result) => IN_DOUBT.test(result.error_code)) && warning,
+  ];
+  throw new Failure(parts.filter(Boolean).join(" "), 0, detail);
 }
 
 /**

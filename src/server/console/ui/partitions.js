@@ -30,7 +30,7 @@ async function readSnapshot(topic, signal) {
  */
 function totals(page) {
   const topic = page.text("topic");
-  const none = { next: 0, readable: 0, records: 0, wal: 0, parquet: 0, lag: 0 };
+  const none = { next: 0, readable: 0, records: 0, wal: 0, parquet: 0, segments: 0, lag: 0 };
   let sums = none;
   let total = Infinity;
   /** @type {Record<string, string> | null} */
@@ -49,6 +49,7 @@ function totals(page) {
         records: earlier.records + sum(rows, (row) => row.end - row.start),
         wal: earlier.wal + sum(rows, (row) => row.wal_bytes ?? 0),
         parquet: earlier.parquet + sum(rows, (row) => row.parquet_bytes ?? 0),
+        segments: earlier.segments + sum(rows, (row) => row.segment_bytes),
         lag: earlier.lag + sum(rows, (row) => row.table_lag ?? 0),
       };
       ({ total, table: format } = part);
@@ -58,13 +59,13 @@ function totals(page) {
     return { ...sums, now: Date.now() };
   };
   /** @type {HTMLElement & { reload: () => void }} */
-  const box = page.watch(load, ({ readable, records, wal, parquet, lag }) => {
+  const box = page.watch(load, ({ readable, records, wal, parquet, segments, lag }) => {
     const scope = readable < total ? `in ${count(readable)} of` : "in";
     const committed = snapshot && `, last commit ${ago((Date.now() - Number(snapshot.time)) / 1000)}`;
     return tiles([
       ["Records", count(records), `${scope} ${plural(total, "partition")}`],
       ["In WAL objects", bytes(wal), "of record batches"],
-      ["In Parquet", bytes(parquet), "of record batches"],
+      ["In Parquet", bytes(parquet), segments > 0 ? `and ${bytes(segments)} compacted by key` : "of record batches"],
       format === ""
         ? ["In the table", "No table", "set the config lakestream.table"]
         : ["In the table", plural(Number(snapshot?.["total-records"] ?? records - lag), "row"),

@@ -86,7 +86,12 @@ export function findProblems(cluster, now, earlier) {
 
 /** @param {import("./metrics.js").Metrics} metrics */
 export function maintenanceJobs(metrics) {
-  const titles = { compaction: "Compaction to Parquet", retention: "Retention", collection: "Garbage collection" };
+  const titles = {
+    compaction: "Compaction to Parquet",
+    key_compaction: "Compaction by key",
+    retention: "Retention",
+    collection: "Garbage collection",
+  };
   return Object.entries(titles).flatMap(([name, title]) =>
     metrics.select("job_last_success_age_seconds", new RegExp(`name="${name}"`)).map(({ value }) => ({
       name,

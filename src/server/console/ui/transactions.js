@@ -21,7 +21,7 @@ export function transactionsPage(page) {
   ];
   /** @param {{ search: string, offset: number, limit: number }} query */
   const load = async ({ search, offset, limit }) => {
-    const state_filters = ["Ongoing", "PrepareCommit", "PrepareAbort"];
+    const state_filters = ["Ongoing", "PrepareCommit", "PrepareAbort", "AllCoordinators"];
     /** @type {{ transaction_states: Transaction[] }} */
     const listed = await kafka("ListTransactions", { state_filters }, page.signal);
     const ids = listed.transaction_states.map((row) => row.transactional_id)
@@ -35,7 +35,7 @@ export function transactionsPage(page) {
     return { total: ids.length, rows };
   };
   return [
-    heading("Open transactions", { below: `Those that gateway ${page.session.node_id} coordinates.` }),
+    heading("Open transactions"),
     listing(page, {
       search: "Search transactional IDs",
       columns,

@@ -44,6 +44,7 @@ interface PartitionRow {
   stable: number;
   end: number;
   bytes: number;
+  segment_bytes: number;
   error?: string;
   wal_bytes?: number;
   parquet_bytes?: number;

@@ -6,11 +6,11 @@ import { h } from "./dom.js";
 /**
  * Also sets the window's title.
  * @param {string} title
- * @param {{ above?: Child, below?: Child, actions?: Child }} parts
+ * @param {{ above?: Child, actions?: Child }} parts
  */
-export function heading(title, { above, below, actions } = {}) {
+export function heading(title, { above, actions } = {}) {
   document.title = `${title} · Lakestream`;
-  const text = h("div", {}, above && h("div", "crumbs", above), h("h1", {}, title), below && h("p", "muted", below));
+  const text = h("div", {}, above && h("div", "crumbs", above), h("h1", {}, title));
   return h("header", "heading", text, h("div", "actions", actions));
 }
 
