@@ -143,18 +143,27 @@ class Routes(ConsoleTestCase):
         client.delete_records("t", 10)
         self.assertEqual(api.records("t")["error"], "OFFSET_OUT_OF_RANGE")
 
-    def test_a_short_record_cannot_decode_to_a_long_text(self):
+    def test_decoding(self):
         gateway = self.gateway()
         client, registry = self.connect(gateway), Registry(gateway)
         self.addCleanup(registry.connection.close)
-        symbols = {"type": "enum", "name": "E", "symbols": ["S" * 100_000]}
+        client.create("other")
+        protobuf = registry.register("p", 'syntax = "proto3"; message M { int32 n = 1; }', "PROTOBUF")
+        document = registry.register("j", {"type": "object"}, "JSON")
+        framed = [struct.pack(">bi", 0, protobuf) + b"\0\x08\x07", struct.pack(">bi", 0, document) + b'{"a":1}']
+        client.produce("other", framed)
+        self.assertEqual(values(Api(gateway).records("other")), ['{"n":7}', '{"a":1}'])
+
+        # A short record can have a long text.
+        symbols = {"type": "enum", "name": "E", "symbols": ["S" * 1000]}
         schema = registry.register("t-value", {"type": "array", "items": symbols})
         client.create("t")
-        client.produce("t", [struct.pack(">bib", 0, schema, 120) + bytes(61)] * 10_000)
+        five_thousand_items = b"\x90\x4e" + bytes(5001)
+        client.produce("t", [struct.pack(">bi", 0, schema) + five_thousand_items] * 5000, compression="gzip")
         value = Api(gateway).records("t", limit=1)["records"][0]["value"]
         self.assertEqual((value["format"], value["problem"]), ("hex", "a value is larger than 4 MiB as JSON"))
-        # Decoding all of them would write 40 GiB.
-        self.assertIn(Api(gateway).records("t", end=10_000, text="absent")["to"], range(1, 10_000))
+        # Decoding all of them would write 20 GiB.
+        self.assertIn(Api(gateway).records("t", end=5000, text="absent")["to"], range(1, 5000))
 
     def test_an_open_overview_lists_no_objects_and_starts_no_survey(self):
         gateway = self.gateway(arguments=["--no-maintenance"])

@@ -97,7 +97,8 @@ export class Page {
         try {
           const data = await load();
           if (run !== latest) return;
-          pause = Math.max(interval, slowdown * (performance.now() - started));
+          // The first load competes with that of the page, so its duration says little.
+          pause = Math.max(interval, repeated ? slowdown * (performance.now() - started) : 0);
           // An update would take away the text that the user is copying.
           const selection = getSelection();
           const selecting = repeated && selection?.type === "Range" && content.contains(selection.anchorNode);

@@ -1,6 +1,6 @@
 // What is wrong with a gateway, and what to do about it. The conditions follow packaging/prometheus/alerts.yml.
 
-import { ago, bytes, count, plural } from "./format.js";
+import { ago, bytes, count, duration, plural } from "./format.js";
 
 const DOCTOR = "Run “lakestream doctor” to check both stores and their credentials.";
 const LOG = "The gateway's log gives the reason.";
@@ -72,6 +72,11 @@ export function findProblems(cluster, now, earlier) {
   for (const job of maintenanceJobs(now)) {
     if (job.failed > 0 && (job.done === 0 || job.age > 3600)) add("warn", `${job.title} keeps failing.`, LOG);
     else if (job.age > 86400) add("warn", `${job.title} last finished ${ago(job.age)}.`, LOG);
+  }
+  const oldest = now.sum("gateway_transaction_oldest_age_seconds");
+  if (oldest > 600) {
+    add("warn", `A transaction has been open for ${duration(oldest)}, and holds back readers of committed records.`,
+      "Find its producer under Transactions. “kafka-transactions.sh forceTerminateTransaction” aborts it.");
   }
   if (now.sum("gateway_acl_age_seconds") > 30) {
     add("warn", "The gateway cannot refresh its ACLs, and enforces old ones.", "Check the metadata store.");
