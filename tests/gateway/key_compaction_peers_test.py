@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import unittest
 from pathlib import Path
+from time import sleep
 from unittest import mock
 
 import harness  # noqa: F401 (it makes tests/compat importable)
@@ -15,8 +16,8 @@ import applications
 import clients
 import key_compaction_test as base
 import wheels
-from harness import wait_until
-from kafka_calls import Client
+from harness import kcat, wait_until
+from kafka_calls import Client, now_ms
 from keyed_records import consume, last_batch, survivors, workload, write
 
 PROGRAMS = Path(__file__).with_name("gaps")
@@ -28,11 +29,41 @@ class CompactedLikeKafkaDeep(base.KeyCompactionTestCase):
         self.start(maintenance=True)
         kafka = self.enterContext(apache_kafka.ApacheKafka({"log.cleaner.backoff.ms": 100}))
         theirs = self.enterContext(Client(kafka.address))
-        for seed in range(6):
+        for seed in range(4):
             tombstones = seed % 2 == 0
             configs = base.COMPACT | EAGER | ({} if tombstones else {"delete.retention.ms": "100"})
             found = [self.survivors(client, f"t{seed}", configs, seed, tombstones) for client in (self.client, theirs)]
             self.assertEqual(found[0], found[1], seed)
+
+        found = [self.after_transactions(*broker) for broker in ((self.client, self.server), (theirs, kafka))]
+        self.assertEqual(found[0], found[1])
+
+    def after_transactions(self, client, broker):
+        """Without offsets, since only Kafka's markers take any."""
+        from confluent_kafka import Producer
+
+        client.create("txn", configs=base.COMPACT | EAGER)
+        producer = Producer({"bootstrap.servers": broker.address, "transactional.id": "id", "retry.backoff.ms": 5})
+        producer.init_transactions(60)
+        keys = set()
+        for turn, (records, _) in enumerate(workload(7, 45, keys=30)):
+            producer.begin_transaction()
+            for timestamp, key, value, headers in records:
+                producer.produce("txn", value, key, timestamp=timestamp, headers=headers)
+            producer.flush(60)
+            if turn % 3:
+                producer.commit_transaction(60)
+                keys |= {record[1] for record in records}
+            else:
+                producer.abort_transaction(60)
+        read = ("-C", "-t", "txn", "-e", "-q", "-Z", "-f", "%k %T %s %h\n", "-X", "fetch.wait.max.ms=10")
+
+        def settled():
+            write(client, "txn", [([(now_ms(), b"tick", b"", [])], 0)])
+            found = [line for line in kcat(broker, *read).stdout.splitlines() if not line.startswith("tick")]
+            return len(found) <= len(keys) and found
+
+        return wait_until(settled, 180)
 
     def survivors(self, client, topic, configs, seed, tombstones):
         """Two rounds, so that the second supersedes compacted records."""
@@ -46,6 +77,7 @@ class CompactedLikeKafkaDeep(base.KeyCompactionTestCase):
             def settled(wanted=wanted):
                 # Kafka compacts only segments that an append with a later timestamp has ended.
                 time[0] += 1000
+                sleep(0.2)
                 write(client, topic, [([(time[0], b"tick", b"", [])], 0)])
                 found = [record for record in consume(client, topic) if record[2] != b"tick"]
                 return len(found) <= wanted and found

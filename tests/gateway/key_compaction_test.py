@@ -7,11 +7,13 @@ import unittest
 from unittest import mock
 
 import harness
+import producing
+import transacting
 import wheels
 import wire
 from harness import kcat, wait_until
 from kafka_calls import EARLIEST, MAX_TIMESTAMP, TOPIC, ClientTestCase, partitions_of
-from keyed_records import consume, last_batch, survivors, workload, write
+from keyed_records import consume, keyed_batch, last_batch, survivors, workload, write
 from producing import CORRUPT_MESSAGE
 from space_test import released_command
 
@@ -146,7 +148,41 @@ class CompactedReads(KeyCompactionTestCase):
         self.assertEqual(self.marker(), 0)
         segment.write_bytes(intact[:20] + bytes([intact[20] ^ 1]) + intact[21:])
         self.assertEqual(self.client.fetch("t", 0).error_code, CORRUPT_MESSAGE)
+        self.assertEqual((self.server.run("retain", check=False).returncode, self.marker()), (5, 0))
         self.assertIn("damaged_segment", self.server.run("fsck", "--deep", "--json", check=False).stdout)
+
+
+class CompactedTransactions(KeyCompactionTestCase):
+    def test_aborted_and_open_records_supersede_nothing(self):
+        self.start(grace="1s")
+        self.client.create("t", configs=COMPACT)
+        producer = transacting.Producer(self.client)
+
+        def send(*pairs):
+            records = [(1, key, value, []) for key, value in pairs]
+            batch = keyed_batch(records, transactional=True, producer=(producer.id, producer.epoch, 0))
+            producer.resend({"transactional_id": producer.name, **producing.request("t", {0: batch})})
+
+        def table():
+            return [(record[0], record[2], record[3]) for record in consume(self.client, "t", limit=1)]
+
+        send((b"a", b"old"), (b"a", b"kept"), (b"b", b"kept"), (b"c", b"old"))
+        producer.commit()
+        send((b"a", b"aborted"), (b"b", None))
+        producer.abort()
+        send((b"d", b"aborted"))
+        producer.abort()
+        send((b"c", b"new"))
+        write(self.client, "t", last_batch(b"x") * 2)
+        self.assertEqual(self.clean()["end_offset"], 6)
+        self.trim(6)
+        self.assertEqual(table(), [(1, b"a", b"kept"), (2, b"b", b"kept"), (3, b"c", b"old")])
+        producer.commit()
+        self.assertEqual(self.clean()["end_offset"], 9)
+        self.assertEqual(
+            table(), [(1, b"a", b"kept"), (2, b"b", b"kept"), (7, b"c", b"new"), (8, b"x", b""), (9, b"x", b"")]
+        )
+        self.assertEqual(self.read(), [1, 2, 7, 8, 9])
 
 
 class CompactedLifecycle(KeyCompactionTestCase):
@@ -194,11 +230,16 @@ class CompactedLifecycle(KeyCompactionTestCase):
         expected = survivors(history, history[-1][0])
         self.assertEqual(self.read("--since", "1h"), offsets(expected))
         self.assertEqual(self.read("--until", "1h"), [])
+        (directory,) = self.client.call("DescribeLogDirs", 4, topics=None).results
+        self.assertGreater(directory.topics[0].partitions[0].partition_size, 40 * sum(bool(r[3]) for r in expected))
         self.server.run("stream", "set", "t", "cleanup.policy=compact,delete")
         wait_until(lambda: "delete" in self.client.configs("t")["cleanup.policy"].value)
         for start, delete in [
             (expected[5][0], lambda start: self.client.delete_records("t", start)),
-            (expected[15][0], lambda start: self.server.run("trim", "t", "--before", start)),
+            (
+                expected[15][0],
+                lambda start: self.assertIn(f"-> {start};", self.server.run("trim", "t", "--before", start).stdout),
+            ),
         ]:
             delete(start)
             left = [record for record in expected if record[0] >= start]
@@ -242,7 +283,8 @@ class CompactedOperations(KeyCompactionTestCase):
         self.server.run("compact", "--now")
         self.server.run("backup", self.tmp / "backup")
         end = self.more(3)[-1][0]
-        self.clean()
+        self.fill(topic="newer")
+        self.json_lines("compact", "--keys", "--now")
         self.trim(end)
         self.server.run("stream", "create", "garbage")
         self.server.run("append", "garbage", input="x\n")
@@ -254,6 +296,9 @@ class CompactedOperations(KeyCompactionTestCase):
         harness._run([harness.LAKESTREAM, "restore", self.tmp / "backup", "--to", self.server.deployment], None, True)
         self.start(grace="1s")
         self.assertEqual(consume(self.client, "t"), before)
+        (newer,) = self.data.glob("compacted/*/newer*/*.keys")
+        name = f"compacted/{newer.relative_to(self.data / 'compacted')}"
+        self.assertFalse(self.json_lines("gc", "--explain", name)[0].get("named_by"))
 
     def test_export_prefers_the_log_and_reports_what_it_lacks(self):
         import pyarrow.dataset
@@ -333,6 +378,10 @@ class CompactionOptIn(KeyCompactionTestCase):
         self.client.create("later")
         self.assertEqual(self.alter("later", COMPACT), "true")
         self.assertEqual(self.alter("later", {"cleanup.policy": "delete"}), "false")
+        self.assertEqual(self.alter("later", COMPACT), "true")
+        for policy in ("delete", "compact"):
+            printed = self.server.run("stream", "set", "later", f"cleanup.policy={policy}").stdout
+        self.assertNotIn("lakestream.cleaning", printed)
 
 
 class CompactionUpgradeDeep(KeyCompactionTestCase):

@@ -13,6 +13,7 @@
 #include "cli/exit_code.h"
 #include "format/json.h"
 #include "log/upkeep/log_groups.h"
+#include "log/upkeep/stream_cache.h"
 #include "runtime/wait.h"
 #include "topic/cleaning/key_cleaner.h"
 
@@ -43,11 +44,19 @@ class CompactKeysRun {
   Task<Status> VisitAll(std::vector<StreamIdentifier> only) {
     const DamagedStreamSink damaged = [this](const Status& why) { thread_.Do([this, why] { Fail(why); }); };
     LogGroups groups(deployment_.catalog(), std::move(only), damaged);
+    StreamCache streams(environment_.runtime(), deployment_.metadata(), deployment_.catalog());
     while (true) {
       LS_CO_ASSIGN(const std::vector<NamedLog> group, co_await groups.Next(thread_.context()));
       if (group.empty()) co_return OkStatus();
       for (const NamedLog& log : group) {
-        const std::optional<model::CleaningRules> rules = model::ParseCleaningRules(log.stream->properties);
+        std::optional<model::CleaningRules> rules = model::ParseCleaningRules(log.stream->properties);
+        if (rules && rules->enabled) {
+          // Earlier partitions may have taken hours, in which the owner has opted out.
+          const Result<StreamCache::StreamPtr> stream = co_await streams.Current(thread_.context(), log.stream);
+          if (stream.status().code() == StatusCode::kNotFound) continue;
+          LS_CO_TRY(stream.status());
+          rules = model::ParseCleaningRules((*stream)->properties);
+        }
         if (!rules || (!rules->enabled && !options_.dry_run)) {
           if (log.partition == 0) thread_.Do([this, log, compact = rules.has_value()] { Skip(log, compact); });
           continue;

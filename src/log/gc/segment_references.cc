@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "format/cleaning_record.h"
 #include "format/log_records.h"
+#include "format/log_start_record.h"
 #include "log/gc/object_names.h"
 
 namespace lakestream {
@@ -16,9 +17,18 @@ namespace {
 
 constexpr std::size_t kCleaningRecordsPerRead = 250;
 
-void KeepReferencedSegments(const ReadAnswer& stored, bool fenced, const std::vector<std::string_view>& keys,
+constexpr std::size_t kReadsPerCleanedLog = 3;
+
+/// A log is marked as cleaned before it gets a segment. One that is not has been deleted, or restored to an earlier
+/// state.
+bool MayHaveSegments(const ReadAnswer& start, const ReadAnswer& fence) {
+  if (fence || !start) return false;
+  const Result<LogStart> record = DecodeLogStart(start->value.text(), start->key);
+  return !record.ok() || record->cleaned;
+}
+
+void KeepReferencedSegments(const ReadAnswer& stored, const std::vector<std::string_view>& keys,
                             std::vector<std::uint64_t>* kept) {
-  if (!stored && fenced) return;
   std::optional<std::set<std::string, std::less<>>> names;
   if (stored) {
     const Result<CleaningRecord> record = DecodeCleaningRecord(stored->value.text(), stored->key);
@@ -43,14 +53,16 @@ Task<Result<std::vector<std::uint64_t>>> FindReferencedSegments(MetadataStore& m
   for (auto next = logs.begin(); next != logs.end();) {
     auto log = next;
     std::vector<ReadRequest> requests;
-    for (; next != logs.end() && requests.size() < 2 * kCleaningRecordsPerRead; ++next) {
+    for (; next != logs.end() && requests.size() < kReadsPerCleanedLog * kCleaningRecordsPerRead; ++next) {
       const Partition partition = Partition::OfLog(next->first);
       requests.push_back(ReadRequest{partition, CleaningKey(next->first), KeyComparison::kEqual});
+      requests.push_back(ReadRequest{partition, LogStartKey(next->first), KeyComparison::kEqual});
       requests.push_back(ReadRequest{partition, WriteFenceKey(next->first), KeyComparison::kEqual});
     }
     LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(context, std::move(requests)));
-    for (std::size_t i = 0; log != next; ++log, i += 2) {
-      KeepReferencedSegments(answers[i], answers[i + 1].has_value(), log->second, &kept);
+    for (std::size_t i = 0; log != next; ++log, i += kReadsPerCleanedLog) {
+      if (answers[i] || MayHaveSegments(answers[i + 1], answers[i + 2]))
+        KeepReferencedSegments(answers[i], log->second, &kept);
     }
   }
   std::ranges::sort(kept);

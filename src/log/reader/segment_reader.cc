@@ -115,6 +115,16 @@ Task<Result<SegmentReader::RecordPtr>> SegmentReader::Record(OpContext context, 
   co_return record;
 }
 
+Task<Result<std::int64_t>> SegmentReader::PayloadBytes(OpContext context, LogId log, Offset start, Offset covered) {
+  RecordPtr record = std::static_pointer_cast<const CleaningRecord>(Find(CleaningKey(log), true));
+  if (record == nullptr || record->end < covered) {
+    LS_CO_ASSIGN(record, co_await Record(std::move(context), log, covered, true));
+  }
+  std::int64_t bytes = 0;
+  for (const SegmentInfo& segment : record->segments) bytes += segment.end > start ? segment.payload_bytes : 0;
+  co_return bytes;
+}
+
 Task<Result<Buffer>> SegmentReader::Get(OpContext context, LogId log, std::string name, std::int64_t position,
                                         std::int64_t bytes) {
   LS_CO_ASSIGN(const LogHome home, co_await homes_.Find(context, log));

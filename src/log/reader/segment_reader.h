@@ -36,6 +36,8 @@ class SegmentReader {
 
   /// A record that reaches `covered`. Unless `fresh` is set, it may be a few seconds old. Errors: as Read.
   Task<Result<RecordPtr>> Record(OpContext context, LogId log, Offset covered, bool fresh);
+  /// The payload bytes of the segments that end above `start`, for statistics: the record may be of any age.
+  Task<Result<std::int64_t>> PayloadBytes(OpContext context, LogId log, Offset start, Offset covered);
   Runtime& runtime() const { return runtime_; }
   /// Reads the start record from the store.
   Task<Result<ReadAnswer>> StartRecord(OpContext context, LogId log);

@@ -89,17 +89,35 @@ Task<Status> CleanedLog::MakePlan(OpContext context, std::int64_t now_ms) {
   co_return co_await PlanTrim(std::move(context), now_ms);
 }
 
-Task<Status> CleanedLog::Trim(OpContext context) {
-  // Until now the log has been a second copy.
-  for (const SegmentInfo& segment : state_.record.segments) {
-    if (segment.end <= std::max(state_.marker, plan_.start) || segment.first >= plan_.marker) continue;
-    const Result<SegmentReader::FooterPtr> footer = co_await segments_.Footer(context, log_, segment);
-    if (footer.status().code() == StatusCode::kNotFound) co_return footer.status().As(StatusCode::kUnavailable);
-    LS_CO_TRY(footer.status());
+Task<Status> CleanedLog::Verify(OpContext context, SegmentInfo segment, Offset from, Offset until) {
+  LS_CO_ASSIGN(const SegmentReader::FooterPtr footer, co_await segments_.Footer(context, log_, segment));
+  for (const SegmentBlock& block : *footer) {
+    if (block.end <= from || block.first >= until) continue;
+    const Result<SegmentReader::BlockPtr> read = co_await segments_.Block(context, log_, segment.name, block);
+    LS_CO_TRY(read.status());
   }
-  LS_CO_ASSIGN(const SoftTrimOutcome trimmed,
-               co_await SoftTrim(parts_.runtime, parts_.meta, parts_.leases, context, log_, plan_.marker - 1));
-  state_.marker = trimmed.after;
+  co_return OkStatus();
+}
+
+/// Until now the log has been a second copy, so the segments are read first. One at a time, so that a visit that runs
+/// out of time leaves progress.
+Task<Status> CleanedLog::Trim(OpContext context) {
+  const std::vector<SegmentInfo>& segments = state_.record.segments;
+  while (state_.marker < plan_.marker) {
+    const Offset from = std::max(state_.marker, plan_.start);
+    const auto segment = std::ranges::upper_bound(segments, from, {}, &SegmentInfo::end);
+    Offset until = plan_.marker;
+    if (segment != segments.end() && segment->first < until) {
+      if (segment + 1 != segments.end()) until = std::min(until, (segment + 1)->first);
+      const Status intact = co_await Verify(context, *segment, from, until);
+      // A pass may have replaced it.
+      LS_CO_TRY(intact.code() == StatusCode::kNotFound ? intact.As(StatusCode::kUnavailable) : intact);
+    }
+    LS_CO_ASSIGN(const SoftTrimOutcome trimmed,
+                 co_await SoftTrim(parts_.runtime, parts_.meta, parts_.leases, context, log_, until - 1));
+    state_.marker = trimmed.after;
+    if (trimmed.after < until) break;
+  }
   co_return OkStatus();
 }
 

@@ -48,6 +48,7 @@ class CleanedLog {
   void PlanLimits();
   Task<Status> PlanAge(OpContext context, std::int64_t now_ms);
   Task<Status> PlanTrim(OpContext context, std::int64_t now_ms);
+  Task<Status> Verify(OpContext context, SegmentInfo segment, Offset from, Offset until);
   Task<Status> Trim(OpContext context);
   void DueAt(std::int64_t ms) { due_ms_ = std::min(due_ms_.value_or(ms), ms); }
 

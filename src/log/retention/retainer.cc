@@ -126,7 +126,7 @@ struct Retainer::Impl {
   Task<Result<RetentionLook>> LookByTheStore(OpContext context, RetainedLog log, RetentionLook look,
                                              std::int64_t* now_ms);
   Task<Result<RetentionLook>> FollowLogStart(OpContext context, RetainedLog log, RetentionLook look, std::int64_t now_ms);
-  Task<Status> Trim(OpContext context, const RetentionLook& look, RetentionOutcome* outcome);
+  Task<Status> Trim(OpContext context, const RetentionLook& look, bool topic, RetentionOutcome* outcome);
   Task<Status> RetainCleaned(OpContext context, RetainedLog log, const RetentionLook& look, RetentionOutcome* outcome);
   Task<Status> Reclaim(OpContext context, const RetentionLook& look, std::int64_t now_ms, RetentionOutcome* outcome);
 };
@@ -164,15 +164,17 @@ Task<Result<RetentionLook>> Retainer::Impl::FollowLogStart(OpContext context, Re
   co_return co_await Look(std::move(context), log, now_ms);
 }
 
-Task<Status> Retainer::Impl::Trim(OpContext context, const RetentionLook& look, RetentionOutcome* outcome) {
+Task<Status> Retainer::Impl::Trim(OpContext context, const RetentionLook& look, bool topic, RetentionOutcome* outcome) {
   if (look.keep_from <= look.marker) co_return OkStatus();
   // Up to `covered` the marker only drops the log's copy; CleanedLog decides on the segments.
   if (look.start_record.cleaned && look.keep_from > look.start_record.covered) {
     const Result<Offset> raised = co_await RaiseLogStart(parts.runtime, parts.meta, context, outcome->log, look.keep_from);
     LS_CO_TRY(raised.status());
   }
+  // The topic's first pass may have begun since the look.
+  const TrimPurpose purpose = topic && !look.start_record.cleaned ? TrimPurpose::kDeletion : TrimPurpose::kMarker;
   Task<Result<SoftTrimOutcome>> trim = SoftTrim(parts.runtime, parts.meta, parts.leases, std::move(context),
-                                                outcome->log, look.keep_from - 1);
+                                                outcome->log, look.keep_from - 1, purpose);
   LS_CO_ASSIGN(const SoftTrimOutcome trimmed, co_await trim);
   outcome->before = trimmed.before;
   outcome->after = trimmed.after;
@@ -254,7 +256,7 @@ Task<Status> Retainer::Impl::One(OpContext context, RetainedLog log, RetentionOu
   outcome->kept_records = look.kept_records;
   outcome->kept_bytes = look.kept_bytes;
   if (!options.dry_run) {
-    Task<Status> trim = Trim(context, look, outcome);
+    Task<Status> trim = Trim(context, look, log.rules.kafka_topic, outcome);
     LS_CO_TRY(co_await trim);
     if (look.log_start) {
       const Result<Offset> raised = co_await RaiseLogStart(parts.runtime, parts.meta, context, log.log, *look.log_start);

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/try.h"
+#include "format/gateway_keys.h"
+#include "log/trim/log_start.h"
 #include "server/cluster/membership.h"
 #include "server/sequencer/producer_replay.h"
 #include "server/transactions/ledgers.h"
@@ -236,8 +238,12 @@ Task<Result<ClaimResult>> PartitionWriter::Perform(ClaimAction action) {
   } else if (action.kind == Kind::kReadEnd) {
     LS_CO_ASSIGN(const LogExtent extent, co_await context_.claim_reads.Extent(log_));
     result.end = extent.end;
-    const MutexLock lock(mutex_);
-    log_start_ = std::max(log_start_, extent.first);
+    if (extent.first > Offset(0)) {
+      // The trim after a compaction by key deletes nothing.
+      const Result<ReadAnswer> stored = co_await metadata.Get(call, partition, LogStartKey(log_));
+      const Result<LogStart> start = stored.ok() ? DecodeLogStart(*stored) : Result<LogStart>(stored.status());
+      if (start.ok()) NoteLogStart(start->Effective(extent.first));
+    }
   } else if (action.kind == Kind::kWriteRecord) {
     Task<Result<WriteAnswer>> write = action.version
                                           ? metadata.CompareAndSet(call, partition, key, action.value, *action.version)

@@ -3,5 +3,5 @@ lakestream_library(topic_cleaning
   DEPS base format kafka_records log_compactor log_deployment log_reader log_trim meta model objstore runtime topic)
 
 lakestream_test(topic_cleaning
-  SOURCES cleaning_test.cc
-  DEPS topic_cleaning runtime_sim)
+  SOURCES cleaner_test.cc cleaning_test.cc
+  DEPS topic_cleaning meta_memory objstore_memory runtime_sim)

@@ -42,13 +42,20 @@ Task<Status> CleaningPass::Take(OpContext context, std::vector<LogEntry> entries
   if (phase == Phase::kMark) {
     for (const LogEntry& entry : entries) outcome_.input_bytes += entry.header.entry_size;
   }
-  auto sift = [sieve = sieve_, entries = std::move(entries), phase] {
-    return phase == Phase::kMark ? sieve->Mark(entries) : sieve->Sweep(entries);
-  };
-  Task<Status> sifting = RunBlocking(parts_.runtime, std::move(sift));
-  LS_CO_TRY(co_await sifting);
-  if (phase == Phase::kMark) co_return co_await dead_->SpillIfFull(parts_.scratch);
-  co_return co_await WriteBlocks(std::move(context));
+  const auto shared = std::make_shared<const std::vector<LogEntry>>(std::move(entries));
+  for (std::size_t at = 0; at < shared->size();) {
+    LS_CO_TRY(context.Check(parts_.runtime.Now()));
+    const auto sift = [sieve = sieve_, shared, at, phase] {
+      const std::span<const LogEntry> rest = std::span(*shared).subspan(at);
+      return phase == Phase::kMark ? sieve->Mark(rest) : sieve->Sweep(rest);
+    };
+    Task<Result<std::size_t>> sifting = RunBlocking(parts_.runtime, sift);
+    LS_CO_ASSIGN(const std::size_t taken, co_await sifting);
+    at += taken;
+    Task<Status> drain = phase == Phase::kMark ? dead_->SpillIfFull(parts_.scratch) : WriteBlocks(context);
+    LS_CO_TRY(co_await drain);
+  }
+  co_return OkStatus();
 }
 
 Task<Status> CleaningPass::ReadSegment(OpContext context, std::size_t index, Phase phase) {

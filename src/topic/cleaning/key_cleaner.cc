@@ -51,7 +51,7 @@ class KeyCleaner final : public LogCleaner {
         parts_(deployment.compactor_parts()),
         reader_(deployment.reader()),
         options_(options),
-        timed_pass_interval_ms_(HasLocalRoots(deployment.record()) ? 0 : kRemoteTimedPassMs),
+        timed_pass_interval_ms_(deployment.options().compacted_url.starts_with("s3://") ? kRemoteTimedPassMs : 0),
         collector_(deployment.MakeCollector(deployment.DefaultCollectorOptions())),
         claims_(runtime, parts_.meta, parts_.sessions, deployment.options().writer.session_timeout) {}
 

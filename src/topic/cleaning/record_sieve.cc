@@ -10,6 +10,7 @@ namespace lakestream {
 namespace {
 
 constexpr kafka::BatchSource kSieveSource{.allow_gaps = true};
+constexpr std::size_t kSieveStepBytes = std::size_t{8} << 20;
 
 }  // namespace
 
@@ -18,8 +19,11 @@ void RecordSieve::Begin(const SieveInput& input) {
   next_position_ = input.first_position;
 }
 
-Status RecordSieve::ForEachBatch(const std::vector<LogEntry>& entries, Status (RecordSieve::*take)(const Batch&)) {
-  for (const LogEntry& entry : entries) {
+Result<std::size_t> RecordSieve::ForEachBatch(std::span<const LogEntry> entries,
+                                              Status (RecordSieve::*take)(const Batch&)) {
+  std::size_t taken = 0;
+  for (step_bytes_ = 0; taken < entries.size() && step_bytes_ < kSieveStepBytes; ++taken) {
+    const LogEntry& entry = entries[taken];
     const auto one = [&](ByteSpan& rest, Offset& offset) -> Status {
       Batch batch{.bytes = rest, .header = {}, .offset = offset, .append_ms = entry.header.timestamp_ms};
       LS_ASSIGN(batch.header, kafka::DecodeBatchHeader(rest, kSieveSource));
@@ -45,14 +49,14 @@ Status RecordSieve::ForEachBatch(const std::vector<LogEntry>& entries, Status (R
       LS_TRY(one(rest, offset).With("entry", entry.header.offset.value()));
     }
   }
-  return OkStatus();
+  return taken;
 }
 
-Status RecordSieve::Mark(const std::vector<LogEntry>& entries) {
+Result<std::size_t> RecordSieve::Mark(std::span<const LogEntry> entries) {
   return ForEachBatch(entries, &RecordSieve::MarkBatch);
 }
 
-Status RecordSieve::Sweep(const std::vector<LogEntry>& entries) {
+Result<std::size_t> RecordSieve::Sweep(std::span<const LogEntry> entries) {
   return ForEachBatch(entries, &RecordSieve::SweepBatch);
 }
 
@@ -62,6 +66,7 @@ Status RecordSieve::MarkBatch(const Batch& batch) {
   kafka::Record record;
   for (std::int64_t position = batch.position; cursor.remaining() > 0; ++position) {
     LS_TRY(cursor.Next(&record));
+    step_bytes_ += cursor.encoded().size();
     // The log's first entry may begin below the log start.
     if (position < input_.first_position) continue;
     ++marked_records_;
@@ -85,6 +90,7 @@ Status RecordSieve::SweepBatch(const Batch& batch) {
   kafka::Record record;
   for (std::int64_t position = batch.position; cursor.remaining() > 0; ++position) {
     LS_TRY(cursor.Next(&record));
+    step_bytes_ += cursor.encoded().size();
     if (position < first || dead_->IsDead(position)) continue;
     filter.Keep(cursor.encoded(), static_cast<std::int32_t>(Offset(record.offset) - batch.offset), record.timestamp_ms);
     if (record.key && !record.value && !block_.first_tombstone) block_.first_tombstone = Offset(record.offset);

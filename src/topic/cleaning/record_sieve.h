@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,8 +42,9 @@ class RecordSieve {
       : dead_(std::move(dead)), start_(start), expired_below_(expired_below), block_bytes_(block_bytes) {}
 
   void Begin(const SieveInput& input);
-  Status Mark(const std::vector<LogEntry>& entries);
-  Status Sweep(const std::vector<LogEntry>& entries);
+  /// These stop after some megabytes of uncompressed records, and return how many entries they have taken.
+  Result<std::size_t> Mark(std::span<const LogEntry> entries);
+  Result<std::size_t> Sweep(std::span<const LogEntry> entries);
   /// Ends the block that Sweep is filling.
   Status Seal();
   std::vector<SurvivorBlock> TakeBlocks() { return std::exchange(sealed_, {}); }
@@ -60,7 +62,7 @@ class RecordSieve {
     std::int64_t position = 0;  ///< of its first record
   };
 
-  Status ForEachBatch(const std::vector<LogEntry>& entries, Status (RecordSieve::*take)(const Batch&));
+  Result<std::size_t> ForEachBatch(std::span<const LogEntry> entries, Status (RecordSieve::*take)(const Batch&));
   Status MarkBatch(const Batch& batch);
   Status SweepBatch(const Batch& batch);
 
@@ -71,6 +73,7 @@ class RecordSieve {
   SieveInput input_;
   std::int64_t next_position_ = 0;
   std::int64_t marked_records_ = 0;
+  std::size_t step_bytes_ = 0;
   std::string uncompressed_;
   SurvivorBlock block_;
   std::vector<SurvivorBlock> sealed_;
