@@ -86,7 +86,7 @@ def throughput(gateway: Any, options: argparse.Namespace) -> None:
         "idempotent": lambda: produce(gateway, options.seconds, False, puts[1]),
     }
     compare("MiB/s, committing every 100 ms", options.rounds, sides)
-    print("PUTs per commit or flush: {:.1f} and {:.1f}".format(*map(statistics.median, puts)), flush=True)
+    print(f"PUTs per commit or flush: {statistics.median(puts[0]):.1f} and {statistics.median(puts[1]):.1f}")
 
 
 def median_ms(prepare: Callable[[], object], call: Callable[[], object]) -> float:
