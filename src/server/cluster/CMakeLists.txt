@@ -4,3 +4,5 @@ lakestream_library(server_cluster
 
 lakestream_test(server_cluster SOURCES membership_test.cc node_record_test.cc zone_list_test.cc
   DEPS server_cluster meta_memory runtime_sim)
+
+lakestream_fuzz(zones DEPS server_cluster)

@@ -33,8 +33,10 @@ std::string DetourKey(std::uint32_t client) {
   return "/lakestream/gateway/detours/" + std::to_string(client % kDetourSlots);
 }
 
-Result<ZoneId> DecodeDetour(const MetadataRecord& stored, std::uint32_t client, std::int64_t now_ms) {
-  ByteReader in(stored.value.span(), stored.key);
+}  // namespace
+
+Result<ZoneId> DecodeDetour(ByteSpan value, std::uint32_t client, std::int64_t now_ms) {
+  ByteReader in(value, "detour");
   LS_ASSIGN(const std::int64_t owner, in.ReadInt64("client"));
   LS_ASSIGN(const std::int64_t written_ms, in.ReadInt64("written_ms"));
   LS_ASSIGN(const std::int32_t zone, in.ReadInt32("zone"));
@@ -42,8 +44,6 @@ Result<ZoneId> DecodeDetour(const MetadataRecord& stored, std::uint32_t client, 
   if (owner != client || !current || zone < 0 || zone > kMaxZones) return NotFound("the client has no detour");
   return static_cast<ZoneId>(zone);
 }
-
-}  // namespace
 
 ClientZones::ClientZones(GatewayContext& gateway) : gateway_(gateway) {
   for (const Endpoint& listener : gateway.listeners) {
@@ -71,7 +71,7 @@ Task<ZoneId> ClientZones::RouteOf(const RequestContext& request) const {
   const OpContext brief = request.op().WithDeadline(gateway_.runtime.Now() + kDetourPatience);
   const Result<ReadAnswer> stored = co_await gateway_.metadata.Get(brief, NodesPartition(), DetourKey(client));
   if (!stored.ok() || !*stored) co_return named;
-  const Result<ZoneId> detour = DecodeDetour(**stored, client, ToMillis(gateway_.runtime.clock.Wall()));
+  const Result<ZoneId> detour = DecodeDetour((*stored)->value.span(), client, ToMillis(gateway_.runtime.clock.Wall()));
   co_return detour.ok() ? *detour : named;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
@@ -32,5 +33,8 @@ class ClientZones {
   GatewayContext& gateway_;
   std::map<std::string, std::string, std::less<>> listener_zones_;
 };
+
+/// Errors: corrupt; not_found if it has expired or belongs to a client with another hash.
+Result<ZoneId> DecodeDetour(ByteSpan value, std::uint32_t client, std::int64_t now_ms);
 
 }  // namespace lakestream::server

@@ -14,6 +14,8 @@ namespace {
 constexpr std::string_view kZoneListKey = "/lakestream/gateway/zones";
 constexpr std::string_view kClientZoneTag = "lakestream_az=";
 
+}  // namespace
+
 std::vector<std::string> DecodeZoneList(std::string_view text) {
   std::vector<std::string> list;
   while (!text.empty() && list.size() < kMaxZones) {
@@ -22,8 +24,6 @@ std::vector<std::string> DecodeZoneList(std::string_view text) {
   }
   return list;
 }
-
-}  // namespace
 
 Task<Result<std::vector<std::string>>> RegisterZones(Runtime& runtime, MetadataStore& metadata, OpContext context,
                                                      std::vector<std::string> names) {

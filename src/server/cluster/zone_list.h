@@ -12,6 +12,8 @@
 
 namespace lakestream::server {
 
+std::vector<std::string> DecodeZoneList(std::string_view text);
+
 /// Appends the names that the stored list lacks, while it has room, and returns the list. Errors: the store's.
 Task<Result<std::vector<std::string>>> RegisterZones(Runtime& runtime, MetadataStore& metadata, OpContext context,
                                                      std::vector<std::string> names);
