@@ -1,6 +1,7 @@
 #include "sim/gateway/broker.h"
 
 #include <functional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -74,7 +75,10 @@ Task<Status> Broker::Open() {
 }
 
 Task<Status> Broker::Serve() {
-  server::Settings settings;
+  server::Settings::Values given;
+  const int index = std::stoi(process_.name().substr(1));
+  if (plan_.zones > 0) given["broker.rack"] = "z" + std::to_string(index % plan_.zones);
+  server::Settings settings(std::move(given));
   std::vector<server::Endpoint> advertised(1);
   advertised.front().host = process_.name();
   advertised.front().port = kKafkaPort;

@@ -97,6 +97,10 @@ Task<void> Cluster::RunWorkloads() {
     const std::string name = fmt::format("committer-{}", i);
     Spawn(name, RunCommitter(AddClient(name), i));
   }
+  for (int i = kFirstTeller; i < kFirstTeller + plan.tellers; ++i) {
+    const std::string name = fmt::format("teller-{}", i);
+    Spawn(name, RunTeller(AddClient(name), i));
+  }
 }
 
 void Cluster::Finish() {
@@ -129,6 +133,10 @@ void Cluster::ReadEverything() {
   std::set<std::string> groups;
   for (const OffsetCall& call : history.offset_calls) groups.insert(call.group);
   for (const std::string& group : groups) Spawn(group, FetchOffset(AddClient("reader of " + group), group));
+  for (int i = kFirstTeller; i < kFirstTeller + plan.tellers; ++i) {
+    const std::string name = fmt::format("successor of teller-{}", i);
+    Spawn(name, FetchResumePoint(AddClient(name), i));
+  }
   AwaitTasks("at the end");
 }
 
