@@ -100,6 +100,8 @@ test   oxia-client==0.9.4    tests/interop/java/pom.xml
 test   kafka==4.4.0          tests/compat/kafka/pom.xml
 long   kafka-apps==4.3.1-2   tests/compat/apps/pom.xml
 test   iceberg-core==1.12.0  tests/tables/catalog/pom.xml
+long   flink==2.2.1          tests/compat/flink/pom.xml
+long   debezium==3.7.1       tests/compat/debezium/pom.xml
 long   avro==1.12.2          tests/gateway/registry/pom.xml
 long   spark==4.1.4          tests/tables/spark/pom.xml
 test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
