@@ -39,7 +39,7 @@ const MutantRegistration kRegistered[] = {
                         Rule::kClaimCuts,
                         "gateway_transfers",
                         {"transfers_are_atomic"},
-                        200}),
+                        500}),
     MutantRegistration({"claim_cuts_all_zones",
                         "a claim hides what another zone's sequencer acknowledges",
                         Rule::kClaimCutsItsZone,
@@ -57,7 +57,7 @@ const MutantRegistration kRegistered[] = {
                         Rule::kOldEndTxnIsVouchedFor,
                         "gateway_transfers",
                         {"transfers_are_atomic"},
-                        50}),
+                        500}),
     MutantRegistration({"idle_before_closed",
                         "a transaction becomes idle while its entries are open",
                         Rule::kEntriesCloseFirst,
@@ -69,7 +69,7 @@ const MutantRegistration kRegistered[] = {
                         Rule::kPendingOffsetsAreSettled,
                         "gateway_transfers",
                         {"offsets_follow_transfers"},
-                        20}),
+                        500}),
 };
 
 }  // namespace
