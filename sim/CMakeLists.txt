@@ -6,7 +6,7 @@ find_package(CLI11 2.1 REQUIRED)
 file(GLOB registered CONFIGURE_DEPENDS mutants/*.cc probes/*.cc properties/*.cc scenarios/*.cc)
 file(GLOB cases CONFIGURE_DEPENDS probes/*_cases.cc properties/*_cases.cc)
 list(REMOVE_ITEM registered ${cases})
-add_library(lakestream_sim OBJECT ${registered}
+add_library(lakestream_sim OBJECT ${registered} gateway/key_workloads.cc
   catalog_call.cc catalog_change.cc catalog_clients.cc client_chance.cc clients.cc collection_clients.cc
   compaction_clients.cc damaged_reads.cc final_record.cc heartbeat_sessions.cc history.cc history_text.cc
   judge_history.cc log_change.cc near_metadata_store.cc object_entries.cc object_watch.cc payload.cc plan.cc process.cc

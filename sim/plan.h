@@ -81,6 +81,7 @@ struct Plan {
   std::optional<LogId> stuck_log;
   Duration isolated_after{};
   bool uneven = false;   ///< payloads of each log are a quarter as large as those of the one before it
+  bool key_compaction = false;  ///< with `gateways`: the topic is compacted by key, and has clients of its own
   bool is_day = false;   ///< at the end of the troubled phase space must have converged (Evidence::day)
   /// Each process is a Kafka gateway and has no clients of its own. `logs` is the number of partitions of one topic.
   bool gateways = false;

@@ -12,6 +12,7 @@
 #include "log/deployment/deployment_stores.h"
 #include "server/core/settings.h"
 #include "server/gateway.h"
+#include "sim/gateway/key_workloads.h"
 #include "sim/process.h"
 
 namespace lakestream::sim {
@@ -89,6 +90,7 @@ Task<Status> Broker::Serve() {
   const Status started = co_await gateway->Start();
   if (started.ok()) {
     gateway_ = gateway.get();
+    if (plan_.key_compaction) co_await MaintainUntil(runtime_, *deployment_, terminate_);
     co_await terminate_.Wait();
     co_await gateway->Drain();
     closing_.request_stop();

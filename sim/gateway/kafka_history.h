@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/gateway/key_history.h"
 #include "sim/history.h"
 
 namespace lakestream::sim {
@@ -80,6 +81,7 @@ struct KafkaHistory {
   std::vector<ConsumerPosition> positions;
   std::vector<std::string> fatal_errors;  ///< that would stop a real producer
   std::vector<Line> trace;
+  KeyHistory keys;
 };
 
 }  // namespace lakestream::sim

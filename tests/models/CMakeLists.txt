@@ -7,6 +7,8 @@ add_library(lakestream_models STATIC collection_model.cc compaction_model.cc tra
 target_include_directories(lakestream_models PUBLIC ${CMAKE_SOURCE_DIR})
 lakestream_link(lakestream_models PUBLIC base model)
 lakestream_precompiled(lakestream_models std)
+target_sources(lakestream_models PRIVATE cleaning_model.cc)
+lakestream_test(cleaning_model SOURCES cleaning_model_test.cc DEPS models)
 
 add_executable(lakestream-models main.cc)
 target_link_libraries(lakestream-models PRIVATE lakestream_models)

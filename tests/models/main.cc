@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/models/cleaning_model.h"
 #include "tests/models/collection_model.h"
 #include "tests/models/compaction_model.h"
 #include "tests/models/transaction_model.h"
@@ -54,6 +55,15 @@ int Main(const std::vector<std::string_view>& arguments) {
     const ModelResult result = ExploreCompaction(weaker.rules, most, weaker.liveness, breaks);
     Print(result);
     wrong += result.bad.contains(breaks) ? 0 : 1;
+    ++ran;
+  }
+  for (const CleaningVariant& variant : CleaningVariants()) {
+    if (!wanted(variant.name)) continue;
+    const std::string breaks(variant.breaks);
+    std::printf("%s: %s\n", std::string(variant.name).c_str(), breaks.empty() ? "the rules of the code" : "a weaker rule");
+    const ModelResult result = ExploreCleaning(variant, most);
+    Print(result);
+    wrong += (breaks.empty() ? result.complete && result.bad.empty() : result.bad.contains(breaks)) ? 0 : 1;
     ++ran;
   }
   for (const SafeCollection& safe : AllSafeCollections()) {
