@@ -33,7 +33,7 @@ TEST(DeadRecords, AreTheSameWithAndWithoutScratchFiles) {
       const std::string key = std::to_string(runtime.random.Below(2000));
       latest[key] = i;
       dead->AddKey(key, i);
-      if (i % 50 == 0) ASSERT_TRUE(scheduler.Run(dead->SpillIfFull(scratch)).ok());
+      ASSERT_TRUE(i % 50 != 0 || scheduler.Run(dead->SpillIfFull(scratch)).ok());
     }
     ASSERT_TRUE(scheduler.Run(dead->Resolve(runtime, OpContext())).ok());
     EXPECT_EQ(dead->CountDead(0, kRecords), kRecords - std::ssize(latest));
