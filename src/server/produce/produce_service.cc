@@ -134,7 +134,7 @@ Task<ErrorCode> ProduceService::Impl::DescribePartition(TopicPtr topic,
   if (!ledger.ok()) co_return ErrorCode::kNotLeaderOrFollower;
   std::map<std::int64_t, std::int64_t> begins;
   for (const LedgerEntry& entry : (*ledger)->entries) begins.try_emplace(entry.producer_id, entry.begin.value());
-  for (ZoneId zone = 0; zone <= view->zone_list.size(); ++zone) {
+  for (ZoneId zone = 0; zone <= static_cast<ZoneId>(view->zone_list.size()); ++zone) {
     if (!partition.OpenWriter(zone)) co_return ErrorCode::kUnknownTopicOrPartition;
     const Result<ProducerTable> table = co_await partition.Producers();
     if (!table.ok()) co_return ErrorCode::kNotLeaderOrFollower;
