@@ -158,7 +158,7 @@ Task<Status> Sweeper::Admit(OpContext context, int slot, std::string user) {
   if (TryAdmit(slot, user, now - kQuietScanInterval)) co_return OkStatus();
   const Status swept = co_await SweepSlot(std::move(context), slot, now - kFullCensusAge);
   if (TryAdmit(slot, user, now - kFullCensusAge)) co_return OkStatus();
-  LS_CO_TRY(swept);
+  if (!swept.ok()) co_return swept.As(StatusCode::kUnavailable);  // a busy store must not look like the quota
   ids_limit_.Reached(user);
   co_return ResourceExhausted("there are too many transactional IDs");
 }
