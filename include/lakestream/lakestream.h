@@ -27,5 +27,4 @@
 #include "lakestream/status.h"
 #include "lakestream/stream.h"
 #include "lakestream/stream_io.h"
-#include "lakestream/topic.h"
 #include "lakestream/types.h"

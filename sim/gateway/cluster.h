@@ -41,7 +41,6 @@ class Cluster {
   /// Returns whether all tasks have ended.
   bool AwaitTasks(const char* phase);
   Task<void> RunWorkloads();
-  Task<void> RunKeyWorkloads();
   Task<void> Replace(Broker& broker);
   void ReadEverything();
 

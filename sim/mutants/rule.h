@@ -119,14 +119,6 @@ enum class Rule : std::uint8_t {
   kTakeoverWaits,
   kTakeoverReplays,
   kRestoredOffsetsAreRewritten,
-  kProducerIdFixesTheZone,
-  // Transactions.
-  kClaimCuts,
-  kClaimCutsItsZone,
-  kOwnerAcknowledges,
-  kOldEndTxnIsVouchedFor,
-  kEntriesCloseFirst,
-  kPendingOffsetsAreSettled,
   // Retention.
   kRetentionKeepsTheBytes,
   kRetentionGoesByTheStoresClock,

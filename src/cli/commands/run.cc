@@ -7,7 +7,6 @@
 #include "cli/command.h"
 #include "cli/command_thread.h"
 #include "cli/exit_code.h"
-#include "topic/cleaning/key_cleaner.h"
 
 namespace lakestream {
 namespace {
@@ -15,7 +14,7 @@ namespace {
 Status KeepUp(Environment& environment, const UpkeepOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   LS_TRY(deployment->CheckMaintenanceAllowed());
-  Upkeep upkeep(environment.runtime(), *deployment, options, MakeKeyCleaner(environment.runtime(), *deployment));
+  Upkeep upkeep(environment.runtime(), *deployment, options);
   CommandThread thread(environment);
   LogMessage(LogLevel::kInfo, fmt::format("maintenance started compact_every={} retain_every={} gc_every={}",
                                    FormatDuration(options.compact_every), FormatDuration(options.retain_every),

@@ -63,14 +63,13 @@ Result<PayloadSummary> CheckPayload(ByteSpan payload, const BatchSource& source,
 
 Status PayloadReader::OpenBatch() {
   const ByteSpan rest = payload_.subspan(at_);
-  BatchSource here = SourceAt(source_, at_);
-  here.allow_gaps = true;
+  const BatchSource here = SourceAt(source_, at_);
   LS_ASSIGN(const BatchHeader header, TakeHeader(rest, here));
-  if (offset_ + header.last_offset_delta >= from_) {
+  if (offset_ + header.record_count > from_) {
     LS_ASSIGN(RecordCursor cursor, RecordCursor::Open(rest, header, offset_, here));
     cursor_.emplace(std::move(cursor));
   } else {
-    offset_ += std::int64_t{header.last_offset_delta} + 1;
+    offset_ += header.record_count;
   }
   at_ += header.size_bytes;
   ++batch_;
@@ -84,7 +83,7 @@ Result<bool> PayloadReader::Next(Record* record) {
     if (cursor_ && cursor_->remaining() > 0) {
       status = cursor_->Next(record);
       if (status.ok()) {
-        offset_ = record->offset + 1;
+        ++offset_;
         if (record->offset < from_) continue;
         return true;
       }

@@ -174,6 +174,7 @@ CompactorOptions Deployment::DefaultCompactorOptions() const {
 }
 
 Result<std::unique_ptr<Compactor>> Deployment::MakeCompactor(CompactorOptions options) {
+  Parts& parts = *parts_;
   if (record().format_version != kFormatVersion) {
     return PermissionDenied("a deployment of format version 1 or 2 is read-only and cannot be compacted");
   }
@@ -182,13 +183,9 @@ Result<std::unique_ptr<Compactor>> Deployment::MakeCompactor(CompactorOptions op
     return PreconditionFailed("compaction is left to another program; see compactor_family")
         .With("family", record().compactor_family);
   }
-  return std::make_unique<Compactor>(compactor_parts(), std::move(options));
-}
-
-CompactorParts Deployment::compactor_parts() {
-  Parts& parts = *parts_;
-  return CompactorParts{parts.runtime,           metadata(),    *parts.sessions, wal(),
-                        parts.disk->compacted(), *parts.leases, *parts.homes,    *parts.scratch};
+  const CompactorParts of{parts.runtime,           metadata(),    *parts.sessions, wal(),
+                          parts.disk->compacted(), *parts.leases, *parts.homes,    *parts.scratch};
+  return std::make_unique<Compactor>(of, std::move(options));
 }
 
 RetainerOptions Deployment::DefaultRetainerOptions() const {
@@ -267,8 +264,7 @@ std::optional<std::string> Deployment::WalFile(const std::string& key) const {
 }
 
 Task<Result<SoftTrimOutcome>> Deployment::SoftTrim(OpContext context, LogId log, Offset through) {
-  return lakestream::SoftTrim(parts_->runtime, metadata(), *parts_->leases, std::move(context), log, through,
-                              TrimPurpose::kDeletion);
+  return lakestream::SoftTrim(parts_->runtime, metadata(), *parts_->leases, std::move(context), log, through);
 }
 
 }  // namespace lakestream

@@ -37,7 +37,6 @@ enum class FindingKind : std::uint8_t {
   kStreamWithoutNamespace,
   kLogIdsDisagree,
   kLogIdNotGivenOut,
-  kDamagedSegment,
   kDamagedTable,
   // Notes.
   kGapBelowTrimMarker,

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <cstdint>
-
 #include "lakestream/status.h"
 #include "lakestream/task.h"
 #include "log/lease/lease_keeper.h"
@@ -17,16 +15,10 @@ struct SoftTrimOutcome {
   bool capped = false;  ///< `after` is lower than asked: the log's last record stays
 };
 
-enum class TrimPurpose : std::uint8_t {
-  kMarker,
-  /// If the log is compacted by key, where the marker alone deletes nothing, Kafka's log start is raised first.
-  kDeletion,
-};
-
 /// Moves the trim marker so that every offset up to and including `through` is trimmed (specification,
 /// "Soft trim"). Holds a write lease meanwhile. Errors: fenced, unavailable (others kept changing the
 /// marker), indeterminate.
 Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, LeaseKeeper& leases, OpContext context,
-                                       LogId log, Offset through, TrimPurpose purpose = TrimPurpose::kMarker);
+                                       LogId log, Offset through);
 
 }  // namespace lakestream

@@ -7,8 +7,7 @@
 
 namespace lakestream::server {
 
-PartitionSet::PartitionSet(Partitions& owner, std::size_t capacity, bool committed)
-    : owner_(owner), since_(owner.reader_.Now()), scope_(committed ? ReadScope::kStable : ReadScope::kLog) {
+PartitionSet::PartitionSet(Partitions& owner, std::size_t capacity) : owner_(owner), since_(owner.reader_.Now()) {
   partitions_.reserve(capacity);
   logs_.reserve(capacity);
 }
@@ -16,7 +15,6 @@ PartitionSet::PartitionSet(Partitions& owner, std::size_t capacity, bool committ
 KafkaPartition& PartitionSet::Add(TopicPtr topic, LogId log) {
   LS_INVARIANT(partitions_.size() < partitions_.capacity(), "partitions do not move");
   KafkaPartition& partition = partitions_.emplace_back(owner_, std::move(topic), log);
-  partition.tracked_.scope = scope_;
   logs_.push_back(&partition.tracked_);
   return partition;
 }

@@ -18,11 +18,10 @@ struct BatchRules {
   std::uint64_t max_uncompressed_bytes = 0;
 };
 
-/// A batch that is ready to be stored; a transactional one, to be stamped.
+/// A batch that is ready to be stored.
 struct ValidBatch {
   Buffer bytes;
   ProducerBatch info;
-  bool transactional = false;
 };
 
 struct RecordError {

@@ -4,7 +4,6 @@
 
 #include "meta/metadata_store.h"
 #include "runtime/semaphore.h"
-#include "server/cluster/zone.h"
 
 namespace lakestream::server {
 
@@ -15,7 +14,7 @@ class ProducerIds {
   ProducerIds(Runtime& runtime, MetadataStore& metadata) : runtime_(runtime), metadata_(metadata), mutex_(runtime) {}
 
   /// Errors: the store's.
-  Task<Result<std::int64_t>> Next(OpContext context, ZoneId zone);
+  Task<Result<std::int64_t>> Next(OpContext context);
 
  private:
   Task<Status> ReserveBlock(OpContext context);

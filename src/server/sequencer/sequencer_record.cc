@@ -41,9 +41,7 @@ Status DecodeProducer(ByteReader& in, ProducerTable& table) {
 
 }  // namespace
 
-std::string SequencerKey(LogId log, ZoneId zone) {
-  return GatewayLogKey(log, zone == 0 ? "sequencer" : "sequencer-" + std::to_string(zone));
-}
+std::string SequencerKey(LogId log) { return GatewayLogKey(log, "sequencer"); }
 
 Buffer EncodeSequencerRecord(std::string_view owner, Offset offset, const ProducerTable& table) {
   std::string out;
