@@ -93,8 +93,8 @@ Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpC
     LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, kTableRecordsPerPage));
     for (const MetadataRecord& stored : page.records) {
       Result<TableRecord> record = DecodeStored(stored);
-      if (record.ok()) records.push_back(*std::move(record));
       if (!record.ok() && !skip_unreadable) co_return record.status();
+      if (record.ok()) records.push_back(*std::move(record));
     }
     cursor = std::move(page.next);
   }
