@@ -120,10 +120,6 @@ class RegistryService::Impl {
       if (!status.ok()) break;
       RegistryCall call{runtime_, reader_, context, request, **state};
       Result<std::string> body = co_await Attempt(route, call);
-      // A client may be slow to read it. The response to a change is small, and must not be withheld.
-      if (body.ok() && !route.writes() && !context.TryCharge(body->size())) {
-        co_return RegistryFailure(RegistryError::kNone, ResourceExhausted("the gateway is short of memory"));
-      }
       if (body.ok()) co_return HttpResponse{200, kRegistryContentType, *std::move(body)};
       status = body.status();
       if (call.error != RegistryError::kNone) co_return RegistryFailure(call.error, status);
