@@ -55,7 +55,9 @@ bool TopicTables::Owns(const TableRecord& record) const {
   const Result<StoreUrl> self = StoreUrl::Parse(deployment_.compacted_url);
   if (!owner.ok() || !self.ok() || owner->kind == StoreUrl::Kind::kS3) return false;
   std::error_code error;
-  return !std::filesystem::exists(owner->path, error) || std::filesystem::equivalent(owner->path, self->path, error);
+  // A folder that cannot be examined may still be there.
+  if (!std::filesystem::exists(owner->path, error)) return !error;
+  return std::filesystem::equivalent(owner->path, self->path, error);
 }
 
 Result<std::unique_ptr<Table>> TopicTables::Open(const TableRecord& record, OpContext context) {
