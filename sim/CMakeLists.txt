@@ -6,12 +6,13 @@ find_package(CLI11 2.1 REQUIRED)
 file(GLOB registered CONFIGURE_DEPENDS mutants/*.cc probes/*.cc properties/*.cc scenarios/*.cc)
 file(GLOB cases CONFIGURE_DEPENDS probes/*_cases.cc properties/*_cases.cc)
 list(REMOVE_ITEM registered ${cases})
-add_library(lakestream_sim OBJECT ${registered}
+add_library(lakestream_sim OBJECT ${registered} gateway/key_workloads.cc
   catalog_call.cc catalog_change.cc catalog_clients.cc client_chance.cc clients.cc collection_clients.cc
   compaction_clients.cc damaged_reads.cc final_record.cc heartbeat_sessions.cc history.cc history_text.cc
   judge_history.cc log_change.cc near_metadata_store.cc object_entries.cc object_watch.cc payload.cc plan.cc process.cc
   run.cc shard_outage.cc space.cc trace_text.cc troubles.cc world.cc
-  gateway/broker.cc gateway/cluster.cc gateway/kafka_client.cc gateway/offset_workloads.cc gateway/record_workloads.cc)
+  gateway/broker.cc gateway/cluster.cc gateway/kafka_client.cc gateway/offset_workloads.cc gateway/record_workloads.cc
+  gateway/transfer_workloads.cc)
 target_include_directories(lakestream_sim PUBLIC ${CMAKE_SOURCE_DIR})
 lakestream_link(lakestream_sim PUBLIC base format model log_catalog log_compactor log_fsck log_gc log_holds log_isolation
   log_lease log_reader log_retention log_trim log_writer

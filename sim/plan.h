@@ -81,12 +81,15 @@ struct Plan {
   std::optional<LogId> stuck_log;
   Duration isolated_after{};
   bool uneven = false;   ///< payloads of each log are a quarter as large as those of the one before it
+  bool key_compaction = false;  ///< with `gateways`: the topic is compacted by key, and has clients of its own
   bool is_day = false;   ///< at the end of the troubled phase space must have converged (Evidence::day)
   /// Each process is a Kafka gateway and has no clients of its own. `logs` is the number of partitions of one topic.
   bool gateways = false;
-  int producers = 0;  ///< Kafka clients of the whole cluster, as are the next two
+  int producers = 0;  ///< Kafka clients of the whole cluster, as are the next three
   int consumers = 0;
   int committers = 0;
+  int tellers = 0;    ///< transactional producers; with any, consumers read only committed records
+  int zones = 0;      ///< that the gateways are spread over
   int catalogers = 0;    ///< where there are some, appends go to the catalog's logs too
   int names = 4;         ///< of streams that catalogers fight for
   bool topics = false;   ///< half of the names are topics, which come back

@@ -289,7 +289,7 @@ void Process::Trouble(Random& random) {
   objects.flip_byte = 0;
   object_faults_.Randomize(objects, random);
   damaged_->Trouble(&random, plan_.objects.flip_byte);
-  if (plan_.compactors > 0 || plan_.collects) compacted_faults_.Randomize(plan_.compacted, random);
+  if (plan_.compactors > 0 || plan_.collects || plan_.key_compaction) compacted_faults_.Randomize(plan_.compacted, random);
   if (!plan_.stuck_log) return;
   for (const ObjectOp op : {ObjectOp::kPut, ObjectOp::kStartUpload}) {
     compacted_faults_.Always(op, CompactedKey(*plan_.stuck_log, ""), Fault::FailUnavailable());

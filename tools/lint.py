@@ -2,7 +2,8 @@
 """Lints every source file that tools/lint-exempt.txt does not list.
 
 C++: clang-format, and clang-tidy with -Wthread-safety. Shell: shellcheck. Python: ruff, and mypy outside
-tests. clang-tidy needs a configured build tree but no compiled code; units that passed are cached by content.
+tests. JavaScript in a folder with a tsconfig.json: tsc and ESLint.
+clang-tidy needs a configured build tree but no compiled code; units that passed are cached by content.
 """
 
 import argparse
@@ -55,7 +56,7 @@ def lintable_files() -> list[Path]:
             subfolders[:] = [d for d in subfolders if d == ".ci" or not (d in ("build", "data") or d.startswith("."))]
         files += [Path(folder, name) for name in names]
     files = [path for path in files if str(path) not in exempt and path.is_file()]
-    return sorted(path for path in files if path.suffix in (".cc", ".h", ".py") or is_shell(path))
+    return sorted(path for path in files if path.suffix in (".cc", ".h", ".py", ".js") or is_shell(path))
 
 
 @functools.cache
@@ -167,7 +168,7 @@ def main() -> int:
     os.chdir(ROOT)
 
     ruff = str(max(CACHE.glob("ruff-*[0-9]/bin/ruff"), key=os.path.getmtime, default="ruff"))
-    tools = ["clang-format-16", "clang-tidy-16", "shellcheck", ruff, "mypy"]
+    tools = ["clang-format-16", "clang-tidy-16", "shellcheck", ruff, "mypy", "tsc", "eslint"]
     if missing := [tool for tool in tools if not shutil.which(tool)]:
         print(f"SKIPPED: not installed: {', '.join(missing)} (tools/setup.sh test)")
         return SKIPPED
@@ -178,7 +179,11 @@ def main() -> int:
     shell = [path for path in files if is_shell(path)]
     typed = [path for path in python if path.parts[0] != "tests" and not path.name.endswith("_test.py")]
     mypy = ["mypy", "--strict", "--allow-untyped-calls", "--ignore-missing-imports", "--follow-imports=silent"]
+    scripts = [path for path in files if path.suffix == ".js" and (path.parent / "tsconfig.json").exists()]
+    os.environ["NODE_PATH"] = "/usr/share/nodejs"  # Debian's modules, which other builds of Node.js do not search
     linters = [
+        *((["tsc", "--project"], [folder]) for folder in sorted({path.parent for path in scripts})),
+        (["eslint", "--format=unix"], scripts),
         (["clang-format-16", "--dry-run", "-Werror"], cpp),
         (["shellcheck"], shell),
         ([ruff, "check", "--no-cache", "--output-format=concise"], python),
@@ -195,6 +200,7 @@ def main() -> int:
             print(job.result(), end="", flush=True)
             failures += bool(job.result())
     counts = f"{len(cpp)} C++ files in {len(units)} clang-tidy units, {len(python)} Python, {len(shell)} shell"
+    counts += f", {len(scripts)} JavaScript"
     print(f"lint: {counts}; {failures} of {len(jobs)} checks failed")
     return 1 if failures else 0
 

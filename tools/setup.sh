@@ -39,6 +39,7 @@ run    libboost1.81-dev     event loop and sockets of the gateway
 run    python3-venv         virtual environments for the wheels below
 test   libgtest-dev         unit tests
 test   python3              drives the tests; some of them are written in it
+test   python3-dev          headers for the Python package
 test   strace               shows the fsync before each acknowledgement
 test   e2fsprogs            makes the small ext4 volumes that the deep tier fills
 test   e2fsprogs            creates and repairs the file systems of the power-cut test
@@ -57,6 +58,9 @@ test   file                 likewise
 test   clang-format-16      lint
 test   clang-tidy-16        lint
 test   mypy                 lint
+test   node-typescript      checks the types of the console
+test   eslint               lints its scripts
+test   chromium             runs it in the tests
 long   mmdebstrap           makes a base for the container image
 long   buildah              builds the image
 long   podman               runs it
@@ -74,6 +78,7 @@ wheels='
 run    pyarrow==26.0.1      headers and libraries of Arrow and Parquet, of which Debian has no package
 run    pyiceberg==0.12.0    reads Iceberg tables
 long   chdb==4.5.1          ClickHouse, likewise
+test   nanobind==3.1.0      binds the library for the Python package
 test   duckdb==2.0.1        reads the Parquet files of the tests
 test   polars==2.2.0        reads exported tables
 test   kafka-python==3.0.12 Kafka client, and the independent codec of the gateway tests
@@ -95,6 +100,8 @@ test   oxia-client==0.9.4    tests/interop/java/pom.xml
 test   kafka==4.4.0          tests/compat/kafka/pom.xml
 long   kafka-apps==4.3.1-2   tests/compat/apps/pom.xml
 test   iceberg-core==1.12.0  tests/tables/catalog/pom.xml
+long   flink==2.2.1          tests/compat/flink/pom.xml
+long   debezium==3.7.1       tests/compat/debezium/pom.xml
 long   avro==1.12.2          tests/gateway/registry/pom.xml
 long   spark==4.1.4          tests/tables/spark/pom.xml
 test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml

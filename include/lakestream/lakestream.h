@@ -27,4 +27,5 @@
 #include "lakestream/status.h"
 #include "lakestream/stream.h"
 #include "lakestream/stream_io.h"
+#include "lakestream/topic.h"
 #include "lakestream/types.h"

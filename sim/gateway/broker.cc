@@ -1,6 +1,7 @@
 #include "sim/gateway/broker.h"
 
 #include <functional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "log/deployment/deployment_stores.h"
 #include "server/core/settings.h"
 #include "server/gateway.h"
+#include "sim/gateway/key_workloads.h"
 #include "sim/process.h"
 
 namespace lakestream::sim {
@@ -74,7 +76,10 @@ Task<Status> Broker::Open() {
 }
 
 Task<Status> Broker::Serve() {
-  server::Settings settings;
+  server::Settings::Values given;
+  const int index = std::stoi(process_.name().substr(1));
+  if (plan_.zones > 0) given["broker.rack"] = "z" + std::to_string(index % plan_.zones);
+  server::Settings settings(std::move(given));
   std::vector<server::Endpoint> advertised(1);
   advertised.front().host = process_.name();
   advertised.front().port = kKafkaPort;
@@ -85,6 +90,7 @@ Task<Status> Broker::Serve() {
   const Status started = co_await gateway->Start();
   if (started.ok()) {
     gateway_ = gateway.get();
+    if (plan_.key_compaction) co_await MaintainUntil(runtime_, *deployment_, terminate_);
     co_await terminate_.Wait();
     co_await gateway->Drain();
     closing_.request_stop();

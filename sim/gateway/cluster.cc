@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/gateway/broker.h"
+#include "sim/gateway/key_workloads.h"
 #include "sim/gateway/workloads.h"
 #include "sim/world.h"
 
@@ -80,7 +81,17 @@ bool Cluster::AwaitTasks(const char* phase) {
   return false;
 }
 
-void Cluster::StartClients() { Spawn("admin", RunWorkloads()); }
+void Cluster::StartClients() { Spawn("admin", world_.plan().key_compaction ? RunKeyWorkloads() : RunWorkloads()); }
+
+Task<void> Cluster::RunKeyWorkloads() {
+  co_await CreateCompactedTopic(AddClient("admin"));
+  for (int i = 0; i < 2 * world_.plan().logs; ++i) {
+    const std::string writer = fmt::format("writer-{}", i);
+    Spawn(writer, RunKeyWriter(AddClient(writer), i, i / 2));
+    const std::string replayer = fmt::format("replayer-{}", i);
+    Spawn(replayer, RunReplayer(AddClient(replayer), i / 2));
+  }
+}
 
 Task<void> Cluster::RunWorkloads() {
   co_await CreateKafkaTopic(AddClient("admin"));
@@ -96,6 +107,10 @@ Task<void> Cluster::RunWorkloads() {
   for (int i = 0; i < plan.committers; ++i) {
     const std::string name = fmt::format("committer-{}", i);
     Spawn(name, RunCommitter(AddClient(name), i));
+  }
+  for (int i = kFirstTeller; i < kFirstTeller + plan.tellers; ++i) {
+    const std::string name = fmt::format("teller-{}", i);
+    Spawn(name, RunTeller(AddClient(name), i));
   }
 }
 
@@ -123,12 +138,17 @@ void Cluster::ReadEverything() {
   KafkaHistory& history = world_.evidence().kafka;
   KafkaClient& reader = AddClient("reader");
   for (std::int32_t partition = 0; partition < plan.logs; ++partition) {
-    Spawn("reader", ReadPartition(reader, partition, history.final_records));
+    Spawn("reader", plan.key_compaction ? ReplayAtRest(reader, partition)
+                                        : ReadPartition(reader, partition, history.final_records));
     if (!AwaitTasks("at the end")) return;
   }
   std::set<std::string> groups;
   for (const OffsetCall& call : history.offset_calls) groups.insert(call.group);
   for (const std::string& group : groups) Spawn(group, FetchOffset(AddClient("reader of " + group), group));
+  for (int i = kFirstTeller; i < kFirstTeller + plan.tellers; ++i) {
+    const std::string name = fmt::format("successor of teller-{}", i);
+    Spawn(name, FetchResumePoint(AddClient(name), i));
+  }
   AwaitTasks("at the end");
 }
 

@@ -41,6 +41,7 @@ class Cluster {
   /// Returns whether all tasks have ended.
   bool AwaitTasks(const char* phase);
   Task<void> RunWorkloads();
+  Task<void> RunKeyWorkloads();
   Task<void> Replace(Broker& broker);
   void ReadEverything();
 

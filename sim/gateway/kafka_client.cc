@@ -23,6 +23,7 @@ KafkaClient::KafkaClient(World& world, std::string name)
     : world_(world),
       runtime_(world.far().runtime),
       name_(std::move(name)),
+      client_id_(name_),
       random_(world.scheduler().Stream(name_)),
       timeout_(std::chrono::seconds(random_.Below(2) == 0 ? 2 : 15)) {}
 
@@ -43,8 +44,8 @@ wire::Encoder KafkaClient::Header(wire::ApiKey api, std::int16_t version, bool f
   frame.Int16(static_cast<std::int16_t>(api));
   frame.Int16(version);
   frame.Int32(0);  // the correlation ID
-  frame.Int16(static_cast<std::int16_t>(name_.size()));
-  frame.Raw(AsBytes(name_));
+  frame.Int16(static_cast<std::int16_t>(client_id_.size()));
+  frame.Raw(AsBytes(client_id_));
   if (flexible) frame.UnsignedVarint(0);
   return frame;
 }
@@ -71,7 +72,8 @@ KafkaClient::Exchange KafkaClient::SendFrame(const std::string& host, wire::Enco
   for (Buffer& part : frame.Finish()) bytes.Append(std::move(part));
   exchange.until = OpContext().WithDeadline(runtime_.Now() + timeout_).WithCancel(connection.broker->gone());
   exchange.response.emplace(runtime_.executor);
-  const Duration longest = random_.Below(50) == 0 ? std::chrono::milliseconds(4000) : std::chrono::milliseconds(5);
+  const bool slow = random_.Below(50) == 0 || slow_network_;
+  const Duration longest = slow ? std::chrono::milliseconds(4000) : std::chrono::milliseconds(5);
   connection.broker->Deliver(connection.remote, bytes.Flatten(), UpTo(random_, longest), *exchange.response);
   return exchange;
 }
@@ -96,6 +98,13 @@ void KafkaClient::Disconnect(const std::string& host) {
   if (!node || node.mapped().broker == nullptr) return;
   Executor& theirs = node.mapped().broker->process().node().runtime().executor;
   theirs.Post([remote = node.mapped().remote] { remote->closed.request_stop(); });
+}
+
+void KafkaClient::MoveToAnyZone() {
+  const auto zones = static_cast<std::uint64_t>(world_.plan().zones);
+  if (zones == 0) return;
+  client_id_ = fmt::format("{},lakestream_az=z{}", name_, random_.Below(zones + 1));
+  Note("is now " + client_id_);
 }
 
 std::string KafkaClient::AnyHost() const {

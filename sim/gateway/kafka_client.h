@@ -56,6 +56,14 @@ class KafkaClient {
     wire::Encode(request, version, frame);
     return SendFrame(host, frame, version, flexible);
   }
+  /// Sends a request that the network holds for seconds, and abandons its connection without closing it.
+  template <class Request>
+  void SendAndGiveUp(const std::string& host, const Request& request, std::int16_t version) {
+    slow_network_ = true;
+    (void)Send(host, request, version);
+    slow_network_ = false;
+    connections_.erase(host);
+  }
   /// False after a timeout or a lost connection; the next request then opens a new one.
   template <class Response>
   Task<bool> Receive(Exchange exchange, Response& response) {
@@ -67,6 +75,9 @@ class KafkaClient {
     return Receive(Send(host, request, version), response);
   }
   void Disconnect(const std::string& host);
+
+  /// If the plan has zones, names one of them from now on, or one that does not exist.
+  void MoveToAnyZone();
 
   std::string AnyHost() const;
   /// These ask until some gateway has an answer, which may be out of date.
@@ -86,9 +97,11 @@ class KafkaClient {
   World& world_;
   Runtime& runtime_;
   const std::string name_;
+  std::string client_id_;
   Random& random_;
   const Duration timeout_;
   std::map<std::string, Connection> connections_;
+  bool slow_network_ = false;
 };
 
 }  // namespace lakestream::sim

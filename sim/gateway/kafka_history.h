@@ -1,9 +1,11 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "sim/gateway/key_history.h"
 #include "sim/history.h"
 
 namespace lakestream::sim {
@@ -30,6 +32,39 @@ struct OffsetCall {
   std::int64_t offset = -1;
 };
 
+/// Producers from this number on are tellers, which write transfers.
+inline constexpr int kFirstTeller = 1000;
+/// A posting is a record whose number is this many times its transfer's, plus its own.
+inline constexpr int kMaxPostings = 10;
+
+/// One transaction: postings to the accounts of several partitions, which balance only if each appears exactly once.
+struct Transfer {
+  enum class Outcome : std::uint8_t {
+    kAborted,  ///< its commit was never requested
+    kCommitted,
+    kUnknown,
+  };
+  int teller = 0;
+  std::int64_t number = 0;
+  int postings = 0;
+  bool has_offset = false;  ///< it commits its number as the offset of the teller's group
+  Outcome outcome = Outcome::kAborted;
+};
+
+/// The stable offset that a teller's group had once its earlier transactions were decided.
+struct ResumePoint {
+  int teller = 0;
+  std::size_t transfers = 0;  ///< how many of the history's had ended
+  std::int64_t offset = -1;
+};
+
+/// Where a consumer stopped that began at offset 0.
+struct ConsumerPosition {
+  std::int32_t partition = 0;
+  std::int64_t next = 0;
+  std::int64_t records = 0;
+};
+
 /// What the Kafka clients of a run saw.
 struct KafkaHistory {
   struct Line {
@@ -41,8 +76,12 @@ struct KafkaHistory {
   std::vector<KafkaRecord> consumed;
   std::vector<KafkaRecord> final_records;  ///< by partition and offset
   std::vector<OffsetCall> offset_calls;
+  std::vector<Transfer> transfers;
+  std::vector<ResumePoint> resume_points;
+  std::vector<ConsumerPosition> positions;
   std::vector<std::string> fatal_errors;  ///< that would stop a real producer
   std::vector<Line> trace;
+  KeyHistory keys;
 };
 
 }  // namespace lakestream::sim

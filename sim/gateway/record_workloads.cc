@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <deque>
 #include <utility>
@@ -90,6 +91,8 @@ Task<bool> BatchWindow::Send() {
     if (!OnResponse(*one.first, response.responses.at(0).partition_responses.at(0))) co_return false;
   }
   if (failed_) leader_.clear();
+  // No real client changes its zone, but its retries can reach any gateway.
+  if (failed_ && client_.world().plan().zones > 0 && client_.random().Below(4) == 0) client_.MoveToAnyZone();
   while (!batches_.empty() && batches_.front().acknowledged) batches_.pop_front();
   co_return true;
 }
@@ -129,6 +132,11 @@ void DecodeFetched(ByteSpan bytes, std::int32_t partition, std::int64_t& next, s
     const Result<kafka::BatchHeader> header = kafka::DecodeBatchHeader(bytes, source);
     LS_INVARIANT(header.ok(), "a gateway returns whole batches");
     const ByteSpan batch = bytes.first(header->size_bytes);
+    bytes = bytes.subspan(batch.size());
+    if (header->control) {
+      next = std::max(next, header->base_offset + 1);
+      continue;
+    }
     Result<kafka::RecordCursor> cursor = kafka::RecordCursor::Open(batch, *header, header->base_offset, source);
     for (kafka::Record record; cursor->remaining() > 0;) {
       LS_INVARIANT(cursor->Next(&record).ok(), "a gateway returns valid records");
@@ -136,7 +144,6 @@ void DecodeFetched(ByteSpan bytes, std::int32_t partition, std::int64_t& next, s
       records.push_back({partition, record.offset, static_cast<int>(NumberIn(*record.key)), NumberIn(*record.value)});
       next = record.offset + 1;
     }
-    bytes = bytes.subspan(batch.size());
   }
 }
 
@@ -146,6 +153,7 @@ Task<bool> FetchOnce(KafkaClient& client, std::int32_t partition, std::int64_t& 
   wire::FetchRequest request;
   request.max_wait_ms = 1000;
   request.min_bytes = 1;
+  request.isolation_level = client.world().plan().tellers > 0 ? 1 : 0;
   request.topics.emplace_back().topic = kKafkaTopic;
   wire::FetchRequest::FetchPartition& wanted = request.topics.front().partitions.emplace_back();
   wanted.partition = partition;
@@ -186,6 +194,7 @@ Task<void> CreateKafkaTopic(KafkaClient& client) {
 }
 
 Task<void> RunIdempotentProducer(KafkaClient& client, int producer, std::int32_t partition) {
+  client.MoveToAnyZone();
   wire::InitProducerIdRequest request;
   request.transactional_id.reset();
   wire::InitProducerIdResponse identity;
@@ -205,10 +214,15 @@ Task<void> RunIdempotentProducer(KafkaClient& client, int producer, std::int32_t
 }
 
 Task<void> RunConsumer(KafkaClient& client, std::int32_t partition) {
-  for (std::int64_t next = 0; client.world().goes_on();) {
-    (void)co_await FetchOnce(client, partition, next, client.history().consumed);
+  std::int64_t next = 0;
+  std::vector<KafkaRecord> records;
+  while (client.world().goes_on()) {
+    (void)co_await FetchOnce(client, partition, next, records);
     co_await client.Pause();
   }
+  KafkaHistory& history = client.history();
+  history.consumed.insert(history.consumed.end(), records.begin(), records.end());
+  history.positions.push_back({partition, next, std::ssize(records)});
 }
 
 Task<void> ReadPartition(KafkaClient& client, std::int32_t partition, std::vector<KafkaRecord>& records) {

@@ -25,4 +25,10 @@ Task<void> RunCommitter(KafkaClient& client, int committer);
 /// Retries until the offset is in the history.
 Task<void> FetchOffset(KafkaClient& client, std::string group);
 
+/// Commits, aborts and abandons transfers, with both versions of the protocol, and restarts in any zone. It ends after
+/// one more commit. Requires: `teller` is at least kFirstTeller.
+Task<void> RunTeller(KafkaClient& client, int teller);
+/// Retries until the stable offset of the teller's group is in the history.
+Task<void> FetchResumePoint(KafkaClient& client, int teller);
+
 }  // namespace lakestream::sim

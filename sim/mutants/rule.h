@@ -119,6 +119,14 @@ enum class Rule : std::uint8_t {
   kTakeoverWaits,
   kTakeoverReplays,
   kRestoredOffsetsAreRewritten,
+  kProducerIdFixesTheZone,
+  // Transactions.
+  kClaimCuts,
+  kClaimCutsItsZone,
+  kOwnerAcknowledges,
+  kOldEndTxnIsVouchedFor,
+  kEntriesCloseFirst,
+  kPendingOffsetsAreSettled,
   // Retention.
   kRetentionKeepsTheBytes,
   kRetentionGoesByTheStoresClock,

@@ -17,6 +17,7 @@ std::string Describe(const KafkaRecord& record) {
 Contradiction CheckSequences(const Evidence& evidence) {
   std::map<int, std::int64_t> expected;
   for (const KafkaRecord& record : evidence.kafka.final_records) {
+    if (record.producer >= kFirstTeller) continue;
     const std::int64_t number = expected[record.producer]++;
     if (record.number != number) return fmt::format("{}: expected record {}", Describe(record), number);
   }

@@ -50,9 +50,40 @@ void FillCommits(Plan& plan, Random& random) {
   plan.metadata.max_late = seconds(20);
 }
 
+void FillTransfers(Plan& plan, Random& random) {
+  FillProducers(plan, random);
+  plan.tellers = 4;
+  plan.producers = 0;
+  plan.operations = 200;
+  plan.time = seconds(90);
+  plan.pause = milliseconds(400);
+  plan.chaos.sessions = 3;
+  // Unlike idempotence, transactions assume nothing about how late a write can be.
+  if (random.Below(2) == 0) {
+    plan.metadata.apply_late = 300;
+    plan.metadata.max_late = seconds(20);
+  } else {
+    plan.producers = 1;
+    plan.operations = 400;
+  }
+}
+
+/// One zone has two gateways, and each of the others fails as a whole.
+template <void (*fill)(Plan&, Random&)>
+void FillInZones(Plan& plan, Random& random) {
+  fill(plan, random);
+  plan.processes = 4;
+  plan.zones = 3;
+}
+
 const ScenarioRegistration kRegistered[] = {
     ScenarioRegistration({"gateway_producers", "idempotent producers retry while partitions move", FillProducers}),
     ScenarioRegistration({"gateway_commits", "consumers commit offsets while coordinators change", FillCommits}),
+    ScenarioRegistration(
+        {"gateway_zones", "idempotent producers of several zones share partitions", FillInZones<FillProducers>}),
+    ScenarioRegistration({"gateway_transfers", "transactions move amounts between partitions", FillTransfers}),
+    ScenarioRegistration(
+        {"gateway_zone_transfers", "transactional IDs are resumed in other zones", FillInZones<FillTransfers>}),
 };
 
 }  // namespace

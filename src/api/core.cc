@@ -15,6 +15,7 @@
 #include "runtime/gate.h"
 #include "runtime/semaphore.h"
 #include "runtime/wait.h"
+#include "topic/cleaning/key_cleaner.h"
 
 namespace lakestream::api {
 namespace {
@@ -101,7 +102,7 @@ Core::Core(std::unique_ptr<Engine> engine, const OpenOptions& options)
   intervals.compact_every = ClampTimeout(maintenance.compaction_interval);
   intervals.retain_every = ClampTimeout(maintenance.retention_interval);
   if (maintenance.gc_interval) intervals.collect_every = ClampTimeout(*maintenance.gc_interval);
-  engine_->upkeep.emplace(runtime(), deployment(), intervals);
+  engine_->upkeep.emplace(runtime(), deployment(), intervals, MakeKeyCleaner(runtime(), deployment()));
   Spawn(RunMaintenance(&*engine_->upkeep, OpContext().WithCancel(scope_->closing()), &engine_->maintenance_outcome));
 }
 

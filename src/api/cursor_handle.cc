@@ -28,7 +28,7 @@ void ApplyChange(const CursorChange& change, Offset trimmed_below, CursorState& 
       break;
     case ChangeKind::kIndividualDelete:
       // Trimmed offsets will never be acknowledged, and must not hold the mark back.
-      state.mark_delete = std::max(state.mark_delete, trimmed_below - 1);
+      if (!change.exact) state.mark_delete = std::max(state.mark_delete, trimmed_below - 1);
       if (change.from <= state.mark_delete + 1) {
         state.mark_delete = std::max(state.mark_delete, change.end - 1);
       } else {

@@ -28,6 +28,8 @@ struct CursorChange {
   Status invalid = OkStatus();  ///< such a change is queued too, so that PersistState reports it
   std::unique_ptr<CursorProperties> properties = nullptr;
   std::shared_ptr<ResultState<void>> result = nullptr;
+  /// kIndividualDelete only: trimmed offsets stay unacknowledged, because a compacted topic has records there.
+  bool exact = false;
 };
 
 /// The state of an open cursor. Changes queue up; one task at a time applies all that are waiting to a copy of the

@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "log/deployment/deployment.h"
 #include "log/reader/log_reader.h"
+#include "topic/segment_detour.h"
 #include "topic/topic_reader.h"
 
 namespace lakestream::api {
@@ -57,6 +58,10 @@ ReadResult ToReadResult(TargetRead found, Offset from) {
   return result;
 }
 
+ReadScope ScopeOf(Isolation isolation) {
+  return isolation == Isolation::kCommitted ? ReadScope::kStable : ReadScope::kLog;
+}
+
 Status EmptyLog(LogId log) { return NotFound("log is empty").With("log", log.value()); }
 
 }  // namespace
@@ -91,21 +96,24 @@ Task<Result<std::vector<LogEntry>>> ReadLogEntries(Core& core, OpContext context
 
 Task<Result<std::vector<Result<ReadResult>>>> ReadLogs(Core& core, OpContext context,
                                                        std::vector<LogReadRequest> requests, ReadLimits limits,
-                                                       bool topic) {
+                                                       LogView view) {
   LS_CO_TRY(CheckLimit("max_bytes", limits.max_bytes));
   if (requests.empty()) co_return std::vector<Result<ReadResult>>();
   std::vector<ReadTarget> targets;
   for (const LogReadRequest& request : requests) {
     LS_CO_ASSIGN(ReadTarget target, MakeTarget(request.log, request.offset, limits.max_records, request.max_bytes));
     target.bounds.until = request.until.value_or(kMaxOffset);
+    target.bounds.prefer_log = view == LogView::kTopicHistory;
     LS_CO_TRY(CheckOffset(target.bounds.until));
     targets.push_back(target);
   }
+  const bool topic = view != LogView::kLog;
+  const ReadScope scope = view == LogView::kUncommitted ? ReadScope::kLog : ReadScope::kStable;
   const TopicReader topics(core.deployment().reader());
   const std::int64_t max_bytes = std::min(limits.max_bytes, kUnlimited);
   const std::optional<MonotonicTime> wait_until = WaitUntil(core, limits.max_wait);
   Task<Result<std::vector<TargetRead>>> read =
-      topic ? topics.ReadMany(std::move(context), std::move(targets), max_bytes, wait_until)
+      topic ? topics.ReadMany(std::move(context), std::move(targets), max_bytes, wait_until, scope)
             : ReadTargets(core, std::move(context), std::move(targets), max_bytes, wait_until);
   LS_CO_ASSIGN(std::vector<TargetRead> reads, co_await read);
   std::vector<Result<ReadResult>> results;
@@ -118,6 +126,10 @@ Task<Result<std::vector<Result<ReadResult>>>> ReadLogs(Core& core, OpContext con
     }
   }
   co_return results;
+}
+
+Task<Result<Offset>> FindTopicTime(Core& core, OpContext context, LogId log, std::int64_t timestamp_ms) {
+  return FindAppendTime(core.deployment().reader(), std::move(context), log, std::max<std::int64_t>(timestamp_ms, 0));
 }
 
 Task<Result<std::vector<std::size_t>>> AwaitLogs(Core& core, OpContext context, std::vector<StreamPosition> positions,
@@ -184,15 +196,18 @@ Task<Result<std::vector<Result<LogRange>>>> ReadRanges(Core& core, OpContext con
   co_return ranges;
 }
 
-Task<Result<std::vector<Result<LogRange>>>> ReadTopicRanges(Core& core, OpContext context, std::vector<LogId> logs) {
+Task<Result<std::vector<Result<LogRange>>>> ReadTopicRanges(Core& core, OpContext context, std::vector<LogId> logs,
+                                                            Isolation isolation) {
+  for (const LogId log : logs) LS_CO_TRY(CheckLog(log));
   const TopicReader reader(core.deployment().reader());
   LS_CO_ASSIGN(const std::vector<Result<PartitionRange>> found,
-               co_await reader.Ranges(std::move(context), std::move(logs)));
+               co_await reader.Ranges(std::move(context), std::move(logs), ScopeOf(isolation)));
   std::vector<Result<LogRange>> ranges;
   ranges.reserve(found.size());
   for (const Result<PartitionRange>& range : found) {
     if (range.ok()) {
-      ranges.emplace_back(LogRange{range->start, range->stable, range->cumulative_size, range->stored_size});
+      const Offset end = isolation == Isolation::kCommitted ? range->stable : range->end;
+      ranges.emplace_back(LogRange{range->start, end, range->cumulative_size, range->stored_size});
     } else {
       ranges.emplace_back(range.status());
     }

@@ -11,6 +11,7 @@
 #include "api/core.h"
 #include "lakestream/log_storage.h"
 #include "lakestream/task.h"
+#include "lakestream/topic.h"
 #include "log/cursor/cursor_record.h"
 
 // The read side of LogStorage, Log, StreamReader and LogCursor, as coroutines on the engine. Each validates its
@@ -32,10 +33,16 @@ Task<Result<ReadResult>> ReadLog(Core& core, OpContext context, LogId log, Offse
                                  bool include_trimmed);
 Task<Result<std::vector<LogEntry>>> ReadLogEntries(Core& core, OpContext context, LogId log, Offset start,
                                                    ReadLimits limits, bool include_trimmed);
-/// `topic`: through TopicReader.
+enum class LogView : std::uint8_t {
+  kLog,
+  kTopic,         ///< through TopicReader
+  kTopicHistory,  ///< the same, with ReadBounds::prefer_log
+  kUncommitted,   ///< as kTopic, with the records of open and aborted transactions
+};
 Task<Result<std::vector<Result<ReadResult>>>> ReadLogs(Core& core, OpContext context,
                                                        std::vector<LogReadRequest> requests, ReadLimits limits,
-                                                       bool topic);
+                                                       LogView view);
+Task<Result<Offset>> FindTopicTime(Core& core, OpContext context, LogId log, std::int64_t timestamp_ms);
 Task<Result<std::vector<std::size_t>>> AwaitLogs(Core& core, OpContext context, std::vector<StreamPosition> positions,
                                                  std::chrono::milliseconds max_wait);
 Task<Result<LogEntry>> ReadEntryAt(Core& core, OpContext context, LogId log, Offset offset, bool headers_only);
@@ -45,7 +52,8 @@ Task<Result<std::vector<LogEntryHeader>>> ReadHeaders(Core& core, OpContext cont
 
 Task<Result<LogRange>> ReadRange(Core& core, OpContext context, LogId log);
 Task<Result<std::vector<Result<LogRange>>>> ReadRanges(Core& core, OpContext context, std::vector<LogId> logs);
-Task<Result<std::vector<Result<LogRange>>>> ReadTopicRanges(Core& core, OpContext context, std::vector<LogId> logs);
+Task<Result<std::vector<Result<LogRange>>>> ReadTopicRanges(Core& core, OpContext context, std::vector<LogId> logs,
+                                                            Isolation isolation);
 Task<Result<LogOffset>> ReadFirstOffset(Core& core, OpContext context, LogId log, bool include_trimmed);
 Task<Result<LogOffset>> ReadLastOffset(Core& core, OpContext context, LogId log);
 

@@ -143,7 +143,7 @@ AsyncResult<ReadResult> LogStorage::Read(LogId log, Offset start, ReadLimits lim
 AsyncResult<std::vector<Result<ReadResult>>> LogStorage::ReadMany(std::vector<LogReadRequest> requests,
                                                                   ReadLimits limits) const {
   return handle_->handle.Call<std::vector<Result<ReadResult>>>(Effect::kRead, api::ReadLogs, std::move(requests),
-                                                               limits, false);
+                                                               limits, api::LogView::kLog);
 }
 
 AsyncResult<std::vector<std::size_t>> LogStorage::AwaitAny(std::vector<StreamPosition> positions,
@@ -188,15 +188,28 @@ AsyncResult<std::vector<Result<LogRange>>> LogStorage::GetRanges(std::vector<Log
   return handle_->handle.Call<std::vector<Result<LogRange>>>(Effect::kRead, api::ReadRanges, std::move(logs));
 }
 
-AsyncResult<std::vector<Result<LogRange>>> GetTopicRanges(const LogStorage& storage, std::vector<LogId> logs) {
+AsyncResult<std::vector<Result<LogRange>>> GetTopicRanges(const LogStorage& storage, std::vector<LogId> logs,
+                                                          Isolation isolation) {
   const api::Handle& handle = api::Access::HandleOf(storage)->handle;
-  return handle.Call<std::vector<Result<LogRange>>>(Effect::kRead, api::ReadTopicRanges, std::move(logs));
+  return handle.Call<std::vector<Result<LogRange>>>(Effect::kRead, api::ReadTopicRanges, std::move(logs), isolation);
 }
 
 AsyncResult<std::vector<Result<ReadResult>>> ReadTopic(const LogStorage& storage, std::vector<LogReadRequest> requests,
-                                                       ReadLimits limits) {
+                                                       ReadLimits limits, Isolation isolation) {
   const api::Handle& handle = api::Access::HandleOf(storage)->handle;
-  return handle.Call<std::vector<Result<ReadResult>>>(Effect::kRead, api::ReadLogs, std::move(requests), limits, true);
+  const api::LogView view = isolation == Isolation::kCommitted ? api::LogView::kTopic : api::LogView::kUncommitted;
+  return handle.Call<std::vector<Result<ReadResult>>>(Effect::kRead, api::ReadLogs, std::move(requests), limits, view);
+}
+
+AsyncResult<std::vector<Result<ReadResult>>> ReadTopicHistory(const LogStorage& storage,
+                                                              std::vector<LogReadRequest> requests, ReadLimits limits) {
+  const api::Handle& handle = api::Access::HandleOf(storage)->handle;
+  return handle.Call<std::vector<Result<ReadResult>>>(Effect::kRead, api::ReadLogs, std::move(requests), limits,
+                                                      api::LogView::kTopicHistory);
+}
+
+AsyncResult<Offset> FindTopicOffsetByTime(const LogStorage& storage, LogId log, std::int64_t timestamp_ms) {
+  return api::Access::HandleOf(storage)->handle.Call<Offset>(Effect::kRead, api::FindTopicTime, log, timestamp_ms);
 }
 
 AsyncResult<LogOffset> LogStorage::GetFirstOffset(LogId log, bool include_trimmed) const {

@@ -76,7 +76,8 @@ AsyncResult<std::vector<Result<ReadResult>>> StreamReader::ReadMany(std::vector<
   for (const LogReadRequest& request : requests) {
     if (!layout().PartitionOf(request.log)) return handle_->handle.Fail<Results>(api::NotInLayout(request.log));
   }
-  return handle_->handle.Call<Results>(api::Effect::kRead, api::ReadLogs, std::move(requests), limits, false);
+  return handle_->handle.Call<Results>(api::Effect::kRead, api::ReadLogs, std::move(requests), limits,
+                                       api::LogView::kLog);
 }
 
 Status StreamReader::Close() const { return handle_->handle.Close({}).Get(); }

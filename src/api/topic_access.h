@@ -2,17 +2,17 @@
 
 #include <vector>
 
-#include "lakestream/log_storage.h"
+#include "lakestream/topic.h"
 
 // TopicReader for this project's commands, whose threads may block.
 
 namespace lakestream {
 
-/// As LogStorage::GetRanges, for the records of a topic. A range ends at the last stable offset.
-AsyncResult<std::vector<Result<LogRange>>> GetTopicRanges(const LogStorage& storage, std::vector<LogId> logs);
+/// As ReadTopic of committed records, with ReadBounds::prefer_log.
+AsyncResult<std::vector<Result<ReadResult>>> ReadTopicHistory(const LogStorage& storage,
+                                                              std::vector<LogReadRequest> requests, ReadLimits limits);
 
-/// As LogStorage::ReadMany, for the records of a topic.
-AsyncResult<std::vector<Result<ReadResult>>> ReadTopic(const LogStorage& storage, std::vector<LogReadRequest> requests,
-                                                       ReadLimits limits);
+/// As Log::FindOffsetByTime, for the records of a topic.
+AsyncResult<Offset> FindTopicOffsetByTime(const LogStorage& storage, LogId log, std::int64_t timestamp_ms);
 
 }  // namespace lakestream

@@ -126,9 +126,14 @@ Result<TypedProperties> ParseProperties(const std::vector<std::string>& assignme
       properties.warnings.push_back("\"" + name + "\" is stored but has no effect" +
                                     (name.ends_with("retention.ms") ? "; did you mean retention.ms?" : ""));
     }
+    if (name == "lakestream.cleaning" && *canonical == "true") {
+      properties.warnings.emplace_back(
+          "the gateways' defaults are not copied: unless the topic has its own values, min.compaction.lag.ms is 0 and "
+          "delete.retention.ms is 24h");
+    }
     if (name == kCleanupPolicyProperty && !ContainsAny(*canonical, {"delete"})) {
       properties.warnings.emplace_back(
-          "a cleanup.policy without delete turns retention off; Lakestream does not compact by key");
+          "a cleanup.policy without delete turns retention off; compaction by key also needs lakestream.cleaning=true");
     }
   }
   return properties;

@@ -74,6 +74,7 @@ Status Exporter::TryExport() {
     LS_TRY(range.status());
     ranges.push_back(*range);
   }
+  if (state_->checkpoint) LS_TRY(KeepExportedEnds(storage_, state_->checkpoint->partitions, stream.logs, ranges));
   LS_ASSIGN(ExportCheckpoint checkpoint, StartingPoint(stream, ranges));
   if (!state_->checkpoint) {
     LS_ASSIGN(std::optional<TableSchema> schema, ChooseSchema(binding, checkpoint.partitions, ranges));
@@ -251,7 +252,8 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
       checkpoint.header_changes.KeepLast(kHeaderChangesKept);
     LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before));
   }
-  totals_.missed += std::max<std::int64_t>((grown ? trimmed : scanner.trimmed()) - earlier_gap, 0);
+  totals_.missed +=
+      std::max<std::int64_t>((grown ? trimmed : scanner.trimmed()) - earlier_gap - scanner.superseded(), 0);
   if (!grown) LS_TRY(blocks.read_error());
   if (grown) checkpoint.schema = *grown;
   return grown.has_value();

@@ -5,6 +5,7 @@
 
 #include "api/topic_access.h"
 #include "base/try.h"
+#include "format/cleaning_record.h"
 #include "log/reader/silent_shard.h"
 
 namespace lakestream {
@@ -26,6 +27,17 @@ std::vector<ScanScheduler::Cursor> MakeScanCursors(const std::vector<PartitionPr
 }
 
 }  // namespace
+
+Status KeepExportedEnds(const LogStorage& storage, const std::vector<PartitionProgress>& progress,
+                        const std::vector<LogId>& logs, std::vector<LogRange>& ranges) {
+  for (std::size_t p = 0; p < std::min(progress.size(), ranges.size()); ++p) {
+    if (progress[p].next <= ranges[p].end) continue;
+    LS_ASSIGN(const std::vector<Result<LogRange>> whole, storage.GetRanges({logs[p]}).Get());
+    LS_TRY(whole.front().status());
+    ranges[p].end = std::min(progress[p].next, whole.front()->end);
+  }
+  return OkStatus();
+}
 
 Status LogDivergedFromExport(std::size_t partition, Offset exported_end) {
   return PreconditionFailed(
@@ -54,13 +66,13 @@ void StreamScanner::StartRead() {
   if (requests_.empty()) return;
   ReadLimits limits;
   limits.max_bytes = kScanReadBytes;
-  read_.emplace(ReadTopic(storage_, requests_, limits));
+  read_.emplace(ReadTopicHistory(storage_, requests_, limits));
 }
 
 Result<ReadResult> StreamScanner::ReadAlone(const LogReadRequest& request) const {
   ReadLimits limits;
   limits.max_bytes = kScanReadBytes;
-  LS_ASSIGN(std::vector<Result<ReadResult>> results, ReadTopic(storage_, {request}, limits).Get());
+  LS_ASSIGN(std::vector<Result<ReadResult>> results, ReadTopicHistory(storage_, {request}, limits).Get());
   return std::move(results.front());
 }
 
@@ -82,13 +94,25 @@ Status StreamScanner::FinishRead(AsyncResult<std::vector<Result<ReadResult>>> re
       continue;
     }
     if (result->end_offset < ends_[partition]) return LogDivergedFromExport(partition, progress_[partition].next);
-    if (result->entries.empty()) fetched_.push_back(Fetched{partition, result->first_offset, std::nullopt, {}});
+    const bool segments = !result->sources.empty() && IsCleaningKey(result->sources.front().object);
     for (const LogEntry& entry : result->entries)
-      fetched_.push_back(Fetched{partition, result->first_offset, entry, {}});
+      fetched_.push_back(Fetched{partition, result->first_offset, entry, {}, Offset(0), segments});
+    fetched_.push_back(Fetched{partition, result->first_offset, std::nullopt, {}, result->next_offset, segments});
   }
   scheduler_.Advance(results);
   StartRead();
   return OkStatus();
+}
+
+void StreamScanner::SkipTo(Offset offset) {
+  PartitionProgress& progress = progress_[current_.partition];
+  const std::int64_t skipped = std::min(offset, ends_[current_.partition]) - progress.next;
+  if (skipped <= 0) return;
+  progress.next = progress.next + skipped;
+  progress.last_append_ms = 0;
+  if (!current_.segments) return;
+  trimmed_ += skipped;
+  superseded_ += skipped;
 }
 
 // Returns true if the entry is itself the next record.
@@ -100,9 +124,10 @@ Result<bool> StreamScanner::OpenEntry() {
     progress.next = current_.first_offset;
     progress.last_append_ms = 0;
   }
+  if (binding_ == Binding::kKafka) SkipTo(current_.entry ? current_.entry->header.offset : current_.next);
   if (!current_.entry) return false;
   const LogEntryHeader& header = current_.entry->header;
-  if (header.offset > progress.next) {
+  if (header.offset > progress.next && binding_ != Binding::kKafka) {
     return Corrupt("a read skipped offsets that are not trimmed")
         .With("partition", current_.partition)
         .With("expected", progress.next.value())
@@ -131,6 +156,7 @@ Result<bool> StreamScanner::Next() {
       if (!more.ok()) return more.status().With("partition", current_.partition);
       if (*more && Offset(records_->record().offset) < ends_[current_.partition]) {
         record_ = &records_->record();
+        SkipTo(Offset(record_->offset));
         PartitionProgress& progress = progress_[current_.partition];
         progress.next = Offset(record_->offset + 1);
         progress.last_append_ms = current_.entry->header.timestamp_ms;

@@ -33,22 +33,27 @@ class StreamScanner {
 
   /// The position after the last record returned.
   const std::vector<PartitionProgress>& progress() const { return progress_; }
-  /// Offsets that the scan skipped because they had been trimmed.
+  /// Offsets that the scan skipped because they had been trimmed or compacted by key.
   std::int64_t trimmed() const { return trimmed_; }
+  /// Of those, the latter.
+  std::int64_t superseded() const { return superseded_; }
 
  private:
-  /// An entry, an error, or neither if the read found only that the log starts later.
+  /// An entry, an error, or neither if the read found only trimmed or aborted offsets.
   struct Fetched {
     std::size_t partition = 0;
     Offset first_offset;
     std::optional<LogEntry> entry;
     Status status;
+    Offset next = Offset(0);  ///< without an entry: the read has left out the offsets up to here
+    bool segments = false;    ///< it has read segments, because the log no longer has every record
   };
 
   void StartRead();
   Status FinishRead(AsyncResult<std::vector<Result<ReadResult>>> read);
   Result<ReadResult> ReadAlone(const LogReadRequest& request) const;
   Result<bool> OpenEntry();
+  void SkipTo(Offset offset);
 
   const LogStorage storage_;
   const Binding binding_;
@@ -63,7 +68,12 @@ class StreamScanner {
   kafka::Record raw_record_;
   const kafka::Record* record_ = &raw_record_;
   std::int64_t trimmed_ = 0;
+  std::int64_t superseded_ = 0;
 };
+
+/// The last stable offset can step back. Raises each range's end to what was exported, unless the log is shorter.
+Status KeepExportedEnds(const LogStorage& storage, const std::vector<PartitionProgress>& progress,
+                        const std::vector<LogId>& logs, std::vector<LogRange>& ranges);
 
 /// The error for a log that does not continue the export, as after a restore from an older backup.
 Status LogDivergedFromExport(std::size_t partition, Offset exported_end);

@@ -2,7 +2,8 @@ find_package(nlohmann_json 3.11 REQUIRED)
 lakestream_library(format
   SOURCES backup_pins.cc catalog_keys.cc catalog_records.cc collection_holds.cc collection_records.cc compaction_record.cc companion.cc companion_decoder.cc
     companion_writer.cc deployment_record.cc entry_index.cc file_index.cc index_key.cc json.cc legacy_format.cc log_isolation.cc log_records.cc
-    metadata_record.cc packed_numbers.cc row_metadata.cc topic_record.cc wal_object.cc broker_configs.cc
+    metadata_record.cc packed_numbers.cc row_metadata.cc topic_record.cc wal_object.cc broker_configs.cc log_start_record.cc
+    cleaning_record.cc key_segment.cc ledger.cc transaction_records.cc
   DEPS base codec codec_compression
   PRIVATE_DEPS nlohmann_json::nlohmann_json)
 
@@ -14,6 +15,7 @@ lakestream_test(format
   DEPS format codec base)
 
 foreach(target catalog_keys catalog_records collection_records compaction_record companion deployment_record entry_index file_index index_key json
-    log_records row_metadata wal_object)
+    key_segment log_records log_start_record row_metadata wal_object)
   lakestream_fuzz(${target} DEPS format codec)
 endforeach()
+lakestream_fuzz(transaction_records DEPS format codec)

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "format/catalog_records.h"
+#include "format/cleaning_record.h"
 #include "format/collection_holds.h"
 #include "format/collection_records.h"
 #include "format/compaction_record.h"
@@ -12,7 +13,9 @@
 #include "format/legacy_format.h"
 #include "format/log_isolation.h"
 #include "format/log_records.h"
+#include "format/log_start_record.h"
 #include "format/topic_record.h"
+#include "format/transaction_records.h"
 
 namespace lakestream {
 
@@ -93,6 +96,22 @@ Description DescribeMark(std::string_view key, std::string_view value) {
 Description DescribeBytes(std::string_view name, std::string_view value) {
   Description description;
   if (!value.empty()) description.fields.AddBytes(name, value);
+  return description;
+}
+
+/// Has no fields unless the record is known to hold no secret.
+Description DescribeGatewayRecord(std::string_view key, std::string_view value) {
+  if (IsCleaningKey(key)) return DescribeJson(key, value, &DecodeCleaningRecord);
+  if (auto described = DescribeTransactionRecord(key, AsBytes(value))) return *std::move(described);
+  Description description;
+  if (!key.starts_with("/lakestream/gateway/logs/") || !key.ends_with("/start")) return description;
+  const Result<LogStart> record = DecodeLogStart(value, key);
+  description.damage = record.status();
+  if (!record.ok()) return description;
+  description.fields.Add("start", JsonValue::Int(record->start.value()))
+      .Add("covered", JsonValue::Int(record->covered.value()))
+      .Add("cleaned", JsonValue::Bool(record->cleaned))
+      .Add("has_ledger", JsonValue::Bool(record->has_ledger));
   return description;
 }
 
@@ -211,7 +230,7 @@ Description DescribeRecord(std::string_view key, ByteSpan bytes) {
     case RecordKind::kCollectionResult: return DescribeJson(key, value, &DecodeCollectionResult);
     case RecordKind::kCollectionCandidates: return DescribeJson(key, value, &DecodeCandidates);
     case RecordKind::kTopic: return DescribeJson(key, value, &DecodeTopic);
-    case RecordKind::kGateway: return Description();
+    case RecordKind::kGateway: return DescribeGatewayRecord(key, value);
     case RecordKind::kCatalogOwner: return DescribeBytes("deployment_id", value);
     case RecordKind::kWriteFence:
     case RecordKind::kLogIsolation:

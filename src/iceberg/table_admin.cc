@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "export/stream_scanner.h"
 #include "iceberg/upkeep.h"
+#include "lakestream/topic.h"
 #include "log/backup/root_copy.h"
 #include "log/trim/table_offset.h"
 #include "model/table_config.h"
@@ -90,7 +91,8 @@ Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& ca
   }
   LS_ASSIGN(const std::optional<StreamMetadata> topic, LoadTopic(catalog, record));
   if (!topic) return summary;
-  LS_ASSIGN(const std::vector<Result<LogRange>> ranges, catalog.log_storage().GetRanges(topic->logs).Get());
+  LS_ASSIGN(const std::vector<Result<LogRange>> ranges,
+            GetTopicRanges(catalog.log_storage(), topic->logs, Isolation::kUncommitted).Get());
   const std::vector<PartitionProgress>& partitions = table->checkpoint().partitions;
   std::int64_t lag = 0;
   for (std::size_t p = 0; p < ranges.size(); ++p) {

@@ -17,6 +17,7 @@ struct TopicConfigDefinition {
     kIgnored,    ///< stored and reported only
     kGateway,    ///< applied by the gateway
     kRetention,  ///< applied by maintenance, to raw streams too
+    kCleaning,   ///< applied by compaction by key, which sees only the topic's own values
   };
 
   std::string_view name;

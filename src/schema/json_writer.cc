@@ -12,8 +12,6 @@
 namespace lakestream::schema {
 namespace {
 
-// Names and symbols come from the schema, so a short record can have a long text.
-constexpr std::size_t kMaxJsonBytes = std::size_t{256} << 20;
 constexpr std::int64_t kSecondsPerDay = 86'400;
 // 0001-01-01 and 9999-12-31
 constexpr std::int64_t kFirstDay = -719'162;
@@ -42,9 +40,10 @@ std::string DecimalText(__int128 value, int scale) {
 
 }  // namespace
 
-void JsonWriter::Reset(std::string* out) {
+void JsonWriter::Reset(std::string* out, std::size_t max_mib) {
   out_ = out;
-  limit_ = out->size() + kMaxJsonBytes;
+  max_mib_ = max_mib;
+  limit_ = out->size() + (max_mib << 20);
   frames_.clear();
   key_next_ = false;
   problem_.clear();
@@ -52,7 +51,7 @@ void JsonWriter::Reset(std::string* out) {
 
 bool JsonWriter::Full() {
   if (out_->size() <= limit_) return false;
-  Problem("is larger than 256 MiB as JSON");
+  if (problem_.empty()) Problem("is larger than " + std::to_string(max_mib_) + " MiB as JSON");
   return true;
 }
 

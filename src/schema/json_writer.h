@@ -10,8 +10,11 @@ namespace lakestream::schema {
 /// Writes values as compact JSON: bytes in Base64, times in ISO 8601, NaN and infinities as strings, maps as objects.
 class JsonWriter final : public ValueVisitor {
  public:
-  /// Starts a value that is appended to `out`.
-  void Reset(std::string* out);
+  /// Names and symbols come from the schema, so a short record can have a long text.
+  static constexpr std::size_t kMaxMiB = 256;
+
+  /// Starts a value that is appended to `out`. One of more than about `max_mib` has a problem.
+  void Reset(std::string* out, std::size_t max_mib = kMaxMiB);
   /// Whether a Begin still lacks its End.
   bool open() const { return !frames_.empty(); }
   /// The first problem of the value; empty if it has none.
@@ -41,6 +44,7 @@ class JsonWriter final : public ValueVisitor {
   bool Full();
 
   std::string* out_ = nullptr;
+  std::size_t max_mib_ = 0;
   std::size_t limit_ = 0;
   std::vector<Frame> frames_;
   bool key_next_ = false;

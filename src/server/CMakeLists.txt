@@ -1,7 +1,8 @@
-set(parts core cluster net http security topics sequencer partition produce fetch groups quotas monitor registry tables)
+set(parts core cluster net http security topics transactions sequencer partition produce fetch groups quotas monitor registry tables)
+list(APPEND parts console)
 foreach(part IN LISTS parts)
   add_subdirectory(${part})
 endforeach()
 
 list(TRANSFORM parts PREPEND server_)
-lakestream_library(server SOURCES gateway.cc DEPS api codec log_deployment ${parts})
+lakestream_library(server SOURCES gateway.cc DEPS api codec log_deployment server_transaction_apis ${parts})

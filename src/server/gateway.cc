@@ -10,6 +10,7 @@
 #include "log/deployment/deployment.h"
 #include "model/config_value.h"
 #include "runtime/when_all.h"
+#include "server/console/console_service.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 #include "server/fetch/fetch_service.h"
@@ -25,6 +26,8 @@
 #include "server/security/security_service.h"
 #include "server/tables/tables_service.h"
 #include "server/topics/topics_service.h"
+#include "server/transactions/transaction_apis.h"
+#include "server/transactions/transactions.h"
 
 namespace lakestream::server {
 namespace {
@@ -80,14 +83,17 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
       server_(context_.runtime, settings, limits_, router_, std::move(listeners)),
       security_(Add<SecurityService>(server_)) {
   TopicsService& topics = Add<TopicsService>();
-  Partitions& partitions = Add<Partitions>(topics);
+  Transactions& transactions = Add<Transactions>(topics);
+  Partitions& partitions = Add<Partitions>(topics, transactions);
   Add<ProduceService>(topics, partitions);
+  Add<TransactionApis>(topics, transactions);
   Add<FetchService>(topics, partitions);
-  GroupsService& groups = Add<GroupsService>(topics);
+  GroupsService& groups = Add<GroupsService>(topics, transactions);
   Add<QuotasService>();
   monitor_ = &Add<MonitorService>(topics, partitions, groups);
   Add<RegistryService>();
   Add<TablesService>(topics);
+  if (settings.Bool("console.enable")) Add<ConsoleService>(router_, topics, partitions, groups, *monitor_, scrape_);
 }
 
 Gateway::~Gateway() {
@@ -107,7 +113,8 @@ Status Gateway::Prepare() {
   return server_.Prepare();
 }
 
-void Gateway::ServeHttp(std::unique_ptr<Listener> listener) {
+void Gateway::ServeHttp(std::unique_ptr<Listener> listener, std::function<std::string()> scrape) {
+  scrape_ = std::move(scrape);
   const std::size_t index = HttpModelListener(context_.settings);
   HttpAccess::Options access{.protocol = context_.listeners[index].protocol,
                              .wrap = std::bind_front(&Server::Wrap, &server_, index),
@@ -151,14 +158,16 @@ Task<void> Gateway::Stop() {
 
 Task<Status> Gateway::Ready(OpContext context) const { return monitor_->Ready(std::move(context)); }
 
-void Gateway::Collect(MetricSink& sink) const {
+void Gateway::Collect(MetricSink& sink, bool with_topics_and_groups) const {
   sink.Gauge("lakestream_gateway_nodes", "Live gateways, as this one sees them.",
              static_cast<double>(membership_.view()->nodes.size()));
   membership_.Collect(sink);
   server_.Collect(sink);
   router_.Collect(sink);
   limits_.Collect(sink);
-  for (const auto& service : services_) service->Collect(sink);
+  for (const auto& service : services_) {
+    if (with_topics_and_groups || service.get() != monitor_) service->Collect(sink);
+  }
 }
 
 }  // namespace lakestream::server

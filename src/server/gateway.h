@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -31,8 +32,9 @@ class Gateway {
   static Status Check(const Settings& settings);
   /// Checks the settings and loads the TLS files. Blocks. Errors: invalid_argument.
   Status Prepare();
-  /// Also serves the services' HTTP routes, on `listener`. Call it before Start.
-  void ServeHttp(std::unique_ptr<Listener> listener);
+  /// Also serves the services' HTTP routes, on `listener`. Call it before Start. `scrape` returns this process's
+  /// metrics as text, for the console, and may block.
+  void ServeHttp(std::unique_ptr<Listener> listener, std::function<std::string()> scrape);
   /// Joins the cluster and accepts clients.
   Task<Status> Start();
   /// Leaves the cluster and hands this gateway's partitions and groups to the others. Requires: Start succeeded.
@@ -46,7 +48,8 @@ class Gateway {
   Status Health() const { return membership_.Health(); }
   /// ok if it is healthy and can store records.
   Task<Status> Ready(OpContext context) const;
-  void Collect(MetricSink& sink) const;
+  /// The metrics of topics and groups have their names, and are measured only while they are collected.
+  void Collect(MetricSink& sink, bool with_topics_and_groups = true) const;
   /// For clients in this process. Their requests must end before Stop.
   Router& router() { return router_; }
 
@@ -60,6 +63,7 @@ class Gateway {
   GatewayContext context_;
   Router router_;
   HttpRouter http_router_;
+  std::function<std::string()> scrape_;
   std::vector<std::unique_ptr<Service>> services_;
   MonitorService* monitor_ = nullptr;  ///< one of services_
   Server server_;

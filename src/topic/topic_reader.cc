@@ -5,6 +5,8 @@
 
 #include "base/try.h"
 #include "log/reader/log_watch.h"
+#include "topic/committed_filter.h"
+#include "topic/segment_detour.h"
 
 namespace lakestream {
 namespace {
@@ -22,6 +24,22 @@ LookupPolicy BrokerPolicy(LookupTicket since, bool fresh) {
                       .patient = false};
 }
 
+Task<std::vector<TargetRead>> ReadInScope(LogReader& reader, OpContext context, TrackedLogs logs,
+                                          std::int64_t max_bytes) {
+  std::vector<TargetRead> reads = co_await reader.ReadTracked(context, logs, max_bytes);
+  for (std::size_t i = 0; i < reads.size(); ++i) {
+    const TrackedLog& log = *logs[i];
+    LogRead& read = reads[i].read;
+    if (log.scope == ReadScope::kLog || read.entries.empty()) continue;
+    const Ledger* const ledger = log.ends->ledger->get();
+    if (ledger == nullptr && read.next <= log.limit()) continue;
+    HiddenPages& pages = reader.watch().hidden_pages();
+    reads[i].status = co_await KeepCommitted(context, pages, log.target.log, ledger, log.limit(), read);
+    if (!reads[i].status.ok()) reader.watch().Invalidate(log.target.log);
+  }
+  co_return reads;
+}
+
 }  // namespace
 
 LookupTicket TopicReader::Now() const { return logs_->watch().Now(); }
@@ -37,41 +55,55 @@ Task<Status> TopicReader::AwaitChange(OpContext context, TrackedLogs logs, std::
   return logs_->watch().AwaitChange(std::move(context), logs, BrokerPolicy(0, false), std::move(interrupt));
 }
 
-Result<PartitionRange> TopicReader::RangeOf(const Result<LogEnds>& ends) {
+Result<PartitionRange> TopicReader::RangeOf(const Result<LogEnds>& ends, ReadScope scope) {
   LS_TRY(ends.status());
+  if (scope != ReadScope::kLog) LS_TRY(ends->ledger.status());
   const LogExtent& extent = ends->extent;
-  LS_ASSIGN(const Offset log_start, ends->log_start.value_or(Offset(0)));
-  const Offset start = std::max(extent.first, log_start);
+  LS_ASSIGN(const LogStart log_start, ends->log_start.value_or(LogStart()));
+  const Offset start = log_start.Effective(extent.first);
   // The log start is read after the last record.
   const Offset end = ends->log_start ? std::max(start, extent.end) : extent.end;
   return PartitionRange{.start = start,
-                        .stable = end,
+                        .stable = std::clamp(std::max(ends->Stable(), log_start.covered), std::min(start, end), end),
                         .end = end,
                         .cumulative_size = extent.cumulative_size,
-                        .stored_size = extent.stored_size};
+                        .stored_size = extent.stored_size,
+                        .covered = log_start.covered};
 }
 
 Task<std::vector<TargetRead>> TopicReader::Read(OpContext context, TrackedLogs logs, std::int64_t max_bytes) const {
-  return logs_->ReadTracked(std::move(context), logs, max_bytes);
+  const ReadLogsFunction read_logs = [reader = logs_](OpContext own, TrackedLogs some, std::int64_t bytes) {
+    return ReadInScope(*reader, std::move(own), some, bytes);
+  };
+  return ReadWithSegments(*logs_, std::move(context), logs, max_bytes, read_logs);
 }
 
-Task<Result<std::vector<Result<PartitionRange>>>> TopicReader::Ranges(OpContext context,
-                                                                      std::vector<LogId> logs) const {
-  LS_CO_ASSIGN(const std::vector<Result<LogExtent>> extents,
-               co_await logs_->Extents(std::move(context), std::move(logs)));
+Task<Result<std::vector<Result<PartitionRange>>>> TopicReader::Ranges(OpContext context, std::vector<LogId> logs,
+                                                                      ReadScope scope) const {
+  std::vector<ReadTarget> targets;
+  targets.reserve(logs.size());
+  for (const LogId log : logs) targets.push_back(ReadTarget{log, Offset(0), ReadBounds{.headers_only = true}});
+  const TrackedLogList list(targets);
+  if (!logs.empty()) LS_CO_TRY(co_await logs_->Locate(std::move(context), list.logs(), std::nullopt, true));
   std::vector<Result<PartitionRange>> ranges;
-  ranges.reserve(extents.size());
-  for (const Result<LogExtent>& extent : extents) {
-    ranges.push_back(extent.ok() ? RangeOf(LogEnds{*extent, nullptr, std::nullopt}) : extent.status());
-  }
+  ranges.reserve(logs.size());
+  for (const TrackedLog* log : list.logs()) ranges.push_back(RangeOf(log->ends, scope));
   co_return ranges;
 }
 
 Task<Result<std::vector<TargetRead>>> TopicReader::ReadMany(OpContext context, std::vector<ReadTarget> targets,
                                                             std::int64_t max_bytes,
-                                                            std::optional<MonotonicTime> wait_until) const {
+                                                            std::optional<MonotonicTime> wait_until,
+                                                            ReadScope scope) const {
   const TrackedLogList list(targets);
-  LS_CO_TRY(co_await logs_->Locate(context, list.logs(), wait_until));
+  for (TrackedLog* log : list.logs()) {
+    const bool bounded = !wait_until && log->target.bounds.until != ReadBounds().until;
+    log->scope = scope == ReadScope::kStable && bounded ? ReadScope::kDecided : scope;
+  }
+  LS_CO_TRY(co_await logs_->Locate(context, list.logs(), wait_until, true));
+  for (TrackedLog* log : list.logs()) {
+    if (const Status readable = RangeOf(log->ends, scope).status(); !readable.ok()) log->ends = readable;
+  }
   co_return co_await Read(std::move(context), list.logs(), max_bytes);
 }
 

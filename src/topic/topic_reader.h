@@ -17,6 +17,7 @@ struct PartitionRange {
   Offset end;     ///< the high watermark
   std::int64_t cumulative_size = 0;
   std::int64_t stored_size = 0;
+  Offset covered = Offset(0);  ///< the records below it are compacted by key
 };
 
 /// Reads the partitions of topics for Fetch, `read` and `export`. A log holds entries; which of them are a topic's
@@ -35,19 +36,24 @@ class TopicReader {
   Task<void> LookUp(OpContext context, TrackedLogs logs, LookupTicket since, bool fresh) const;
   /// Waits until the ends of a log that has no error are outdated, the context ends, or `interrupt` is stopped.
   Task<Status> AwaitChange(OpContext context, TrackedLogs logs, std::stop_token interrupt) const;
-  /// Errors: those of the lookup; corrupt.
-  static Result<PartitionRange> RangeOf(const Result<LogEnds>& ends);
-  /// The entries of each log up to the ends that it has, and at most `max_bytes` in all, as LogReader::ReadMany.
+  /// Errors: those of the lookup; corrupt. With kLog, a damaged ledger only makes the stable offset the start.
+  static Result<PartitionRange> RangeOf(const Result<LogEnds>& ends, ReadScope scope);
+  /// The entries of each log up to the ends that it has, and at most `max_bytes` in all, as LogReader::ReadMany. Unless
+  /// a log's scope is kLog, its aborted entries are left out, and LogRead::next may lie beyond the last entry.
   Task<std::vector<TargetRead>> Read(OpContext context, TrackedLogs logs, std::int64_t max_bytes) const;
 
-  // For commands. These see every change that ended before the call. Their partitions start at the trim marker, so they
-  // also return the records below Kafka's log start that are still stored.
+  // For commands. These see every change that ended before the call.
 
   /// Errors: as LogReader::Extents.
-  Task<Result<std::vector<Result<PartitionRange>>>> Ranges(OpContext context, std::vector<LogId> logs) const;
-  /// As LogReader::ReadMany, or as ReadManyOrAwait if `wait_until` is given. Requires: `max_bytes` is positive.
+  Task<Result<std::vector<Result<PartitionRange>>>> Ranges(OpContext context, std::vector<LogId> logs,
+                                                           ReadScope scope = ReadScope::kStable) const;
+  /// As LogReader::ReadMany, or as ReadManyOrAwait if `wait_until` is given. Without a wait, a target
+  /// that has an `until` is read with kDecided in place of kStable. Requires: `max_bytes` is positive.
   Task<Result<std::vector<TargetRead>>> ReadMany(OpContext context, std::vector<ReadTarget> targets,
-                                                 std::int64_t max_bytes, std::optional<MonotonicTime> wait_until) const;
+                                                 std::int64_t max_bytes, std::optional<MonotonicTime> wait_until,
+                                                 ReadScope scope = ReadScope::kStable) const;
+
+  LogReader& log_reader() const { return *logs_; }
 
  private:
   LogReader* logs_;

@@ -38,7 +38,7 @@ Task<Result<std::string>> FetchOne(TopicReader reader, OpContext waiting, Offset
     if (!waited.ok()) break;
     co_await reader.LookUp(OpContext(), list.logs(), since, fresh);
   }
-  const Result<PartitionRange> range = TopicReader::RangeOf(log.ends);
+  const Result<PartitionRange> range = TopicReader::RangeOf(log.ends, log.scope);
   if (!range.ok()) co_return std::string(StatusCodeName(range.status().code()));
   const std::string text = "[" + std::to_string(range->start.value()) + "," + std::to_string(range->end.value()) + ")";
   if (from < range->start) co_return text;
@@ -130,11 +130,12 @@ TEST_F(TopicReaderTest, ALostHintHidesATrimForASecondAndAnAppendForTen) {
   EXPECT_EQ(Fetch(2), "[3,4)");
 }
 
-TEST_F(TopicReaderTest, CommandsSeeEveryTrimAndStartAtTheMarker) {
+TEST_F(TopicReaderTest, CommandsSeeEveryTrimAndStartAtTheLogStart) {
   meta_.deaf = true;
   world_.PutMeta(kLog, LogStartKey(kLog), "damaged");
   EXPECT_EQ(Fetch(0), "corrupt");
-  world_.SetMarker(kLog, 1);
+  EXPECT_EQ(world_.sim.Run(reader_.Ranges(OpContext(), {kLog}))->front().status().code(), StatusCode::kCorrupt);
+  world_.PutMeta(kLog, LogStartKey(kLog), "1");
   const auto ranges = world_.sim.Run(reader_.Ranges(OpContext(), {kLog}));
   EXPECT_EQ(ranges->front()->start, Offset(1));
   const auto reads = world_.sim.Run(reader_.ReadMany(OpContext(), {{kLog, Offset(0)}}, 1000, MonotonicTime::max()));

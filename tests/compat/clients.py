@@ -12,6 +12,8 @@ import wire
 from apache_kafka import run_tool
 from harness import kcat, wait_until
 
+import confluent_kafka  # isort: skip
+
 
 @dataclass
 class Scenario:
@@ -184,11 +186,28 @@ def commits_are_read_from_the_offsets_topic(s):
     expect(re.findall(rf'"group":"{s.name}".*?"offset":(\d+)', printed)[-1:], ["10"])
 
 
-def quotas_and_transactions_are_listed(s):
+def quotas_are_listed(s):
     client = ("--entity-type", "clients", "--entity-name", s.name)
     s.tool("ConfigCommand", "--alter", *client, "--add-config", "producer_byte_rate=20000")
     wait_until(lambda: "producer_byte_rate=20000.0" in s.tool("ConfigCommand", "--describe", *client))
-    expect(len(s.tool("TransactionsCommand", "list").splitlines()), 1)
+
+
+def transactions_are_described_and_terminated(s):
+    s.create(partitions=1)
+    producer = confluent_kafka.Producer({"bootstrap.servers": s.address, "transactional.id": s.name, "log_level": 0})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce(s.name, "aborted")
+    expect(producer.flush(60), 0)
+    expect(re.findall(rf"{s.name}\s+\d+\s+\d+\s+(\w+)", s.tool("TransactionsCommand", "list")), ["Ongoing"])
+    described = s.tool("TransactionsCommand", "describe", "--transactional-id", s.name)
+    expect(described.split()[-1], f"{s.name}-0")
+    producers = s.tool("TransactionsCommand", "describe-producers", "--topic", s.name, "--partition", 0)
+    expect(producers.split()[-1], "0")
+    s.tool("TransactionsCommand", "forceTerminateTransaction", "--transactionalId", s.name)
+    options = ("--num-records", 20, "--record-size", 8, "--throughput", -1, "--transaction-duration-ms", 1)
+    s.tool("ProducerPerformance", "--topic", s.name, *options)
+    wait_until(lambda: [len(value) for value in s.read().split()] == [8] * 20)
 
 
 def client_compatibility(s):
@@ -205,6 +224,7 @@ TOOLS = [
     verifiable_producer_and_consumer_protocol,
     broker_configs_and_features,
     commits_are_read_from_the_offsets_topic,
-    quotas_and_transactions_are_listed,
+    quotas_are_listed,
+    transactions_are_described_and_terminated,
     client_compatibility,
 ]

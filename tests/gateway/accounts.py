@@ -48,7 +48,7 @@ def credential(user, password=PASSWORD, mechanism=1):
 def error_codes(value):
     """Returns all nonzero error codes in a response."""
     if isinstance(value, dict):
-        own = {item for key, item in value.items() if key == "error_code" and item}
+        own = {item for key, item in value.items() if key in ("error_code", "partition_error_code") and item}
         return own | error_codes(list(value.values()))
     return set().union(*map(error_codes, value)) if isinstance(value, list) else set()
 

@@ -6,6 +6,8 @@ The expected error codes are Apache Kafka's: the deep tier runs the same table a
 import unittest
 from dataclasses import dataclass, field
 
+import producing
+import transacting
 import wire
 from accounts import ANY_ACL, acl, advertised_versions, count_acls, credential, error_codes, login, must
 from harness import Gateway, wait_until
@@ -38,7 +40,6 @@ def record_rows(topic_id):
     epochs = {"replica_id": -1, "topics": [{"topic": "orders", "partitions": [{}]}]}
     deletion = {"topics": [{"name": "orders", "partitions": [{}]}], "timeout_ms": 30000}
     producers = {"topics": [{"name": "orders", "partition_indexes": [0]}]}
-    transaction = {"transactional_id": "transfer", "transaction_timeout_ms": 1000}
     return [
         Row("Produce", produce, ["Write Topic:orders"], {TOPIC}),
         Row("Fetch", {"topics": fetch}, ["Read Topic:orders"], {TOPIC}, reveals="private-value"),
@@ -48,7 +49,29 @@ def record_rows(topic_id):
         Row("DescribeProducers", producers, ["Read Topic:orders"], {TOPIC}),
         Row("InitProducerId", {"transactional_id": None}, ["Write Topic:orders"], {CLUSTER}, sole=False),
         Row("InitProducerId", {"transactional_id": None}, ["IdempotentWrite Cluster"], {CLUSTER}, sole=False),
-        Row("InitProducerId", transaction, [], {TRANSACTION}, {TRANSACTION}),
+    ]
+
+
+def transaction_rows():
+    """Apart from InitProducerId, an allowed request fails later, on its unknown producer."""
+    write, unknown = "Write TransactionalId:absent", {49}
+    init = {"transactional_id": "transfer", "transaction_timeout_ms": 1000}
+    producer = {"transactional_id": "absent", "producer_id": 1}
+    partitions = {f"v3_and_below_{name}": value for name, value in producer.items()}
+    partitions["v3_and_below_topics"] = [{"name": "orders", "partitions": [0]}]
+    group = {**producer, "group_id": "readers"}
+    offsets = {**group, "topics": [{"name": "orders", "partitions": [{}]}]}
+    produce = {**producing.request("orders", {0: transacting.batch([b"x"], 1, 0, 0)}), "transactional_id": "absent"}
+    read, describe = "Read Group:readers", "Describe TransactionalId:transfer"
+    return [
+        Row("InitProducerId", init, ["Write TransactionalId:transfer"], {TRANSACTION}),
+        Row("AddPartitionsToTxn", partitions, [write, "Write Topic:orders"], {TRANSACTION}, unknown),
+        Row("AddOffsetsToTxn", group, [write, read], {TRANSACTION}, unknown),
+        Row("TxnOffsetCommit", offsets, [write, read, "Read Topic:orders"], {TRANSACTION}, unknown),
+        Row("Produce", produce, [write, "Write Topic:orders"], {TOPIC}, unknown, range(13)),
+        Row("EndTxn", producer, [write], {TRANSACTION}, unknown),
+        Row("DescribeTransactions", {"transactional_ids": ["transfer"]}, [describe], {TRANSACTION}),
+        Row("ListTransactions", {}, [describe], set(), reveals="transfer"),
     ]
 
 
@@ -133,9 +156,9 @@ def group_rows(topic_id):
         Row(
             "FindCoordinator",
             {"key_type": 1, "key": "t", "coordinator_keys": ["t"]},
-            [],
+            ["Describe TransactionalId:t"],
             {TRANSACTION},
-            {TRANSACTION},
+            set(),
             range(1, 100),
         ),
         Row("JoinGroup", join, [read], {GROUP}, {25}),
@@ -190,7 +213,6 @@ def security_rows():
         Row("AlterUserScramCredentials", {"upsertions": [credential("spare")]}, ["Alter Cluster"], {CLUSTER}),
         Row("DescribeClientQuotas", {}, ["DescribeConfigs Cluster"], {CLUSTER}),
         Row("AlterClientQuotas", {"entries": [quota], "validate_only": True}, ["AlterConfigs Cluster"], {CLUSTER}),
-        Row("ListTransactions", {}, [], set()),
     ]
 
 
@@ -206,6 +228,7 @@ class AuthorizationTestCase(unittest.TestCase):
             orders = {"name": "orders", "num_partitions": 1, "replication_factor": 1}
             topic_id = must(admin, "CreateTopics", 7, topics=[orders]).topics[0].topic_id
             rows = [*record_rows(topic_id), *topic_rows(topic_id), *group_rows(topic_id), *security_rows()]
+            rows += transaction_rows()
             self.assertEqual(versions.keys() - {row.api for row in rows}, set(), "every API needs a row")
             self.assertEqual({row.api for row in rows} - versions.keys(), set(), "every row needs its API")
             grants = {"nobody": []}
@@ -221,6 +244,7 @@ class AuthorizationTestCase(unittest.TestCase):
             wait_until(lambda: not error_codes(admin.call("Produce", 9, **rows[0].request)))
             wait_until(lambda: not error_codes(admin.call("InitProducerId", 4, transactional_id=None)))
             wait_until(lambda: not error_codes(admin.call("FindCoordinator", 3, key="readers")))
+            wait_until(lambda: not error_codes(admin.call("FindCoordinator", 3, key="t", key_type=1)))
             wait_until(lambda: not error_codes(admin.call("OffsetCommit", 8, **commit_request(topic_id))))
         return rows
 

@@ -1,4 +1,4 @@
-"""Produce: validation, acknowledgement modes, limits, producer IDs, and the refusal of transactions."""
+"""Produce: validation, acknowledgement modes, limits, and producer IDs."""
 
 import gzip
 import struct
@@ -9,8 +9,6 @@ import uuid
 import producing as p
 import wire
 from harness import Gateway, kcat, wait_until
-
-import confluent_kafka  # isort: skip
 from kafka.record.util import calc_crc32c  # isort: skip
 
 BASE_OFFSET, MAGIC, ATTRIBUTES, LAST_OFFSET_DELTA, MAX_TIMESTAMP, RECORD_COUNT, RECORDS = 0, 16, 21, 23, 35, 57, 61
@@ -190,13 +188,6 @@ class ProduceTest(unittest.TestCase):
         self.assertNotEqual(one.producer_id, two.producer_id)
         self.assertEqual(init(producer_id=5).error_code, p.INVALID_REQUEST)
         self.assertEqual(init(transactional_id="").error_code, p.INVALID_REQUEST)
-        self.assertEqual(init(transactional_id="t").error_code, p.TRANSACTION_REFUSED)
-
-    def test_a_transactional_client_fails_with_the_reason(self):
-        settings = {"bootstrap.servers": self.gateway.address, "transactional.id": "t", "log_level": 0}
-        with self.assertRaisesRegex(confluent_kafka.KafkaException, "transactions are not supported") as caught:
-            confluent_kafka.Producer(settings).init_transactions(60)
-        self.assertTrue(caught.exception.args[0].fatal())
 
 
 if __name__ == "__main__":

@@ -236,8 +236,8 @@ class KillLoopDeep(KillLoopTestCase):
 class Load:
     """Produces 0, 1, 2, ... round-robin with librdkafka, and always keeps batches in flight."""
 
-    def __init__(self, servers, partitions):
-        settings = {"bootstrap.servers": servers, "enable.idempotence": True, "linger.ms": 0, "batch.num.messages": 5}
+    def __init__(self, servers, partitions, **settings):
+        settings |= {"bootstrap.servers": servers, "enable.idempotence": True, "linger.ms": 0, "batch.num.messages": 5}
         settings |= {"reconnect.backoff.max.ms": 200, "log_level": 0}
         self.producer = confluent_kafka.Producer(settings)
         self.partitions, self.sent, self.errors = partitions, 0, []

@@ -5,7 +5,9 @@ The Java side is ours, written from the specification on the libraries that Ursa
 
 import json
 import pathlib
+import re
 import signal
+import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -248,6 +250,24 @@ class Interop(ClusterTestCase):
         self.refused(4, "read", "orders")
         self.ok("gc")
         self.ok("fsck")
+
+    def test_java_reads_the_batches_of_transactions(self):
+        oxia = self.start_oxia()
+        self.configure(oxia.url)
+        self.connect(oxia)
+        self.ok("stream", "create", TOPIC)
+        self.logs = self.java("logs", stream=TOPIC)
+        gateway = self.start("serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", env=self.environment)
+        ready = next(line for line in gateway.stderr if b"ready for Kafka clients" in line)
+        address = re.search(rb"://(\S+)", ready)[1].decode()
+        for codec in CODECS:
+            producer = ["kcat", "-b", address, "-P", "-t", "orders", "-z", codec, "-X", "transactional.id=t"]
+            subprocess.run(producer, input=f"{codec * 50}\n".encode(), check=True, capture_output=True, timeout=120)
+        gateway.terminate()
+        self.assertEqual(gateway.wait(60), 0)
+        self.expect_same([codec * 50 for codec in CODECS])
+        self.ok("compact", "--now")
+        self.expect_same([codec * 50 for codec in CODECS])
 
     def test_java_joins_a_deployment_of_ours(self):
         oxia = self.start_oxia()

@@ -1,4 +1,4 @@
-// lakestream-models [--states N] [NAME...]: explores the rules of compaction and collection, and each weaker one, whose counterexample
+// lakestream-models [--states N] [NAME...]: explores the rules of compaction, collection and transactions, and each weaker one, whose counterexample
 // it prints. Exit code 1 where the rules of the code show one, or a weaker one shows none.
 
 #include <algorithm>
@@ -8,8 +8,10 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/models/cleaning_model.h"
 #include "tests/models/collection_model.h"
 #include "tests/models/compaction_model.h"
+#include "tests/models/transaction_model.h"
 
 namespace lakestream::models {
 namespace {
@@ -55,6 +57,15 @@ int Main(const std::vector<std::string_view>& arguments) {
     wrong += result.bad.contains(breaks) ? 0 : 1;
     ++ran;
   }
+  for (const CleaningVariant& variant : CleaningVariants()) {
+    if (!wanted(variant.name)) continue;
+    const std::string breaks(variant.breaks);
+    std::printf("%s: %s\n", std::string(variant.name).c_str(), breaks.empty() ? "the rules of the code" : "a weaker rule");
+    const ModelResult result = ExploreCleaning(variant, most);
+    Print(result);
+    wrong += (breaks.empty() ? result.complete && result.bad.empty() : result.bad.contains(breaks)) ? 0 : 1;
+    ++ran;
+  }
   for (const SafeCollection& safe : AllSafeCollections()) {
     if (!wanted(safe.name)) continue;
     std::printf("%s: the rules of the code\n", std::string(safe.name).c_str());
@@ -72,6 +83,15 @@ int Main(const std::vector<std::string_view>& arguments) {
     const ModelResult result = ExploreCollection(weaker.rules, most, breaks);
     Print(result);
     wrong += result.bad.contains(breaks) ? 0 : 1;
+    ++ran;
+  }
+  for (const TransactionCase& explored : TransactionCases()) {
+    if (!wanted(explored.name)) continue;
+    const std::string breaks(explored.breaks);
+    std::printf("%s: %s\n", std::string(explored.name).c_str(), breaks.empty() ? "the rules of the code" : "a weaker rule");
+    const ModelResult result = ExploreTransactions(explored, most);
+    Print(result);
+    wrong += (breaks.empty() ? result.complete && result.bad.empty() : result.bad.contains(breaks)) ? 0 : 1;
     ++ran;
   }
   std::printf("%d explored, %d wrong\n", ran, wrong);

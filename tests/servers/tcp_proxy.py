@@ -19,6 +19,8 @@ class TcpProxy:
         self._late: socket.socket | None = None
         self.holding = threading.Event()
         self.response = b""  # to the request that was held
+        self.forwarded = 0  # bytes, in both directions
+        self._counting = threading.Lock()
         threading.Thread(target=self._accept, daemon=True).start()
 
     def hold(self) -> None:
@@ -77,6 +79,8 @@ class TcpProxy:
                     continue
                 if self._everything:
                     self._flowing.wait()
+                with self._counting:
+                    self.forwarded += len(data)
                 sink.sendall(data)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_WR)

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/try.h"
+#include "format/ledger.h"
 #include "kafka/records/entry_payload.h"
 
 namespace lakestream {
@@ -21,6 +22,11 @@ Result<std::int32_t> KafkaBinding::CountRecords(ByteSpan payload) const {
           .With("why", status.message());
     }
     return status.code() == StatusCode::kCorrupt ? status.As(StatusCode::kInvalidArgument) : status;
+  }
+  // The log's ledger could hide such a batch.
+  const auto stamped = [](const kafka::BatchSummary& batch) { return IsStamp(batch.header.producer_id); };
+  if (std::ranges::any_of(summary->batches, stamped)) {
+    return InvalidArgument("the batch's producer ID is reserved for transactions; build a new batch of its records");
   }
   if (summary->record_count > std::numeric_limits<std::int32_t>::max()) {
     return InvalidArgument("entry has more than 2^31 - 1 records")

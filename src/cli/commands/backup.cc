@@ -17,6 +17,7 @@
 #include "log/backup/backup.h"
 #include "log/deployment/deployment_config.h"
 #include "log/holds/holds.h"
+#include "log/backup/transaction_repair.h"
 #include "log/backup/restore.h"
 #include "runtime/posix/new_folder.h"
 #include "runtime/wait.h"
@@ -95,7 +96,26 @@ void PrintRestore(Output& out, const RestoreReport& report) {
   out.Write(fmt::format("garbage collection is suspended until \"lakestream hold release {}\"\n", report.hold));
 }
 
+Status RepairTransactions(Environment& environment, const RestoreOptions& options) {
+  const bool fence = options.fence_producers;
+  if (options.in_place || options.json || !options.backup.empty() || fence != options.discard_transaction.empty()) {
+    return InvalidArgument("--fence-producers and --discard-transaction each take only --to");
+  }
+  LS_ASSIGN(DeploymentOptions target, ResolveDeployment(options.to));
+  target.create = false;
+  LS_ASSIGN(const std::unique_ptr<Deployment> deployment, Wait(Deployment::Open(environment.runtime(), target)));
+  MetadataStore& meta = deployment->metadata();
+  const Status repaired = Wait(fence ? FenceProducers(environment.runtime(), meta, OpContext())
+                                     : DiscardTransaction(meta, OpContext(), options.discard_transaction));
+  const Status stopped = Wait(deployment->Stop(OpContext()));
+  LS_TRY(repaired);
+  environment.out().Write(fence ? "gateways that start from now on refuse transactional producers until they restart\n"
+                                : "discarded; if its transaction was committing, a part of it may now be aborted\n");
+  return stopped;
+}
+
 Status Restore(Environment& environment, const RestoreOptions& options) {
+  if (options.fence_producers || !options.discard_transaction.empty()) return RepairTransactions(environment, options);
   Output& out = environment.out();
   if (options.in_place != options.backup.empty()) return InvalidArgument("give either BACKUP or --in-place");
   LS_ASSIGN(const DeploymentOptions target, ResolveDeployment(options.to));
@@ -206,6 +226,11 @@ void DefineRestore(Command& root) {
   RestoreOptions& options = command.Runs(RunRestore);
   command.Text("BACKUP", &options.backup, "A folder or s3:// prefix written by \"lakestream backup\"");
   command.Flag("--in-place", &options.in_place, "Instead, accept what PostgreSQL holds after a promotion or recovery");
+  command.Flag("--fence-producers", &options.fence_producers,
+               "Instead, only end Kafka transactions, after Oxia's files were put back");
+  command.Text("--discard-transaction", &options.discard_transaction,
+               "Instead, only delete a transactional ID's record that fsck reports as unreadable")
+      .Value("KEY");
   command.Text("--to", &options.to, "Deployment folder or configuration file; it must have no metadata")
       .Required()
       .Value("DIR|CONFIG");

@@ -13,6 +13,8 @@ struct BackupOptions {
 
 struct RestoreOptions {
   std::string backup;  ///< a folder that backup made
+  bool fence_producers = false;
+  std::string discard_transaction;  ///< the key of a damaged record
   bool in_place = false;
   std::string to;      ///< a deployment's folder or configuration, without metadata
   bool json = false;

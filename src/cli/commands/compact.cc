@@ -11,6 +11,7 @@
 #include "cli/append_report.h"
 #include "cli/command.h"
 #include "cli/command_thread.h"
+#include "cli/commands/compact_keys.h"
 #include "cli/compression_choices.h"
 #include "cli/counted.h"
 #include "cli/exit_code.h"
@@ -256,6 +257,7 @@ class CompactRun {
 Result<int> Compact(Environment& environment, const CompactCommandOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   if (!options.dry_run) LS_TRY(deployment->CheckMaintenanceAllowed());
+  if (options.keys) return CompactKeys(environment, *deployment, options);
   CompactRun run(environment, *deployment, options);
   return run.Run();
 }
@@ -273,8 +275,8 @@ void DefineCompact(Command& root) {
   Command& command = root.Subcommand("compact", "Rewrite old entries into compacted files");
   command.Details(
       "Compacts the ranges that are large or old enough. Any number of processes may compact at once. This changes how "
-      "records are stored, not which are kept: it is not Kafka's compaction by key. To query records with SQL, use "
-      "\"export\".");
+      "records are stored, not which are kept: for Kafka's compaction by key, add --keys. To query records with "
+      "SQL, use \"export\".");
   command.Examples("  lakestream compact --watch\n  lakestream compact --stream flights --now\n");
   CompactCommandOptions& options = command.Runs(RunCompact);
   command.Text("--stream", &options.streams, "Only this stream; may be repeated").Value("NAME");
@@ -282,6 +284,7 @@ void DefineCompact(Command& root) {
       .Choice("--compression", &options.compression, CompressionChoices(),
               "Codec of the files: zstd (default), gzip, snappy, lz4 or none")
       .Value("CODEC");
+  command.Flag("--keys", &options.keys, "Remove the superseded records of compacted topics instead");
   command.Flag("--now", &options.now, "Compact everything, regardless of size and age");
   command.Flag("--watch", &options.watch, "Repeat until SIGINT or SIGTERM, every 10 seconds");
   command.Flag("--dry-run", &options.dry_run, "Print the plan for each partition and change nothing");
@@ -289,6 +292,7 @@ void DefineCompact(Command& root) {
   command.CommonFlags();
   command.Check([&] {
     if (options.watch && options.dry_run) return InvalidArgument("--dry-run cannot be combined with --watch");
+    if (options.watch && options.keys) return InvalidArgument("--keys cannot be combined with --watch; use \"run\"");
     return OkStatus();
   });
 }

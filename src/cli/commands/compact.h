@@ -15,6 +15,7 @@ struct CompactCommandOptions {
   bool watch = false;    ///< go on until a signal comes
   bool dry_run = false;  ///< say what would be done, and why
   bool json = false;
+  bool keys = false;  ///< compact by key instead
 };
 
 /// Ends with 1, or 5 where that is damage, where a log could not be compacted; the others were.

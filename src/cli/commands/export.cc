@@ -162,7 +162,8 @@ class ExportCommand {
           "nothing is exported yet: the records have no fields, or are only a CSV header line (see --columns)");
     }
     if (totals.trimmed > 0) {
-      environment_.Warn("the export has a gap: " + Counted(totals.trimmed, "record") + " had already been trimmed");
+      environment_.Warn("the export has a gap: " + Counted(totals.trimmed, "record") +
+                        " had already been trimmed or compacted by key");
     }
     environment_.out().Write((options_.json ? JsonLine(totals) : TextLine(totals)) + "\n");
     environment_.out().Flush();

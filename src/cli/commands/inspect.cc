@@ -134,7 +134,7 @@ Description DescribeWhole(const MetadataRecord& record) {
     whole.fields.Add("end_offset", JsonValue::Int(key->end.value()))
         .Add("cumulative_size", JsonValue::Int(key->cumulative_size));
   }
-  const bool withheld = ClassifyKey(record.key).kind == RecordKind::kGateway;
+  const bool withheld = ClassifyKey(record.key).kind == RecordKind::kGateway && value.fields.members.empty();
   whole.fields.Add("value", withheld ? JsonValue::String("(withheld)") : std::move(value.fields));
   return whole;
 }

@@ -15,6 +15,7 @@
 #include "cli/exit_code.h"
 #include "format/companion.h"
 #include "format/companion_decoder.h"
+#include "format/key_segment.h"
 #include "kafka/records/entry_payload.h"
 #include "log/catalog/binding.h"
 #include "parquet/page.h"
@@ -22,6 +23,13 @@
 
 namespace lakestream {
 namespace {
+
+Result<Description> InspectSegment(const std::string& file) {
+  LS_ASSIGN(const ByteSource source, OpenFileSource(file));
+  if (source.size > INT32_MAX) return InvalidArgument("file is too large to be a segment").With("file", file);
+  LS_ASSIGN(const Buffer bytes, source.fetch(0, source.size));
+  return DescribeSegment(bytes.span(), file);
+}
 
 constexpr std::string_view kFileSuffix = ".parquet";
 constexpr std::string_view kCompanionSuffix = ".index";
@@ -293,6 +301,7 @@ int Print(Environment& environment, Result<Description> description, bool json) 
 }  // namespace
 
 int RunInspectCompacted(Environment& environment, const InspectCompactedOptions& options) {
+  if (options.file.ends_with(".keys")) return Print(environment, InspectSegment(options.file), options.json);
   return Print(environment, InspectCompacted(options.file), options.json);
 }
 
@@ -305,7 +314,7 @@ void DefineInspectCompacted(Command& root) {
       root.Find("inspect")->Subcommand("compacted", "Validate and show a compacted file and its companion");
   command.Examples("  lakestream inspect compacted data/compacted/default/flights/lks-1.parquet\n");
   InspectCompactedOptions& options = command.Runs(RunInspectCompacted);
-  command.Text("FILE", &options.file, "The .parquet file").Required();
+  command.Text("FILE", &options.file, "The .parquet file, or the .keys segment of a compacted topic").Required();
   command.Flag("--json", &options.json, "Print JSON, one object per line");
   command.CommonFlags();
 }

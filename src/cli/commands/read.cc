@@ -132,8 +132,7 @@ class ReadRun {
     while (offsets.size() < cursors_.size()) {
       std::vector<AsyncResult<Offset>> searches;
       for (std::size_t i = offsets.size(); i < cursors_.size() && searches.size() < kSearchesInFlight; ++i) {
-        LS_ASSIGN(const Log log, environment_.catalog().OpenLog(stream_, cursors_[i].partition));
-        searches.push_back(log.FindOffsetByTime(ms));
+        searches.push_back(FindTopicOffsetByTime(storage_, cursors_[i].log, ms));
       }
       for (const AsyncResult<Offset>& search : searches) {
         LS_ASSIGN(const Offset offset, search.Get());
@@ -148,7 +147,7 @@ class ReadRun {
     std::vector<LogId> logs;
     logs.reserve(cursors_.size());
     for (const ReadCursor& cursor : cursors_) logs.push_back(cursor.log);
-    LS_ASSIGN(const std::vector<Result<LogRange>> found, GetTopicRanges(storage_, std::move(logs)).Get());
+    LS_ASSIGN(const std::vector<Result<LogRange>> found, GetTopicRanges(storage_, std::move(logs), isolation()).Get());
     std::vector<LogRange> ranges;
     for (std::size_t i = 0; i < cursors_.size(); ++i) {
       LS_ASSIGN(const LogRange range, found[i]);
@@ -318,6 +317,8 @@ class ReadRun {
     return OkStatus();
   }
 
+  Isolation isolation() const { return options_.uncommitted ? Isolation::kUncommitted : Isolation::kCommitted; }
+
   std::int64_t MillisLeft() const { return window_.until - ToMillis(environment_.runtime().clock.Wall()); }
 
   /// With --max, the next read may not be needed.
@@ -340,7 +341,7 @@ class ReadRun {
       limits.max_wait = std::chrono::milliseconds(std::clamp<std::int64_t>(MillisLeft(), 1, kFollowWait.count()));
     }
     fetch.done = std::make_shared<WakeQueue<FetchResult>>();
-    ReadTopic(storage_, std::move(requests), limits).Then([done = fetch.done](FetchResult result) {
+    ReadTopic(storage_, std::move(requests), limits, isolation()).Then([done = fetch.done](FetchResult result) {
       done->Push(std::move(result));
     });
   }
@@ -490,6 +491,7 @@ void DefineRead(Command& root) {
       .Value("append|record");
   command.Number("--max", &options.max, {1}, "Stop after N records in total");
   command.Flag("--follow", &options.follow, "Wait for new records");
+  command.Flag("--uncommitted", &options.uncommitted, "Also print the records of open and aborted Kafka transactions");
   const Choices<EntryFormat> formats = {{"text", EntryFormat::kText}, {"full", EntryFormat::kFull},
                                         {"json", EntryFormat::kJson}, {"hex", EntryFormat::kHex},
                                         {"raw", EntryFormat::kRaw}};

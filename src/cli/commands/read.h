@@ -32,6 +32,7 @@ struct ReadOptions {
   TimeKind time = TimeKind::kAppend;
   std::optional<std::int64_t> max;  ///< records, of a raw stream entries; 1 or more
   bool follow = false;
+  bool uncommitted = false;
   bool decode = false;  ///< keys and values that name a registered schema are printed as JSON
   EntryFormat format = EntryFormat::kText;
   std::string key_separator;           ///< of kText; if not empty, keys are printed too

@@ -49,7 +49,7 @@ std::string OutcomeText(const NamedLog& log, const model::RetentionRules& rules,
                         bool dry_run) {
   const std::string name = fmt::format("{}/{}", log.stream_name(), log.partition);
   std::string text;
-  if (outcome.after > outcome.before) {
+  if (outcome.after > outcome.before || outcome.records > 0) {
     text += fmt::format("{} {} of {}, up to {} ({}); keeps {} of {}", dry_run ? "would trim" : "trimmed",
                         Counted(outcome.records, "record"), ShortBytes(outcome.bytes), outcome.after.value(),
                         model::RetentionReasonName(outcome.reason), outcome.kept_records,

@@ -7,6 +7,7 @@
 #include "cli/command.h"
 #include "cli/command_thread.h"
 #include "cli/exit_code.h"
+#include "topic/cleaning/key_cleaner.h"
 
 namespace lakestream {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 Status KeepUp(Environment& environment, const UpkeepOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   LS_TRY(deployment->CheckMaintenanceAllowed());
-  Upkeep upkeep(environment.runtime(), *deployment, options);
+  Upkeep upkeep(environment.runtime(), *deployment, options, MakeKeyCleaner(environment.runtime(), *deployment));
   CommandThread thread(environment);
   LogMessage(LogLevel::kInfo, fmt::format("maintenance started compact_every={} retain_every={} gc_every={}",
                                    FormatDuration(options.compact_every), FormatDuration(options.retain_every),

@@ -88,7 +88,7 @@ Result<std::unique_ptr<server::Listener>> OpenHttpListener(AsioRuntime& asio, co
   const Status taken =
       Unavailable("cannot listen on the HTTP address; choose another with --http").With("address", endpoint.Address());
   if (!given.empty()) return taken;
-  LogMessage(LogLevel::kWarning, "no schema registry or Iceberg catalog", taken);
+  LogMessage(LogLevel::kWarning, "no console, schema registry or Iceberg catalog", taken);
   return std::unique_ptr<server::Listener>();
 }
 
@@ -141,13 +141,21 @@ Status RunGateway(AsioRuntime& asio, const StreamCatalog& catalog, server::Setti
   if (http) {
     const bool tls = UsesTls(advertised[HttpModelListener(settings)].protocol);
     http_url = (tls ? "https://" : "http://") + http->endpoint().Address();
-    gateway.ServeHttp(std::move(http));
+    const auto scraper = std::make_shared<const Scraper>(RuntimeOf(catalog), DeploymentOf(catalog),
+                                                         MaintenanceOf(catalog), [&gateway](SampleWriter& writer) {
+                                                           GatewaySamples samples(writer);
+                                                           gateway.Collect(samples, false);
+                                                         });
+    gateway.ServeHttp(std::move(http), [scraper] { return scraper->Scrape(); });
   }
   const auto serve = [&]() -> Status {
     LS_TRY(gateway.Prepare());
     LS_TRY(Wait(gateway.Start()));
     LS_ASSIGN(const std::unique_ptr<StatusServer> status, ServeStatus(asio, catalog, gateway, options.common));
     if (!options.common.quiet && !http_url.empty()) PrintNote("the HTTP address is " + http_url);
+    if (!options.common.quiet && !http_url.empty() && settings.Bool("console.enable")) {
+      PrintNote("the web console is at " + http_url + "/ui/");
+    }
     if (!options.common.quiet) PrintNote(ready + " node=" + std::to_string(gateway.node_id()));
     AwaitSignal(asio, signals);
     LogMessage(LogLevel::kInfo, "draining signal=" + std::to_string(signals.received()));

@@ -53,7 +53,7 @@ void DefineServe(Command& root) {
       .Repeated();
   command
       .Text("--http", &flags->http,
-            "Where to serve the schema registry and the Iceberg catalog, or off (default: 127.0.0.1:9465)")
+            "Where to serve the console, schema registry and Iceberg catalog, or off (default: 127.0.0.1:9465)")
       .Value("HOST:PORT");
   options.settings.AddFlags(command);
   command.Flag("--allow-unauthenticated", &flags->allow_unauthenticated,

@@ -1,5 +1,5 @@
 lakestream_library(kafka_records
-  SOURCES batch_builder.cc batch_header.cc entry_payload.cc message_set.cc record_cursor.cc
+  SOURCES batch_builder.cc batch_filter.cc batch_header.cc entry_payload.cc message_set.cc record_cursor.cc stamp.cc
   DEPS base codec codec_compression)
 
 lakestream_test(kafka_records

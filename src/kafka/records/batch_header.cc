@@ -111,7 +111,8 @@ Status CheckBatch(ByteSpan bytes, const BatchHeader& header, const BatchSource& 
   if (header.transactional) {
     return Fail("an entry must not hold a transactional batch", source, "attributes", kAttributesAt);
   }
-  if (header.base_offset != 0) {
+  const bool gaps = source.HasGaps(header);
+  if (header.base_offset != 0 && !gaps) {
     return Fail("the base offset of a stored batch must be 0", source, "base_offset", 0)
         .With("base_offset", header.base_offset);
   }
@@ -119,7 +120,7 @@ Status CheckBatch(ByteSpan bytes, const BatchHeader& header, const BatchSource& 
     return Fail("a batch must hold a record", source, "record_count", kRecordCountAt)
         .With("record_count", header.record_count);
   }
-  if (header.last_offset_delta != header.record_count - 1) {
+  if (gaps ? header.last_offset_delta < header.record_count : header.last_offset_delta != header.record_count - 1) {
     return Fail("a batch must hold as many records as offsets", source, "record_count", kRecordCountAt)
         .With("record_count", header.record_count)
         .With("last_offset_delta", header.last_offset_delta);

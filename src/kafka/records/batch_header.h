@@ -44,6 +44,10 @@ inline constexpr std::size_t kBatchHeaderBytes = 61;  ///< of magic 2; its recor
 inline constexpr std::size_t kLengthEnd = 12;         ///< what the length counts comes after it
 inline constexpr std::size_t kAttributesAt = 21;      ///< of magic 2: the first byte that the checksum covers
 
+/// The base offset of a batch that compaction by key has left with fewer records than offsets. It ends with a record.
+/// No entry of a log holds one.
+inline constexpr std::int64_t kBatchWithGaps = -1;
+
 /// Where the bytes of a batch are, for messages, and how much its records may be when they are uncompressed.
 struct BatchSource {
   std::string_view object = "payload";
@@ -52,6 +56,11 @@ struct BatchSource {
   /// Also reject compression that Kafka consumers cannot decode. Set for appends; stored batches stay readable.
   bool portable = false;
   std::int32_t max_record_headers = INT32_MAX;
+  bool allow_gaps = false;  ///< accept kBatchWithGaps
+
+  bool HasGaps(const BatchHeader& header) const {
+    return allow_gaps && header.magic == 2 && header.base_offset == kBatchWithGaps;
+  }
 };
 
 /// The header of the batch that begins `bytes` (more batches may follow it). Checks that the batch is whole and that its

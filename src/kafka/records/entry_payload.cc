@@ -63,13 +63,14 @@ Result<PayloadSummary> CheckPayload(ByteSpan payload, const BatchSource& source,
 
 Status PayloadReader::OpenBatch() {
   const ByteSpan rest = payload_.subspan(at_);
-  const BatchSource here = SourceAt(source_, at_);
+  BatchSource here = SourceAt(source_, at_);
+  here.allow_gaps = true;
   LS_ASSIGN(const BatchHeader header, TakeHeader(rest, here));
-  if (offset_ + header.record_count > from_) {
+  if (offset_ + header.last_offset_delta >= from_) {
     LS_ASSIGN(RecordCursor cursor, RecordCursor::Open(rest, header, offset_, here));
     cursor_.emplace(std::move(cursor));
   } else {
-    offset_ += header.record_count;
+    offset_ += std::int64_t{header.last_offset_delta} + 1;
   }
   at_ += header.size_bytes;
   ++batch_;
@@ -83,7 +84,7 @@ Result<bool> PayloadReader::Next(Record* record) {
     if (cursor_ && cursor_->remaining() > 0) {
       status = cursor_->Next(record);
       if (status.ok()) {
-        ++offset_;
+        offset_ = record->offset + 1;
         if (record->offset < from_) continue;
         return true;
       }

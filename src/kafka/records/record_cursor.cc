@@ -155,7 +155,8 @@ Status RecordCursor::Next(Record* record) {
   ReadHeaders(fields, source_.max_record_headers, &record->headers);
   if (fields.failed()) return Corrupted(fields.sentence(), fields.failed_field(), fields.at());
   if (fields.at() != end) return Corrupted("bytes follow the last field of a record", "length", fields.at());
-  if (offset_delta != next_) {
+  if (source_.HasGaps(header_) ? offset_delta <= last_delta_ || offset_delta > header_.last_offset_delta
+                               : offset_delta != next_) {
     return Corrupted("the records of a batch must have consecutive offsets", "offset_delta", begin)
         .With("offset_delta", offset_delta);
   }
@@ -164,8 +165,9 @@ Status RecordCursor::Next(Record* record) {
       __builtin_add_overflow(header_.base_timestamp, timestamp_delta, &record->timestamp_ms)) {
     return Corrupted("a timestamp is too large", "timestamp_delta", begin);
   }
-  record->offset = offset_ + next_;
-  at_ = end;
+  record->offset = offset_ + offset_delta;
+  last_delta_ = offset_delta;
+  record_at_ = std::exchange(at_, end);
   if (next_ + 1 == count_ && at_ != records_.size()) {
     return Corrupted("bytes follow the last record of a batch", "records", at_);
   }

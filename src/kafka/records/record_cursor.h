@@ -24,6 +24,8 @@ class RecordCursor {
   /// where the batch ends. Requires: remaining() > 0.
   /// Errors: corrupt, with object=, field=, offset= and record= (its place in the batch, from 0).
   Status Next(Record* record);
+  /// The bytes of the record that Next has read, with its length. Requires: magic 2.
+  ByteSpan encoded() const { return records_.subspan(record_at_, at_ - record_at_); }
 
  private:
   RecordCursor(const BatchHeader& header, std::int64_t offset, const BatchSource& source)
@@ -40,6 +42,8 @@ class RecordCursor {
   std::size_t at_ = 0;
   std::int32_t count_;
   std::int32_t next_ = 0;
+  std::size_t record_at_ = 0;
+  std::int32_t last_delta_ = -1;
 };
 
 }  // namespace lakestream::kafka

@@ -13,6 +13,7 @@
 #include "format/catalog_records.h"
 #include "format/deployment_record.h"
 #include "log/backup/bucket_backup.h"
+#include "log/backup/transaction_repair.h"
 #include "log/backup/manifest.h"
 #include "log/backup/snapshot_pin.h"
 #include "log/backup/temporary_folder.h"
@@ -370,6 +371,7 @@ class Restore {
   }
 
   Task<Status> SetEpoch(std::int64_t version) {
+    LS_CO_TRY(co_await FenceProducers(runtime_, *meta_, context_));
     DeploymentRecord record = record_;
     record.epoch = report_.epoch;
     LS_CO_ASSIGN(std::string value, EncodeDeploymentRecord(record));

@@ -6,6 +6,7 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "format/cleaning_record.h"
 #include "format/compaction_record.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
@@ -21,6 +22,12 @@ std::vector<std::string> ObjectsOfRecord(std::string_view key, std::string_view 
     const Result<CompactionRecord> work = DecodeCompactionRecord(value, *log);
     if (!work.ok()) return objects;
     for (const std::string& file : FilesOf(*work)) objects.push_back("compacted/" + file);
+    return objects;
+  }
+  if (IsCleaningKey(key)) {
+    const Result<CleaningRecord> cleaning = DecodeCleaningRecord(value, key);
+    if (!cleaning.ok()) return objects;
+    for (const SegmentInfo& segment : cleaning->segments) objects.push_back("compacted/" + segment.name);
     return objects;
   }
   if (!IndexKey::Decode(key).ok()) return objects;

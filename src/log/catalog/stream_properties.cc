@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "log/catalog/binding.h"
+#include "model/cleaning.h"
 #include "model/topic_config_table.h"
 
 namespace lakestream {
@@ -100,6 +101,9 @@ Result<bool> PropertySetting::Apply(StreamConfigRecord& record) const {
     if (stored == before.end() || stored->second != value) LS_TRY(model::CheckStreamProperty(name, value, topic));
     properties[name] = value;
   }
+  // The default was for the policy that Kafka's API had set.
+  const std::string cleaning_default(model::kCleaningDefaultProperty);
+  if (properties.contains(cleaning_default) && !model::ParseCleaningRules(properties)) properties.erase(cleaning_default);
   if (properties == before && !change_.source_revision) return false;
   record.properties.assign(properties.begin(), properties.end());
   if (change_.source_revision) record.properties_source_revision = JsonValue::Int(*change_.source_revision);

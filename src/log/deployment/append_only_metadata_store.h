@@ -58,8 +58,9 @@ class AppendOnlyMetadataStore final : public ForwardingMetadataStore {
       case RecordKind::kCompactionCursor:
       case RecordKind::kCollectionMark:
       case RecordKind::kCollectionPass: return true;
-      // Kafka's log start offset (LogStartKey) hides entries as a trim marker does.
-      case RecordKind::kGateway: return key.starts_with("/lakestream/gateway/logs/") && key.ends_with("/start");
+      // Kafka's log start offset (LogStartKey) hides entries as a trim marker does, and so does compaction by key.
+      case RecordKind::kGateway:
+        return key.starts_with("/lakestream/gateway/logs/") && (key.ends_with("/start") || key.ends_with("/cleaning"));
       default: return false;
     }
   }

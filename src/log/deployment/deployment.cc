@@ -174,7 +174,6 @@ CompactorOptions Deployment::DefaultCompactorOptions() const {
 }
 
 Result<std::unique_ptr<Compactor>> Deployment::MakeCompactor(CompactorOptions options) {
-  Parts& parts = *parts_;
   if (record().format_version != kFormatVersion) {
     return PermissionDenied("a deployment of format version 1 or 2 is read-only and cannot be compacted");
   }
@@ -183,9 +182,13 @@ Result<std::unique_ptr<Compactor>> Deployment::MakeCompactor(CompactorOptions op
     return PreconditionFailed("compaction is left to another program; see compactor_family")
         .With("family", record().compactor_family);
   }
-  const CompactorParts of{parts.runtime,           metadata(),    *parts.sessions, wal(),
-                          parts.disk->compacted(), *parts.leases, *parts.homes,    *parts.scratch};
-  return std::make_unique<Compactor>(of, std::move(options));
+  return std::make_unique<Compactor>(compactor_parts(), std::move(options));
+}
+
+CompactorParts Deployment::compactor_parts() {
+  Parts& parts = *parts_;
+  return CompactorParts{parts.runtime,           metadata(),    *parts.sessions, wal(),
+                        parts.disk->compacted(), *parts.leases, *parts.homes,    *parts.scratch};
 }
 
 RetainerOptions Deployment::DefaultRetainerOptions() const {
@@ -264,7 +267,8 @@ std::optional<std::string> Deployment::WalFile(const std::string& key) const {
 }
 
 Task<Result<SoftTrimOutcome>> Deployment::SoftTrim(OpContext context, LogId log, Offset through) {
-  return lakestream::SoftTrim(parts_->runtime, metadata(), *parts_->leases, std::move(context), log, through);
+  return lakestream::SoftTrim(parts_->runtime, metadata(), *parts_->leases, std::move(context), log, through,
+                              TrimPurpose::kDeletion);
 }
 
 }  // namespace lakestream

@@ -69,6 +69,8 @@ class Deployment {
   /// A compactor of this deployment. Stop it, and let it go, before the deployment. Errors: precondition_failed (the
   /// deployment's record names compactors of another family).
   Result<std::unique_ptr<Compactor>> MakeCompactor(CompactorOptions options);
+  /// What a compactor works on. Its `compacted` leaves a disk's reserve free.
+  CompactorParts compactor_parts();
   /// What suits this deployment: its writers' settle_time.
   RetainerOptions DefaultRetainerOptions() const;
   /// A retainer of this deployment. Let it go before the deployment.

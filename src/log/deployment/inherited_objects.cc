@@ -9,6 +9,7 @@
 
 #include "base/try.h"
 #include "format/catalog_records.h"
+#include "format/cleaning_record.h"
 #include "format/collection_records.h"
 #include "log/catalog/catalog_access.h"
 #include "log/deployment/record_store.h"
@@ -64,6 +65,8 @@ class Audit {
       for (const ObjectInfo& info : page.objects) {
         const std::optional<std::uint64_t> reference = ReferenceOf(root, info.key);
         if (!reference || IsCollectionProbeName(info.key)) continue;
+        // No release without owner markers wrote segments.
+        if (LogOfSegment(info.key)) continue;
         if (std::binary_search(references_.begin(), references_.end(), *reference)) continue;
         if (info.modified >= settled_before_) continue;
         Task<Result<bool>> explain = root == ObjectRoot::kWal ? ExplainWalObject(store, info) : ExplainFile(info.key);

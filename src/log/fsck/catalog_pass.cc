@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <limits>
 #include <utility>
 #include <variant>
@@ -15,6 +16,8 @@
 #include "format/log_records.h"
 #include "format/metadata_record.h"
 #include "log/fsck/placement.h"
+#include "log/fsck/segment_check.h"
+#include "log/fsck/transaction_check.h"
 #include "model/index_check.h"
 #include "runtime/when_all.h"
 
@@ -91,6 +94,8 @@ class RecordCheck {
         return CheckPartition(record);
       case RecordKind::kLogRegistration:
         return CheckRegistration(record);
+      case RecordKind::kGateway:
+        return CheckKeyCompaction(job_, record, &findings_, &bytes_read_);
       default:
         return CheckAlone(record, kind);
     }
@@ -98,6 +103,7 @@ class RecordCheck {
 
   void Publish() {
     if (log_seen_) job_.SeeLogId(log_seen_->first, log_seen_->second);
+    job_.totals.bytes_read += bytes_read_;
     for (const Finding& finding : findings_) job_.Report(finding);
   }
 
@@ -395,6 +401,7 @@ class RecordCheck {
 
   FsckJob& job_;
   std::vector<Finding> findings_;
+  std::uint64_t bytes_read_ = 0;
   std::optional<std::pair<LogId, std::string>> log_seen_;
 };
 
@@ -410,11 +417,18 @@ class CatalogPass {
     while (cursor) {
       Task<Result<std::vector<MetadataRecord>>> next = job_.NextPage(range, &cursor);
       LS_CO_ASSIGN(std::vector<MetadataRecord> records, co_await next);
+      for (const MetadataRecord& record : records) {
+        if (record.key.starts_with("/lakestream/gateway/")) LS_CO_TRY(co_await CheckTransactionRecord(job_, record));
+      }
       // The gateway decides where its records are and whether they are ephemeral.
+      std::vector<MetadataRecord> of_cleaning;
+      std::ranges::copy_if(records, std::back_inserter(of_cleaning), ConcernsKeyCompaction);
       job_.totals.records += std::erase_if(
           records, [](const MetadataRecord& record) { return ClassifyKey(record.key).kind == RecordKind::kGateway; });
       Task<Status> places = CheckPlaces(records);
       LS_CO_TRY(co_await places);
+      job_.totals.records -= of_cleaning.size();
+      records.insert(records.end(), of_cleaning.begin(), of_cleaning.end());
       for (std::size_t from = 0; from < records.size(); from += kRecordsAtOnce) {
         Task<Status> check = CheckRecords(records, from, std::min(records.size(), from + kRecordsAtOnce));
         LS_CO_TRY(co_await check);

@@ -4,7 +4,10 @@
 #include <utility>
 #include <variant>
 
+#include "format/cleaning_record.h"
 #include "format/compaction_record.h"
+#include "log/gc/object_names.h"
+#include "log/gc/segment_references.h"
 #include "format/file_index.h"
 #include "format/index_key.h"
 #include "model/read_plan.h"
@@ -22,6 +25,7 @@ bool IsOwnName(std::string_view key) {
   const std::size_t slash = key.rfind('/');
   if (slash == std::string_view::npos) return false;
   const std::string_view name = key.substr(slash + 1);
+  if (LogOfSegment(name)) return true;
   return name.starts_with("lks-") && (name.ends_with(".parquet") || name.ends_with(".index"));
 }
 
@@ -231,8 +235,11 @@ Task<Status> ReportUnnamedCompacted(FsckJob& job) {
   while (after) {
     Task<Result<std::vector<ObjectInfo>>> next = job.NextObjects(job.compacted, &after);
     LS_CO_ASSIGN(const std::vector<ObjectInfo> objects, co_await next);
+    LS_CO_ASSIGN(const std::vector<std::uint64_t> segments, co_await FindReferencedSegments(job.meta, job.context, objects));
     const WallTime now = job.runtime.clock.Wall();
     for (const ObjectInfo& info : objects) {
+      const std::optional<std::uint64_t> reference = ReferenceOf(ObjectRoot::kCompacted, info.key);
+      if (reference && std::ranges::binary_search(segments, *reference)) continue;
       if (!job.compacted_names.Holds(info.key) || job.compacted_names.Named(info.key)) continue;
       const Duration age = now - info.modified;
       FindingKind kind = FindingKind::kForeignObject;

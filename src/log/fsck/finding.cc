@@ -39,6 +39,7 @@ constexpr std::array<Kind, kFindingKinds> kKinds = {{
     {FindingKind::kStreamWithoutNamespace, "stream_without_namespace", "a stream's namespace is missing"},
     {FindingKind::kLogIdsDisagree, "log_ids_disagree", "the records of a log id disagree"},
     {FindingKind::kLogIdNotGivenOut, "log_id_not_given_out", "a log ID is higher than any allocated"},
+    {FindingKind::kDamagedSegment, "damaged_segment", "a segment of a compacted topic is missing or damaged"},
     {FindingKind::kDamagedTable, "damaged_table", "a topic's table is damaged"},
     {FindingKind::kGapBelowTrimMarker, "gap_below_trim_marker", "trimmed index records leave a gap"},
     {FindingKind::kUnfinishedCompaction, "unfinished_compaction",

@@ -37,6 +37,7 @@ enum class FindingKind : std::uint8_t {
   kStreamWithoutNamespace,
   kLogIdsDisagree,
   kLogIdNotGivenOut,
+  kDamagedSegment,
   kDamagedTable,
   // Notes.
   kGapBelowTrimMarker,

@@ -10,6 +10,7 @@
 #include "log/gc/dropped_logs.h"
 #include "log/gc/name_scan.h"
 #include "log/gc/object_lister.h"
+#include "log/gc/segment_references.h"
 
 namespace lakestream {
 
@@ -196,6 +197,7 @@ Task<Status> CollectionPass::FindWhatIsNamed() {
   const Status listed = co_await list;
   LS_CO_TRY(Take(listed, &model::PassFacts::listed));
   for (ObjectTable& table : tables_) table.Seal();
+  for (const std::uint64_t reference : referenced_segments_) Table(ObjectRoot::kCompacted).MarkNamed(reference);
   // A file goes from a compaction record into the index: who looks the other way round may see it in neither.
   Task<Status> read_work = names.ReadWork();
   const Status work_read = co_await read_work;
@@ -247,6 +249,9 @@ Task<Status> CollectionPass::TakeListed(Page page) {
       Table(page.root).Add(*reference);
     }
   }
+  if (page.root != ObjectRoot::kCompacted) co_return OkStatus();
+  LS_CO_ASSIGN(const std::vector<std::uint64_t> segments, co_await FindReferencedSegments(parts_.meta, context_, page.objects));
+  referenced_segments_.insert(referenced_segments_.end(), segments.begin(), segments.end());
   co_return OkStatus();
 }
 

@@ -107,6 +107,7 @@ class CollectionPass {
   BootTime boot_{};        ///< when it started
   CandidateBase base_;     ///< read at the start
   std::array<ObjectTable, kObjectRoots> tables_;
+  std::vector<std::uint64_t> referenced_segments_;
 
   // While candidates are chosen.
   std::optional<CandidateReader> reader_;

@@ -3,10 +3,12 @@
 #include <utility>
 
 #include "base/try.h"
+#include "format/cleaning_record.h"
 #include "log/holds/pin_checker.h"
 #include "log/gc/candidate_list.h"
 #include "log/gc/name_scan.h"
 #include "log/gc/object_names.h"
+#include "log/gc/segment_references.h"
 
 namespace lakestream {
 
@@ -67,8 +69,14 @@ Task<Result<ObjectOutlook>> ExplainObject(CollectorParts parts, const CollectorO
   Task<Result<std::vector<CollectionHold>>> list = pins.Refresh(context);
   LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await list);
   for (const CollectionHold& hold : holds) outlook.holds.push_back(hold.name);
-  Task<Result<std::string>> find = FindName(parts.meta, context, *reference);
-  LS_CO_ASSIGN(outlook.named_by, co_await find);
+  if (const std::optional<LogId> log = LogOfSegment(name->key)) {
+    const std::span<const ObjectInfo> segment(&*info, 1);
+    LS_CO_ASSIGN(const std::vector<std::uint64_t> kept, co_await FindReferencedSegments(parts.meta, context, segment));
+    if (!kept.empty()) outlook.named_by = CleaningKey(*log);
+  } else {
+    Task<Result<std::string>> find = FindName(parts.meta, context, *reference);
+    LS_CO_ASSIGN(outlook.named_by, co_await find);
+  }
   LS_CO_ASSIGN(const BackupPin* const pin, co_await pins.Find(context, object));
   if (outlook.named_by.empty() && pin != nullptr) outlook.named_by = "pin " + pin->name;
   Task<Result<std::optional<WallTime>>> look = CandidateSince(parts.meta, context, object);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/hash64.h"
+#include "format/cleaning_record.h"
 #include "format/collection_records.h"
 #include "log/writer/wal_name.h"
 
@@ -60,6 +61,7 @@ std::optional<std::uint64_t> ReferenceOf(ObjectRoot root, std::string_view key) 
   // Of a pass that ended early; nothing ever names it.
   if (IsCollectionProbeName(key)) return HashOf("probe", key);
   if (root == ObjectRoot::kWal) return IsWalObjectName(key) ? std::optional(ReferenceOfLocation(key)) : std::nullopt;
+  if (LogOfSegment(key) && std::count(key.begin(), key.end(), '/') == 2) return HashOf("segment", key);
   if (!IsOurFile(key)) return std::nullopt;
   const std::string_view name = key.substr(key.rfind('/') + 1);
   return HashOf("file", WithoutEnd(WithoutEnd(name, kParquet), kCompanion));

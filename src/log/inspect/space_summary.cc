@@ -37,7 +37,7 @@ Task<Status> ListAll(ObjectStore& store, OpContext context, Sink sink) {
 }
 
 void CountCompacted(std::string_view key, std::int64_t bytes, SpaceSummary* summary, Streams* streams) {
-  const bool file = key.ends_with(".parquet");
+  const bool file = key.ends_with(".parquet") || key.ends_with(".keys");
   if (!file && !key.ends_with(".index")) return Count(&summary->other, bytes);
   Count(file ? &summary->compacted : &summary->companions, bytes);
   const std::string folder(key.substr(0, std::min(key.rfind('/'), key.size())));

@@ -19,7 +19,7 @@ struct SpaceSummary {
     std::int64_t bytes = 0;
   };
   Objects wal;
-  Objects compacted;   ///< Parquet files
+  Objects compacted;   ///< Parquet files, and the segments of compaction by key
   Objects companions;
   Objects other;       ///< in the compacted root, of other names
 

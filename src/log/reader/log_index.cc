@@ -23,6 +23,17 @@ Result<Offset> MarkerOf(const ReadAnswer& answer) {
   return DecodeTrimMarker(answer->value.text(), answer->key);
 }
 
+Result<LogStart> LogStartOf(const ReadAnswer& answer) {
+  if (!answer) return LogStart();
+  return DecodeLogStart(answer->value.text(), answer->key);
+}
+
+Result<std::shared_ptr<const Ledger>> LedgerOf(const ReadAnswer& answer) {
+  if (!answer) return std::shared_ptr<const Ledger>();
+  LS_ASSIGN(Ledger ledger, DecodeLedger(answer->value.span(), answer->key));
+  return std::make_shared<const Ledger>(std::move(ledger));
+}
+
 /// The answer where it is an index record of the log, and not a neighbour that sorts after or before it.
 const MetadataRecord* OwnRecord(const ReadAnswer& answer, LogId log) {
   const bool own = answer && IsIndexKeyOf(answer->key, log);
@@ -330,7 +341,7 @@ Task<Status> LogIndex::MarkDeleted(OpContext context, const std::vector<LogId>* 
 
 Task<Result<std::vector<Result<LogEnds>>>> LogIndex::Ends(OpContext context, std::vector<LogId> logs,
                                                           EndsQuery query) {
-  const std::size_t requests_per_log = query.log_start ? 4 : 3;
+  const std::size_t requests_per_log = query.log_start ? 5 : 3;
   std::vector<Result<LogEnds>> ends(logs.size(), LogEnds());
   std::vector<Offset> markers(logs.size());
   std::ranges::transform(logs, markers.begin(), [this](LogId log) { return KnownMarker(log); });
@@ -345,7 +356,10 @@ Task<Result<std::vector<Result<LogEnds>>>> LogIndex::Ends(OpContext context, std
       requests.push_back(ReadRequest{partition, TrimMarkerKey(logs[i]), KeyComparison::kEqual});
       requests.push_back(ReadRequest{partition, std::move(above), KeyComparison::kHigher});
       requests.push_back(ReadRequest{partition, LastIndexKey(logs[i]), KeyComparison::kFloor});
-      if (query.log_start) requests.push_back(ReadRequest{partition, LogStartKey(logs[i]), KeyComparison::kEqual});
+      if (!query.log_start) continue;
+      requests.push_back(ReadRequest{partition, LogStartKey(logs[i]), KeyComparison::kEqual});
+      // After the last record, so that it knows the transaction of every batch below the end.
+      requests.push_back(ReadRequest{partition, LedgerKey(logs[i]), KeyComparison::kEqual});
     }
     LS_CO_ASSIGN(const std::vector<ReadAnswer> batch, co_await meta_.Read(context, std::move(requests)));
     std::vector<std::size_t> again;
@@ -357,7 +371,8 @@ Task<Result<std::vector<Result<LogEnds>>>> LogIndex::Ends(OpContext context, std
         ends[i] = found.status();
       } else if (*found) {
         ends[i] = **found;
-        if (query.log_start) ends[i]->log_start = MarkerOf(answers[3]);
+        if (query.log_start) ends[i]->log_start = LogStartOf(answers[3]);
+        if (query.log_start) ends[i]->ledger = LedgerOf(answers[4]);
       } else {
         again.push_back(i);
       }

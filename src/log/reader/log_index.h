@@ -33,7 +33,7 @@ struct FoundRecord {
 /// What LogIndex::Ends looks up besides the extent.
 struct EndsQuery {
   bool fences = false;  ///< a log that has no records and a write fence is reported as fenced
-  bool log_start = false;
+  bool log_start = false;  ///< and the ledger
 };
 
 /// Looks index records up by steps R1 and R2 (specification, "Reading"), and keeps those it saw for

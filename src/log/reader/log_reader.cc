@@ -15,6 +15,7 @@
 #include "log/reader/log_watch.h"
 #include "log/reader/missing_object.h"
 #include "log/reader/read_ahead.h"
+#include "log/reader/segment_reader.h"
 #include "log/reader/time_seek.h"
 #include "runtime/when_all.h"
 
@@ -55,7 +56,7 @@ std::int64_t EntryBytes(const LogRead& read) {
 TargetRead Unread(const TrackedLog& log) {
   const ReadTarget& target = log.target;
   TargetRead result;
-  result.status = log.ends.status();
+  result.status = log.status();
   if (log.ends.ok()) result.extent = log.ends->extent;
   result.read.next = target.bounds.include_trimmed ? target.from : std::max(target.from, result.extent.trim_marker);
   return result;
@@ -80,6 +81,7 @@ struct LogReader::Impl {
         files(r, compacted, homes, budget, background.get()),
         caches{r, index, objects, files},
         watch(r, m, index),
+        segments(r, m, compacted, homes, budget, background.get()),
         read_ahead(caches, *background, o.read_ahead_bytes) {}
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -96,6 +98,7 @@ struct LogReader::Impl {
   CompactedFiles files;
   const ReadCaches caches;
   LogWatch watch;
+  SegmentReader segments;
   ReadAhead read_ahead;
   std::atomic<std::int64_t> reads{0};
   std::atomic<std::int64_t> failed{0};
@@ -110,7 +113,8 @@ struct LogReader::Impl {
   Task<void> ReadAgain(OpContext context, TrackedLogs logs, std::vector<std::size_t> again, std::int64_t max_bytes,
                        std::vector<TargetRead>* results);
   /// `ready_age`: as in LookupPolicy.
-  Task<Status> Locate(OpContext context, TrackedLogs logs, std::optional<MonotonicTime> wait_until, Duration ready_age);
+  Task<Status> Locate(OpContext context, TrackedLogs logs, std::optional<MonotonicTime> wait_until, Duration ready_age,
+                      bool topic = false);
   Task<Result<std::vector<TargetRead>>> Read(LogReader& reader, OpContext context, std::vector<ReadTarget> targets,
                                              std::int64_t max_bytes, std::optional<MonotonicTime> wait_until);
 };
@@ -175,8 +179,9 @@ Task<void> LogReader::Impl::ReadAgain(OpContext context, TrackedLogs logs, std::
     TargetRead& result = (*results)[i];
     result.status = read.status();
     if (read.ok()) result.read = *std::move(read);
-    if (result.read.entries.empty() || logs[i]->target.bounds.include_trimmed) continue;
-    const Offset first = result.read.entries.front().header.offset;
+    if (!read.ok() || logs[i]->target.bounds.include_trimmed) continue;
+    // A trim may also have passed the read's bound.
+    const Offset first = result.read.entries.empty() ? result.read.next : result.read.entries.front().header.offset;
     if (first > logs[i]->target.from) result.extent.first = std::max(result.extent.first, first);
   }
 }
@@ -203,12 +208,13 @@ Task<void> LogReader::Stop() {
 LogWatch& LogReader::watch() { return impl_->watch; }
 
 Task<Status> LogReader::Impl::Locate(OpContext context, TrackedLogs logs, std::optional<MonotonicTime> wait_until,
-                                     Duration ready_age) {
+                                     Duration ready_age, bool topic) {
   if (logs.empty()) co_return InvalidArgument("at least one log must be given");
   for (const TrackedLog* log : logs) LS_CO_TRY(CheckArguments(log->target.log, log->target.from, log->target.bounds));
   LookupPolicy policy;
   policy.since = watch.Now();
   policy.ready_age = ready_age;
+  policy.log_start = topic;
   if (wait_until) policy.idle_age = options.tail_poll;
   LS_CO_TRY(co_await watch.LookUp(context, logs, policy));
   if (!wait_until) co_return OkStatus();
@@ -222,9 +228,12 @@ Task<Status> LogReader::Impl::Locate(OpContext context, TrackedLogs logs, std::o
   co_return OkStatus();
 }
 
-Task<Status> LogReader::Locate(OpContext context, TrackedLogs logs, std::optional<MonotonicTime> wait_until) {
+SegmentReader& LogReader::segments() { return impl_->segments; }
+
+Task<Status> LogReader::Locate(OpContext context, TrackedLogs logs, std::optional<MonotonicTime> wait_until,
+                               bool topic) {
   // A read must see every trim that ended before it began, so entries are never taken from an earlier lookup.
-  return impl_->Locate(std::move(context), logs, wait_until, Duration::zero());
+  return impl_->Locate(std::move(context), logs, wait_until, Duration::zero(), topic);
 }
 
 Task<std::vector<TargetRead>> LogReader::ReadTracked(OpContext context, TrackedLogs logs, std::int64_t max_bytes) {
@@ -233,12 +242,12 @@ Task<std::vector<TargetRead>> LogReader::ReadTracked(OpContext context, TrackedL
   std::vector<LogScan> scans;
   scans.reserve(static_cast<std::size_t>(std::ranges::count_if(logs, &TrackedLog::ready)));
   std::vector<std::size_t> again;
-  const auto readable = [](const TrackedLog& log) { return log.ends.ok() && log.ends->last != nullptr && log.ready(); };
+  const auto readable = [](const TrackedLog& log) { return log.status().ok() && log.ends->last && log.ready(); };
   for (const TrackedLog* log : logs) {
     results.push_back(Unread(*log));
     if (!readable(*log) || log->target.bounds.include_trimmed) continue;
     ReadBounds bounds = log->target.bounds;
-    bounds.until = std::min(bounds.until, log->ends->extent.end);
+    bounds.until = std::min(bounds.until, log->limit());
     scans.emplace_back(log->target.log, results.back().read.next, bounds, log->ends->last);
   }
   model::ReadAllowance total(kNoBound, max_bytes);

@@ -24,6 +24,7 @@
 namespace lakestream {
 
 class LogWatch;
+class SegmentReader;
 struct TrackedLog;
 
 /// Bounds of one read. Entries come whole, and the first is returned even where it passes a bound.
@@ -38,6 +39,8 @@ struct ReadBounds {
   /// Also returns entries below the trim marker, as far as they still exist. Reclaimed entries are skipped, so the
   /// offsets may have holes below the marker. For inspection: a conforming reader never returns trimmed entries.
   bool include_trimmed = false;
+  /// For TopicReader: reads segments only where the log is trimmed, so it also returns superseded records.
+  bool prefer_log = false;
 };
 
 /// Where entries lie.
@@ -135,7 +138,11 @@ class LogReader {
   Task<std::vector<TargetRead>> ReadTracked(OpContext context, std::span<TrackedLog* const> logs,
                                             std::int64_t max_bytes);
   /// Looks the logs up for a read, and waits until one is ready if `wait_until` is given. Errors: as ReadMany.
-  Task<Status> Locate(OpContext context, std::span<TrackedLog* const> logs, std::optional<MonotonicTime> wait_until);
+  /// `topic`: the ends include Kafka's log start record.
+  Task<Status> Locate(OpContext context, std::span<TrackedLog* const> logs, std::optional<MonotonicTime> wait_until,
+                      bool topic = false);
+  /// Shares this reader's cache and background tasks.
+  SegmentReader& segments();
 
   /// The first offset at or above the trim marker whose entry has this time or a later one, in milliseconds since the
   /// Unix epoch by the metadata store's clock; the log's end where there is none. Bisects the index records and the

@@ -33,9 +33,11 @@ MonotonicTime PollTime(MonotonicTime checked_at, Duration age) {
 }
 
 bool SameEnds(const LogEnds& a, const LogEnds& b) {
-  const auto start = [](const LogEnds& ends) { return ends.log_start->ok() ? **ends.log_start : Offset(-1); };
+  const auto start = [](const LogEnds& ends) {
+    return ends.log_start->ok() ? **ends.log_start : LogStart{.start = Offset(-1)};
+  };
   return a.extent.first == b.extent.first && a.extent.end == b.extent.end &&
-         (!a.log_start || !b.log_start || start(a) == start(b));
+         (!a.log_start || !b.log_start || (start(a) == start(b) && a.Stable() == b.Stable()));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "log/reader/hidden_pages.h"
 #include "log/reader/tracked_log.h"
 #include "meta/metadata_store.h"
 #include "runtime/gate.h"
@@ -26,7 +27,7 @@ class LogWatch {
  public:
   /// All outlive this.
   LogWatch(Runtime& runtime, MetadataStore& meta, LogIndex& index)
-      : runtime_(runtime), meta_(meta), index_(index), gate_(runtime) {}
+      : runtime_(runtime), meta_(meta), index_(index), hidden_pages_(meta), gate_(runtime) {}
   Task<void> Stop();
 
   LookupTicket Now() const { return last_ticket_; }
@@ -39,6 +40,8 @@ class LogWatch {
   /// Waits until the ends of a log that has no error are outdated, and polls at the policy's idle age meanwhile. Also
   /// returns when `interrupt` is stopped. Errors: those of the context.
   Task<Status> AwaitChange(OpContext context, TrackedLogs logs, LookupPolicy policy, std::stop_token interrupt);
+
+  HiddenPages& hidden_pages() { return hidden_pages_; }
 
   /// Rules out every lookup of the log that has begun so far.
   void Invalidate(LogId log);
@@ -119,6 +122,7 @@ class LogWatch {
   Runtime& runtime_;
   MetadataStore& meta_;
   LogIndex& index_;
+  HiddenPages hidden_pages_;
   std::stop_source stop_;
   std::atomic<LookupTicket> last_ticket_ = 0;
   std::atomic<std::int64_t> topic_lookups_ = 0;

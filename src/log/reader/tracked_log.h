@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
 
+#include "format/ledger.h"
+#include "format/log_start_record.h"
 #include "log/reader/index_record.h"
 #include "log/reader/log_reader.h"
 
@@ -15,8 +18,25 @@ namespace lakestream {
 struct LogEnds {
   LogExtent extent;
   IndexRecordPtr last;  ///< null if the log has no records
-  /// Kafka's log start record, if the lookup included it; 0 if there is none.
-  std::optional<Result<Offset>> log_start;
+  /// Kafka's log start record, if the lookup included it; the default if there is none.
+  std::optional<Result<LogStart>> log_start;
+  /// Looked up with the log start, after the extent. Null if there is none.
+  Result<std::shared_ptr<const Ledger>> ledger = std::shared_ptr<const Ledger>();
+
+  /// No open transaction has a batch below it. 0 if the ledger cannot be read.
+  Offset Stable() const {
+    if (!ledger.ok()) return Offset(0);
+    return *ledger != nullptr ? (*ledger)->Stable(extent.end) : extent.end;
+  }
+};
+
+/// How far a read goes.
+enum class ReadScope : std::uint8_t {
+  kLog,     ///< to the end of the log
+  kStable,  ///< to the last stable offset; TopicReader then leaves out aborted entries
+  /// The same, but TopicReader ends it only at the first batch of an open transaction. For a caller that has seen a
+  /// greater stable offset before.
+  kDecided,
 };
 
 /// A log that a call reads or waits for. LogWatch fills in its ends, and reads reuse them.
@@ -24,12 +44,17 @@ struct TrackedLog {
   ReadTarget target;
   Result<LogEnds> ends = LogEnds();
   bool pending = false;  ///< `ends` is not yet good enough for the call
+  ReadScope scope = ReadScope::kLog;
 
+  /// Where a read ends at the latest. Requires: `ends` is ok.
+  Offset limit() const { return scope == ReadScope::kStable ? ends->Stable() : ends->extent.end; }
+  /// Of the lookup, as far as a read needs it.
+  Status status() const { return ends.ok() && scope != ReadScope::kLog ? ends->ledger.status() : ends.status(); }
   /// Whether a read would return an entry or an error.
-  bool ready() const { return !ends.ok() || HasEntries(ends->extent); }
-  bool HasEntries(const LogExtent& extent) const {
-    const Offset from = target.bounds.include_trimmed ? target.from : std::max(target.from, extent.trim_marker);
-    return from < std::min(extent.end, target.bounds.until);
+  bool ready() const { return !status().ok() || (HasEntries(ends->extent) && First(ends->extent) < limit()); }
+  bool HasEntries(const LogExtent& extent) const { return First(extent) < std::min(extent.end, target.bounds.until); }
+  Offset First(const LogExtent& extent) const {
+    return target.bounds.include_trimmed ? target.from : std::max(target.from, extent.trim_marker);
   }
 };
 

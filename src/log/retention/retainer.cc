@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "log/engine_options.h"
 #include "log/reader/log_index.h"
+#include "log/retention/cleaned_log.h"
 #include "log/retention/entry_source.h"
 #include "log/retention/reclaimable.h"
 #include "log/retention/retention_walk.h"
@@ -100,13 +101,16 @@ struct Retainer::Impl {
       : parts(p),
         options(o),
         index(p.runtime, p.meta, NothingKept()),
-        entries(p.runtime, p.wal, p.compacted, p.homes, o.cache_bytes) {}
+        entries(p.runtime, p.wal, p.compacted, p.homes, o.cache_bytes),
+        segments(p.runtime, p.meta, p.compacted, p.homes, no_cache) {}
 
   RetainerParts parts;
   const RetainerOptions options;
   LogIndex index;
   EntrySource entries;
   FirstKept first_kept;
+  CacheBudget no_cache{0};
+  SegmentReader segments;
 
   /// What the workers of a pass share.
   struct Round {
@@ -122,7 +126,8 @@ struct Retainer::Impl {
   Task<Result<RetentionLook>> LookByTheStore(OpContext context, RetainedLog log, RetentionLook look,
                                              std::int64_t* now_ms);
   Task<Result<RetentionLook>> FollowLogStart(OpContext context, RetainedLog log, RetentionLook look, std::int64_t now_ms);
-  Task<Status> Trim(OpContext context, const RetentionLook& look, RetentionOutcome* outcome);
+  Task<Status> Trim(OpContext context, const RetentionLook& look, bool topic, RetentionOutcome* outcome);
+  Task<Status> RetainCleaned(OpContext context, RetainedLog log, const RetentionLook& look, RetentionOutcome* outcome);
   Task<Status> Reclaim(OpContext context, const RetentionLook& look, std::int64_t now_ms, RetentionOutcome* outcome);
 };
 
@@ -151,7 +156,7 @@ Task<Result<RetentionLook>> Retainer::Impl::LookByTheStore(OpContext context, Re
 /// Moves the trim marker up to Kafka's log start offset, as far as later appends now allow.
 Task<Result<RetentionLook>> Retainer::Impl::FollowLogStart(OpContext context, RetainedLog log, RetentionLook look,
                                                            std::int64_t now_ms) {
-  const Offset start = std::min(look.stored_log_start, look.last_start.value_or(Offset(0)));
+  const Offset start = std::min(look.start_record.start, look.last_start.value_or(Offset(0)));
   if (options.dry_run || look.fenced || start <= look.marker) co_return look;
   const Result<SoftTrimOutcome> trimmed =
       co_await SoftTrim(parts.runtime, parts.meta, parts.leases, context, log.log, start - 1);
@@ -159,10 +164,17 @@ Task<Result<RetentionLook>> Retainer::Impl::FollowLogStart(OpContext context, Re
   co_return co_await Look(std::move(context), log, now_ms);
 }
 
-Task<Status> Retainer::Impl::Trim(OpContext context, const RetentionLook& look, RetentionOutcome* outcome) {
+Task<Status> Retainer::Impl::Trim(OpContext context, const RetentionLook& look, bool topic, RetentionOutcome* outcome) {
   if (look.keep_from <= look.marker) co_return OkStatus();
+  // Up to `covered` the marker only drops the log's copy; CleanedLog decides on the segments.
+  if (look.start_record.cleaned && look.keep_from > look.start_record.covered) {
+    const Result<Offset> raised = co_await RaiseLogStart(parts.runtime, parts.meta, context, outcome->log, look.keep_from);
+    LS_CO_TRY(raised.status());
+  }
+  // The topic's first pass may have begun since the look.
+  const TrimPurpose purpose = topic && !look.start_record.cleaned ? TrimPurpose::kDeletion : TrimPurpose::kMarker;
   Task<Result<SoftTrimOutcome>> trim = SoftTrim(parts.runtime, parts.meta, parts.leases, std::move(context),
-                                                outcome->log, look.keep_from - 1);
+                                                outcome->log, look.keep_from - 1, purpose);
   LS_CO_ASSIGN(const SoftTrimOutcome trimmed, co_await trim);
   outcome->before = trimmed.before;
   outcome->after = trimmed.after;
@@ -205,6 +217,22 @@ Task<Status> Retainer::Impl::Reclaim(OpContext context, const RetentionLook& loo
   co_return found.flaw;
 }
 
+Task<Status> Retainer::Impl::RetainCleaned(OpContext context, RetainedLog log, const RetentionLook& look,
+                                           RetentionOutcome* outcome) {
+  const CleanedLog::Extent extent{look.cumulative_size, look.end, *look.last_start};
+  CleanedLog cleaned(parts, segments, log, extent, options.dry_run);
+  LS_CO_TRY(co_await cleaned.Run(std::move(context)));
+  outcome->after = std::max(outcome->after, cleaned.marker());
+  if (const std::optional<std::int64_t> due_ms = cleaned.due_ms()) {
+    outcome->expires_ms = std::min(outcome->expires_ms.value_or(*due_ms), *due_ms);
+  }
+  if (cleaned.reason() != model::RetentionReason::kNone && cleaned.start_after() > cleaned.start_before()) {
+    outcome->reason = cleaned.reason();
+    outcome->records = std::max(outcome->records, cleaned.start_after() - cleaned.start_before());
+  }
+  co_return OkStatus();
+}
+
 Task<Status> Retainer::Impl::One(OpContext context, RetainedLog log, RetentionOutcome* outcome) {
   std::int64_t now_ms = ToMillis(parts.runtime.clock.Wall());
   Task<Result<RetentionLook>> first = Look(context, log, now_ms);
@@ -228,15 +256,18 @@ Task<Status> Retainer::Impl::One(OpContext context, RetainedLog log, RetentionOu
   outcome->kept_records = look.kept_records;
   outcome->kept_bytes = look.kept_bytes;
   if (!options.dry_run) {
-    Task<Status> trim = Trim(context, look, outcome);
+    Task<Status> trim = Trim(context, look, log.rules.kafka_topic, outcome);
     LS_CO_TRY(co_await trim);
     if (look.log_start) {
       const Result<Offset> raised = co_await RaiseLogStart(parts.runtime, parts.meta, context, log.log, *look.log_start);
       LS_CO_TRY(raised.status());
     }
   }
+  Status cleaned;
+  if (look.start_record.cleaned && look.last_start) cleaned = co_await RetainCleaned(context, log, look, outcome);
   Task<Status> reclaim = Reclaim(std::move(context), look, now_ms, outcome);
   LS_CO_TRY(co_await reclaim);
+  LS_CO_TRY(cleaned);
   co_return look.flaw;
 }
 
@@ -249,7 +280,9 @@ Task<Status> Retainer::Impl::Work(OpContext context, Round& round) {
     outcome.status = co_await one;
     // What was cut short has no outcome.
     if (!outcome.status.ok()) LS_CO_TRY(context.Check(parts.runtime.Now()));
-    if (outcome.after > outcome.before || outcome.index_records > 0) outcome.kind = RetentionOutcome::Kind::kTrimmed;
+    if (outcome.after > outcome.before || outcome.index_records > 0 || outcome.records > 0) {
+      outcome.kind = RetentionOutcome::Kind::kTrimmed;
+    }
     if (!outcome.status.ok()) outcome.kind = RetentionOutcome::Kind::kFailed;
     if (outcome.status.code() == StatusCode::kFenced) outcome.kind = RetentionOutcome::Kind::kFenced;
     const std::lock_guard lock(round.observing);

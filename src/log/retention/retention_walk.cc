@@ -72,10 +72,10 @@ Task<Status> RetentionWalk::ReadState(OpContext context) {
   if (rules_.table) requests.push_back(ReadRequest{partition, TableOffsetKey(log_), KeyComparison::kEqual});
   LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
   if (rules_.table) {
-    LS_CO_ASSIGN(rules_.table->from, DecodeLogStart(answers.back()));
+    LS_CO_ASSIGN(rules_.table->from, DecodeTableOffset(answers.back()));
   }
   if (rules_.kafka_topic) {
-    LS_CO_ASSIGN(look_.stored_log_start, DecodeLogStart(answers[3]));
+    LS_CO_ASSIGN(look_.start_record, DecodeLogStart(answers[3]));
   }
   look_.fenced = answers[2].has_value();
   if (answers[0]) {
@@ -87,6 +87,7 @@ Task<Status> RetentionWalk::ReadState(OpContext context) {
   if (!answers[1] || !IsIndexKeyOf(answers[1]->key, log_)) co_return OkStatus();
   LS_CO_ASSIGN(last_, DecodeIndexRecord(*answers[1]));
   look_.end = last_->span.end;
+  look_.cumulative_size = last_->span.cumulative_size;
   look_.last_start = last_->span.start;
   size_at_marker_ = last_->span.cumulative_size;
   co_return OkStatus();
@@ -126,7 +127,7 @@ Task<Status> RetentionWalk::Walk(OpContext context, model::RetentionCut& cut) {
 }
 
 Task<Status> RetentionWalk::WalkLastRecord(OpContext context, IndexRecordPtr record) {
-  const Offset from = std::max({record->span.start, look_.marker, look_.stored_log_start});
+  const Offset from = std::max({record->span.start, look_.marker, look_.start_record.start, look_.start_record.covered});
   // An append or a compaction since ReadState leaves this to the next pass.
   if (from >= look_.end || record->span.end != look_.end) co_return OkStatus();
   model::RetentionCut cut(rules_, from, look_.end, last_->span.cumulative_size, now_ms_);

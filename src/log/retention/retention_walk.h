@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "format/log_entry_header.h"
+#include "format/log_start_record.h"
 #include "lakestream/status.h"
 #include "lakestream/task.h"
 #include "log/reader/log_index.h"
@@ -33,7 +34,8 @@ struct RetentionLook {
   std::optional<std::int64_t> expires_ms;  ///< when time alone next moves `keep_from` or `log_start`
   bool waits_for_table = false;  ///< more would go, but the topic's table lacks it
   // Only for Kafka topics (log/trim/log_start.h).
-  Offset stored_log_start;
+  LogStart start_record;
+  std::int64_t cumulative_size = 0;  ///< of the log as found
   std::optional<Offset> log_start;  ///< what it should be raised to, because entries of the last record have expired
 };
 

@@ -7,6 +7,7 @@
 #include "log/gc/candidate_list.h"
 #include "log/gc/name_scan.h"
 #include "log/gc/object_names.h"
+#include "log/gc/segment_references.h"
 #include "log/holds/pin_checker.h"
 
 namespace lakestream {
@@ -71,11 +72,14 @@ class UsageScan {
   Task<Status> AddRoot(ObjectRoot root, ObjectStore& store) {
     for (std::optional<std::string> after = ""; after;) {
       LS_CO_ASSIGN(ListPage page, co_await store.List(context_, "", *after, 10'000));
+      LS_CO_ASSIGN(const std::vector<std::uint64_t> segments,
+                   co_await FindReferencedSegments(meta_, context_, page.objects));
       for (const ObjectInfo& object : page.objects) {
         const std::optional<std::uint64_t> reference = ReferenceOf(root, object.key);
         if (!reference) {
           AddToShare(usage_.foreign, object);
-        } else if (std::ranges::binary_search(references_, *reference)) {
+        } else if (std::ranges::binary_search(references_, *reference) ||
+                   std::ranges::binary_search(segments, *reference)) {
           AddToShare(root == ObjectRoot::kWal ? usage_.awaiting_compaction : usage_.compacted, object);
         } else {
           LS_CO_TRY(co_await AddUnreferenced(root, object));

@@ -1,5 +1,5 @@
 lakestream_library(log_trim
-  SOURCES hard_trim.cc log_start.cc soft_trim.cc table_offset.cc
+  SOURCES cleaning_store.cc hard_trim.cc log_start.cc soft_trim.cc table_offset.cc
   DEPS base format log_holds log_lease meta model objstore runtime)
 
 lakestream_test(log_trim

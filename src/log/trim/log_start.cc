@@ -8,9 +8,9 @@
 
 namespace lakestream {
 
-Result<Offset> DecodeLogStart(const ReadAnswer& answer) {
-  if (!answer) return Offset(0);
-  return DecodeTrimMarker(answer->value.text(), answer->key);
+Result<LogStart> DecodeLogStart(const ReadAnswer& answer) {
+  if (!answer) return LogStart();
+  return DecodeLogStart(answer->value.text(), answer->key);
 }
 
 Task<Status> CreateLogRecord(MetadataStore& meta, OpContext context, LogId log, std::string key, Buffer value) {
@@ -24,17 +24,19 @@ Task<Status> CreateLogRecord(MetadataStore& meta, OpContext context, LogId log, 
   co_return Fenced("the log has been deleted").With("log", log.value());
 }
 
-Task<Result<Offset>> RaiseLogStart(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log, Offset start) {
+Task<Result<LogStart>> UpdateLogStart(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log,
+                                      LogStart at_least) {
   constexpr int kMaxAttempts = 10;
   constexpr Backoff kBackoff = {std::chrono::milliseconds(10), std::chrono::milliseconds(320)};
   const Partition partition = Partition::OfLog(log);
   const std::string key = LogStartKey(log);
-  const Buffer value(EncodeTrimMarker(start));
   for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
     if (attempt > 0) LS_CO_TRY(co_await kBackoff.Sleep(runtime, context, attempt - 1));
     LS_CO_ASSIGN(const ReadAnswer stored, co_await meta.Get(context, partition, key));
-    LS_CO_ASSIGN(const Offset current, DecodeLogStart(stored));
-    if (current >= start) co_return current;
+    LS_CO_ASSIGN(const LogStart current, DecodeLogStart(stored));
+    const LogStart next = current.Merged(at_least);
+    if (next == current) co_return current;
+    const Buffer value(EncodeLogStart(next));
     Status written;
     if (stored) {
       const Result<WriteAnswer> set = co_await meta.CompareAndSet(context, partition, key, value, stored->version);
@@ -42,11 +44,17 @@ Task<Result<Offset>> RaiseLogStart(Runtime& runtime, MetadataStore& meta, OpCont
     } else {
       written = co_await CreateLogRecord(meta, context, log, key, value);
     }
-    if (written.ok()) co_return start;
+    if (written.ok()) co_return next;
     const StatusCode code = written.code();
     if (code != StatusCode::kPreconditionFailed && code != StatusCode::kAlreadyExists) co_return written;
   }
   co_return Unavailable("the log start offset is being changed concurrently; try again").With("log", log.value());
+}
+
+Task<Result<Offset>> RaiseLogStart(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log, Offset start) {
+  const LogStart at_least{.start = start};
+  LS_CO_ASSIGN(const LogStart record, co_await UpdateLogStart(runtime, meta, std::move(context), log, at_least));
+  co_return record.start;
 }
 
 }  // namespace lakestream

@@ -6,10 +6,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/half_done.h"
 #include "base/try.h"
 #include "format/entry_index.h"
+#include "format/gateway_keys.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/trim/log_start.h"
 #include "model/read_plan.h"
 #include "model/trim.h"
 #include "runtime/backoff.h"
@@ -72,6 +75,25 @@ Task<Status> WriteMarker(MetadataStore& meta, OpContext context, LogId log, Offs
   co_return created.status();
 }
 
+/// What a deletion has done to Kafka's log start of a log that is compacted by key.
+struct StartChange {
+  std::optional<Offset> before;
+  Offset after = Offset(0);
+};
+
+Task<Status> RaiseStartIfCleaned(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log, Offset marker,
+                                 Offset start, StartChange* change) {
+  LS_CO_ASSIGN(const ReadAnswer stored, co_await meta.Get(context, Partition::OfLog(log), LogStartKey(log)));
+  LS_CO_ASSIGN(const LogStart record, DecodeLogStart(stored));
+  if (!record.cleaned) co_return OkStatus();
+  change->after = record.Effective(marker);
+  if (!change->before) change->before = change->after;
+  if (record.start >= start) co_return OkStatus();
+  LS_CO_ASSIGN(const Offset raised, co_await RaiseLogStart(runtime, meta, std::move(context), log, start));
+  change->after = std::max(change->after, raised);
+  co_return OkStatus();
+}
+
 enum class Settled { kDone, kNotDone, kUnknown };
 
 /// What became of a write of `target` over `before` whose answer was lost. Once the marker has another version
@@ -85,10 +107,9 @@ Task<Settled> SettleWrite(MetadataStore& meta, OpContext context, LogId log, Mar
   co_return now->marker >= target ? Settled::kDone : Settled::kNotDone;
 }
 
-}  // namespace
-
-Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, LeaseKeeper& leases, OpContext context,
-                                       LogId log, Offset through) {
+/// `deletion` is null if only the marker is to move.
+Task<Result<SoftTrimOutcome>> MoveMarker(Runtime& runtime, MetadataStore& meta, LeaseKeeper& leases, OpContext context,
+                                         LogId log, Offset through, StartChange* deletion) {
   if (log.value() < 0) co_return InvalidArgument("log ID must be non-negative").With("log", log.value());
   if (through.value() < 0) co_return InvalidArgument("offset must be non-negative").With("got", through.value());
   for (int attempt = 0; attempt < kMaxSwaps; ++attempt) {
@@ -97,6 +118,10 @@ Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, Le
     LS_CO_ASSIGN(const TrimState state, co_await ReadState(meta, context, log));
     const model::TrimDecision decision = model::DecideTrim(state.marker.marker, state.last_record_start, through);
     SoftTrimOutcome outcome = {state.marker.marker, decision.marker, decision.capped};
+    const Offset start = through < decision.marker ? through + 1 : decision.marker;
+    if (deletion != nullptr) {
+      LS_CO_TRY(co_await RaiseStartIfCleaned(runtime, meta, context, log, outcome.before, start, deletion));
+    }
     if (!decision.write) co_return outcome;
     if (!lease.Usable()) continue;
 
@@ -127,6 +152,24 @@ Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, Le
   co_return Unavailable("the trim marker is being changed concurrently; try again")
       .With("log", log.value())
       .With("attempts", kMaxSwaps);
+}
+
+}  // namespace
+
+Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, LeaseKeeper& leases, OpContext context,
+                                       LogId log, Offset through, TrimPurpose purpose) {
+  StartChange change;
+  StartChange* const deletion = purpose == TrimPurpose::kDeletion ? &change : nullptr;
+  Result<SoftTrimOutcome> outcome = co_await MoveMarker(runtime, meta, leases, context, log, through, deletion);
+  if (!outcome.ok()) co_return change.before && change.after > *change.before ? HalfDone(outcome.status()) : outcome.status();
+  if (deletion != nullptr && !change.before && outcome->after > outcome->before) {
+    // The log's first pass may have begun meanwhile, and missed this marker.
+    const Status raised = co_await RaiseStartIfCleaned(runtime, meta, context, log, outcome->before, outcome->after, deletion);
+    LS_CO_TRY(HalfDone(raised));
+  }
+  // There the marker says nothing about what was deleted.
+  if (change.before) co_return SoftTrimOutcome{*change.before, change.after, outcome->capped};
+  co_return outcome;
 }
 
 }  // namespace lakestream

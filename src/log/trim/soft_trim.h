@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+
 #include "lakestream/status.h"
 #include "lakestream/task.h"
 #include "log/lease/lease_keeper.h"
@@ -15,10 +17,16 @@ struct SoftTrimOutcome {
   bool capped = false;  ///< `after` is lower than asked: the log's last record stays
 };
 
+enum class TrimPurpose : std::uint8_t {
+  kMarker,
+  /// If the log is compacted by key, where the marker alone deletes nothing, Kafka's log start is raised first.
+  kDeletion,
+};
+
 /// Moves the trim marker so that every offset up to and including `through` is trimmed (specification,
 /// "Soft trim"). Holds a write lease meanwhile. Errors: fenced, unavailable (others kept changing the
 /// marker), indeterminate.
 Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, LeaseKeeper& leases, OpContext context,
-                                       LogId log, Offset through);
+                                       LogId log, Offset through, TrimPurpose purpose = TrimPurpose::kMarker);
 
 }  // namespace lakestream

@@ -7,11 +7,16 @@
 
 namespace lakestream {
 
+Result<Offset> DecodeTableOffset(const ReadAnswer& answer) {
+  if (!answer) return Offset(0);
+  return DecodeTrimMarker(answer->value.text(), answer->key);
+}
+
 Task<Status> SetTableOffset(MetadataStore& meta, OpContext context, LogId log, Offset next) {
   const Partition partition = Partition::OfLog(log);
   const std::string key = TableOffsetKey(log);
   LS_CO_ASSIGN(const ReadAnswer stored, co_await meta.Get(context, partition, key));
-  const Result<Offset> current = DecodeLogStart(stored);
+  const Result<Offset> current = DecodeTableOffset(stored);
   if (current.ok() && *current == next) co_return OkStatus();
   const Buffer value(EncodeTrimMarker(next));
   if (!stored) co_return co_await CreateLogRecord(meta, std::move(context), log, key, value);

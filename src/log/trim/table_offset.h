@@ -13,8 +13,11 @@
 
 namespace lakestream {
 
-/// The first offset that the table may lack. Encoded like the trim marker; decode it with DecodeLogStart.
+/// The first offset that the table may lack. Encoded like the trim marker.
 inline std::string TableOffsetKey(LogId log) { return GatewayLogKey(log, "table"); }
+
+/// Offset 0 if there is no record. Errors: corrupt.
+Result<Offset> DecodeTableOffset(const ReadAnswer& answer);
 
 /// Errors: fenced; precondition_failed or already_exists, if another process has set it meanwhile; the store's.
 Task<Status> SetTableOffset(MetadataStore& meta, OpContext context, LogId log, Offset next);

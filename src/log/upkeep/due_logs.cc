@@ -77,6 +77,12 @@ void DueLogs::Note(const RetentionOutcome& outcome) {
   schedule_.Visited(outcome.log, digest, due, now);
 }
 
+void DueLogs::Note(LogId log, std::uint64_t digest, std::optional<std::int64_t> due_ms) {
+  const std::optional<MonotonicTime> due = FromWallClock(due_ms);
+  const MutexLock lock(mutex_);
+  schedule_.Visited(log, digest, due, runtime_.Now());
+}
+
 void DueLogs::TrustNextHint(LogId log) {
   const MutexLock lock(mutex_);
   schedule_.TrustNextHint(log);

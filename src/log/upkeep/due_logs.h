@@ -31,6 +31,8 @@ class DueLogs {
   /// Returns true if the log has changed since its previous outcome.
   bool Note(const CompactionOutcome& outcome);
   void Note(const RetentionOutcome& outcome);
+  /// `digest`: as for model::VisitSchedule.
+  void Note(LogId log, std::uint64_t digest, std::optional<std::int64_t> due_ms);
   void TrustNextHint(LogId log);
   void MakeDue(LogId log);
 

@@ -15,6 +15,7 @@
 #include "base/try.h"
 #include "log/compactor/shard_watch.h"
 #include "log/space/reserve.h"
+#include "log/upkeep/cleaning_job.h"
 #include "log/upkeep/due_logs.h"
 #include "log/upkeep/failing_logs.h"
 #include "log/upkeep/membership.h"
@@ -107,6 +108,10 @@ struct Maintenance::Impl {
         directories(std::move(parts.directories)) {
     if (parts.local_wal != nullptr) survey.emplace(meta, *parts.local_wal);
     if (compactor != nullptr) AddJob("compaction", Every(options.compact_every), &Impl::Compact);
+    if (parts.cleaner != nullptr) {
+      cleaning.emplace(runtime, meta, streams, std::move(parts.cleaner), options.compact_every);
+      AddJob("key_compaction", Every(options.compact_every), &Impl::Clean);
+    }
     AddJob("retention", Every(options.retain_every), &Impl::Retain);
     AddJob("collection", Every(options.collect_every.value_or(UsualCollectionPause(grace))), &Impl::Collect);
   }
@@ -120,6 +125,7 @@ struct Maintenance::Impl {
   }
 
   Task<Result<model::PassEnd>> Compact(OpContext context, const JobLoop& job);
+  Task<Result<model::PassEnd>> Clean(OpContext context, const JobLoop& job);
   void Report(const NamedLog& log, const CompactionOutcome& outcome);
   void NoteCollected(const CollectionReport& report);
   Task<Result<model::PassEnd>> Retain(OpContext context, const JobLoop& job);
@@ -143,6 +149,7 @@ struct Maintenance::Impl {
   StreamCache streams;
   DueLogs to_compact;
   DueLogs to_retain;
+  std::optional<CleaningJob> cleaning;
   model::DefaultRetention default_retention;    ///< as of the start of the running retention pass
   std::atomic<bool> default_rechecked = false;  ///< the previous pass applied a longer one to some logs
   const bool paces_collection;
@@ -244,6 +251,15 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const
   LS_CO_TRY(listed);
   LS_CO_TRY(surveyed);
   co_return model::PassEnd::kDone;
+}
+
+/// It takes the share of retention, which every process has, and which trims what has been cleaned.
+Task<Result<model::PassEnd>> Maintenance::Impl::Clean(OpContext context, const JobLoop& job) {
+  Task<Status> refresh = streams.RefreshIfDue(context, to_compact.every(), WarnOfDamage(job));
+  const Status listed = co_await refresh;
+  LS_CO_ASSIGN(const model::PassEnd end, co_await cleaning->Pass(std::move(context), members.RetentionShare()));
+  LS_CO_TRY(listed);
+  co_return end;
 }
 
 /// Cached rules could trim what the stream has since been told to keep. Removes the logs of streams that are gone or
@@ -447,6 +463,7 @@ Task<Status> Maintenance::Impl::Run(OpContext context) {
   const OpContext shutdown = OpContext().WithDeadline(runtime.Now() + kShutdownTimeout);
   std::vector<Task<Status>> stopping;
   if (compactor != nullptr) stopping.push_back(compactor->Stop(shutdown));
+  if (cleaning) stopping.push_back(cleaning->Stop(shutdown));
   stopping.push_back(members.Leave(shutdown));
   const std::vector<Status> stopped = co_await WhenAll(runtime, std::move(stopping));
   for (const Status& status : ended) LS_CO_TRY(status);

@@ -21,6 +21,7 @@ struct MaintenanceParts {
   ObjectStore* local_wal = nullptr;
   /// With a short grace period, everything is compacted early while one of their volumes is nearly full.
   StoreDirectories directories = {};
+  std::unique_ptr<LogCleaner> cleaner = nullptr;  ///< null: no compaction by key
 };
 
 /// Adapt the options of a job to running in the background.

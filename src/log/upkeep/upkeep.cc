@@ -26,7 +26,8 @@ Duration UsualCollectionPause(Duration grace) {
   return std::clamp<Duration>(grace / 10, std::chrono::milliseconds(200), std::chrono::minutes(10));
 }
 
-Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) : impl_(std::make_unique<Impl>(runtime, deployment)) {
+Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options, std::unique_ptr<LogCleaner> cleaner)
+    : impl_(std::make_unique<Impl>(runtime, deployment)) {
   const Status allowed = deployment.CheckMaintenanceAllowed();
   if (!allowed.ok()) {
     LogMessage(LogLevel::kWarning, "this process runs no maintenance", allowed);
@@ -45,6 +46,7 @@ Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options) 
                          deployment.MakeCollector(ForMaintenance(deployment.DefaultCollectorOptions(), options)),
                          deployment.options().times.grace};
   if (deployment.DefaultCollectorOptions().allow_short_grace) parts.local_wal = &deployment.wal();
+  parts.cleaner = std::move(cleaner);
   const DeploymentOptions& located = deployment.options();
   const auto urls = DeploymentUrls::Parse(located.metadata_url, located.wal_url, located.compacted_url);
   if (urls.ok()) parts.directories = DirectoriesOf(*urls);

@@ -11,6 +11,7 @@
 #include "lakestream/task.h"
 #include "log/deployment/deployment.h"
 #include "log/gc/collector.h"
+#include "log/log_cleaner.h"
 #include "log/upkeep/job_loop.h"
 #include "log/upkeep/rounds.h"
 #include "runtime/runtime.h"
@@ -54,8 +55,8 @@ struct UpkeepStats {
 /// compact. Thread safety: any thread; Run once.
 class Upkeep {
  public:
-  /// The deployment is stopped after this is gone.
-  Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options);
+  /// The deployment is stopped after this is gone. Without a `cleaner`, nothing is compacted by key.
+  Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options, std::unique_ptr<LogCleaner> cleaner = nullptr);
   ~Upkeep();
 
   /// Until the context is cancelled: then the passes under way end at their next step, and what this process had begun

@@ -49,6 +49,7 @@ struct GrpcLibrary {
 Result<GrpcLibrary> LoadGrpc() {
   void* handle = dlopen(LAKESTREAM_GRPC_LIBRARY, RTLD_LAZY | RTLD_NOLOAD);
   const bool application_uses_grpc = handle != nullptr;
+  if (handle == nullptr) handle = dlopen("$ORIGIN/libbundled-grpc.so", RTLD_LAZY | RTLD_LOCAL);  // in the Python wheel
   if (handle == nullptr) handle = dlopen(LAKESTREAM_GRPC_LIBRARY, RTLD_LAZY | RTLD_LOCAL);
   if (handle == nullptr)
     return Unimplemented("Oxia needs the gRPC library, which cannot be loaded").With("why", dlerror());

@@ -36,7 +36,8 @@ struct Libpq {
 };
 
 Result<Libpq> LoadLibpq() {
-  void* const handle = dlopen("libpq.so.5", RTLD_LAZY | RTLD_LOCAL);
+  void* handle = dlopen("$ORIGIN/libbundled-pq.so", RTLD_LAZY | RTLD_LOCAL);  // exists in the Python wheel
+  if (handle == nullptr) handle = dlopen("libpq.so.5", RTLD_LAZY | RTLD_LOCAL);
   if (handle == nullptr) {
     return Unimplemented("PostgreSQL needs libpq, which cannot be loaded; install libpq5").With("why", dlerror());
   }

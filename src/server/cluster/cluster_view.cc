@@ -47,12 +47,23 @@ const Node* ClusterView::LeaderOf(LogId log) const {
   return HighestScore(nodes, static_cast<std::uint64_t>(log.value()), std::nullopt);
 }
 
+const Node* ClusterView::LeaderOf(LogId log, ZoneId zone) const {
+  const bool listed = zone != 0 && zone <= zone_list.size() && UsesZones();
+  const Node* const local = listed ? ReplicaOf(log, zone_list[zone - 1U]) : nullptr;
+  return local != nullptr ? local : LeaderOf(log);
+}
+
 const Node* ClusterView::ReplicaOf(LogId log, std::string_view zone) const {
   return HighestScore(nodes, static_cast<std::uint64_t>(log.value()), zone);
 }
 
 const Node* ClusterView::CoordinatorOf(std::int64_t slot) const {
   return HighestScore(nodes, ~static_cast<std::uint64_t>(slot), std::nullopt);
+}
+
+bool ClusterView::AllSupport(Feature feature) const {
+  return !nodes.empty() &&
+         std::ranges::all_of(nodes, [feature](const Node& node) { return node.features.contains(feature); });
 }
 
 std::vector<std::string> ClusterView::Zones() const {

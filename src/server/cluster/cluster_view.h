@@ -1,20 +1,26 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "lakestream/types.h"
+#include "server/cluster/zone.h"
 #include "server/core/endpoint.h"
 
 namespace lakestream::server {
+
+/// What gateways of earlier releases lack, and may be used only once every gateway has it.
+enum class Feature : std::uint8_t { kCleaning, kTransactions, kZones };
 
 /// A live gateway.
 struct Node {
   std::int32_t id = -1;
   std::string zone;  ///< Kafka's rack; may be empty
   std::vector<Endpoint> endpoints;
+  std::set<Feature> features = {};
 
   /// The address for the clients of a listener: that of the same name and protocol, else the first of the protocol,
   /// because a gateway of an earlier release has no names. Null if there is none.
@@ -28,14 +34,21 @@ struct Node {
 struct ClusterView {
   std::vector<Node> nodes;    ///< ordered by ID
   std::int32_t self_id = -1;  ///< -1 while this gateway is not a member
+  /// By ZoneId, from 1. It is read when a gateway has a zone that it lacks, so it is empty in a cluster without zones.
+  std::vector<std::string> zone_list = {};
 
   const Node* Find(std::int32_t id) const;
   const Node* LeaderOf(LogId log) const;
+  /// The leader for the producers of a zone. It is the usual leader unless zones are in use and this one has a gateway.
+  const Node* LeaderOf(LogId log, ZoneId zone) const;
   /// The gateway in `zone` that serves reads of the log. It is the leader if that is in the zone.
   const Node* ReplicaOf(LogId log, std::string_view zone) const;
   const Node* CoordinatorOf(std::int64_t slot) const;
   /// The distinct zones that are not empty, in order.
   std::vector<std::string> Zones() const;
+  /// Whether every gateway announces the feature. False if the view is empty.
+  bool AllSupport(Feature feature) const;
+  bool UsesZones() const { return !zone_list.empty() && AllSupport(Feature::kZones); }
 
   bool IsSelf(const Node* node) const { return node != nullptr && node->id == self_id; }
   friend bool operator==(const ClusterView&, const ClusterView&) = default;

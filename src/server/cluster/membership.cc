@@ -14,6 +14,7 @@
 #include "runtime/when_all.h"
 #include "server/cluster/mismatch.h"
 #include "server/cluster/node_record.h"
+#include "server/cluster/zone_list.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 
@@ -26,6 +27,7 @@ using namespace std::chrono_literals;
 constexpr Duration kPollInterval = 500ms;
 constexpr Duration kMinRefreshInterval = 50ms;
 constexpr Duration kRefreshTimeout = 3s;
+constexpr Duration kZoneListPatience = 1s;
 constexpr Duration kCrashPatience = 200ms;
 constexpr Duration kCrashPoll = 2ms;
 constexpr Duration kUnhealthyAfter = 10s;
@@ -54,6 +56,7 @@ class Membership::Impl {
     self_.instance = runtime.random.Uuid();
     self_.node.id = fixed_id_;
     self_.node.zone = settings.Text("broker.rack");
+    self_.node.features = {Feature::kCleaning, Feature::kTransactions, Feature::kZones};
     const std::string policy = settings.Text("cluster.mismatch.policy");
     self_.forbids_mismatch = policy == "refuse";
     joins_anyway_ = policy == "join";
@@ -244,6 +247,20 @@ class Membership::Impl {
     }
   }
 
+  /// A failure must not hold up the view: the list may be on another shard, and the next refresh tries again.
+  Task<std::vector<std::string>> ListZones(OpContext context, std::vector<std::string> zones) {
+    const std::vector<std::string> known = view()->zone_list;
+    const auto listed = [&known](const std::string& zone) { return FindZone(known, zone) != 0; };
+    if (known.size() == kMaxZones || std::ranges::all_of(zones, listed)) co_return known;
+    const OpContext brief = context.WithDeadline(runtime_.Now() + kZoneListPatience);
+    const Result<std::vector<std::string>> list = co_await RegisterZones(runtime_, metadata_, brief, std::move(zones));
+    if (!list.ok()) co_return known;
+    if (list->size() == kMaxZones) {
+      LogMessage(LogLevel::kWarning, "the list of zones is full; clients of further zones will use all gateways");
+    }
+    co_return *list;
+  }
+
   Task<Status> Refresh(OpContext context, bool starting = false) {
     LS_CO_ASSIGN(std::vector<NodeRecord> nodes, co_await ReadNodes(context));
     LS_CO_TRY(Judge(nodes, starting));
@@ -263,6 +280,7 @@ class Membership::Impl {
       if (is_self(record)) next.self_id = record.node.id;
       next.nodes.push_back(std::move(record.node));
     }
+    next.zone_list = co_await ListZones(context, next.Zones());
     Publish(std::move(next));
     co_return registered;
   }

@@ -1,12 +1,15 @@
 #include "server/cluster/node_record.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 namespace lakestream::server {
 namespace {
 
 constexpr std::string_view kNodesPrefix = "/lakestream/gateway/nodes/";
+/// By Feature.
+constexpr std::array<std::string_view, 3> kFeatureNames = {"cleaning", "transactions", "zones"};
 
 }  // namespace
 
@@ -28,6 +31,9 @@ Buffer EncodeNodeRecord(const NodeRecord& record) {
   for (const SecurityProtocol protocol : record.yields_to)
     text.append("yields=").append(ProtocolName(protocol)) += '\n';
   if (record.forbids_mismatch) text += "mismatch=refuse\n";
+  for (const Feature feature : record.node.features) {
+    text.append("feature=").append(kFeatureNames[static_cast<std::size_t>(feature)]) += '\n';
+  }
   return Buffer(std::move(text));
 }
 
@@ -48,6 +54,9 @@ std::optional<NodeRecord> DecodeNodeRecord(const MetadataRecord& stored) {
     if (line == "mismatch=refuse") record.forbids_mismatch = true;
     if (line.starts_with("yields=")) {
       if (const std::optional<SecurityProtocol> protocol = ParseProtocol(value)) record.yields_to.insert(*protocol);
+    }
+    for (std::size_t i = 0; i < kFeatureNames.size() && line.starts_with("feature="); ++i) {
+      if (value == kFeatureNames[i]) record.node.features.insert(static_cast<Feature>(i));
     }
     if (line.starts_with("listener=")) listener = value;
     if (!line.starts_with("endpoint=")) continue;

@@ -35,6 +35,17 @@ TEST(GatewayNodeRecord, ListenersHaveNames) {
   EXPECT_EQ(node.EndpointFor(SecurityProtocol::kSsl, "OUTSIDE"), nullptr);
 }
 
+TEST(GatewayNodeRecord, FeaturesNeedEveryNode) {
+  const Node earlier = Decode("7", kGolden).value_or(NodeRecord()).node;
+  const std::string text = kGolden + "feature=cleaning\nfeature=zones\n";
+  const NodeRecord current = Decode("8", text + "feature=unknown\n").value_or(NodeRecord());
+  EXPECT_EQ(EncodeNodeRecord(current).text(), text);
+  EXPECT_TRUE((ClusterView{.nodes = {current.node}}.AllSupport(Feature::kZones)));
+  EXPECT_FALSE((ClusterView{.nodes = {current.node}}.AllSupport(Feature::kTransactions)));
+  EXPECT_FALSE((ClusterView{.nodes = {earlier, current.node}}.AllSupport(Feature::kZones)));
+  EXPECT_FALSE(ClusterView().AllSupport(Feature::kZones));
+}
+
 TEST(GatewayNodeRecord, MalformedOnesAreIgnored) {
   for (const char* id : {"", "-1", "07", "7x", "99999999999"}) EXPECT_FALSE(Decode(id, kGolden)) << id;
   for (const char* value : {"", "instance=x", "endpoint=a:1", "instance=x\nendpoint=a"}) {

@@ -50,9 +50,9 @@ constexpr auto kKafkaNames = std::to_array<KafkaNames>({
      "socket.receive.buffer.bytes socket.send.buffer.bytes ssl.allow. ssl.endpoint.identification.algorithm "
      "ssl.key.password ssl.keymanager.algorithm ssl.keystore.password ssl.keystore.type ssl.protocol "
      "ssl.secure.random.implementation ssl.trustmanager.algorithm ssl.truststore.password ssl.truststore.type "
-     "telemetry.max.bytes transaction.abort.timed.out.transaction.cleanup.interval.ms transaction.max.timeout.ms "
+     "telemetry.max.bytes "
      "transaction.remove.expired.transaction.cleanup.interval.ms transaction.state.log. "
-     "transaction.two.phase.commit.enable transactional.id.expiration.ms unclean.leader.election.interval.ms unstable. "
+     "transaction.two.phase.commit.enable unclean.leader.election.interval.ms unstable. "
      "zookeeper.",
      {}},
 });

@@ -122,10 +122,13 @@ constexpr auto kRows = std::to_array<Row>({
     Text("http.address", "", "`HOST:PORT` of the [HTTP address](security.md#the-http-address), or `off`. Flag: `--http`.")
         .Computed("`127.0.0.1:9465`, if free"),
     Text("http.allowed.hosts", "", "More host names that HTTP clients may use without TLS or a password; `*` for any."),
+    Bool("console.enable", true, "Serve the [web console](console.md) at `/ui/` of the HTTP address."),
+    Bool("console.read.only", false, "Refuse every change through the console, whatever the user's ACLs allow."),
 
     Section("Process"),
     Int("node.id", -1, -1, kMaxInt, "The broker ID; -1 for the lowest free one."),
-    Text("broker.rack", "", "The zone.").Checked(CheckZone),
+    Text("broker.rack", "", "The [zone](zones.md).").Checked(CheckZone),
+    Text("client.zone", "", "The zone of a listener's clients that name none.").Checked(CheckZone).PerListener(),
     Choice("cluster.mismatch.policy", "standby,refuse,join",
            "What a gateway does that lacks a protocol of the others or would bypass the ACLs."),
     Int("broker.session.timeout.ms", 6 * kSecond, 2 * kSecond, 5 * kMinute,
@@ -206,6 +209,16 @@ constexpr auto kRows = std::to_array<Row>({
         "Batches for idle partitions, or of very wide requests, stored at a time. More delays other producers longer."),
     Millis("sequencer.idle.ms", 5 * kMinute, 100,
            "How long a partition's producer state stays in memory without idempotent batches."),
+
+    Section("Transactions"),
+    Choice("transactions.enable", "auto,true,false",
+           "Whether producers may use [transactions](transactions.md). `auto`: unless the deployment is adopted."),
+    Int("transaction.max.timeout.ms", 15 * kMinute, 1, kMaxInt, "The longest `transaction.timeout.ms` of a producer."),
+    Millis("transaction.abort.timed.out.transaction.cleanup.interval.ms", 5 * kSecond, 10,
+           "How often overdue and unfinished transactions are looked for."),
+    Millis("transactional.id.expiration.ms", 7 * kDay, 1, "How long an idle transactional ID is kept."),
+    Int("max.transactional.ids.per.user", 100'000, 1, kMaxInt,
+        "Near it, a user's IDs that are idle for an hour are deleted; at it, new ones are refused. Ten times it for all."),
 
     Section("Fetching"),
     Int("fetch.max.bytes", 55 * kMiB, kKiB, 1024 * kMiB, "Largest Fetch response, apart from its first batch."),

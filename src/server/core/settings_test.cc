@@ -47,7 +47,7 @@ TEST(GatewaySettings, TheFinerUnitWins) {
 TEST(GatewaySettings, KafkasOwnAreIgnoredUnlessTheyProtect) {
   const Settings ignored({{"log.dirs", "/x"},
                           {"num.io.threads", "8"},
-                          {"log.roll.hours", "1"},
+                          {"log.roll.jitter.hours", "1"},
                           {"ssl.key.password", "hunter2"},
                           {"ssl.enabled.protocols", "TLSv1.2,TLSv1.3"},
                           {"listener.name.plaintext.plain.sasl.jaas.config", "hunter2"}});

@@ -43,7 +43,7 @@ class FetchCall {
         max_bytes_(std::clamp<std::int64_t>(request.max_bytes, 1, state.max_response_bytes)),
         min_bytes_(std::min<std::int64_t>(request.min_bytes, max_bytes_)),
         wait_until_(runtime_.Now() + std::chrono::milliseconds(std::max(request.max_wait_ms, 0))),
-        set_(state.partitions, plan.slots.size()) {}
+        set_(state.partitions, plan.slots.size(), request.isolation_level != 0) {}
 
   Task<void> Run();
   FetchResponse TakeResponse();
@@ -279,7 +279,8 @@ FetchResponse FetchCall::TakeResponse() {
     const PartitionRange& range = ok ? item.partition->range() : none;
     BufferChain records = ok ? item.partition->TakeRecords() : BufferChain();
     const bool unchanged = ok && records.size() == 0 && item.preferred_replica < 0 &&
-                           range.end.value() == slot.sent_high_watermark && range.start.value() == slot.sent_log_start;
+                           range.end.value() == slot.sent_high_watermark &&
+                           range.stable.value() == slot.sent_last_stable && range.start.value() == slot.sent_log_start;
     if (plan_.incremental && unchanged) continue;
     if (std::exchange(topic, slot.topic.get()) != slot.topic.get()) {
       response.responses.push_back({slot.topic->name, slot.topic->id, {}});

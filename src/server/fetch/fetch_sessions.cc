@@ -62,6 +62,7 @@ class FetchSessions::Session {
         const auto slot = topic->second.find(partition.partition_index);
         if (slot == topic->second.end()) continue;
         slot->second->sent_high_watermark = partition.high_watermark;
+        slot->second->sent_last_stable = partition.last_stable_offset;
         slot->second->sent_log_start = partition.log_start_offset;
         if (partition.records.size() > 0) order_.splice(order_.end(), order_, slot->second);
       }

@@ -28,6 +28,7 @@ struct FetchSlot {
   std::shared_ptr<const FetchTopicKey> topic;  ///< shared by the slots of a topic
   kafka::protocol::FetchRequest::FetchPartition wanted;
   std::int64_t sent_high_watermark = -1;
+  std::int64_t sent_last_stable = -1;
   std::int64_t sent_log_start = -1;
 };
 

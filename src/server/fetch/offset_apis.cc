@@ -52,9 +52,9 @@ ErrorCode OffsetError(FetchState& state, const Status& status) {
 
 /// Finds each partition that has no error yet, with its current range. The result owns what was found.
 Task<PartitionSet> LookUpPartitions(FetchState& state, OpContext op, std::vector<NamedPartition>* partitions,
-                                    bool refresh) {
+                                    bool refresh, bool committed = false) {
   const auto wanted = std::ranges::count(*partitions, ErrorCode::kNone, &NamedPartition::error);
-  PartitionSet set(state.partitions, static_cast<std::size_t>(wanted));
+  PartitionSet set(state.partitions, static_cast<std::size_t>(wanted), committed);
   TopicCache& cache = state.topics.cache();
   const auto missing = [&cache](const NamedPartition& one) {
     const TopicPtr topic = cache.Find(*one.name);
@@ -142,7 +142,7 @@ Task<void> SearchByTime(FetchState& state, OpContext op, PoolClientPtr client, c
   const TimeSearch::Found found = co_await find;
   if (!found.ok()) {
     out->error_code = OffsetError(state, found.status());
-  } else if (const std::optional<TimedOffset>& record = *found; record) {
+  } else if (const std::optional<TimedOffset>& record = *found; record && record->offset < partition->limit()) {
     out->offset = record->offset.value();
     out->timestamp = record->timestamp;
     out->leader_epoch = kLeaderEpoch;
@@ -168,7 +168,7 @@ Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& c
       partitions.push_back(NamedPartition{&topic.name, wanted.partition_index, error});
     }
   }
-  const PartitionSet set = co_await LookUpPartitions(state, op, &partitions, false);
+  const PartitionSet set = co_await LookUpPartitions(state, op, &partitions, false, request.isolation_level != 0);
 
   ListOffsetsResponse response;
   std::vector<Task<void>> searches;
@@ -177,9 +177,8 @@ Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& c
     if (wanted.timestamp >= 0 || wanted.timestamp == kMaxTimestamp) {
       searches.push_back(SearchByTime(state, op, context.session().client, partition.found, wanted.timestamp, &out));
     } else if (wanted.timestamp >= kEarliestLocalOffset) {
-      const PartitionRange& range = partition.found->range();
-      const Offset latest = request.isolation_level == 0 ? range.end : range.stable;
-      out.offset = (wanted.timestamp == kLatestOffset ? latest : range.start).value();
+      const KafkaPartition& found = *partition.found;
+      out.offset = (wanted.timestamp == kLatestOffset ? found.limit() : found.range().start).value();
       out.leader_epoch = kLeaderEpoch;
     }
   });

@@ -14,8 +14,8 @@ lakestream_library(server_group_state
 
 lakestream_library(server_groups
   SOURCES group_slot.cc coordinator.cc cached_topics.cc groups_service.cc member_apis.cc offset_apis.cc admin_apis.cc
-    feature_api.cc offsets_topic.cc transaction_apis.cc
-  DEPS api kafka_records server_cluster server_core server_group_state server_topics)
+    feature_api.cc offsets_topic.cc pending_offsets.cc
+  DEPS api kafka_records server_cluster server_core server_group_state server_topics server_transactions)
 target_include_directories(lakestream_server_groups SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
 target_link_libraries(lakestream_server_groups PRIVATE ${RE2_LIBRARY})
 

@@ -267,12 +267,16 @@ Task<DeletedGroup> DeleteGroup(Coordinator& coordinator, RequestContext& context
   DeletedGroup result{id, ErrorCode::kGroupAuthorizationFailed};
   if (!AllowedOnGroup(context, AclOperation::kDelete, id)) co_return result;
   GroupOperation operation;
-  operation.accepts_damaged = true;
+  operation.accepts_damaged = operation.uses_offsets = true;
   operation.apply = [&](Group& group, Step& step) { result.error_code = group.Delete(step); };
   const ErrorCode error = co_await coordinator.Run(context, id, std::move(operation));
   if (result.error_code == ErrorCode::kNone)
     LogAdminChange(context, {"delete", "Group", id, error != ErrorCode::kNone});
   if (error != ErrorCode::kNone) result.error_code = error;
+  if (result.error_code == ErrorCode::kNone) {
+    const ErrorCode discarded = co_await coordinator.DiscardPendingOffsets(context, id);
+    if (discarded != ErrorCode::kNone) result.error_code = discarded;
+  }
   co_return result;
 }
 

@@ -69,6 +69,12 @@ std::vector<std::string> CachedTopics::Match(const std::string& regex) const {
   return names;
 }
 
+std::function<bool(const std::string&)> RegexMatcher(const std::string& regex) {
+  return [pattern = std::make_shared<const RE2>(WithRe2Groups(regex), RegexOptions())](const std::string& name) {
+    return RE2::FullMatch(name, *pattern);
+  };
+}
+
 std::optional<std::string> RegexError(const std::string& regex) {
   const RE2 pattern(WithRe2Groups(regex), RegexOptions());
   if (!pattern.ok()) return pattern.error();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,5 +27,7 @@ class CachedTopics final : public TopicLookup {
 
 /// Why the regular expression (RE2 syntax) is invalid or too large, if it is.
 std::optional<std::string> RegexError(const std::string& regex);
+/// Tests whether a whole name matches.
+std::function<bool(const std::string&)> RegexMatcher(const std::string& regex);
 
 }  // namespace lakestream::server::groups

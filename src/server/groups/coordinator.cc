@@ -40,10 +40,13 @@ std::string UserOf(const RequestContext& context) {
   return session.principal == "User:ANONYMOUS" ? session.principal + "@" + session.host : session.principal;
 }
 
-Coordinator::Coordinator(GatewayContext& gateway, TopicCache& topics, const GroupConfig& config)
+Coordinator::Coordinator(GatewayContext& gateway, TopicCache& topics, Transactions& transactions,
+                         const GroupConfig& config)
     : gateway_(gateway),
       shared_{gateway.runtime,
               topics,
+              transactions,
+              gateway.limits.Add("pending_offsets", nullptr),
               GroupStore(gateway.runtime, gateway.metadata),
               config,
               OffsetsTopic(gateway, topics),
@@ -132,6 +135,12 @@ void Coordinator::ReviewAll() {
   }
 }
 
+void Coordinator::SetBorrowed(int slot, bool borrowed) {
+  const MutexLock lock(mutex_);
+  StateOf(slot).borrowed = borrowed;
+  Review(slot);
+}
+
 bool Coordinator::Settled(const SlotState& state) {
   return state.wanted ? state.serving && state.serving->alive() : !state.serving && !state.may_hold_claim;
 }
@@ -139,8 +148,8 @@ bool Coordinator::Settled(const SlotState& state) {
 void Coordinator::Review(int index) {
   SlotState& state = StateOf(index);
   const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
-  state.wanted = !closing_.stop_requested() && view->IsSelf(view->CoordinatorOf(index)) &&
-                 !requested_.test(static_cast<std::size_t>(index));
+  const bool placed = view->IsSelf(view->CoordinatorOf(index)) && !requested_.test(static_cast<std::size_t>(index));
+  state.wanted = !closing_.stop_requested() && (placed || state.borrowed);
   if (!state.wanted) Notify(state.changed);
   if (!state.in_transition && !Settled(state)) state.in_transition = gate_.Spawn(Transition(index));
 }
@@ -218,20 +227,16 @@ Task<Status> Coordinator::Reclaim(int index, bool acquire) {
   co_return OkStatus();
 }
 
-Task<Outcome> Coordinator::Execute(const RequestContext& request, std::string group_id, GroupOperation operation) {
-  OpContext context = request.op();
-  operation.user = UserOf(request);
-  GroupKey key = GroupKey::Of(group_id);
+Task<ErrorCode> Coordinator::FindSlot(OpContext context, int index, std::shared_ptr<GroupSlot>& slot) {
   const OpContext takeover = context.WithDeadline(gateway_.runtime.Now() + kTakeoverWait);
-  std::shared_ptr<GroupSlot> slot;
   while (true) {
     std::shared_ptr<Event> changed;
     {
       const MutexLock lock(mutex_);
-      SlotState& state = StateOf(key.slot);
+      SlotState& state = StateOf(index);
       slot = state.serving;
-      if (slot) break;
-      Review(key.slot);
+      if (slot) co_return ErrorCode::kNone;
+      Review(index);
       if (state.wanted && !state.changed) state.changed = std::make_shared<Event>(gateway_.runtime.executor);
       changed = state.changed;
     }
@@ -243,7 +248,37 @@ Task<Outcome> Coordinator::Execute(const RequestContext& request, std::string gr
     const Status waited = co_await changed->WaitFor(takeover);
     if (!waited.ok()) co_return ErrorCode::kCoordinatorLoadInProgress;
   }
-  co_return co_await slot->Execute(std::move(context), std::move(key), std::move(group_id), std::move(operation));
+}
+
+Task<Outcome> Coordinator::Execute(const RequestContext& request, std::string group_id, GroupOperation operation) {
+  operation.user = UserOf(request);
+  GroupKey key = GroupKey::Of(group_id);
+  std::shared_ptr<GroupSlot> slot;
+  const ErrorCode error = co_await FindSlot(request.op(), key.slot, slot);
+  if (error != ErrorCode::kNone) co_return error;
+  if (operation.uses_offsets) {
+    const Status settled = co_await slot->pending().Settle(request.op(), key, operation.unstable);
+    if (!settled.ok() && !operation.accepts_damaged) co_return ErrorCode::kCoordinatorNotAvailable;
+  }
+  co_return co_await slot->Execute(request.op(), std::move(key), std::move(group_id), std::move(operation));
+}
+
+Task<ErrorCode> Coordinator::CommitInTransaction(const RequestContext& request, TransactionalCommit commit) {
+  commit.user = UserOf(request);
+  GroupKey key = GroupKey::Of(commit.group_id);
+  std::shared_ptr<GroupSlot> slot;
+  const ErrorCode error = co_await FindSlot(request.op(), key.slot, slot);
+  if (error != ErrorCode::kNone) co_return error;
+  co_return co_await slot->pending().Commit(request.op(), std::move(key), std::move(commit));
+}
+
+Task<ErrorCode> Coordinator::DiscardPendingOffsets(const RequestContext& request, std::string group_id) {
+  GroupKey key = GroupKey::Of(group_id);
+  std::shared_ptr<GroupSlot> slot;
+  const ErrorCode error = co_await FindSlot(request.op(), key.slot, slot);
+  if (error != ErrorCode::kNone) co_return error;
+  const Status discarded = co_await slot->pending().Discard(request.op(), std::move(key));
+  co_return discarded.ok() ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 
 Task<ErrorCode> Coordinator::Run(const RequestContext& request, std::string group_id, GroupOperation operation) {

@@ -22,7 +22,7 @@ std::string UserOf(const RequestContext& context);
 /// Thread safety: any thread.
 class Coordinator {
  public:
-  Coordinator(GatewayContext& gateway, TopicCache& topics, const GroupConfig& config);
+  Coordinator(GatewayContext& gateway, TopicCache& topics, Transactions& transactions, const GroupConfig& config);
 
   void Start();
   /// Releases all slots, so that their next owners need not wait for this gateway's session to end.
@@ -32,6 +32,12 @@ class Coordinator {
   Task<Outcome> Execute(const RequestContext& request, std::string group_id, GroupOperation operation);
   /// The same for an operation that does not wait for a reply.
   Task<ErrorCode> Run(const RequestContext& request, std::string group_id, GroupOperation operation);
+
+  /// Makes this gateway claim a slot that the view places elsewhere, or ends that. See GroupsService::Coordinate.
+  void SetBorrowed(int slot, bool borrowed);
+  Task<ErrorCode> CommitInTransaction(const RequestContext& request, TransactionalCommit commit);
+  /// Deletes what transactions are committing for a group that has been deleted.
+  Task<ErrorCode> DiscardPendingOffsets(const RequestContext& request, std::string group_id);
 
   GatewayContext& gateway() { return gateway_; }
   TopicCache& topics() { return shared_.topics; }
@@ -43,6 +49,7 @@ class Coordinator {
   struct SlotState {
     std::shared_ptr<GroupSlot> serving;
     bool wanted = false;
+    bool borrowed = false;
     bool in_transition = false;
     bool may_hold_claim = false;
     /// Until then, a claim whose outcome was unknown may still appear.
@@ -50,6 +57,8 @@ class Coordinator {
     std::shared_ptr<Event> changed;  ///< for requests that wait
   };
 
+  /// Sets `slot`, unless it returns an error.
+  Task<ErrorCode> FindSlot(OpContext context, int index, std::shared_ptr<GroupSlot>& slot);
   Task<void> Supervise();
   /// Follows the requests of `lakestream group delete` for slots.
   Task<void> WatchRequests();

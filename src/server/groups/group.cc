@@ -120,18 +120,38 @@ wire::ConsumerGroupHeartbeatResponse Group::ConsumerHeartbeat(Step& step,
   return response;
 }
 
-ErrorCode Group::Commit(Step& step, const MemberRef& from, bool knows_epochs, Commits commits) {
+ErrorCode Group::CheckCommit(Step& step, const MemberRef& from, bool knows_epochs, const Commits& commits) {
   if (!exists_ && from.epoch >= 0) return knows_epochs ? ErrorCode::kGroupIdNotFound : ErrorCode::kIllegalGeneration;
-  ErrorCode error = ErrorCode::kNone;
-  if (auto* group = std::get_if<ClassicGroup>(&machine_)) {
-    error = group->CheckCommit(step, from);
-  } else {
-    PartitionList partitions;
-    partitions.reserve(commits.size());
-    for (const auto& commit : commits) partitions.push_back(commit.first);
-    error = consumer()->CheckCommit(from, knows_epochs, partitions);
+  if (auto* group = std::get_if<ClassicGroup>(&machine_)) return group->CheckCommit(step, from);
+  PartitionList partitions;
+  partitions.reserve(commits.size());
+  for (const auto& commit : commits) partitions.push_back(commit.first);
+  return consumer()->CheckCommit(from, knows_epochs, partitions);
+}
+
+ErrorCode Group::CheckTransactionalCommit(Step& step, const MemberRef& from, const Commits& commits) {
+  // Older producers do not name their consumer.
+  if (from.epoch < 0 && from.member_id.empty() && !from.instance_id) return ErrorCode::kNone;
+  switch (const ErrorCode error = CheckCommit(step, from, true, commits)) {
+    // The next owner of a partition waits for the transaction.
+    case ErrorCode::kRebalanceInProgress: return ErrorCode::kNone;
+    case ErrorCode::kGroupIdNotFound:
+    case ErrorCode::kStaleMemberEpoch: return ErrorCode::kIllegalGeneration;
+    default: return error;
   }
-  if (error != ErrorCode::kNone) return error;
+}
+
+void Group::Install(Step& step, Commits commits) {
+  for (auto& [partition, offset] : commits) {
+    const CommittedOffset* stored = offsets_.Find(partition);
+    if (stored == nullptr || stored->commit_ms <= offset.commit_ms) offsets_.Put(partition, std::move(offset));
+  }
+  step.changed = !exists_;
+  if (step.changed) Finish(step);
+}
+
+ErrorCode Group::Commit(Step& step, const MemberRef& from, bool knows_epochs, Commits commits) {
+  if (const ErrorCode error = CheckCommit(step, from, knows_epochs, commits); error != ErrorCode::kNone) return error;
   for (auto& [partition, offset] : commits) {
     const CommittedOffset* stored = offsets_.Find(partition);
     if (stored != nullptr && offsets_.Rewritten(partition) && Repeats(step, *stored, offset)) continue;

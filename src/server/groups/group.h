@@ -39,6 +39,9 @@ class Group {
                                                          const MemberClient& client, const TopicLookup& lookup);
   /// Commits all or nothing. `knows_epochs` is set for OffsetCommit v9 and later.
   ErrorCode Commit(Step& step, const MemberRef& from, bool knows_epochs, Commits commits);
+  ErrorCode CheckTransactionalCommit(Step& step, const MemberRef& from, const Commits& commits);
+  /// Adds the offsets of a committed transaction, except where a later commit has been made.
+  void Install(Step& step, Commits commits);
   ErrorCode Delete(Step& step);
   /// Removes expired offsets and those of deleted topics, and then the group if nothing is left of it.
   /// `name_of` returns the name of a topic that exists.
@@ -65,6 +68,7 @@ class Group {
  private:
   /// Ends every step that may have changed the membership.
   void Finish(Step& step);
+  ErrorCode CheckCommit(Step& step, const MemberRef& from, bool knows_epochs, const Commits& commits);
 
   Machine machine_;
   bool exists_ = false;

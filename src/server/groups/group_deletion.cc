@@ -39,8 +39,7 @@ Task<Status> CreateOnceFree(Runtime& runtime, MetadataStore& metadata, OpContext
 
 Task<Status> DeleteUnderClaim(Runtime& runtime, MetadataStore& metadata, OpContext context, GroupKey key, bool force,
                               std::shared_ptr<MetadataSession> session) {
-  const Partition requests = Partition::Named(kSlotRequestPrefix);
-  LS_CO_TRY(co_await CreateOnceFree(runtime, metadata, context, requests, SlotRequestKey(key.slot), session));
+  LS_CO_TRY(co_await RequestSlot(runtime, metadata, context, key.slot, session));
   LS_CO_TRY(co_await CreateOnceFree(runtime, metadata, context, SlotPartition(key.slot), ClaimKey(key.slot), session));
   const GroupStore store(runtime, metadata);
   LS_CO_TRY(co_await CheckDeletable(store, context, key, force));
@@ -48,6 +47,12 @@ Task<Status> DeleteUnderClaim(Runtime& runtime, MetadataStore& metadata, OpConte
 }
 
 }  // namespace
+
+Task<Status> RequestSlot(Runtime& runtime, MetadataStore& metadata, OpContext context, int slot,
+                         std::shared_ptr<MetadataSession> session) {
+  return CreateOnceFree(runtime, metadata, std::move(context), Partition::Named(kSlotRequestPrefix),
+                        SlotRequestKey(slot), std::move(session));
+}
 
 Task<Result<SlotSet>> RequestedSlots(MetadataStore& metadata, OpContext context) {
   const std::string prefix(kSlotRequestPrefix);

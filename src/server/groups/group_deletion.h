@@ -15,6 +15,10 @@ using SlotSet = std::bitset<kSlots>;
 /// The slots that coordinators must release and leave unclaimed. Errors: the store's.
 Task<Result<SlotSet>> RequestedSlots(MetadataStore& metadata, OpContext context);
 
+/// Makes the slot's coordinator release it for as long as `session` lasts. Errors: unavailable, and the store's.
+Task<Status> RequestSlot(Runtime& runtime, MetadataStore& metadata, OpContext context, int slot,
+                         std::shared_ptr<MetadataSession> session);
+
 /// Errors: not_found; precondition_failed if the group has members and `force` is not set; unavailable if the slot is
 /// not released in time; indeterminate; and the store's.
 Task<Status> DeleteStoredGroup(Runtime& runtime, MetadataStore& metadata, std::string id, bool force);

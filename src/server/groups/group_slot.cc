@@ -88,11 +88,16 @@ GroupSlot::GroupSlot(SlotContext& context, int index, std::shared_ptr<MetadataSe
       index_(index),
       session_(std::move(session)),
       owner_epoch_(owner_epoch),
+      pending_(context.transactions.background(), context.transactions.store(), context.pending_offsets_full, *this,
+               index),
       gate_(context.runtime) {}
 
 GroupSlot::~GroupSlot() = default;
 
-void GroupSlot::Start() { gate_.Spawn(Maintain()); }
+void GroupSlot::Start() {
+  gate_.Spawn(Maintain());
+  gate_.Spawn(pending_.Run(OpContext().WithCancel(closing_.get_token())));
+}
 
 Task<void> GroupSlot::Close() {
   closing_.request_stop();
@@ -139,7 +144,7 @@ Task<Outcome> GroupSlot::Execute(OpContext context, GroupKey key, std::string gr
 
     MutexLock lock(mutex_);
     const bool last = attempt == kMaxExecuteAttempts;
-    if (closing_.stop_requested() || !alive()) co_return ErrorCode::kNotCoordinator;
+    if (!serving()) co_return ErrorCode::kNotCoordinator;
     if (entry.dropped == ErrorCode::kNone && !last) continue;
     if (entry.dropped == ErrorCode::kNone) co_return ErrorCode::kCoordinatorLoadInProgress;
     if (entry.dropped) co_return *entry.dropped;
@@ -423,7 +428,10 @@ Task<Status> GroupSlot::Sweep(OpContext context, SweepKind kind) {
     for (const GroupSummary& group : page.groups) {
       if (closing_.stop_requested()) co_return OkStatus();
       if (kind == SweepKind::kResume && group.members == 0) continue;
-      const Outcome outcome = co_await Execute(context, GroupKey::Of(group.id), group.id, operation);
+      const GroupKey key = GroupKey::Of(group.id);
+      // If the transaction aborts, its consumer goes back to the stored offsets.
+      if (expire && pending_.MayHaveAny(key)) continue;
+      const Outcome outcome = co_await Execute(context, key, group.id, operation);
       if (kind == SweepKind::kResume) continue;
       if (!expire && std::get<ErrorCode>(outcome) != ErrorCode::kNone) result = Unavailable("a group was not copied");
       // Paced, since each group stays in memory for a moment.

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <unordered_map>
@@ -13,6 +14,8 @@
 #include "server/groups/group_memory.h"
 #include "server/groups/group_store.h"
 #include "server/groups/offsets_topic.h"
+#include "server/groups/pending_offsets.h"
+#include "server/transactions/transactions.h"
 
 namespace lakestream::server::groups {
 
@@ -23,6 +26,8 @@ inline constexpr Duration kStoreTimeout = std::chrono::seconds(5);
 struct SlotContext {
   Runtime& runtime;
   TopicCache& topics;
+  Transactions& transactions;
+  Limit& pending_offsets_full;
   GroupStore store;
   GroupConfig config;
   OffsetsTopic offsets_topic;
@@ -58,6 +63,10 @@ struct GroupOperation {
   std::function<std::size_t(const Group&)> cost = nullptr;
   /// If set, the cost is charged to it instead of to the group.
   GroupMemory::Charge* response = nullptr;
+  /// The operation reads or changes offsets, so Coordinator first moves those of committed transactions into the group.
+  bool uses_offsets = false;
+  /// If set too, it gets the partitions for which a transaction is committing offsets.
+  std::set<TopicPartition>* unstable = nullptr;
 };
 
 /// Coordinates the groups of one slot for as long as this gateway holds its claim.
@@ -77,6 +86,9 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
   /// Finishes the writes that are due, and answers parked requests with NOT_COORDINATOR.
   Task<void> Close();
   bool alive() const { return session_->ProvablyAlive(); }
+  /// While this holds, the slot has had no later coordinator.
+  bool serving() const { return !closing_.stop_requested() && alive(); }
+  PendingOffsets& pending() { return pending_; }
 
   /// Returns kNone or the state machine's response if the operation completed, and otherwise the error for the client.
   Task<Outcome> Execute(OpContext context, GroupKey key, std::string group_id, GroupOperation operation);
@@ -119,6 +131,7 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
   const std::shared_ptr<MetadataSession> session_;
   const std::int64_t owner_epoch_;
   std::stop_source closing_;
+  PendingOffsets pending_;
 
   Mutex mutex_;                                                                            // also guards the entries
   std::unordered_map<std::string, std::shared_ptr<Entry>> entries_ LS_GUARDED_BY(mutex_);  // by group ID

@@ -12,6 +12,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "codec/hex.h"
+#include "format/transaction_records.h"
 #include "runtime/when_all.h"
 #include "server/groups/stored_offsets.h"
 
@@ -36,6 +37,11 @@ std::string RecordKey(const GroupKey& key, std::int32_t record) {
 }
 
 KeyRange PageRange(const GroupKey& key) { return {SlotPartition(key.slot), PageStem(key) + "-", PageStem(key) + "."}; }
+
+KeyRange PendingRange(const GroupKey& key) {
+  const std::string stem = std::string(kPendingOffsetsPrefix) + std::to_string(key.slot) + "/" + key.digest;
+  return {SlotPartition(key.slot), stem + "-", stem + "."};
+}
 
 WriteGuard GuardedBy(const std::shared_ptr<MetadataSession>& session) {
   WriteGuard guard(session);
@@ -207,10 +213,13 @@ Task<Result<std::size_t>> GroupStore::CountMembers(OpContext context, GroupKey k
     if (summary.ok()) members = summary->members;
     co_return members;
   }
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(KeyPage page, co_await metadata_.List(context, PageRange(key), *cursor, 1));
-    if (!page.keys.empty()) co_return members;
-    cursor = std::move(page.next);
+  const std::array<KeyRange, 2> ranges = {PageRange(key), PendingRange(key)};
+  for (const KeyRange& range : ranges) {
+    for (std::optional<std::string> cursor = ""; cursor;) {
+      LS_CO_ASSIGN(KeyPage page, co_await metadata_.List(context, range, *cursor, 1));
+      if (!page.keys.empty()) co_return members;
+      cursor = std::move(page.next);
+    }
   }
   co_return NotFound("no such consumer group");
 }
@@ -223,19 +232,21 @@ Task<Status> GroupStore::Purge(OpContext context, GroupKey key, std::shared_ptr<
   if (membership) {
     LS_CO_TRY((co_await WriteOne(context, key, kMembershipRecord, std::nullopt, membership->version, guard)).status());
   }
-  const Status deleted = co_await DeletePages(context, key, guard);
+  Status deleted = co_await DeleteAll(context, PageRange(key), guard);
+  if (deleted.ok()) deleted = co_await DeleteAll(context, PendingRange(key), guard);
   co_return deleted.ok() ? deleted : HalfDone(deleted);
 }
 
 // By version, so that a deletion that arrives late cannot remove a later commit.
-Task<Status> GroupStore::DeletePages(OpContext context, const GroupKey& key, const WriteGuard& guard) const {
+Task<Status> GroupStore::DeleteAll(OpContext context, KeyRange range, const WriteGuard& guard) const {
   for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(context, PageRange(key), *cursor, kScanPageRecords));
+    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(context, range, *cursor, kScanPageRecords));
     std::vector<Task<Status>> deletions;
     for (const MetadataRecord& record : page.records) {
       WriteGuard conditional = guard;
       conditional.delete_version = record.version;
-      deletions.push_back(metadata_.Delete(context, SlotPartition(key.slot), record.key, conditional));
+      deletions.push_back(
+          metadata_.Delete(context, range.partition.value_or(Partition::OfKey(record.key)), record.key, conditional));
     }
     const std::vector<Status> results = co_await WhenAll(runtime_, std::move(deletions));
     for (const Status& result : results) LS_CO_TRY(result);

@@ -97,7 +97,7 @@ class GroupStore {
   /// Calls `decode` for each record; for compressed ones on the blocking pool, one at a time in this process.
   Task<Status> DecodeAll(OpContext context, const std::vector<MetadataRecord>& records, const GroupReadAccount& account,
                          const Decoder& decode) const;
-  Task<Status> DeletePages(OpContext context, const GroupKey& key, const WriteGuard& guard) const;
+  Task<Status> DeleteAll(OpContext context, KeyRange range, const WriteGuard& guard) const;
   Task<Status> WriteAll(OpContext context, const GroupKey& key, RecordValues writes, RecordVersions& versions,
                         const WriteGuard& guard) const;
   /// Returns the new version, or nothing if the record is now absent.

@@ -2,6 +2,7 @@
 
 #include "base/try.h"
 #include "server/cluster/membership.h"
+#include "server/core/admin_log.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 #include "server/groups/handlers.h"
@@ -52,10 +53,25 @@ Task<Result<GroupOffsets>> ReadGroupOffsets(groups::Coordinator& coordinator, Op
   co_return group;
 }
 
+/// Returns once the group's slot is served here.
+Task<Status> AwaitBorrowedSlot(groups::Coordinator& coordinator, const RequestContext& request, std::string id) {
+  Runtime& runtime = coordinator.gateway().runtime;
+  // Longer than the default session of a gateway that has crashed.
+  const MonotonicTime give_up = runtime.Now() + std::chrono::seconds(15);
+  while (runtime.Now() < give_up) {
+    groups::GroupOperation nothing;
+    const groups::ErrorCode error = co_await coordinator.Run(request, id, std::move(nothing));
+    if (error == groups::ErrorCode::kNone) co_return OkStatus();
+    LS_CO_TRY(co_await SleepFor(runtime, request.op(), std::chrono::milliseconds(50)));
+  }
+  co_return Unavailable("the group's coordinator did not release it, and nothing was changed");
+}
+
 }  // namespace
 
-GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics)
-    : coordinator_(std::make_unique<groups::Coordinator>(gateway, topics.cache(), ReadGroupConfig(gateway.settings))) {}
+GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions)
+    : coordinator_(std::make_unique<groups::Coordinator>(gateway, topics.cache(), transactions,
+                                                         ReadGroupConfig(gateway.settings))) {}
 
 GroupsService::~GroupsService() = default;
 
@@ -83,12 +99,45 @@ Task<Status> GroupsService::VisitOffsets(OpContext context, const OffsetsVisitor
   co_return OkStatus();
 }
 
+Task<Status> GroupsService::Coordinate(const RequestContext& request, std::string group_id, Task<Status> work) {
+  constexpr Duration kSessionTimeout = std::chrono::seconds(6);
+  constexpr Duration kBorrowingInterval = std::chrono::seconds(5);
+  GatewayContext& gateway = coordinator_->gateway();
+  const groups::GroupKey key = groups::GroupKey::Of(group_id);
+  const OpContext call = request.op().WithDeadline(gateway.runtime.Now() + groups::kStoreTimeout);
+  LS_CO_ASSIGN(const std::size_t members, co_await coordinator_->shared().store.CountMembers(call, key));
+  if (members > 0) co_return PreconditionFailed("The group has members. Stop its consumers first.");
+  const std::shared_ptr<const ClusterView> view = gateway.membership.view();
+  if (view->IsSelf(view->CoordinatorOf(key.slot))) co_return co_await work;
+
+  // Nobody may keep a slot from its coordinator by borrowing it again and again.
+  MonotonicTime next = next_borrowing_.load();
+  const MonotonicTime now = gateway.runtime.Now();
+  const MonotonicTime turn = std::max(next, now);
+  if (turn > now + kBorrowingInterval || !next_borrowing_.compare_exchange_strong(next, turn + kBorrowingInterval)) {
+    co_return PreconditionFailed("Other groups are being changed. Try again in a few seconds.");
+  }
+  if (turn > now) LS_CO_TRY(co_await SleepFor(gateway.runtime, request.op(), turn - now));
+  const OpContext opening = request.op().WithDeadline(turn + groups::kStoreTimeout);
+  LS_CO_ASSIGN(const auto session, co_await gateway.metadata.OpenSession(opening, kSessionTimeout));
+  Status status = co_await groups::RequestSlot(gateway.runtime, gateway.metadata, request.op(), key.slot, session);
+  if (status.ok()) {
+    LogAdminChange(request, {"borrow_slot", "Group", group_id}, {{"slot", std::to_string(key.slot)}});
+    coordinator_->SetBorrowed(key.slot, true);
+    status = co_await AwaitBorrowedSlot(*coordinator_, request, group_id);
+    if (status.ok()) status = co_await work;
+    coordinator_->SetBorrowed(key.slot, false);
+  }
+  // If this fails, the session times out.
+  (void)co_await session->Close(OpContext().WithDeadline(gateway.runtime.Now() + kSessionTimeout));
+  co_return status;
+}
+
 void GroupsService::Register(Router& router) {
   groups::AddMemberApis(router, *coordinator_);
   groups::AddOffsetApis(router, *coordinator_);
   groups::AddAdminApis(router, *coordinator_);
   groups::AddFeatureApi(router);
-  groups::AddTransactionApis(router);
 }
 
 Task<Status> GroupsService::Start(OpContext /*context*/) {

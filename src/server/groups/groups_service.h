@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,7 +12,9 @@
 
 namespace lakestream::server {
 
+class RequestContext;
 class TopicsService;
+class Transactions;
 namespace groups {
 class Coordinator;
 }
@@ -32,13 +35,17 @@ struct GroupOffsets {
 /// Consumer groups of both protocols, their committed offsets and their admin APIs.
 class GroupsService final : public Service {
  public:
-  GroupsService(GatewayContext& gateway, TopicsService& topics);
+  GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions);
   ~GroupsService() override;
 
   using OffsetsVisitor = std::function<Task<Status>(const GroupOffsets&)>;
   /// Reads the groups that this gateway coordinates from the store, one at a time, and leaves out those for which there
   /// is no memory. Errors: those of `visit`, and the store's.
   Task<Status> VisitOffsets(OpContext context, const OffsetsVisitor& visit);
+  /// Runs `work` while this gateway coordinates the group, which must have no members. Another gateway's slot is
+  /// borrowed as `lakestream group delete` borrows it, which pauses its other groups for a moment.
+  /// Errors: those of `work`; before it runs, not_found, precondition_failed, unavailable and the store's.
+  Task<Status> Coordinate(const RequestContext& request, std::string group_id, Task<Status> work);
 
   void Register(Router& router) override;
   Task<Status> Start(OpContext context) override;
@@ -48,6 +55,7 @@ class GroupsService final : public Service {
 
  private:
   std::unique_ptr<groups::Coordinator> coordinator_;
+  std::atomic<MonotonicTime> next_borrowing_ = MonotonicTime::min();
 };
 
 }  // namespace lakestream::server

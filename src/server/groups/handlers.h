@@ -10,14 +10,12 @@ namespace lakestream::server::groups {
 
 /// FindCoordinator, JoinGroup, SyncGroup, Heartbeat, LeaveGroup and ConsumerGroupHeartbeat.
 void AddMemberApis(Router& router, Coordinator& coordinator);
-/// OffsetCommit, OffsetFetch and OffsetDelete.
+/// OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete.
 void AddOffsetApis(Router& router, Coordinator& coordinator);
 /// ListGroups, DescribeGroups, ConsumerGroupDescribe and DeleteGroups.
 void AddAdminApis(Router& router, Coordinator& coordinator);
 /// UpdateFeatures, and the features in ApiVersions.
 void AddFeatureApi(Router& router);
-/// ListTransactions.
-void AddTransactionApis(Router& router);
 
 template <class Request>
 void AddApi(Router& router, Coordinator& coordinator,

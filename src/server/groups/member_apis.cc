@@ -20,25 +20,29 @@ constexpr std::size_t kMaxMemberBytes = std::size_t{4} << 20U;
 constexpr std::size_t kMaxMemberIdPrefix = 200;
 constexpr std::size_t kMaxUnknownLeavers = 1000;  // each costs a search of the group
 
-wire::FindCoordinatorResponse::Coordinator Locate(const ClusterView& view, const RequestContext& context,
-                                                  std::int8_t key_type, const std::string& key) {
+wire::FindCoordinatorResponse::Coordinator Locate(const Coordinator& coordinator, const ClusterView& view,
+                                                  const RequestContext& context, std::int8_t key_type,
+                                                  const std::string& key) {
   wire::FindCoordinatorResponse::Coordinator out;
   out.key = key;
   out.node_id = -1;
   out.port = -1;
-  if (key_type == kTransactionKeyType) {
+  const bool transaction = key_type == kTransactionKeyType;
+  if (transaction && !context.Allowed(AclOperation::kDescribe, ResourceType::kTransactionalId, key)) {
     out.error_code = ErrorCode::kTransactionalIdAuthorizationFailed;
-    if (!context.Allowed(AclOperation::kDescribe, ResourceType::kTransactionalId, key)) return out;
+  } else if (transaction && !coordinator.shared().transactions.enabled()) {
     // librdkafka, which sends the older versions, retries every error but an authorization failure. The Java client
     // shows the message with every error but that one.
-    if (context.version() >= 3) out.error_code = ErrorCode::kUnsupportedVersion;
-    out.error_message = "transactions are not supported by Lakestream";
-  } else if (key_type != kGroupKeyType) {
+    out.error_code =
+        context.version() >= 3 ? ErrorCode::kUnsupportedVersion : ErrorCode::kTransactionalIdAuthorizationFailed;
+    out.error_message = "transactions are turned off; see the gateway's setting transactions.enable";
+  } else if (!transaction && key_type != kGroupKeyType) {
     out.error_code = ErrorCode::kInvalidRequest;
-    out.error_message = "only consumer groups have a coordinator";
-  } else if (!AllowedOnGroup(context, AclOperation::kDescribe, key)) {
+    out.error_message = "only consumer groups and transactions have a coordinator";
+  } else if (!transaction && !AllowedOnGroup(context, AclOperation::kDescribe, key)) {
     out.error_code = ErrorCode::kGroupAuthorizationFailed;
   } else {
+    // A transactional ID has the slot that a group of its name would have.
     const Node* node = view.CoordinatorOf(GroupKey::Of(key).slot);
     const Endpoint* endpoint =
         node != nullptr ? node->EndpointFor(context.session().protocol, context.session().listener) : nullptr;
@@ -62,10 +66,10 @@ Task<wire::FindCoordinatorResponse> FindCoordinator(Coordinator& coordinator, Re
   const std::shared_ptr<const ClusterView> view = membership.view();
   wire::FindCoordinatorResponse response;
   for (const std::string& key : request.coordinator_keys) {
-    response.coordinators.push_back(Locate(*view, context, request.key_type, key));
+    response.coordinators.push_back(Locate(coordinator, *view, context, request.key_type, key));
   }
   if (context.version() >= 4) co_return response;
-  auto single = Locate(*view, context, request.key_type, request.key);
+  auto single = Locate(coordinator, *view, context, request.key_type, request.key);
   response.error_code = single.error_code;
   response.error_message = std::move(single.error_message);
   response.node_id = single.node_id;

@@ -1,15 +1,18 @@
 #include <algorithm>
 #include <limits>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "kafka/protocol/messages/offset_commit.h"
 #include "kafka/protocol/messages/offset_delete.h"
 #include "kafka/protocol/messages/offset_fetch.h"
+#include "kafka/protocol/messages/txn_offset_commit.h"
 #include "server/core/admin_log.h"
 #include "server/groups/group_bytes.h"
 #include "server/groups/handlers.h"
 #include "server/topics/topic_cache.h"
+#include "server/transactions/keys.h"
 
 // Offsets are kept by topic ID, so each request first refreshes the topic cache. With a stale ID, a commit to a topic
 // that was created again would be lost, and a fetch would return the offsets of the old topic.
@@ -100,7 +103,7 @@ Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestC
   const MemberRef from{request.member_id, request.group_instance_id, request.generation_id_or_member_epoch};
   ErrorCode verdict = ErrorCode::kNone;
   GroupOperation operation;
-  operation.by_consumer = true;
+  operation.by_consumer = operation.uses_offsets = true;
   operation.cost = [&](const Group& group) { return GrowthOf(group, commits); };
   operation.apply = [&](Group& group, Step& step) {
     verdict = group.Commit(step, from, context.version() >= 9, std::move(commits));
@@ -116,11 +119,54 @@ Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestC
   co_return response;
 }
 
+Task<wire::TxnOffsetCommitResponse> TxnOffsetCommit(Coordinator& coordinator, RequestContext& context,
+                                                    wire::TxnOffsetCommitRequest request) {
+  ErrorCode error = ErrorCode::kTransactionalIdAuthorizationFailed;
+  if (context.Allowed(AclOperation::kWrite, ResourceType::kTransactionalId, request.transactional_id)) {
+    error = co_await AuthorizeAndRefresh(coordinator, context, AclOperation::kRead, request.group_id);
+  }
+  TransactionalCommit commit;
+  commit.group_id = request.group_id;
+  commit.from = {request.member_id, request.group_instance_id, request.generation_id_or_member_epoch};
+  commit.transaction = txn::DigestOf(request.transactional_id);
+  commit.producer = {request.producer_id, request.producer_epoch};
+  commit.enlist = context.version() >= 5;
+  wire::TxnOffsetCommitResponse response;
+  for (auto& topic : request.topics) {
+    RequestedTopic found{nullptr, error};
+    if (error == ErrorCode::kNone) found = FindTopic(coordinator, context, AclOperation::kRead, topic.name, Uuid());
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    for (auto& partition : topic.partitions) {
+      std::string metadata = std::move(partition.committed_metadata).value_or("");
+      ErrorCode own = found.ErrorOf(partition.partition_index);
+      if (own == ErrorCode::kNone && MetadataTooLong(metadata, coordinator.shared().config.max_metadata_bytes)) {
+        own = ErrorCode::kOffsetMetadataTooLarge;
+      }
+      out.partitions.push_back({partition.partition_index, own});
+      if (own != ErrorCode::kNone) continue;
+      commit.commits.emplace_back(
+          TopicPartition{found.topic->id, partition.partition_index},
+          CommittedOffset{partition.committed_offset, partition.committed_leader_epoch, 0, -1, std::move(metadata)});
+    }
+  }
+  if (commit.commits.empty()) co_return response;
+  error = co_await coordinator.CommitInTransaction(context, std::move(commit));
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) {
+      if (partition.error_code == ErrorCode::kNone) partition.error_code = error;
+    }
+  }
+  co_return response;
+}
+
 // Fills the response for one group, under the slot's lock.
 class OffsetReader {
  public:
   OffsetReader(Coordinator& coordinator, const RequestContext& context, FetchGroupResponse& out)
       : coordinator_(coordinator), context_(context), out_(out) {}
+
+  std::set<TopicPartition>* unstable() { return &unstable_; }
 
   // The memory of what the group adds to the response. The rest is in proportion to the request.
   std::size_t Cost(const OffsetTable& offsets, const FetchGroupRequest& request) const {
@@ -152,9 +198,9 @@ class OffsetReader {
       if (found.error == kTopicUnreadable) out_.error_code = found.error;
       AddTopic(topic.name, topic.topic_id);
       for (const std::int32_t index : topic.partition_indexes) {
-        FetchedPartition& partition =
-            Add(index, found.topic ? group.offsets().Find({found.topic->id, index}) : nullptr);
-        if (found.error != ErrorCode::kUnknownTopicOrPartition) partition.error_code = found.error;
+        const TopicPartition at{found.topic ? found.topic->id : Uuid(), index};
+        FetchedPartition& partition = Add(at, group.offsets().Find(at));
+        if (!found.topic && found.error != ErrorCode::kUnknownTopicOrPartition) partition.error_code = found.error;
       }
     }
   }
@@ -171,7 +217,7 @@ class OffsetReader {
         visible = topic && AllowedOnTopic(context_, AclOperation::kDescribe, topic->name);
         if (visible) AddTopic(topic->name, topic->id);
       }
-      if (visible) Add(partition.partition, &offset);
+      if (visible) Add(partition, &offset);
     });
   }
 
@@ -181,11 +227,12 @@ class OffsetReader {
     topic.topic_id = id;
   }
 
-  FetchedPartition& Add(std::int32_t index, const CommittedOffset* offset) {
+  FetchedPartition& Add(const TopicPartition& at, const CommittedOffset* offset) {
     FetchedPartition& partition = out_.topics.back().partitions.emplace_back();
-    partition.partition_index = index;
+    partition.partition_index = at.partition;
     partition.committed_offset = -1;
-    if (offset == nullptr) return partition;
+    if (unstable_.contains(at)) partition.error_code = ErrorCode::kUnstableOffsetCommit;
+    if (offset == nullptr || partition.error_code != ErrorCode::kNone) return partition;
     partition.committed_offset = offset->offset;
     partition.committed_leader_epoch = offset->leader_epoch;
     partition.metadata = offset->metadata;
@@ -195,6 +242,7 @@ class OffsetReader {
   Coordinator& coordinator_;
   const RequestContext& context_;
   FetchGroupResponse& out_;
+  std::set<TopicPartition> unstable_;
 };
 
 // What the groups of one OffsetFetch request share.
@@ -202,6 +250,7 @@ struct OffsetFetchState {
   OffsetFetchState(Coordinator& coordinator, const RequestContext& context) : charge(coordinator, context) {}
 
   ResponseCharge charge;
+  bool require_stable = false;
   std::optional<Status> refreshed;  // the topic cache, for the first group that is allowed
 };
 
@@ -226,6 +275,8 @@ Task<FetchGroupResponse> FetchGroup(Coordinator& coordinator, RequestContext& co
     OffsetReader reader(coordinator, context, response);
     GroupOperation operation;
     operation.response = &state.charge;
+    operation.uses_offsets = true;
+    if (state.require_stable) operation.unstable = reader.unstable();
     operation.cost = [&](const Group& group) { return reader.Cost(group.offsets(), request); };
     operation.apply = [&](Group& group, Step&) { reader.Read(group, request); };
     error = co_await coordinator.Run(context, request.group_id, std::move(operation));
@@ -242,6 +293,7 @@ Task<wire::OffsetFetchResponse> OffsetFetch(Coordinator& coordinator, RequestCon
                                             wire::OffsetFetchRequest request) {
   wire::OffsetFetchResponse response;
   OffsetFetchState state(coordinator, context);
+  state.require_stable = request.require_stable;
   std::map<std::string_view, const FetchGroupRequest*> latest;
   for (const FetchGroupRequest& group : request.groups) {
     if (context.op().cancel.stop_requested()) break;
@@ -317,6 +369,7 @@ Task<wire::OffsetDeleteResponse> OffsetDelete(Coordinator& coordinator, RequestC
   if (error == ErrorCode::kNone && request.group_id.empty()) error = ErrorCode::kInvalidGroupId;
   if (error == ErrorCode::kNone) {
     GroupOperation operation;
+    operation.uses_offsets = true;
     operation.apply = [&](Group& group, Step&) { DeleteOffsets(coordinator, context, request, group, response); };
     error = co_await coordinator.Run(context, request.group_id, std::move(operation));
   }
@@ -341,6 +394,7 @@ Task<wire::OffsetDeleteResponse> OffsetDelete(Coordinator& coordinator, RequestC
 
 void AddOffsetApis(Router& router, Coordinator& coordinator) {
   AddApi(router, coordinator, OffsetCommit);
+  AddApi(router, coordinator, TxnOffsetCommit);
   AddApi(router, coordinator, OffsetFetch);
   AddApi(router, coordinator, OffsetDelete);
 }

@@ -71,6 +71,13 @@ void HttpRouter::Add(std::string method, std::string_view pattern, Handler handl
 }
 
 Task<HttpResponse> HttpRouter::Handle(RequestContext& context, HttpRequest request) const {
+  // Java's default Accept header has text/html too, but only browsers ask for XHTML.
+  if (request.segments.empty() && request.method == "GET" && !home_page_.empty() &&
+      request.Header("accept").value_or("").find("application/xhtml+xml") != std::string::npos) {
+    HttpResponse redirect{302};
+    redirect.headers.emplace_back("Location", home_page_);
+    co_return redirect;
+  }
   const Route* found = nullptr;
   std::string allowed;
   for (const Route& route : routes_) {

@@ -48,6 +48,8 @@ class HttpRouter {
   /// In `pattern`, {} matches one segment. The first matching route wins, and a GET route also serves HEAD.
   /// The handler is kept until the router is destroyed, so it may be a capturing lambda.
   void Add(std::string method, std::string_view pattern, Handler handler);
+  /// Sends a browser that opens "/" there. Other clients get the route of that path.
+  void SetHomePage(std::string path) { home_page_ = std::move(path); }
   Task<HttpResponse> Handle(RequestContext& context, HttpRequest request) const;
 
  private:
@@ -58,6 +60,7 @@ class HttpRouter {
   };
 
   std::vector<Route> routes_;
+  std::string home_page_;
 };
 
 }  // namespace lakestream::server

@@ -6,9 +6,12 @@
 #include <optional>
 #include <utility>
 
+#include "api/engine_access.h"
 #include "base/logging.h"
 #include "base/try.h"
 #include "codec/utf8.h"
+#include "log/deployment/deployment.h"
+#include "log/reader/segment_reader.h"
 #include "server/cluster/membership.h"
 #include "server/core/metric_sink.h"
 #include "server/groups/groups_service.h"
@@ -130,6 +133,11 @@ Task<Result<UsageSnapshot>> UsageSurvey::Measure(OpContext op) const {
       if (!range) continue;
       led = true;
       size.bytes += range->stored_size;
+      if (range->start < range->covered) {
+        SegmentReader& segments = DeploymentOf(gateway_.catalog).reader().segments();
+        const Result<std::int64_t> survivors = co_await segments.PayloadBytes(op, log, range->start, range->covered);
+        if (survivors.ok()) size.bytes += *survivors;
+      }
       size.records += range->end - range->start;
     }
     if (led) usage.topics.push_back(std::move(size));

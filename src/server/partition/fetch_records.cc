@@ -5,7 +5,9 @@
 
 #include "base/try.h"
 #include "codec/byte_writer.h"
+#include "format/ledger.h"
 #include "kafka/records/entry_payload.h"
+#include "kafka/records/stamp.h"
 #include "server/topics/topic.h"
 
 namespace lakestream::server {
@@ -42,6 +44,8 @@ class RecordsBuilder {
     return OkStatus();
   }
 
+  void AddWhole(const Buffer& batch) { own_.append(batch.text()); }
+
   BufferChain Finish() {
     const Buffer own(std::move(own_));
     BufferChain chain;
@@ -68,30 +72,37 @@ Result<bool> AddEntry(RecordsBuilder& builder, const LogEntry& entry, Offset fro
   for (std::size_t at = 0; at < entry.payload.size() || offset < entry.header.end();) {
     LS_ASSIGN(const kafka::BatchHeader header,
               kafka::DecodeBatchHeader(entry.payload.span().subspan(at), kafka::BatchSource()));
-    if (header.record_count < 1 || header.record_count > entry.header.end() - offset ||
-        header.last_offset_delta != header.record_count - 1) {
+    const std::int64_t offsets = std::int64_t{header.last_offset_delta} + 1;
+    if (header.record_count < 1 || offsets > entry.header.end() - offset || header.record_count > offsets ||
+        (header.record_count < offsets && header.base_offset != kafka::kBatchWithGaps)) {
       return Corrupt("record batch does not match the offsets of its entry");
     }
-    if (offset + header.record_count > from) {
+    if (offset + offsets > from) {
       const bool fits = builder.size() + static_cast<std::int64_t>(header.size_bytes) <= max_bytes;
       if (!fits && !(at_least_one && builder.size() == 0)) return false;
       LS_TRY(builder.Add(entry.payload, at, header, offset));
     }
     at += header.size_bytes;
-    offset = offset + header.record_count;
+    offset = offset + offsets;
   }
   return true;
 }
 
 }  // namespace
 
-Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, Offset from, std::int64_t max_bytes,
-                                    bool at_least_one) {
+Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, Offset from, Offset next,
+                                    std::int64_t max_bytes, bool at_least_one) {
   RecordsBuilder builder;
   for (const LogEntry& entry : entries) {
     const Result<bool> more = AddEntry(builder, entry, from, max_bytes, at_least_one);
     if (!more.ok() && builder.size() == 0) return more.status().With("entry", entry.header.offset.value());
-    if (!more.ok() || !*more) break;
+    if (!more.ok() || !*more) return builder.Finish();
+  }
+  if (next > (entries.empty() ? from : entries.back().header.end())) {
+    const std::int64_t timestamp = entries.empty() ? -1 : entries.back().header.timestamp_ms;
+    const Buffer marker = kafka::CommitMarker(next.value() - 1, kLeaderEpoch, kFirstStamp + kMaxSerials - 1, timestamp);
+    const bool fits = builder.size() + static_cast<std::int64_t>(marker.size()) <= max_bytes;
+    if (fits || (at_least_one && builder.size() == 0)) builder.AddWhole(marker);
   }
   return builder.Finish();
 }

@@ -9,11 +9,14 @@
 
 namespace lakestream::server {
 
-/// The record batches of consecutive entries, from the one that contains `from`, as a Fetch response carries them. Each
+/// The record batches of entries, from the one that contains `from`, as a Fetch response carries them. Each
 /// gets its base offset and the leader epoch; the rest of a large batch is shared with the entry. Stops before a batch
 /// that would exceed `max_bytes`, unless it is the first and `at_least_one` is set. An invalid batch ends the result,
-/// and is an error only if nothing precedes it. Errors: corrupt, resource_exhausted.
-Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, Offset from, std::int64_t max_bytes,
-                                    bool at_least_one);
+/// and is an error only if nothing precedes it.
+///
+/// If `next` lies beyond the entries, the offsets in between are aborted. A marker at the last of them then follows, as
+/// clients would otherwise fetch them forever. Errors: corrupt, resource_exhausted.
+Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, Offset from, Offset next,
+                                    std::int64_t max_bytes, bool at_least_one);
 
 }  // namespace lakestream::server

@@ -9,6 +9,8 @@
 #include "server/partition/fetch_records.h"
 #include "server/partition/partitions.h"
 #include "server/sequencer/partition_writers.h"
+#include "server/transactions/ledgers.h"
+#include "server/transactions/transactions.h"
 
 namespace lakestream::server {
 
@@ -19,8 +21,8 @@ KafkaPartition::KafkaPartition(Partitions& owner, TopicPtr topic, LogId log)
   tracked_.target.bounds.headers_only = true;
 }
 
-bool KafkaPartition::OpenWriter() {
-  writer_ = owner_->writers_->For(*topic_, log());
+bool KafkaPartition::OpenWriter(ZoneId zone) {
+  writer_ = owner_->writers_->For(*topic_, log(), zone);
   return writer_ != nullptr;
 }
 
@@ -33,6 +35,20 @@ void KafkaPartition::Append(const PoolClient& client, std::shared_ptr<PendingBat
 bool KafkaPartition::Leads() const { return writer_->Leads(); }
 
 Task<Result<ProducerTable>> KafkaPartition::Producers() const { return writer_->DescribeProducers(); }
+
+std::optional<TransactionEntry> KafkaPartition::FindEntry(std::int64_t producer_id) const {
+  return writer_->FindEntry(producer_id);
+}
+
+Task<OpenedEntry> KafkaPartition::OpenEntry(OpContext context, const PoolClient& client, LedgerEntry wanted) const {
+  return writer_->OpenEntry(std::move(context), client, std::move(wanted));
+}
+
+Task<Result<std::shared_ptr<const Ledger>>> KafkaPartition::ReadLedger(OpContext context) const {
+  return owner_->transactions_.ledgers().Read(std::move(context), log());
+}
+
+void KafkaPartition::NoteRefused(std::int64_t producer_id) const { writer_->NoteRefused(producer_id); }
 
 void KafkaPartition::Seek(Offset position, std::int64_t max_bytes) {
   tracked_.target.from = position;
@@ -53,26 +69,37 @@ std::int64_t KafkaPartition::EstimateBytesLeft() const {
 }
 
 void KafkaPartition::OnLookup() {
-  const Result<PartitionRange> range = TopicReader::RangeOf(tracked_.ends);
+  const Result<PartitionRange> range = TopicReader::RangeOf(tracked_.ends, tracked_.scope);
   status_ = range.status();
   if (!range.ok()) return;
   range_ = *range;
   if (position() == range_.end) size_before_ = range_.cumulative_size;
+  // The entry that holds this reader back may have no transaction.
+  if (limit() < range_.end) owner_->transactions_.ledgers().Watch(log(), Duration::zero());
 }
 
 std::int64_t KafkaPartition::OnRead(const TargetRead& read, std::int64_t room, bool first) {
   status_ = read.status;
   const std::vector<LogEntry>& entries = read.read.entries;
-  if (!status_.ok() || entries.empty()) return 0;
-  const LogEntryHeader& front = entries.front().header;
+  if (!status_.ok()) return 0;
+  const bool committed = tracked_.scope != ReadScope::kLog;
+  // The offsets that the read has passed beyond its entries are aborted.
+  const bool aborted = committed && (entries.empty() || read.read.next > range_.covered);
+  const Offset next = aborted ? read.read.next : Offset(0);
+  if (entries.empty() && next <= position()) return 0;
+  const bool all_stable = !committed && range_.stable == range_.end;
   range_.end = std::max(range_.end, read.extent.end);
-  range_.stable = range_.end;
+  if (all_stable) range_.stable = range_.end;
   // A read that a trim has overtaken skips ahead, which the client must not mistake for its next records.
   range_.start = std::max(range_.start, read.extent.first);
+  range_.stable = std::max(range_.stable, range_.start);
   if (!InRange()) return 0;
-  size_before_ = front.cumulative_size - front.entry_size;
-  range_.cumulative_size = std::max(range_.cumulative_size, entries.back().header.cumulative_size);
-  Result<BufferChain> records = AssembleRecords(entries, position(), std::min(max_bytes(), room), first);
+  if (!entries.empty()) {
+    const LogEntryHeader& front = entries.front().header;
+    size_before_ = front.cumulative_size - front.entry_size;
+    range_.cumulative_size = std::max(range_.cumulative_size, entries.back().header.cumulative_size);
+  }
+  Result<BufferChain> records = AssembleRecords(entries, position(), next, std::min(max_bytes(), room), first);
   status_ = records.status().With("log", log().value());
   if (records.ok()) records_ = *std::move(records);
   return static_cast<std::int64_t>(records_.size());
@@ -91,15 +118,16 @@ Task<TimeSearch::Found> KafkaPartition::FindLatestTime(OpContext context) const 
 Task<Result<Offset>> KafkaPartition::DeleteBefore(OpContext context, Offset offset) const {
   GatewayContext& gateway = owner_->gateway_;
   LS_CO_TRY(context.Check(gateway.runtime.Now()));
-  const Result<SoftTrimOutcome> trimmed = co_await owner_->deployment_.SoftTrim(context, log(), offset - 1);
-  Result<Offset> start = trimmed.ok() ? Result<Offset>(trimmed->after) : Result<Offset>(trimmed.status());
-  if (start.ok() && *start < offset) {
-    start = co_await RaiseLogStart(gateway.runtime, gateway.metadata, context, log(), offset);
+  // The start comes first, because the marker deletes nothing where the log is compacted by key.
+  Result<Offset> start = co_await RaiseLogStart(gateway.runtime, gateway.metadata, context, log(), offset);
+  if (start.ok()) {
+    // If this fails, retention moves the marker up to the start.
+    (void)co_await owner_->deployment_.SoftTrim(context, log(), offset - 1);
+    start = std::max(*start, range_.start);
   }
   // The client's next request may arrive before the change hint.
   owner_->deployment_.reader().watch().Invalidate(log());
-  const std::shared_ptr<PartitionWriter> writer = owner_->writers_->For(*topic_, log());
-  if (start.ok() && writer != nullptr) writer->NoteLogStart(*start);
+  if (start.ok()) owner_->writers_->NoteLogStart(*topic_, log(), *start);
   co_return start;
 }
 

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "lakestream/buffer.h"
+#include "server/cluster/zone.h"
 #include "server/partition/time_search.h"
+#include "server/sequencer/transaction_entry.h"
 #include "server/topics/topic.h"
 #include "topic/topic_reader.h"
 
@@ -34,11 +36,13 @@ class KafkaPartition {
   const Status& status() const { return status_; }
   /// Requires: it was looked up, and status() is ok.
   const PartitionRange& range() const { return range_; }
+  /// The end of what the request may read: the last stable offset if it is read_committed. Requires: range().
+  Offset limit() const { return tracked_.scope == ReadScope::kLog ? range_.end : range_.stable; }
 
   // Appending. The other calls require that OpenWriter has succeeded.
 
-  /// False if the topic was deleted.
-  bool OpenWriter();
+  /// For the producers of one zone. False if the topic was deleted.
+  bool OpenWriter(ZoneId zone = 0);
   /// Call it before each batch. Returns whether the batch probably needs a write lease or a claim first.
   bool NoteUse(bool idempotent) const;
   /// Batches are stored in call order, idempotent ones only once, and only by the leader. Each joins the time index.
@@ -47,6 +51,12 @@ class KafkaPartition {
   bool Leads() const;
   /// The latest batches of each idempotent producer.
   Task<Result<ProducerTable>> Producers() const;
+  /// As PartitionWriter's.
+  std::optional<TransactionEntry> FindEntry(std::int64_t producer_id) const;
+  Task<OpenedEntry> OpenEntry(OpContext context, const PoolClient& client, LedgerEntry wanted) const;
+  void NoteRefused(std::int64_t producer_id) const;
+  /// The open transactions, among other things.
+  Task<Result<std::shared_ptr<const Ledger>>> ReadLedger(OpContext context) const;
 
   // Reading.
 
@@ -54,7 +64,7 @@ class KafkaPartition {
   void Seek(Offset position, std::int64_t max_bytes);
   std::int64_t max_bytes() const { return tracked_.target.bounds.max_bytes; }
   bool InRange() const { return range_.start <= position() && position() <= range_.end; }
-  bool HasRecords() const { return status_.ok() && InRange() && position() < range_.end; }
+  bool HasRecords() const { return status_.ok() && InRange() && position() < limit(); }
   /// The bytes from the position to the end. Known once the position has been at the end, or was read.
   std::optional<std::int64_t> BytesLeft() const;
   /// At least 1. Requires: HasRecords().

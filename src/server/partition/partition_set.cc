@@ -7,7 +7,8 @@
 
 namespace lakestream::server {
 
-PartitionSet::PartitionSet(Partitions& owner, std::size_t capacity) : owner_(owner), since_(owner.reader_.Now()) {
+PartitionSet::PartitionSet(Partitions& owner, std::size_t capacity, bool committed)
+    : owner_(owner), since_(owner.reader_.Now()), scope_(committed ? ReadScope::kStable : ReadScope::kLog) {
   partitions_.reserve(capacity);
   logs_.reserve(capacity);
 }
@@ -15,6 +16,7 @@ PartitionSet::PartitionSet(Partitions& owner, std::size_t capacity) : owner_(own
 KafkaPartition& PartitionSet::Add(TopicPtr topic, LogId log) {
   LS_INVARIANT(partitions_.size() < partitions_.capacity(), "partitions do not move");
   KafkaPartition& partition = partitions_.emplace_back(owner_, std::move(topic), log);
+  partition.tracked_.scope = scope_;
   logs_.push_back(&partition.tracked_);
   return partition;
 }

@@ -13,8 +13,8 @@ namespace lakestream::server {
 /// fresh lookup reflects everything that was acknowledged before that. Thread safety: one request.
 class PartitionSet {
  public:
-  /// `capacity`: how many partitions may be added.
-  PartitionSet(Partitions& owner, std::size_t capacity);
+  /// `capacity`: how many partitions may be added. `committed`: the request is read_committed.
+  PartitionSet(Partitions& owner, std::size_t capacity, bool committed = false);
 
   /// The result stays in place until Clear.
   KafkaPartition& Add(TopicPtr topic, LogId log);
@@ -35,6 +35,7 @@ class PartitionSet {
  private:
   Partitions& owner_;
   const LookupTicket since_;
+  const ReadScope scope_;
   std::vector<KafkaPartition> partitions_;
   std::vector<TrackedLog*> logs_;  ///< of partitions_
 };

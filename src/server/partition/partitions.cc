@@ -11,15 +11,16 @@
 
 namespace lakestream::server {
 
-Partitions::Partitions(GatewayContext& gateway, TopicsService& topics)
+Partitions::Partitions(GatewayContext& gateway, TopicsService& topics, Transactions& transactions)
     : gateway_(gateway),
       deployment_(DeploymentOf(gateway.catalog)),
+      transactions_(transactions),
       reader_(deployment_.reader()),
       time_index_(gateway) {
   const auto index_time = [this](LogId log, const LogEntryHeader& header, std::int64_t max_timestamp) {
     time_index_.Add(log, TimeSpan{header.offset, header.end(), max_timestamp, header.entry_size});
   };
-  writers_ = std::make_unique<PartitionWriters>(gateway, topics.cache(), index_time);
+  writers_ = std::make_unique<PartitionWriters>(gateway, topics.cache(), transactions, index_time);
   topics.cache().OnChange([this](const TopicPtr& before, const TopicPtr& after) {
     if (after != nullptr) return;
     for (const LogId log : before->stream.logs) time_index_.Forget(log);

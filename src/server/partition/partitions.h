@@ -16,12 +16,13 @@ namespace lakestream::server {
 class PartitionWriters;
 struct ProduceContext;
 class TopicsService;
+class Transactions;
 
 /// Holds what outlives a request for all partitions. Handlers reach it through KafkaPartition and PartitionSet.
 /// Thread safety: any thread.
 class Partitions final : public Service {
  public:
-  Partitions(GatewayContext& gateway, TopicsService& topics);
+  Partitions(GatewayContext& gateway, TopicsService& topics, Transactions& transactions);
   ~Partitions() override;
 
   /// Whether the gateway has begun to shut down, so that clients should turn to another.
@@ -40,6 +41,7 @@ class Partitions final : public Service {
 
   GatewayContext& gateway_;
   Deployment& deployment_;
+  Transactions& transactions_;
   const TopicReader reader_;
   TimeIndex time_index_;
   std::unique_ptr<PartitionWriters> writers_;

@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "kafka/records/entry_payload.h"
+#include "log/reader/segment_reader.h"
 
 namespace lakestream::server {
 namespace {
@@ -37,11 +38,43 @@ Result<std::int64_t> MaxEntryTimestamp(const LogEntry& entry) {
 
 }  // namespace
 
-Task<Result<std::vector<TimeSearch::Part>>> TimeSearch::SplitRange(OpContext context) {
+Task<Result<std::vector<TimeSearch::Part>>> TimeSearch::SplitSegments(OpContext context,
+                                                                      std::optional<std::int64_t> timestamp) {
+  SegmentReader& reader = reader_.log_reader().segments();
+  LS_CO_ASSIGN(const SegmentReader::RecordPtr record, co_await reader.Record(context, log_, range_.covered, false));
+  std::int64_t greatest = -1;
+  for (const SegmentInfo& segment : record->segments) greatest = std::max(greatest, segment.max_timestamp);
+  std::vector<Part> parts;
+  const auto add = [&](Offset first, Offset end, std::int64_t max_timestamp) {
+    const Part part{std::max(first, range_.start), std::min(end, range_.covered), max_timestamp};
+    if (part.begin < part.end) parts.push_back(part);
+  };
+  // The result is almost always in one of the first two segments that may hold it, so only those are split further.
+  int split = 0;
+  for (const SegmentInfo& segment : record->segments) {
+    Result<SegmentReader::FooterPtr> footer = SegmentReader::FooterPtr();
+    if (segment.end > range_.start && segment.max_timestamp >= timestamp.value_or(greatest) && ++split <= 2) {
+      footer = co_await reader.Footer(context, log_, segment);
+    }
+    // If the footer cannot be read, the read of the part finds out why.
+    if (!footer.ok() || *footer == nullptr) {
+      add(segment.first, segment.end, segment.max_timestamp);
+      continue;
+    }
+    for (const SegmentBlock& block : **footer) add(block.first, block.end, block.max_timestamp);
+  }
+  co_return parts;
+}
+
+Task<Result<std::vector<TimeSearch::Part>>> TimeSearch::SplitRange(OpContext context,
+                                                                   std::optional<std::int64_t> timestamp) {
   std::vector<Part> parts;
   if (range_.start == range_.end) co_return parts;
+  if (range_.start < range_.covered) {
+    LS_CO_ASSIGN(parts, co_await SplitSegments(context, timestamp));
+  }
   LS_CO_ASSIGN(const std::vector<TimeSpan> spans, co_await index_.Spans(std::move(context), log_));
-  Offset at = range_.start;
+  Offset at = std::max(range_.start, range_.covered);
   for (const TimeSpan& span : spans) {
     if (span.end <= at || span.begin >= range_.end) continue;
     if (span.begin > at) parts.push_back(Part{at, span.begin, std::nullopt});
@@ -56,11 +89,12 @@ Task<Result<std::vector<LogEntry>>> TimeSearch::ReadPart(OpContext context, Part
   std::vector<ReadTarget> targets(1, ReadTarget{log_, part->begin});
   targets.front().bounds.until = part->end;
   LS_CO_ASSIGN(std::vector<TargetRead> results,
-               co_await reader_.ReadMany(std::move(context), std::move(targets), kSearchReadBytes, std::nullopt));
+               co_await reader_.ReadMany(std::move(context), std::move(targets), kSearchReadBytes, std::nullopt,
+                                         ReadScope::kLog));
   LS_CO_TRY(results.front().status);
   LogRead& read = results.front().read;
   range_.start = std::max(range_.start, results.front().extent.first);
-  if (read.entries.empty() && range_.start < part->end) {
+  if (read.entries.empty() && std::max(range_.start, read.next) < part->end) {
     co_return Unavailable("the log changed during the search").With("log", log_.value());
   }
   part->begin = read.entries.empty() ? part->end : read.entries.back().header.end();
@@ -86,7 +120,7 @@ TimeSearch::Found TimeSearch::FindInEntry(const LogEntry& entry, std::int64_t ti
 }
 
 Task<TimeSearch::Found> TimeSearch::FindFirst(OpContext context, std::int64_t timestamp) {
-  LS_CO_ASSIGN(std::vector<Part> parts, co_await SplitRange(context));
+  LS_CO_ASSIGN(std::vector<Part> parts, co_await SplitRange(context, timestamp));
   for (Part& part : parts) {
     if (part.max_timestamp.value_or(kNoTimestampBound) < timestamp) continue;
     while (part.begin < part.end) {
@@ -103,7 +137,7 @@ Task<TimeSearch::Found> TimeSearch::FindFirst(OpContext context, std::int64_t ti
 }
 
 Task<TimeSearch::Found> TimeSearch::FindLatest(OpContext context) {
-  LS_CO_ASSIGN(std::vector<Part> parts, co_await SplitRange(context));
+  LS_CO_ASSIGN(std::vector<Part> parts, co_await SplitRange(context, std::nullopt));
   // A span's maximum may belong to a deleted record, so the most promising parts are read until none can do better.
   std::ranges::stable_sort(parts, std::greater<>(),
                            [](const Part& part) { return part.max_timestamp.value_or(kNoTimestampBound); });

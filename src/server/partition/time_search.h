@@ -36,7 +36,10 @@ class TimeSearch {
     std::optional<std::int64_t> max_timestamp;
   };
 
-  Task<Result<std::vector<Part>>> SplitRange(OpContext context);
+  /// `timestamp`: what is searched for; nothing for the greatest.
+  Task<Result<std::vector<Part>>> SplitRange(OpContext context, std::optional<std::int64_t> timestamp);
+  /// The parts that are compacted by key.
+  Task<Result<std::vector<Part>>> SplitSegments(OpContext context, std::optional<std::int64_t> timestamp);
   /// The next entries of the part, whose `begin` moves past them.
   Task<Result<std::vector<LogEntry>>> ReadPart(OpContext context, Part* part);
   /// The greatest timestamp of the entry's records in the range. Adds the entry to the index if it is in a gap.

@@ -9,6 +9,7 @@
 #include "codec/byte_reader.h"
 #include "codec/byte_writer.h"
 #include "codec/crc32c.h"
+#include "format/ledger.h"
 #include "kafka/records/batch_header.h"
 #include "kafka/records/message_set.h"
 #include "kafka/records/record_cursor.h"
@@ -105,6 +106,7 @@ BatchVerdict ValidateRecords(Buffer bytes, const kafka::BatchHeader& header, con
     bytes = WithMaxTimestamp(bytes.span(), max_timestamp, rules.topic.log_append_time);
   }
   verdict.batch.bytes = std::move(bytes);
+  verdict.batch.transactional = header.transactional;
   verdict.batch.info = ProducerBatch{header.producer_id, header.producer_epoch, header.base_sequence,
                                      header.record_count, max_timestamp};
   return verdict;
@@ -142,13 +144,18 @@ BatchVerdict ValidateBatch(const Buffer& records, const BatchRules& rules) {
   if (header->compression == Compression::kZstd && !rules.zstd_allowed) {
     return Rejected(ErrorCode::kUnsupportedCompressionType, "zstd needs version 7 of Produce");
   }
-  if (const Status checked = kafka::CheckBatch(bytes.span(), *header, source); !checked.ok()) {
+  kafka::BatchHeader as_stored = *header;
+  as_stored.transactional = false;
+  if (const Status checked = kafka::CheckBatch(bytes.span(), as_stored, source); !checked.ok()) {
     if (Crc32c(bytes.span().subspan(kafka::kAttributesAt)) != header->crc) {
       return Rejected(ErrorCode::kCorruptMessage, "the batch does not match its checksum");
     }
-    return Rejected(ErrorCode::kInvalidRecord,
-                    header->transactional ? "transactions are not supported" : checked.message());
+    return Rejected(ErrorCode::kInvalidRecord, checked.message());
   }
+  if (header->transactional && header->producer_id < 0) {
+    return Rejected(ErrorCode::kInvalidRecord, "a transactional batch needs a producer ID");
+  }
+  if (IsStamp(header->producer_id)) return Rejected(ErrorCode::kInvalidRecord, "the producer ID is reserved");
   if (header->producer_id >= 0 && header->base_sequence < 0) {
     return Rejected(ErrorCode::kInvalidRecord, "a batch with a producer ID needs a sequence number");
   }

@@ -18,10 +18,11 @@ struct BatchRules {
   std::uint64_t max_uncompressed_bytes = 0;
 };
 
-/// A batch that is ready to be stored.
+/// A batch that is ready to be stored; a transactional one, to be stamped.
 struct ValidBatch {
   Buffer bytes;
   ProducerBatch info;
+  bool transactional = false;
 };
 
 struct RecordError {

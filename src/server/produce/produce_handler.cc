@@ -1,6 +1,7 @@
 #include "server/produce/produce_handler.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -144,6 +145,7 @@ struct ProduceHandler::Call {
     std::shared_ptr<RequestBatch> batch;
     PartitionResponse* response;
     bool log_append_time;
+    std::optional<ZoneId> zone;  ///< of an idempotent batch's producer
   };
 
   RequestContext& request;
@@ -153,6 +155,8 @@ struct ProduceHandler::Call {
   bool wide;            ///< all its batches are paced
   bool acknowledged;
   std::vector<Submitted> submitted = {};
+  std::vector<TransactionalBatch> transactional = {};  ///< they are submitted together
+  std::vector<PartitionResponse*> transactional_responses = {};
   std::optional<Status> refreshed = std::nullopt;
   std::int64_t free_turns = 0;  ///< left after a wait for a turn has timed out
   std::size_t messages = 0;
@@ -168,6 +172,7 @@ ProduceHandler::ProduceHandler(TopicCache& topics, Partitions& partitions)
     : context_(partitions.produce_context()),
       topics_(topics),
       partitions_(partitions),
+      zones_(context_.gateway),
       max_uncompressed_bytes_(
           static_cast<std::uint64_t>(context_.gateway.settings.Int("max.uncompressed.batch.bytes"))),
       buffer_(AddWriteBuffer(context_.gateway)),
@@ -224,6 +229,7 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
     }
   }
   request.topic_data.clear();
+  if (!call.transactional.empty()) co_await SubmitTransactional(call, std::move(request.transactional_id));
   call.countdown->Done();
 
   if (request.acks == 0) {
@@ -234,13 +240,16 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
   }
   request_context.Proceed();
   const Status waited = co_await call.countdown->complete().WaitFor(call.op);
+  std::optional<ZoneId> refused_zone;
   for (const Call::Submitted& submitted : call.submitted) {
     // The client will retry, and nothing detects duplicates of plain batches.
     const bool withdrawn = waited.code() == StatusCode::kDeadlineExceeded && submitted.batch->Cancel();
     const AppendOutcome outcome = withdrawn ? AppendOutcome{kProduceTimedOut} : submitted.batch->outcome();
     if (outcome.error.code != ErrorCode::kNone) ++context_.stats.failed;
     SetOutcome(outcome, submitted.log_append_time, version, *submitted.response);
+    if (outcome.error.code == ErrorCode::kNotLeaderOrFollower) refused_zone = submitted.zone;
   }
+  if (refused_zone) co_await zones_.Steer(request_context, *refused_zone);
   co_return response;
 }
 
@@ -329,6 +338,13 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
     co_return;
   }
 
+  std::optional<ZoneId> zone;
+  if (verdict.batch.info.idempotent()) zone = ZoneOfProducer(verdict.batch.info.producer_id);
+  if (zone && *zone != 0 && !partition.OpenWriter(*zone)) {
+    response.error_code = ErrorCode::kUnknownTopicOrPartition;
+    co_return;
+  }
+
   if (!call.countdown->has_memory()) {
     SharedPool::Lease memory(buffer_, call.request.session().client);
     const Status admitted = co_await memory.Grow(call.op, call.memory);
@@ -340,12 +356,45 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
     }
     call.countdown->HoldMemory(std::move(memory), context_.stats.buffered_bytes);
   }
+  if (verdict.batch.transactional) {
+    call.transactional.push_back(TransactionalBatch{std::move(partition), std::move(verdict.batch)});
+    call.transactional_responses.push_back(&response);
+    co_return;
+  }
   const bool idle = partition.NoteUse(verdict.batch.info.idempotent());
   SharedPool::Lease turn;
   if (idle || call.wide) turn = co_await AwaitTurn(call);
   auto batch = std::make_shared<RequestBatch>(std::move(verdict.batch), call.countdown, std::move(turn));
-  call.submitted.push_back(Call::Submitted{batch, &response, topic->config.log_append_time});
+  call.submitted.push_back(Call::Submitted{batch, &response, topic->config.log_append_time, zone});
   partition.Append(*call.request.session().client, std::move(batch));
+}
+
+Task<void> ProduceHandler::SubmitTransactional(Call& call, std::optional<std::string> transactional_id) {
+  const std::uint64_t connection = call.request.session().connection_id;
+  const auto submitted = std::make_shared<Event>(context_.runtime.executor);
+  const std::vector<SubmissionOrder::EventPtr> earlier = order_.Enter(connection, call.transactional, submitted);
+  if (call.acknowledged) call.request.Proceed();
+  for (const SubmissionOrder::EventPtr& event : earlier) co_await event->Wait();
+  co_await JoinTransaction(context_, call.request, call.op, std::move(transactional_id), call.transactional);
+  for (std::size_t i = 0; i < call.transactional.size(); ++i) {
+    TransactionalBatch& one = call.transactional[i];
+    const bool joined = one.error.code == ErrorCode::kNone;
+    SharedPool::Lease turn;
+    if (joined && (one.partition.NoteUse(true) || call.wide)) turn = co_await AwaitTurn(call);
+    auto batch = std::make_shared<RequestBatch>(std::move(one.valid), call.countdown, std::move(turn));
+    batch->transaction = one.entry;
+    call.submitted.push_back(Call::Submitted{batch, call.transactional_responses[i],
+                                             one.partition.topic().config.log_append_time,
+                                             ZoneOfProducer(batch->batch.producer_id)});
+    if (joined) {
+      one.partition.Append(*call.request.session().client, std::move(batch));
+    } else {
+      one.partition.NoteRefused(batch->batch.producer_id);
+      batch->OnOutcome(AppendOutcome{one.error});
+    }
+    co_await YieldIfDue(call);
+  }
+  order_.Leave(connection, call.transactional, submitted);
 }
 
 }  // namespace lakestream::server

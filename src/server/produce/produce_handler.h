@@ -1,10 +1,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string>
 
 #include "kafka/protocol/messages/produce.h"
+#include "server/cluster/client_zones.h"
 #include "server/core/request_context.h"
 #include "server/produce/batch_validator.h"
+#include "server/produce/transactional_batches.h"
 
 namespace lakestream::server {
 
@@ -30,14 +34,17 @@ class ProduceHandler {
   Task<SharedPool::Lease> AwaitTurn(Call& call);
   Task<void> Submit(Call& call, TopicPtr topic, kafka::protocol::ProduceRequest::PartitionProduceData data,
                     kafka::protocol::ProduceResponse::PartitionProduceResponse& response);
+  Task<void> SubmitTransactional(Call& call, std::optional<std::string> transactional_id);
 
   ProduceContext& context_;
   TopicCache& topics_;
   Partitions& partitions_;
+  const ClientZones zones_;
   const std::uint64_t max_uncompressed_bytes_;
   const std::shared_ptr<SharedPool> buffer_;      ///< bytes of requests whose batches are not yet stored
   const std::shared_ptr<SharedPool> validators_;  ///< batches being validated on the blocking pool
   const std::shared_ptr<SharedPool> turns_;       ///< paced batches that are not yet stored
+  SubmissionOrder order_;
 };
 
 }  // namespace lakestream::server

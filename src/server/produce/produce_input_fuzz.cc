@@ -4,6 +4,7 @@
 #include "codec/crc32c.h"
 #include "fuzz/fuzz_target.h"
 #include "kafka/records/entry_payload.h"
+#include "kafka/records/stamp.h"
 #include "server/produce/batch_validator.h"
 #include "server/sequencer/sequencer_record.h"
 
@@ -29,7 +30,9 @@ void FuzzOne(ByteSpan input) {
   rules.max_uncompressed_bytes = 1 << 16;
   const server::BatchVerdict verdict = server::ValidateBatch(Buffer::CopyOf(bytes), rules);
   if (!FuzzAnswer("batch_validator", verdict.error == kafka::protocol::ErrorCode::kNone)) return;
-  const Result<kafka::PayloadSummary> stored = kafka::CheckPayload(verdict.batch.bytes.span(), kafka::BatchSource());
+  const Buffer entry =
+      verdict.batch.transactional ? kafka::Stamped(verdict.batch.bytes.span(), 1) : verdict.batch.bytes;
+  const Result<kafka::PayloadSummary> stored = kafka::CheckPayload(entry.span(), kafka::BatchSource());
   LS_INVARIANT(stored.ok() && stored->record_count == verdict.batch.info.records, "an accepted batch is a valid entry");
   LS_INVARIANT(stored->batches[0].largest_timestamp_ms == stored->batches[0].header.max_timestamp,
                "the header has the greatest timestamp");

@@ -6,6 +6,9 @@
 
 #include "kafka/protocol/messages/describe_producers.h"
 #include "kafka/protocol/messages/init_producer_id.h"
+#include "server/cluster/client_zones.h"
+#include "server/cluster/membership.h"
+#include "server/cluster/zone_list.h"
 #include "server/core/metric_sink.h"
 #include "server/core/router.h"
 #include "server/partition/partition.h"
@@ -30,11 +33,6 @@ constexpr std::size_t kMaxDescribedProducers = 1'000'000;
 constexpr std::size_t kDescribedProducerBytes = 128;
 
 ErrorCode CheckInitProducerId(const RequestContext& context, const InitProducerIdRequest& request) {
-  if (request.transactional_id) {
-    // The response has no message, and every client treats this code as fatal.
-    return request.transactional_id->empty() ? ErrorCode::kInvalidRequest
-                                             : ErrorCode::kTransactionalIdAuthorizationFailed;
-  }
   if (!context.AllowedOnCluster(AclOperation::kIdempotentWrite) &&
       !context.AllowedOnAny(AclOperation::kWrite, ResourceType::kTopic)) {
     return ErrorCode::kClusterAuthorizationFailed;
@@ -50,6 +48,7 @@ struct ProduceService::Impl {
         partitions(all_partitions),
         context(partitions.produce_context()),
         handler(cache, partitions),
+        zones(gateway),
         ids(gateway.runtime, gateway.metadata) {}
 
   Task<InitProducerIdResponse> InitProducerId(RequestContext& request_context, InitProducerIdRequest request);
@@ -60,9 +59,11 @@ struct ProduceService::Impl {
   Partitions& partitions;
   ProduceContext& context;
   ProduceHandler handler;
+  const ClientZones zones;
   ProducerIds ids;
 };
 
+// TransactionApis serves requests with a transactional ID.
 // As in Kafka, a producer without a transactional ID gets a new ID even if it names its current one.
 Task<InitProducerIdResponse> ProduceService::Impl::InitProducerId(RequestContext& request_context,
                                                                   InitProducerIdRequest request) {
@@ -70,8 +71,8 @@ Task<InitProducerIdResponse> ProduceService::Impl::InitProducerId(RequestContext
   response.producer_epoch = -1;
   response.error_code = CheckInitProducerId(request_context, request);
   if (response.error_code != ErrorCode::kNone) co_return response;
-  const Result<std::int64_t> id =
-      co_await ids.Next(request_context.op().WithDeadline(context.runtime.Now() + kProducerIdTimeout));
+  const Result<std::int64_t> id = co_await ids.Next(
+      request_context.op().WithDeadline(context.runtime.Now() + kProducerIdTimeout), zones.Of(request_context));
   if (id.ok()) {
     response.producer_id = *id;
     response.producer_epoch = 0;
@@ -123,17 +124,35 @@ Task<ErrorCode> ProduceService::Impl::DescribePartition(TopicPtr topic,
   const std::optional<LogId> log = topic != nullptr ? topic->LogOf(response.partition_index) : std::nullopt;
   if (!log) co_return ErrorCode::kUnknownTopicOrPartition;
   KafkaPartition partition(partitions, std::move(topic), *log);
-  if (!partition.OpenWriter()) co_return ErrorCode::kUnknownTopicOrPartition;
+  const std::shared_ptr<const ClusterView> view = context.gateway.membership.view();
+  const Node* const self = view->Find(view->self_id);
+  if (!partition.OpenWriter(self != nullptr ? FindZone(view->zone_list, self->zone) : ZoneId{0}))
+    co_return ErrorCode::kUnknownTopicOrPartition;
+  // The leader for clients without a zone is also the leader in its own zone.
   if (!partition.Leads()) co_return ErrorCode::kNotLeaderOrFollower;
-  const Result<ProducerTable> table = co_await partition.Producers();
-  if (!table.ok()) co_return ErrorCode::kNotLeaderOrFollower;
-  for (const auto& [id, producer] : table->producers()) {
-    const ProducerBatch& last = producer.batches.back();
-    response.active_producers.push_back({.producer_id = id,
-                                         .producer_epoch = last.epoch,
-                                         .last_sequence = last.last_sequence(),
-                                         .last_timestamp = last.max_timestamp,
-                                         .coordinator_epoch = -1});
+  const Result<std::shared_ptr<const Ledger>> ledger = co_await partition.ReadLedger(context.StoreCall());
+  if (!ledger.ok()) co_return ErrorCode::kNotLeaderOrFollower;
+  std::map<std::int64_t, std::int64_t> begins;
+  for (const LedgerEntry& entry : (*ledger)->entries) begins.try_emplace(entry.producer_id, entry.begin.value());
+  for (ZoneId zone = 0; zone <= static_cast<ZoneId>(view->zone_list.size()); ++zone) {
+    if (!partition.OpenWriter(zone)) co_return ErrorCode::kUnknownTopicOrPartition;
+    const Result<ProducerTable> table = co_await partition.Producers();
+    if (!table.ok()) co_return ErrorCode::kNotLeaderOrFollower;
+    for (const auto& [id, producer] : table->producers()) {
+      const ProducerBatch& last = producer.batches.back();
+      const auto begin = begins.extract(id);
+      response.active_producers.push_back({.producer_id = id,
+                                           .producer_epoch = last.epoch,
+                                           .last_sequence = last.last_sequence(),
+                                           .last_timestamp = last.max_timestamp,
+                                           .coordinator_epoch = -1,
+                                           .current_txn_start_offset = begin ? begin.mapped() : -1});
+    }
+  }
+  // An entry holds readers back even without a batch.
+  for (const auto& [id, begin] : begins) {
+    response.active_producers.push_back(
+        {.producer_id = id, .coordinator_epoch = -1, .current_txn_start_offset = begin});
   }
   co_return ErrorCode::kNone;
 }

@@ -1,7 +1,6 @@
 #include "server/produce/producer_ids.h"
 
 #include <algorithm>
-#include <limits>
 #include <string>
 #include <utility>
 
@@ -23,7 +22,7 @@ Result<std::int64_t> DecodeNextProducerId(ByteSpan value) {
     return Unimplemented("unknown version of the producer ID record").With("version", version);
   }
   LS_ASSIGN(const std::int64_t next, in.ReadInt64("next"));
-  if (next < 0 || next > std::numeric_limits<std::int64_t>::max() - kProducerIdBlock) {
+  if (next < 0 || next > ProducerIdIn(1, 0) - kProducerIdBlock) {
     return in.Fail("the next producer ID is out of range", "next");
   }
   return next;
@@ -31,7 +30,7 @@ Result<std::int64_t> DecodeNextProducerId(ByteSpan value) {
 
 }  // namespace
 
-Task<Result<std::int64_t>> ProducerIds::Next(OpContext context) {
+Task<Result<std::int64_t>> ProducerIds::Next(OpContext context, ZoneId zone) {
   LS_CO_ASSIGN(const AsyncMutex::Lock held, co_await mutex_.Acquire(context));
   while (next_ == end_) {
     const Status reserved = co_await ReserveBlock(context);
@@ -39,7 +38,7 @@ Task<Result<std::int64_t>> ProducerIds::Next(OpContext context) {
         reserved.code() == StatusCode::kPreconditionFailed || reserved.code() == StatusCode::kAlreadyExists;
     if (!raced) LS_CO_TRY(reserved);
   }
-  const std::int64_t id = next_++;
+  const std::int64_t id = ProducerIdIn(zone, next_++);
   co_return id;
 }
 

@@ -4,6 +4,7 @@
 
 #include "meta/metadata_store.h"
 #include "runtime/semaphore.h"
+#include "server/cluster/zone.h"
 
 namespace lakestream::server {
 
@@ -14,7 +15,7 @@ class ProducerIds {
   ProducerIds(Runtime& runtime, MetadataStore& metadata) : runtime_(runtime), metadata_(metadata), mutex_(runtime) {}
 
   /// Errors: the store's.
-  Task<Result<std::int64_t>> Next(OpContext context);
+  Task<Result<std::int64_t>> Next(OpContext context, ZoneId zone);
 
  private:
   Task<Status> ReserveBlock(OpContext context);

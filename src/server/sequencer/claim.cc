@@ -22,6 +22,8 @@ constexpr std::int64_t kSnapshotBatches = 16;
 constexpr Duration kSnapshotBatchInterval = std::chrono::seconds(2);
 constexpr std::int64_t kSnapshotBytes = std::int64_t{32} << 20;
 constexpr Duration kSnapshotByteInterval = std::chrono::milliseconds(200);
+// Other zones' batches lengthen a replay too, so a claim without a recent snapshot looks up the log's end.
+constexpr Duration kCatchUpTick = std::chrono::seconds(5);
 
 constexpr KafkaError kRecovering{kafka::protocol::ErrorCode::kNotLeaderOrFollower,
                                  "the partition's producer state is being recovered"};
@@ -70,7 +72,7 @@ void Claim::OnAppended(SequencerStep& step, Submission& submission, const Result
 }
 
 void Claim::OnPlainStored(SequencerStep& step, const LogEntryHeader& header) {
-  if (intake_ == Intake::kAccept) sequencer_->OnPlainStored(header);
+  if (intake_ == Intake::kAccept) sequencer_->SkipTo(header.end());
   if (sequencer_) CountStored(step, header);
 }
 
@@ -117,6 +119,7 @@ ClaimAction Claim::OnSuccess(SequencerStep& step, ClaimResult result) {
     case State::kSettling: return Replay();
     case State::kAwaitingPuts: return step.now < wake_at_ ? Wait(state_, wake_at_) : Replay();
     case State::kReplaying: record_ = std::move(result.record); return Open(step, result.replayed);
+    case State::kCatchingUp: return CatchUp(step, result.end);
     case State::kSaving: version_ = result.version; return Serve(step);
     case State::kServing: return Serve(step);
     case State::kReleasing:
@@ -142,6 +145,7 @@ ClaimAction Claim::OnFailure(SequencerStep& step, const Status& failure) {
     case State::kSettling:
       if (failure.code() == StatusCode::kIndeterminate) return AwaitPuts(step);
       break;
+    case State::kCatchingUp: return Serve(step);
     case State::kSaving:
       // After any other failure the previous snapshot, or this one, is still valid.
       if (LostRace(failure) && doubt_.ok()) doubt_ = failure;
@@ -197,12 +201,12 @@ ClaimAction Claim::Replay() {
 }
 
 ClaimAction Claim::Open(SequencerStep& step, LogSpan replayed) {
-  sequencer_ = std::make_unique<Sequencer>(std::move(record_.table), record_.offset);
+  sequencer_ = std::make_unique<Sequencer>(std::move(record_.table), record_.offset, ++sequencers_, replayed.doubt);
   intake_ = Intake::kQueue;
   failures_ = 0;
   leaving_ = false;
   doubt_ = OkStatus();
-  last_batch_ = last_snapshot_ = step.now;
+  last_batch_ = last_snapshot_ = last_catch_up_ = step.now;
   // What was replayed is still not in the snapshot, and counts toward the next one.
   unsaved_ = replayed;
   return Serve(step);
@@ -225,8 +229,20 @@ ClaimAction Claim::Serve(SequencerStep& step) {
     for (SubmissionPtr& waiting : std::exchange(waiting_, {})) sequencer_->Submit(step, std::move(waiting));
   }
   if (step.now >= NextSnapshot()) return Snapshot(step, State::kSaving, token_);
+  const MonotonicTime catch_up_at = NextCatchUp(step);
+  if (step.now >= catch_up_at) {
+    last_catch_up_ = step.now;
+    return Enter(State::kCatchingUp, Kind::kReadEnd);
+  }
   const MonotonicTime idle_at = intake_ == Intake::kAccept ? last_batch_ + step.config.idle : MonotonicTime::max();
-  return Wait(State::kServing, std::min(idle_at, NextSnapshot()));
+  return Wait(State::kServing, std::min({idle_at, catch_up_at, NextSnapshot()}));
+}
+
+// After an append has failed, the log may hold a batch that the sequencer lacks, which a successor must replay.
+ClaimAction Claim::CatchUp(SequencerStep& step, Offset end) {
+  if (intake_ != Intake::kAccept) return Serve(step);
+  const bool changed = sequencer_->SkipTo(end) || unsaved_.entries > 0;
+  return changed ? Snapshot(step, State::kSaving, token_) : Serve(step);
 }
 
 ClaimAction Claim::Snapshot(SequencerStep& step, State state, std::string_view owner) {
@@ -279,6 +295,13 @@ MonotonicTime Claim::NextSnapshot() const {
   // A snapshot's size grows with the number of producers.
   const std::int64_t batches = kSnapshotBatches + sequencer_->producer_count() / 4;
   return unsaved_.entries >= batches ? last_snapshot_ + kSnapshotBatchInterval : MonotonicTime::max();
+}
+
+// All claims use the same ticks, so that their lookups are combined.
+MonotonicTime Claim::NextCatchUp(const SequencerStep& step) const {
+  if (!step.host.SharesLog()) return MonotonicTime::max();
+  const MonotonicTime last = std::max(last_snapshot_, last_catch_up_);
+  return last - (last.time_since_epoch() % kCatchUpTick) + (2 * kCatchUpTick);
 }
 
 void Claim::RefuseWaiting(SequencerStep& step, KafkaError error) {

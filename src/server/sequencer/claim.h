@@ -17,6 +17,7 @@ struct LogSpan {
   std::int64_t entries = 0;
   std::int64_t bytes = 0;
   bool incomplete = false;  ///< some entries could not be read
+  ReplayDoubt doubt = {};
 };
 
 /// The I/O that a claim needs next. The comments name the fields that each kind uses, and those of its result.
@@ -30,7 +31,7 @@ struct ClaimAction {
     kWriteRecord,  ///< value, if the record has `version` -> version
     kDeleteRecord,
     kSettle,  ///< LogWriter::Settle
-    kReplay,  ///< record -> record, replayed
+    kReplay,  ///< cut the open transactions, then record -> record, replayed
     kWait,    ///< until `until`, or a step's `wake`; fails when the gateway stops
   };
   Kind kind = Kind::kExit;
@@ -48,13 +49,16 @@ struct ClaimResult {
   LogSpan replayed = {};
 };
 
-/// Makes this gateway the only one that appends a partition's idempotent batches (docs/adr/0020-sequencer.md): claims
-/// the partition, recovers its producers, runs a Sequencer, writes snapshots, and releases the partition.
+/// Makes this gateway the only one that appends one zone's idempotent batches to a partition (ADRs 0020 and 0043):
+/// claims the partition, recovers its producers, runs a Sequencer, writes snapshots, and releases the partition.
 class Claim {
  public:
   /// Batches are checked and appended in call order.
   void Submit(SequencerStep& step, SubmissionPtr submission);
   void OnAppended(SequencerStep& step, Submission& submission, const Result<LogEntryHeader>& header);
+  void NoteRefused(std::int64_t producer_id) {
+    if (sequencer_) sequencer_->NoteRefused(producer_id);
+  }
   void OnPlainStored(SequencerStep& step, const LogEntryHeader& header);
   /// SequencerHost::Leads or OwnerAlive may have changed.
   void OnViewChanged(SequencerStep& step);
@@ -62,6 +66,8 @@ class Claim {
   ClaimAction Next(SequencerStep& step, Result<ClaimResult> result);
 
   bool idle() const { return state_ == State::kIdle; }
+  /// Differs for each Sequencer; 0 while there is none.
+  std::uint64_t incarnation() const { return sequencer_ ? sequencers_ : 0; }
   /// Null unless batches are being accepted.
   const ProducerTable* Producers(const SequencerStep& step);
 
@@ -80,6 +86,7 @@ class Claim {
     kAwaitingPuts,
     kReplaying,
     kServing,
+    kCatchingUp,
     kSaving,
     kReleasing,
     kCheckingDeletion,
@@ -103,6 +110,7 @@ class Claim {
   ClaimAction Replay();
   ClaimAction Open(SequencerStep& step, LogSpan replayed);
   ClaimAction Serve(SequencerStep& step);
+  ClaimAction CatchUp(SequencerStep& step, Offset end);
   ClaimAction Snapshot(SequencerStep& step, State state, std::string_view owner);
   ClaimAction End(SequencerStep& step, const Status& status);
   ClaimAction Enter(State state, ClaimAction::Kind kind);
@@ -111,6 +119,7 @@ class Claim {
 
   void CountStored(SequencerStep& step, const LogEntryHeader& header);
   MonotonicTime NextSnapshot() const;
+  MonotonicTime NextCatchUp(const SequencerStep& step) const;
   void RefuseWaiting(SequencerStep& step, KafkaError error);
 
   State state_ = State::kIdle;
@@ -120,6 +129,7 @@ class Claim {
   bool may_hold_ = false;   ///< the stored record has, or may yet get, a live token of this gateway
   bool inherited_ = false;  ///< a dead owner's last index puts may still be in flight
   int failures_ = 0;
+  std::uint64_t sequencers_ = 0;
 
   // Of one attempt to claim.
   std::string token_;
@@ -134,6 +144,7 @@ class Claim {
   Status doubt_;  ///< if not ok, the sequencer may lack batches
   MonotonicTime last_batch_;
   MonotonicTime last_snapshot_;
+  MonotonicTime last_catch_up_;
   LogSpan unsaved_;
 };
 

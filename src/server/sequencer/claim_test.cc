@@ -17,6 +17,7 @@ using Action = ClaimAction::Kind;
 struct TestHost final : SequencerHost, Random {
   bool Leads() const override { return leads && !deleted; }
   bool Deleted() const override { return deleted; }
+  bool SharesLog() const override { return shared; }
   bool OwnerAlive() const override { return alive; }
   bool MemoryIsFull() const override { return !has_memory; }
   bool TryChargeProducer() override { return has_memory; }
@@ -25,6 +26,7 @@ struct TestHost final : SequencerHost, Random {
 
   bool leads = true;
   bool deleted = false;
+  bool shared = false;
   bool alive = true;
   bool has_memory = true;
   std::size_t charged = 0;
@@ -98,6 +100,25 @@ class ClaimTest : public ::testing::Test {
   Claim claim_;
   ClaimAction action_;
 };
+
+TEST_F(ClaimTest, AQuietClaimSkipsTheBatchesOfOtherZones) {
+  host_.shared = true;
+  Serve();
+  ASSERT_EQ(Elapse(), Action::kReadEnd);
+  ASSERT_EQ(Next(ClaimResult{.end = Offset(500)}), Action::kWriteRecord);
+  EXPECT_EQ(Written().offset, Offset(500));
+  EXPECT_NE(Written().table.Find(1), nullptr);
+  ASSERT_EQ(Next(ClaimResult{.version = 9}), Action::kWait);
+  ASSERT_EQ(Elapse(), Action::kReadEnd);
+  ASSERT_EQ(Next(ClaimResult{.end = Offset(500)}), Action::kWait) << "nothing has changed";
+
+  ASSERT_EQ(Elapse(), Action::kReadEnd);
+  const SubmissionPtr own = Submit(1, 1);
+  ASSERT_EQ(Next(ClaimResult{.end = Offset(600)}), Action::kWait) << "its own batch may be below that end";
+  ASSERT_EQ(Elapse(), Action::kReadEnd);
+  claim_.OnAppended(step_, *own, Indeterminate("no response"));
+  EXPECT_EQ(Next(ClaimResult{.end = Offset(700)}), Action::kWait) << "and so may one in doubt";
+}
 
 TEST_F(ClaimTest, BatchesWaitForTheClaimAndKeepTheirOrder) {
   const std::vector<SubmissionPtr> batches = {Submit(1, 0), Submit(1, 1)};

@@ -4,8 +4,12 @@
 #include <utility>
 
 #include "base/try.h"
+#include "format/gateway_keys.h"
+#include "log/trim/log_start.h"
 #include "server/cluster/membership.h"
 #include "server/sequencer/producer_replay.h"
+#include "server/transactions/ledgers.h"
+#include "server/transactions/transactions.h"
 
 namespace lakestream::server {
 namespace {
@@ -13,6 +17,21 @@ namespace {
 // The default of writer.lease_idle.
 constexpr Duration kInUseTime = std::chrono::seconds(60);
 constexpr std::size_t kMaxKeptReplies = 16;
+constexpr std::size_t kMaxCachedEntries = 256;
+
+constexpr KafkaError kTooManyTransactions{kafka::protocol::ErrorCode::kNotLeaderOrFollower,
+                                          "the partition has too many open or recently aborted transactions"};
+
+class AppendBarrier final : public PendingBatch {
+ public:
+  AppendBarrier(Executor& executor, std::int64_t producer_id)
+      : PendingBatch(ProducerBatch{.producer_id = producer_id}, Buffer()), passed(executor) {
+    barrier = true;
+  }
+  void OnOutcome(const AppendOutcome& outcome) override { passed.Set(outcome.error); }
+
+  const Future<KafkaError> passed;
+};
 
 std::shared_ptr<AppendLane> OwnedLane(std::shared_ptr<const SequencerOwner> owner) {
   return std::make_shared<AppendLane>(nullptr, [owner = std::move(owner)] {
@@ -29,13 +48,19 @@ void PendingBatch::OnAppendDone(Result<LogEntryHeader> header) {
   const ReaderMutexLock open(writer.fence_->mutex);
   if (writer.fence_->closed) return;
   const MutexLock lock(writer.mutex_);
+  // A successor may have cut the batch's serial below it.
+  if (transaction && header.ok() && !writer.owner_->Alive()) header = Indeterminate("the partition's claim was lost");
   writer.BeginStep();
   writer.OnAppended(*this, header);
   writer.Apply();
 }
 
-PartitionWriter::PartitionWriter(ProduceContext& context, LogId log)
-    : context_(context), log_(log), fence_(context.fence), step_{context.config, *this, context.runtime.random} {}
+PartitionWriter::PartitionWriter(ProduceContext& context, LogId log, ZoneId zone)
+    : context_(context),
+      log_(log),
+      zone_(zone),
+      fence_(context.fence),
+      step_{context.config, *this, context.runtime.random} {}
 
 void PartitionWriter::NoteLogStart(Offset start) {
   const MutexLock lock(mutex_);
@@ -68,6 +93,49 @@ void PartitionWriter::Append(const PoolClient& client, std::shared_ptr<PendingBa
     }
   }
   Apply();
+}
+
+std::optional<TransactionEntry> PartitionWriter::FindEntry(std::int64_t producer_id) const {
+  const MutexLock lock(mutex_);
+  const auto found = entries_.find(producer_id);
+  if (found == entries_.end() || found->second.incarnation != claim_.incarnation()) return std::nullopt;
+  return found->second;
+}
+
+void PartitionWriter::NoteRefused(std::int64_t producer_id) {
+  const MutexLock lock(mutex_);
+  claim_.NoteRefused(producer_id);
+}
+
+// The barrier puts the entry after the claim's cut, and its `begin` after the batches of earlier transactions.
+Task<OpenedEntry> PartitionWriter::OpenEntry(OpContext op, const PoolClient& client, LedgerEntry wanted) {
+  const auto barrier = std::make_shared<AppendBarrier>(context_.runtime.executor, wanted.producer_id);
+  Append(client, barrier);
+  const Status waited = co_await barrier->passed.Ready(op);
+  OpenedEntry opened;
+  opened.error = waited.ok() ? barrier->passed.value() : ProduceError(waited);
+  if (opened.error.code != kafka::protocol::ErrorCode::kNone) co_return opened;
+  std::uint64_t incarnation = 0;
+  {
+    const MutexLock lock(mutex_);
+    incarnation = claim_.incarnation();
+  }
+  const Result<LedgerEntry> entry = co_await context_.transactions.ledgers().Open(op, log_, std::move(wanted));
+  if (entry.status().code() == StatusCode::kResourceExhausted && entry.status().reason() == StatusReason::kNone) {
+    context_.partition_transactions.Reached(client.user);
+    opened.error = kTooManyTransactions;
+    co_return opened;
+  }
+  if (!entry.ok()) {
+    context_.ReportFailure(entry.status());
+    opened.error = ProduceError(entry.status());
+    co_return opened;
+  }
+  opened.entry = {entry->transaction.number, entry->serials.back(), entry->begin, entry->deadline_ms, incarnation};
+  const MutexLock lock(mutex_);
+  if (entries_.size() >= kMaxCachedEntries) entries_.clear();
+  if (incarnation != 0) entries_[entry->producer_id] = *opened.entry;
+  co_return opened;
 }
 
 Status PartitionWriter::Submit(const std::shared_ptr<PendingBatch>& pending, std::shared_ptr<AppendLane> lane) {
@@ -136,6 +204,7 @@ Task<void> PartitionWriter::Run(std::shared_ptr<PartitionWriter> self) {
       const MutexLock lock(writer.mutex_);
       action = writer.claim_.Next(writer.BeginStep(), std::move(result));
       if (action.kind == ClaimAction::Kind::kWait) wake = std::make_shared<Event>(context.runtime.executor);
+      if (action.kind == ClaimAction::Kind::kExit) writer.entries_.clear();
       writer.wake_ = wake;
       writer.Apply();
     }
@@ -154,7 +223,7 @@ Task<Result<ClaimResult>> PartitionWriter::Perform(ClaimAction action) {
   using Kind = ClaimAction::Kind;
   MetadataStore& metadata = context_.gateway.metadata;
   const auto partition = lakestream::Partition::OfLog(log_);
-  const std::string key = SequencerKey(log_);
+  const std::string key = SequencerKey(log_, zone_);
   const OpContext call = context_.StoreCall();
   ClaimResult result;
   if (action.kind == Kind::kRegister) {
@@ -169,8 +238,12 @@ Task<Result<ClaimResult>> PartitionWriter::Perform(ClaimAction action) {
   } else if (action.kind == Kind::kReadEnd) {
     LS_CO_ASSIGN(const LogExtent extent, co_await context_.claim_reads.Extent(log_));
     result.end = extent.end;
-    const MutexLock lock(mutex_);
-    log_start_ = std::max(log_start_, extent.first);
+    if (extent.first > Offset(0)) {
+      // The trim after a compaction by key deletes nothing.
+      const Result<ReadAnswer> stored = co_await metadata.Get(call, partition, LogStartKey(log_));
+      const Result<LogStart> start = stored.ok() ? DecodeLogStart(*stored) : Result<LogStart>(stored.status());
+      if (start.ok()) NoteLogStart(start->Effective(extent.first));
+    }
   } else if (action.kind == Kind::kWriteRecord) {
     Task<Result<WriteAnswer>> write = action.version
                                           ? metadata.CompareAndSet(call, partition, key, action.value, *action.version)
@@ -185,7 +258,12 @@ Task<Result<ClaimResult>> PartitionWriter::Perform(ClaimAction action) {
   } else if (action.kind == Kind::kReplay) {
     ++context_.stats.replays;
     result.record = std::move(action.record);
-    LS_CO_ASSIGN(result.replayed, co_await ReplayProducers(context_, log_, result.record));
+    std::shared_ptr<const SequencerOwner> owner;
+    {
+      const MutexLock lock(mutex_);
+      owner = owner_;
+    }
+    LS_CO_ASSIGN(result.replayed, co_await Replay(std::move(owner), result.record));
   }
   co_return result;
 }
@@ -193,12 +271,27 @@ Task<Result<ClaimResult>> PartitionWriter::Perform(ClaimAction action) {
 Task<Result<ClaimResult>> PartitionWriter::ReadRecord() {
   const auto partition = lakestream::Partition::OfLog(log_);
   LS_CO_ASSIGN(const ReadAnswer stored,
-               co_await context_.gateway.metadata.Get(context_.StoreCall(), partition, SequencerKey(log_)));
+               co_await context_.gateway.metadata.Get(context_.StoreCall(), partition, SequencerKey(log_, zone_)));
   ClaimResult result;
   if (!stored) co_return result;
   LS_CO_ASSIGN(result.record, DecodeSequencerRecord(stored->value.span(), stored->key));
   result.version = stored->version;
   co_return result;
+}
+
+Task<Result<LogSpan>> PartitionWriter::Replay(std::shared_ptr<const SequencerOwner> owner, SequencerRecord& record) {
+  txn::Ledgers& ledgers = context_.transactions.ledgers();
+  const txn::ProducerFilter own = [zone = zone_](std::int64_t producer_id) {
+    return ZoneOfProducer(producer_id) == zone;
+  };
+  const std::function<bool()> owned = [owner] { return owner->Alive(); };
+  Task<Result<txn::LedgerPtr>> read =
+      owner != nullptr ? ledgers.Cut(context_.StoreCall(), log_, own, owned) : ledgers.Read(context_.StoreCall(), log_);
+  Result<txn::LedgerPtr> ledger = co_await read;
+  // No transaction can use a ledger that cannot be read, but other producers can go on.
+  if (ledger.status().code() == StatusCode::kCorrupt) ledger = std::make_shared<const Ledger>();
+  LS_CO_TRY(ledger.status());
+  co_return co_await ReplayProducers(context_, log_, zone_, **ledger, record);
 }
 
 Task<Result<ProducerTable>> PartitionWriter::DescribeProducers() {
@@ -207,7 +300,9 @@ Task<Result<ProducerTable>> PartitionWriter::DescribeProducers() {
     if (const ProducerTable* const table = claim_.Producers(BeginStep())) co_return *table;
   }
   LS_CO_ASSIGN(ClaimResult stored, co_await ReadRecord());
-  if (!stored.record.owner.empty()) LS_CO_TRY((co_await ReplayProducers(context_, log_, stored.record)).status());
+  if (!stored.record.owner.empty()) {
+    LS_CO_TRY((co_await Replay(nullptr, stored.record)).status());
+  }
   stored.record.table.Expire(context_.config.ExpiryCutoffMs(context_.NowMs()));
   co_return std::move(stored.record.table);
 }
@@ -226,8 +321,10 @@ void PartitionWriter::OnDeleted() {
 bool PartitionWriter::Leads() const {
   if (deleted_ || context_.draining) return false;
   const std::shared_ptr<const ClusterView> view = context_.gateway.membership.view();
-  return view->IsSelf(view->LeaderOf(log_));
+  return view->IsSelf(view->LeaderOf(log_, zone_));
 }
+
+bool PartitionWriter::SharesLog() const { return context_.gateway.membership.view()->UsesZones(); }
 
 bool PartitionWriter::OwnerAlive() const {
   mutex_.AssumeHeld();

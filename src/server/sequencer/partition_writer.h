@@ -2,26 +2,37 @@
 
 #include <atomic>
 #include <cstddef>
+#include <map>
 #include <memory>
+#include <optional>
 
 #include "base/mutex.h"
+#include "format/ledger.h"
 #include "server/sequencer/claim.h"
 #include "server/sequencer/pending_batch.h"
 #include "server/sequencer/produce_context.h"
 
 namespace lakestream::server {
 
-/// Appends to one partition. Any gateway appends plain batches. Idempotent ones go through a Claim, whose actions this
-/// class performs. There must be only one for a partition, because two claims under one owner token would not exclude
-/// each other. Thread safety: any thread.
+/// Appends the batches of one zone's producers to one partition. Any gateway appends plain batches, as zone 0.
+/// Idempotent ones go through a Claim, whose actions this class performs. There must be only one for a partition and
+/// zone, because two claims under one owner token would not exclude each other. Thread safety: any thread.
 class PartitionWriter final : public std::enable_shared_from_this<PartitionWriter>, private SequencerHost {
  public:
-  PartitionWriter(ProduceContext& context, LogId log);
+  PartitionWriter(ProduceContext& context, LogId log, ZoneId zone);
 
   /// Batches are stored in call order. The client that starts a claim is charged for the memory of its producers.
   void Append(const PoolClient& client, std::shared_ptr<PendingBatch> pending);
   /// Call it before each batch. Returns whether the batch probably needs a write lease or a claim first.
   bool NoteUse(bool idempotent);
+
+  /// The producer's entry, if OpenEntry has returned one under the current claim. It may be of an earlier transaction.
+  std::optional<TransactionEntry> FindEntry(std::int64_t producer_id) const;
+  /// Claims the partition, and finds or adds the transaction's entry in its ledger.
+  Task<OpenedEntry> OpenEntry(OpContext op, const PoolClient& client, LedgerEntry wanted);
+
+  /// Call it for a batch that is refused instead of appended, so that a later one does not pass as the first.
+  void NoteRefused(std::int64_t producer_id);
 
   bool Leads() const override;
   Task<Result<ProducerTable>> DescribeProducers();
@@ -35,6 +46,7 @@ class PartitionWriter final : public std::enable_shared_from_this<PartitionWrite
   friend class PendingBatch;
 
   bool Deleted() const override { return deleted_; }
+  bool SharesLog() const override;
   bool OwnerAlive() const override;
   bool MemoryIsFull() const override { return context_.producer_memory->full(); }
   bool TryChargeProducer() override;
@@ -49,9 +61,12 @@ class PartitionWriter final : public std::enable_shared_from_this<PartitionWrite
   static Task<void> Run(std::shared_ptr<PartitionWriter> self);
   Task<Result<ClaimResult>> Perform(ClaimAction action);
   Task<Result<ClaimResult>> ReadRecord();
+  /// `owner`, unless it is null, first cuts the open transactions of this zone.
+  Task<Result<LogSpan>> Replay(std::shared_ptr<const SequencerOwner> owner, SequencerRecord& record);
 
   ProduceContext& context_;
   const LogId log_;
+  const ZoneId zone_;
   const std::shared_ptr<CallbackFence> fence_;
   std::atomic<bool> deleted_ = false;
 
@@ -61,6 +76,7 @@ class PartitionWriter final : public std::enable_shared_from_this<PartitionWrite
   std::shared_ptr<const SequencerOwner> owner_ LS_GUARDED_BY(mutex_);
   std::shared_ptr<AppendLane> lane_ LS_GUARDED_BY(mutex_);
   std::shared_ptr<Event> wake_ LS_GUARDED_BY(mutex_);
+  std::map<std::int64_t, TransactionEntry> entries_ LS_GUARDED_BY(mutex_);  ///< a cache, by producer ID
   PoolClientPtr payer_ LS_GUARDED_BY(mutex_);
   SharedPool::Lease memory_ LS_GUARDED_BY(mutex_);
   Offset log_start_ LS_GUARDED_BY(mutex_);  ///< as of the last claim or DeleteRecords

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <unordered_map>
 
@@ -10,14 +11,16 @@ namespace lakestream::server {
 
 class TopicCache;
 
-/// One writer for each partition that this gateway has produced to, kept until its topic is deleted.
+/// One writer for each partition and zone that this gateway has produced to, kept until its topic is deleted.
 /// Thread safety: any thread.
 class PartitionWriters {
  public:
-  PartitionWriters(GatewayContext& gateway, TopicCache& topics, StoredHook on_stored);
+  PartitionWriters(GatewayContext& gateway, TopicCache& topics, Transactions& transactions, StoredHook on_stored);
 
   /// Null if the topic was deleted.
-  std::shared_ptr<PartitionWriter> For(const Topic& topic, LogId log);
+  std::shared_ptr<PartitionWriter> For(const Topic& topic, LogId log, ZoneId zone = 0);
+  /// Later responses of the log's writers report at least this log start.
+  void NoteLogStart(const Topic& topic, LogId log, Offset start);
   ProduceContext& context() { return context_; }
 
   /// Releases all claims.
@@ -26,13 +29,15 @@ class PartitionWriters {
   Task<void> Stop(OpContext context);
 
  private:
+  using WritersByZone = std::map<ZoneId, std::shared_ptr<PartitionWriter>>;
+
   void OnViewChanged();
   void OnTopicDeleted(const Topic& topic);
 
   ProduceContext context_;
   TopicCache& topics_;
   Mutex mutex_;
-  std::unordered_map<LogId, std::shared_ptr<PartitionWriter>> writers_ LS_GUARDED_BY(mutex_);
+  std::unordered_map<LogId, WritersByZone> writers_ LS_GUARDED_BY(mutex_);
 };
 
 }  // namespace lakestream::server

@@ -30,15 +30,17 @@ std::shared_ptr<SharedPool> AddProducerMemory(GatewayContext& gateway) {
 
 }  // namespace
 
-ProduceContext::ProduceContext(GatewayContext& gateway_context, StoredHook stored)
+ProduceContext::ProduceContext(GatewayContext& gateway_context, Transactions& all_transactions, StoredHook stored)
     : gateway(gateway_context),
       runtime(gateway.runtime),
       writer(DeploymentOf(gateway.catalog).writer()),
       reader(DeploymentOf(gateway.catalog).reader()),
+      transactions(all_transactions),
       on_stored(std::move(stored)),
       config(ReadSequencerConfig(gateway.settings, writer)),
       producer_memory(AddProducerMemory(gateway)),
       partition_producers(gateway.limits.Add("partition_producers", "producer.id.retry.window.ms")),
+      partition_transactions(gateway.limits.Add("partition_transactions", nullptr)),
       owners(gateway),
       claim_reads(*this),
       replay_reads(runtime, kConcurrentReplayReads),

@@ -22,6 +22,8 @@ class LogWriter;
 
 namespace lakestream::server {
 
+class Transactions;
+
 /// Is told of each stored batch and its greatest timestamp, with a lock held.
 using StoredHook = std::function<void(LogId, const LogEntryHeader&, std::int64_t)>;
 
@@ -47,7 +49,7 @@ struct CallbackFence {
 
 /// What the writers of all partitions share with the handler of Produce.
 struct ProduceContext {
-  ProduceContext(GatewayContext& gateway_context, StoredHook stored);
+  ProduceContext(GatewayContext& gateway_context, Transactions& all_transactions, StoredHook stored);
 
   OpContext UntilStopped() const { return OpContext().WithCancel(stop.get_token()); }
   /// For one store call of a sequencer.
@@ -60,10 +62,12 @@ struct ProduceContext {
   Runtime& runtime;
   LogWriter& writer;
   LogReader& reader;
+  Transactions& transactions;
   const StoredHook on_stored;
   const SequencerConfig config;
   const std::shared_ptr<SharedPool> producer_memory;
   Limit& partition_producers;
+  Limit& partition_transactions;
 
   OwnerRegistry owners;
   ClaimReads claim_reads;

@@ -1,5 +1,6 @@
 #include "server/sequencer/producer_replay.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -16,23 +17,32 @@ constexpr std::int64_t kShortReplayBytes = std::int64_t{256} << 10;
 constexpr std::size_t kMaxReplayedProducers = 28'000;
 constexpr Duration kReplayReadTimeout = std::chrono::seconds(60);
 
-void SkipTo(Offset offset, SequencerRecord& record) {
+void SkipTo(Offset offset, SequencerRecord& record, ReplayDoubt& doubt) {
+  doubt.forgot_below = offset;
   record.table = ProducerTable();
   record.offset = offset;
 }
 
-void ReplayEntry(const LogEntry& entry, std::int64_t now_ms, SequencerRecord& record) {
-  if (entry.header.offset > record.offset) SkipTo(entry.header.offset, record);
+void ReplayEntry(const LogEntry& entry, ZoneId zone, const Ledger& ledger, std::int64_t now_ms, SequencerRecord& record,
+                 ReplayDoubt& doubt) {
+  if (entry.header.offset > record.offset) SkipTo(entry.header.offset, record, doubt);
   Offset offset = entry.header.offset;
   for (ByteSpan rest = entry.payload.span(); !rest.empty();) {
     const Result<kafka::BatchHeader> header = kafka::DecodeBatchHeader(rest, kafka::BatchSource());
     // The gateway writes only valid batches, so this entry is not one of its producers'.
     if (!header.ok() || header->record_count < 1) break;
-    if (header->producer_id >= 0 && header->base_sequence >= 0 && offset >= record.offset) {
-      record.table.Add(ProducerBatch{header->producer_id, header->producer_epoch, header->base_sequence,
-                                     header->record_count, header->max_timestamp, offset.value()},
-                       now_ms);
+    ProducerBatch batch{header->producer_id,  header->producer_epoch, header->base_sequence,
+                        header->record_count, header->max_timestamp,  offset.value()};
+    std::int64_t active_ms = now_ms;
+    if (IsStamp(batch.producer_id)) {
+      const std::int64_t serial = batch.producer_id - kFirstStamp;
+      const LedgerEntry* const open = Hides(ledger.hidden, serial, offset) ? nullptr : ledger.EntryOf(serial);
+      doubt.unattributed = doubt.unattributed || ledger.EntryOf(serial) == nullptr;
+      batch.producer_id = open != nullptr ? open->producer_id : -1;
+      if (open != nullptr) active_ms = std::max(now_ms, open->deadline_ms);
     }
+    const bool own = batch.idempotent() && ZoneOfProducer(batch.producer_id) == zone;
+    if (own && batch.first_sequence >= 0 && offset >= record.offset) record.table.Add(batch, active_ms);
     offset = offset + header->record_count;
     rest = rest.subspan(header->size_bytes);
   }
@@ -63,12 +73,13 @@ Task<std::vector<LogEntry>> ReadShared(ProduceContext& context, LogId log, Offse
 
 }  // namespace
 
-Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, SequencerRecord& record) {
+Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, ZoneId zone, const Ledger& ledger,
+                                      SequencerRecord& record) {
   LS_CO_ASSIGN(const LogExtent range, co_await context.claim_reads.Extent(log));
   LogSpan replayed;
   // A restored backup can hold a snapshot that is newer than the log's index.
   replayed.incomplete = record.offset > range.end;
-  if (replayed.incomplete) SkipTo(range.end, record);
+  if (replayed.incomplete) SkipTo(range.end, record, replayed.doubt);
   while (record.offset < range.end) {
     Result<std::vector<LogEntry>> entries = std::vector<LogEntry>();
     if (replayed.entries == 0 && record.offset >= range.first) {
@@ -83,12 +94,12 @@ Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, Sequen
         LogMessage(LogLevel::kError, "cannot replay a partition; retries of its latest batches may be duplicated",
                    (status.ok() ? NotFound("entries are missing") : status).With("log", log.value()));
       }
-      SkipTo(trimmed ? range.first : range.end, record);
+      SkipTo(trimmed ? range.first : range.end, record, replayed.doubt);
       replayed.incomplete = true;
       continue;
     }
     for (const LogEntry& entry : *entries) {
-      ReplayEntry(entry, context.NowMs(), record);
+      ReplayEntry(entry, zone, ledger, context.NowMs(), record, replayed.doubt);
       record.table.Evict(context.config.max_producers, context.config.EvictionCutoffMs(context.NowMs()));
       record.table.Evict(kMaxReplayedProducers);
       context.stats.replayed_bytes += entry.header.entry_size;

@@ -1,6 +1,7 @@
 #include "server/sequencer/sequencer.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace lakestream::server {
@@ -16,6 +17,9 @@ constexpr KafkaError kTooManyProducers{ErrorCode::kNotLeaderOrFollower,
                                        "there are too many active producers for a new one; retry later"};
 constexpr KafkaError kOutOfOrder{ErrorCode::kOutOfOrderSequenceNumber,
                                  "the batch does not follow the producer's previous batch"};
+constexpr KafkaError kStaleEntry{ErrorCode::kNotLeaderOrFollower, "the partition was claimed again; retry"};
+constexpr KafkaError kUntraceable{ErrorCode::kInvalidTxnState,
+                                  "the transaction's earlier batches cannot be read; abort it"};
 constexpr KafkaError kOldEpoch{ErrorCode::kInvalidProducerEpoch, "the producer has used a later epoch"};
 
 KafkaError CheckSequence(const ProducerBatch& last, const ProducerBatch& batch) {
@@ -29,6 +33,14 @@ AppendOutcome StoredAt(const ProducerBatch& batch) { return {KafkaError(), batch
 }  // namespace
 
 void Sequencer::Submit(SequencerStep& step, SubmissionPtr submission) {
+  if (submission->barrier) return AwaitEarlier(step, std::move(submission));
+  const std::optional<TransactionEntry>& transaction = submission->transaction;
+  if (transaction && transaction->incarnation != incarnation_) {
+    NoteRefused(submission->batch.producer_id);
+    return step.Refuse(std::move(submission), kStaleEntry);
+  }
+  // A batch of an earlier transaction, which may have been aborted, cannot stand for this one.
+  const std::int64_t first_offset = transaction ? transaction->begin.value() : 0;
   const ProducerBatch& batch = submission->batch;
   const ProducerBatch* last = nullptr;
   for (auto [pending, end] = by_producer_.equal_range(batch.producer_id); pending != end; ++pending) {
@@ -41,14 +53,14 @@ void Sequencer::Submit(SequencerStep& step, SubmissionPtr submission) {
   if (last == nullptr) table_.Expire(batch.producer_id, step.config.ExpiryCutoffMs(step.wall_ms));
   if (const ProducerTable::Producer* producer = table_.Find(batch.producer_id)) {
     for (const ProducerBatch& stored : producer->batches) {
-      if (!batch.IsRetryOf(stored)) continue;
+      if (!batch.IsRetryOf(stored) || stored.base_offset < first_offset) continue;
       ++step.signals.duplicates;
       step.replies.emplace_back(std::move(submission), StoredAt(stored));
       return;
     }
     if (last == nullptr) last = &producer->batches.back();
   }
-  const KafkaError error = last != nullptr ? CheckSequence(*last, batch) : AdmitProducer(step, batch);
+  const KafkaError error = Check(step, last, *submission);
   if (error.code != ErrorCode::kNone) return step.Refuse(std::move(submission), error);
   submission->new_producer = last == nullptr;
   new_producers_ += submission->new_producer ? 1 : 0;
@@ -57,8 +69,35 @@ void Sequencer::Submit(SequencerStep& step, SubmissionPtr submission) {
   step.appends.push_back(std::move(submission));
 }
 
+void Sequencer::AwaitEarlier(SequencerStep& step, SubmissionPtr barrier) {
+  const auto [first, end] = by_producer_.equal_range(barrier->batch.producer_id);
+  if (first == end) {
+    step.replies.emplace_back(std::move(barrier), AppendOutcome());
+  } else {
+    std::prev(end)->second->retries.push_back(std::move(barrier));
+  }
+}
+
+// A replay cannot tell whose the batches of ended transactions were, so an inherited `last` may be out of date when a
+// transaction begins. A producer that is ahead of it counts as unknown. After such a replay even the expected batch may
+// be a delayed copy of one of those, so it must come twice.
+KafkaError Sequencer::Check(SequencerStep& step, const ProducerBatch* last, const Submission& submission) {
+  const ProducerBatch& batch = submission.batch;
+  const std::optional<TransactionEntry>& transaction = submission.transaction;
+  const bool inherited = transaction && !by_producer_.contains(batch.producer_id) &&
+                         (last == nullptr || last->base_offset < std::min(opened_at_, transaction->begin).value());
+  if (inherited && transaction->begin < doubt_.forgot_below) return kUntraceable;
+  if (last == nullptr) return AdmitProducer(step, batch, inherited && doubt_.unattributed);
+  const KafkaError error = CheckSequence(*last, batch);
+  const bool behind = batch.epoch == last->epoch
+                          ? ((batch.first_sequence - last->next_sequence()) & INT32_MAX) >= 1 << 30
+                          : batch.epoch < last->epoch;
+  if (!inherited || behind || (error.code == ErrorCode::kNone && !doubt_.unattributed)) return error;
+  return StartsAtEarliestBatch(step, batch, doubt_.unattributed) ? KafkaError() : kUnknownProducer;
+}
+
 // Evicting a recent producer to make room would store its retries twice.
-KafkaError Sequencer::AdmitProducer(SequencerStep& step, const ProducerBatch& batch) {
+KafkaError Sequencer::AdmitProducer(SequencerStep& step, const ProducerBatch& batch, bool suspect) {
   TrimProducers(step);
   const bool table_full = table_.producers().size() + new_producers_ >= ProducerTable::kMaxProducers;
   step.signals.table_full |= table_full;
@@ -67,17 +106,17 @@ KafkaError Sequencer::AdmitProducer(SequencerStep& step, const ProducerBatch& ba
     first_attempts_.erase(batch.producer_id);
     return kTooManyProducers;
   }
-  return StartsAtEarliestBatch(step, batch) ? KafkaError() : kUnknownProducer;
+  return StartsAtEarliestBatch(step, batch, suspect) ? KafkaError() : kUnknownProducer;
 }
 
 // A producer that starts above sequence 0 has expired, has outlived a deleted topic, or has an earlier batch that
 // failed. Accepting the last kind would reorder its batches. Clients retry from their earliest batch, so the lowest
 // sequence is accepted when it arrives for the second time.
-bool Sequencer::StartsAtEarliestBatch(const SequencerStep& step, const ProducerBatch& batch) {
+bool Sequencer::StartsAtEarliestBatch(const SequencerStep& step, const ProducerBatch& batch, bool suspect) {
   const auto found = first_attempts_.find(batch.producer_id);
   const bool seen = found != first_attempts_.end() && found->second.batch.epoch == batch.epoch &&
                     step.now - found->second.at < kFirstAttemptLifetime;
-  if (batch.first_sequence == 0 || (seen && batch.first_sequence == found->second.batch.first_sequence)) {
+  if ((batch.first_sequence == 0 && !suspect) || (seen && batch.first_sequence == found->second.batch.first_sequence)) {
     first_attempts_.erase(batch.producer_id);
     return true;
   }
@@ -105,7 +144,8 @@ void Sequencer::OnAppended(SequencerStep& step, Submission& submission, const Re
     const AppendOutcome outcome =
         first.result->ok() ? StoredAt(first.batch) : AppendOutcome{ProduceError(*first.result)};
     if (first.result->ok()) {
-      table_.Add(first.batch, step.wall_ms);
+      // So that a producer is not forgotten while its transaction is open.
+      table_.Add(first.batch, std::max(step.wall_ms, first.transaction ? first.transaction->deadline_ms : 0));
       TrimProducers(step);
       position_ = std::max(position_, Offset(first.batch.base_offset) + first.batch.records);
     }
@@ -114,9 +154,11 @@ void Sequencer::OnAppended(SequencerStep& step, Submission& submission, const Re
   }
 }
 
-// Spares a successor from replaying plain batches.
-void Sequencer::OnPlainStored(const LogEntryHeader& header) {
-  if (in_flight_.empty()) position_ = std::max(position_, header.end());
+// Spares a successor from replaying plain batches and those of other zones.
+bool Sequencer::SkipTo(Offset end) {
+  if (!in_flight_.empty() || end <= position_) return false;
+  position_ = end;
+  return true;
 }
 
 void Sequencer::Resume(SequencerStep& step) {

@@ -11,22 +11,31 @@
 
 namespace lakestream::server {
 
+/// What a replay could not learn about transactional producers.
+struct ReplayDoubt {
+  Offset forgot_below = Offset(0);  ///< the table lacks the batches below it
+  bool unattributed = false;        ///< it has passed batches of transactions that have ended
+};
+
 /// Decides for each idempotent batch of one partition whether it is new, a duplicate or out of order. It is right only
-/// while nobody else appends such batches, which Claim ensures.
+/// while nobody else appends batches of its producers, which Claim ensures.
 class Sequencer {
  public:
   /// `table` reflects every batch below `position`.
-  Sequencer(ProducerTable table, Offset position) : table_(std::move(table)), position_(position) {}
+  Sequencer(ProducerTable table, Offset position, std::uint64_t incarnation, ReplayDoubt doubt)
+      : table_(std::move(table)), position_(position), opened_at_(position), incarnation_(incarnation), doubt_(doubt) {}
 
   /// Appends the batch, replies to it, or attaches it to the append that it retries.
   void Submit(SequencerStep& step, SubmissionPtr submission);
   /// Results may come in any order; replies follow the order of the appends. After a failure, submit nothing until no
   /// append is in flight, so that new batches are checked against what was stored.
   void OnAppended(SequencerStep& step, Submission& submission, const Result<LogEntryHeader>& header);
-  /// A batch without a producer ID was stored.
-  void OnPlainStored(const LogEntryHeader& header);
+  /// The log has reached `end` through appends of others. Returns whether that has moved the position.
+  bool SkipTo(Offset end);
   /// Batches were refused for a while, so the next one of an unknown producer may not be its earliest.
   void Resume(SequencerStep& step);
+  /// The same for one producer, whose batch was refused before it got here.
+  void NoteRefused(std::int64_t producer_id) { first_attempts_.erase(producer_id); }
 
   bool in_flight() const { return !in_flight_.empty(); }
   Offset position() const { return position_; }
@@ -41,13 +50,18 @@ class Sequencer {
     MonotonicTime at;
   };
 
-  KafkaError AdmitProducer(SequencerStep& step, const ProducerBatch& batch);
-  bool StartsAtEarliestBatch(const SequencerStep& step, const ProducerBatch& batch);
+  void AwaitEarlier(SequencerStep& step, SubmissionPtr barrier);
+  KafkaError Check(SequencerStep& step, const ProducerBatch* last, const Submission& submission);
+  KafkaError AdmitProducer(SequencerStep& step, const ProducerBatch& batch, bool suspect);
+  bool StartsAtEarliestBatch(const SequencerStep& step, const ProducerBatch& batch, bool suspect);
   /// Forgets idle producers if there are too many, and charges the memory of the rest.
   void TrimProducers(SequencerStep& step);
 
   ProducerTable table_;
   Offset position_;
+  const Offset opened_at_;  ///< the batches from here on went through this sequencer
+  const std::uint64_t incarnation_;
+  const ReplayDoubt doubt_;
   std::deque<SubmissionPtr> in_flight_;                   ///< in append order
   std::multimap<std::int64_t, Submission*> by_producer_;  ///< the same
   std::size_t new_producers_ = 0;                         ///< in flight, but not in table_

@@ -41,7 +41,9 @@ Status DecodeProducer(ByteReader& in, ProducerTable& table) {
 
 }  // namespace
 
-std::string SequencerKey(LogId log) { return GatewayLogKey(log, "sequencer"); }
+std::string SequencerKey(LogId log, ZoneId zone) {
+  return GatewayLogKey(log, zone == 0 ? "sequencer" : "sequencer-" + std::to_string(zone));
+}
 
 Buffer EncodeSequencerRecord(std::string_view owner, Offset offset, const ProducerTable& table) {
   std::string out;

@@ -6,11 +6,12 @@
 #include "lakestream/buffer.h"
 #include "lakestream/status.h"
 #include "lakestream/types.h"
+#include "server/cluster/zone.h"
 #include "server/sequencer/producer_table.h"
 
 namespace lakestream::server {
 
-/// A partition's claim and its snapshot of producer state, in one record (docs/format/gateway-producers.md).
+/// One zone's claim of a partition and its snapshot of producer state (docs/format/gateway-producers.md).
 struct SequencerRecord {
   /// The token of the gateway that may append idempotent batches. If empty, none follows `offset`.
   std::string owner;
@@ -20,7 +21,7 @@ struct SequencerRecord {
 };
 
 /// In the log's partition.
-std::string SequencerKey(LogId log);
+std::string SequencerKey(LogId log, ZoneId zone);
 
 Buffer EncodeSequencerRecord(std::string_view owner, Offset offset, const ProducerTable& table);
 /// Errors: corrupt, unimplemented (a later version).

@@ -14,6 +14,7 @@
 #include "runtime/random.h"
 #include "server/core/kafka_errors.h"
 #include "server/sequencer/producer_table.h"
+#include "server/sequencer/transaction_entry.h"
 
 // The inputs and outputs of Sequencer and Claim, which do no I/O, take no lock and read no clock.
 
@@ -39,6 +40,8 @@ class SequencerHost {
   /// Whether the cluster view assigns the partition to this gateway.
   virtual bool Leads() const = 0;
   virtual bool Deleted() const = 0;
+  /// Whether the sequencers of other zones may be appending to the partition too.
+  virtual bool SharesLog() const = 0;
   /// Whether no other gateway can have seen the token of the current claim as dead.
   virtual bool OwnerAlive() const = 0;
 
@@ -61,6 +64,9 @@ using SubmissionPtr = std::shared_ptr<Submission>;
 /// A batch, from its arrival until its reply.
 struct Submission {
   ProducerBatch batch;
+  std::optional<TransactionEntry> transaction;  ///< with whose serial the batch is stamped
+  /// Stores nothing. Its reply follows the claim and the replies to the producer's earlier batches.
+  bool barrier = false;
 
   // The sequencer's, while the batch is in flight.
   bool new_producer = false;

@@ -13,6 +13,7 @@
 #include "kafka/protocol/messages/incremental_alter_configs.h"
 #include "lakestream/catalog.h"
 #include "log/catalog/catalog_changes.h"
+#include "model/cleaning.h"
 #include "runtime/when_all.h"
 #include "server/cluster/record_update.h"
 #include "server/core/admin_log.h"
@@ -107,13 +108,17 @@ Task<AdminResult> AlterTopic(TopicAdmin& admin, const RequestContext& context, P
     change.revision = topic->stream.revision;
     change.set = topic->stream.properties;
     if (mode.replace) {
-      std::erase_if(change.set, [](const auto& property) { return model::FindTopicConfig(property.first) != nullptr; });
+      // Tools that replace all configs do not know this one.
+      std::erase_if(change.set, [](const auto& property) {
+        return model::FindTopicConfig(property.first) != nullptr && property.first != model::kCleaningProperty;
+      });
     }
     for (const ConfigChange& config : resource->configs) {
       AdminResult applied = ApplyTopicChange(*configs, config, change.set);
       if (!applied.ok()) co_return applied;
     }
     configs->ReplaceRemovedRetention(topic->stream.properties, change.set);
+    configs->SetCleaningDefaults(topic->stream.properties, change.set, admin.adopted);
     const Status room = claim.Add(context, topic->name, TopicWeight(topic->partitions(), change.set));
     if (!room.ok() || mode.validate_only) co_return AdminResult::OfQuota(room);
     const Result<StreamProperties> set = co_await admin.Apply(

@@ -10,6 +10,7 @@
 #include "kafka/protocol/messages/describe_topic_partitions.h"
 #include "kafka/protocol/messages/metadata.h"
 #include "lakestream/catalog.h"
+#include "server/cluster/client_zones.h"
 #include "server/cluster/membership.h"
 #include "server/core/admin_log.h"
 #include "server/core/router.h"
@@ -31,8 +32,9 @@ constexpr std::int32_t kMaxDescribedPartitions = 2000;
 /// The cluster as one client sees it.
 class ClientView {
  public:
-  ClientView(const TopicAdmin& admin, const RequestContext& context)
+  ClientView(const TopicAdmin& admin, const RequestContext& context, ZoneId route = 0)
       : view_(admin.gateway.membership.view()),
+        route_(route),
         zones_(view_->Zones()),
         protocol_(context.session().protocol),
         listener_(context.session().listener),
@@ -61,8 +63,10 @@ class ClientView {
       Partition& partition = out.emplace_back();
       partition.partition_index = i;
       partition.leader_epoch = kLeaderEpoch;
-      partition.replica_nodes = ReplicasOf(*view_, zones_, topic.stream.logs[static_cast<std::size_t>(i)], protocol_);
+      const LogId log = topic.stream.logs[static_cast<std::size_t>(i)];
+      partition.replica_nodes = ReplicasOf(*view_, zones_, log, protocol_);
       AddDeclaredReplicas(reachable_, factor, partition.replica_nodes);
+      if (route_ != 0) PutLeaderFirst(log, partition.replica_nodes);
       partition.isr_nodes = partition.replica_nodes;
       partition.leader_id = partition.replica_nodes.empty() ? -1 : partition.replica_nodes.front();
       if (partition.leader_id < 0) partition.error_code = ErrorCode::kLeaderNotAvailable;
@@ -70,7 +74,14 @@ class ClientView {
   }
 
  private:
+  void PutLeaderFirst(LogId log, std::vector<std::int32_t>& replicas) const {
+    if (replicas.empty()) return;
+    const auto leader = std::ranges::find(replicas, view_->LeaderOf(log, route_)->id);
+    if (leader != replicas.end()) std::iter_swap(replicas.begin(), leader);
+  }
+
   const std::shared_ptr<const ClusterView> view_;
+  const ZoneId route_;
   const std::vector<std::string> zones_;
   const SecurityProtocol protocol_;
   const std::string listener_;
@@ -146,6 +157,7 @@ Task<void> AutoCreate(TopicAdmin& admin, RequestContext& context, std::vector<Me
       topic.properties = {{"cleanup.policy", "delete"}, {"retention.bytes", "-1"}, {"retention.ms", "86400000"}};
     }
     admin.cache.configs()->AddRetentionDefaults(topic.properties);
+    admin.cache.configs()->SetCleaningDefaults(Properties(), topic.properties, admin.adopted);
     DeclareReplicationFactor(admin.default_replication_factor, topic.properties);
     if (topic.name != kOffsetsTopic &&
         !claim->Add(context, topic.name, TopicWeight(topic.partitions, topic.properties)).ok()) {
@@ -190,8 +202,8 @@ Task<void> RevealOffsetsTopic(TopicAdmin& admin, OffsetsLookup due, RequestConte
   *due = runtime.Now() + kLookupTime;
 }
 
-Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, OffsetsLookup lookup, RequestContext& context,
-                                      MetadataRequest request) {
+Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, OffsetsLookup lookup, const ClientZones& zones,
+                                      RequestContext& context, MetadataRequest request) {
   const bool all = !request.topics || (context.version() == 0 && request.topics->empty());
   bool fresh = true;
   if (all || !request.topics->empty()) {
@@ -199,6 +211,8 @@ Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, OffsetsLookup lookup, R
     const Status refreshed = co_await admin.cache.Refresh(patient);
     fresh = refreshed.ok();
   }
+  ZoneId route = zones.Of(context);
+  if (fresh && (all || !request.topics->empty())) route = co_await zones.RouteOf(context);
   std::vector<MetadataItem> items;
   if (all) {
     if (fresh) co_await RevealOffsetsTopic(admin, lookup, context);
@@ -228,7 +242,7 @@ Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, OffsetsLookup lookup, R
     co_await admin.gateway.membership.NoticeCrashes(context.op());
   }
 
-  const ClientView view(admin, context);
+  const ClientView view(admin, context, route);
   MetadataResponse response;
   response.cluster_id = admin.gateway.cluster_id;
   response.controller_id = view.ListBrokers(response.brokers, &MetadataResponse::MetadataResponseBroker::node_id);
@@ -271,7 +285,7 @@ Task<DescribeClusterResponse> HandleDescribeCluster(TopicAdmin& admin, RequestCo
 }
 
 Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(TopicAdmin& admin, OffsetsLookup lookup,
-                                                                    RequestContext& context,
+                                                                    const ClientZones& zones, RequestContext& context,
                                                                     DescribeTopicPartitionsRequest request) {
   const Status refreshed = co_await admin.cache.Refresh(context.op());
   if (refreshed.ok() && request.topics.empty()) co_await RevealOffsetsTopic(admin, lookup, context);
@@ -289,7 +303,7 @@ Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(TopicAdmin& 
       if (MayDescribe(context, topic.name)) names.insert(topic.name);
     }
   }
-  const ClientView view(admin, context);
+  const ClientView view(admin, context, zones.Of(context));
   DescribeTopicPartitionsResponse response;
   std::int32_t room = std::clamp(request.response_partition_limit, 1, kMaxDescribedPartitions);
   for (auto name = invalid ? names.begin() : names.lower_bound(cursor.topic_name); name != names.end(); ++name) {
@@ -330,9 +344,11 @@ Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(TopicAdmin& 
 
 void AddMetadataApis(Router& router, TopicAdmin& admin) {
   const auto lookup = std::make_shared<std::atomic<MonotonicTime>>(MonotonicTime::min());
-  router.Add<MetadataRequest>(std::bind_front(HandleMetadata, std::ref(admin), lookup));
+  const ClientZones zones(admin.gateway);
+  router.Add<MetadataRequest>(std::bind_front(HandleMetadata, std::ref(admin), lookup, zones));
   router.Add<DescribeClusterRequest>(std::bind_front(HandleDescribeCluster, std::ref(admin)));
-  router.Add<DescribeTopicPartitionsRequest>(std::bind_front(HandleDescribeTopicPartitions, std::ref(admin), lookup));
+  router.Add<DescribeTopicPartitionsRequest>(
+      std::bind_front(HandleDescribeTopicPartitions, std::ref(admin), lookup, zones));
 }
 
 }  // namespace lakestream::server

@@ -13,6 +13,7 @@
 #include "kafka/protocol/messages/list_partition_reassignments.h"
 #include "lakestream/catalog.h"
 #include "log/deployment/deployment.h"
+#include "log/reader/segment_reader.h"
 #include "server/cluster/membership.h"
 #include "server/core/admin_log.h"
 #include "server/core/router.h"
@@ -65,7 +66,7 @@ Task<DescribeLogDirsResponse> HandleDescribeLogDirs(TopicAdmin& admin, RequestCo
     if (!out.partitions.empty()) directory.topics.push_back(std::move(out));
   }
   const TopicReader reader(DeploymentOf(admin.gateway.catalog).reader());
-  const Result<std::vector<Result<PartitionRange>>> ranges = co_await reader.Ranges(op, std::move(logs));
+  const Result<std::vector<Result<PartitionRange>>> ranges = co_await reader.Ranges(op, logs, ReadScope::kLog);
   bool failed = !refreshed.ok() || !ranges.ok();
   std::size_t next = 0;
   for (auto& topic : directory.topics) {
@@ -73,6 +74,11 @@ Task<DescribeLogDirsResponse> HandleDescribeLogDirs(TopicAdmin& admin, RequestCo
       if (failed) break;
       const Result<PartitionRange>& range = (*ranges)[next++];
       if (range.ok()) partition.partition_size = range->stored_size;
+      if (range.ok() && range->start < range->covered) {
+        const Result<std::int64_t> survivors =
+            co_await reader.log_reader().segments().PayloadBytes(op, logs[next - 1], range->start, range->covered);
+        if (survivors.ok()) partition.partition_size += *survivors;
+      }
       failed = !range.ok() && range.status().code() != StatusCode::kFenced;
     }
   }

@@ -5,10 +5,12 @@
 #include <utility>
 
 #include "api/direct_catalog.h"
+#include "api/engine_access.h"
 #include "base/logging.h"
 #include "format/topic_record.h"
 #include "lakestream/catalog.h"
 #include "log/catalog/binding.h"
+#include "log/deployment/deployment.h"
 #include "runtime/when_all.h"
 #include "server/cluster/cluster_view.h"
 #include "server/core/kafka_errors.h"
@@ -71,6 +73,7 @@ TopicAdmin::TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache)
     : gateway(gateway_context),
       cache(topic_cache),
       quota(gateway, cache),
+      adopted(DeploymentOf(gateway.catalog).record().adopted),
       default_partitions(static_cast<std::int32_t>(gateway.settings.Int("num.partitions"))),
       default_replication_factor(static_cast<std::int16_t>(gateway.settings.Int("default.replication.factor"))),
       auto_create(gateway.settings.Bool("auto.create.topics.enable")),

@@ -90,6 +90,7 @@ class TopicAdmin {
   GatewayContext& gateway;
   TopicCache& cache;
   const PartitionQuota quota;
+  const bool adopted;  ///< the deployment is another implementation's
   const std::int32_t default_partitions;
   const std::int16_t default_replication_factor;
   const bool auto_create;

@@ -89,6 +89,7 @@ AdminResult PlanTopic(TopicAdmin& admin, CreateTopicsRequest::CreatableTopic& to
     properties[config.name] = *value;
   }
   admin.cache.configs()->AddRetentionDefaults(properties);
+  admin.cache.configs()->SetCleaningDefaults(Properties(), properties, admin.adopted);
   if (!topic.assignments.empty()) {
     if (topic.num_partitions != -1 || topic.replication_factor != -1) {
       return {ErrorCode::kInvalidRequest, "With a manual assignment, partitions and replication factor must be -1."};

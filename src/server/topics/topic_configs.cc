@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/cleaning.h"
 #include "server/core/settings_table.h"
 
 namespace lakestream::server {
@@ -12,8 +13,19 @@ bool IsRetentionConfig(const model::TopicConfigDefinition& definition) {
   return definition.use == model::TopicConfigDefinition::Use::kRetention;
 }
 
+bool HasProperty(const Properties& properties, std::string_view name, std::string_view value) {
+  const auto found = properties.find(std::string(name));
+  return found != properties.end() && found->second == value;
+}
+
+bool WantsCleaning(const Properties& properties) {
+  return HasProperty(properties, model::kCleaningProperty, "true") ||
+         HasProperty(properties, model::kCleaningDefaultProperty, "true");
+}
+
 /// cleanup.policy is copied instead: a process of an earlier release would take its absence for "delete".
 bool FollowsDefault(const model::TopicConfigDefinition& definition, const Properties& properties) {
+  if (definition.use == model::TopicConfigDefinition::Use::kCleaning) return !WantsCleaning(properties);
   return !IsRetentionConfig(definition) ||
          (definition.name != model::kCleanupPolicyProperty && model::InheritsRetention(properties));
 }
@@ -64,6 +76,10 @@ std::vector<ConfigValue> TopicConfigs::Resolve(const model::TopicConfigDefinitio
     Result<std::string> value = model::NormalizeTopicConfig(definition, own->second);
     if (value.ok()) values.push_back({definition.name, *std::move(value), ConfigSource::kTopic});
   }
+  if (definition.name == model::kCleaningProperty && HasProperty(properties, model::kCleaningDefaultProperty, "true")) {
+    values.push_back({{}, "true", ConfigSource::kDefault});
+    return values;
+  }
   const std::vector<ConfigValue>& broker = defaults_.at(definition.name);
   values.insert(values.end(), FollowsDefault(definition, properties) ? broker.begin() : broker.end() - 1, broker.end());
   return values;
@@ -88,6 +104,21 @@ TopicConfig TopicConfigs::Parse(const Properties& properties) const {
 void TopicConfigs::AddRetentionDefaults(Properties& properties) const {
   properties.emplace(model::kInheritRetentionProperty, "true");
   ReplaceRemovedRetention({{std::string(model::kCleanupPolicyProperty), ""}}, properties);
+}
+
+void TopicConfigs::SetCleaningDefaults(const Properties& before, Properties& after, bool adopted) const {
+  const std::string by_default(model::kCleaningDefaultProperty);
+  if (!Parse(after).compact) {
+    after.erase(by_default);
+    return;
+  }
+  if (!Parse(before).compact && !adopted) after[by_default] = "true";
+  if (!WantsCleaning(after) || (WantsCleaning(before) && Parse(before).compact)) return;
+  Properties all;
+  for (const model::TopicConfigDefinition& definition : model::AllTopicConfigs()) {
+    if (definition.use == model::TopicConfigDefinition::Use::kCleaning) all.emplace(definition.name, "");
+  }
+  ReplaceRemovedRetention(all, after);
 }
 
 void TopicConfigs::ReplaceRemovedRetention(const Properties& before, Properties& after) const {

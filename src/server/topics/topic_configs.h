@@ -29,6 +29,10 @@ class TopicConfigs {
   /// Copies the default in place of each retention config that `before` has and `after` neither has nor inherits.
   void ReplaceRemovedRetention(const Properties& before, Properties& after) const;
 
+  /// Turns compaction by key on by default if the change makes the topic compacted, unless the deployment is `adopted`.
+  /// Copies the defaults of its configs into a topic that uses it.
+  void SetCleaningDefaults(const Properties& before, Properties& after, bool adopted) const;
+
  private:
   std::map<std::string_view, std::vector<ConfigValue>> defaults_;  ///< by the name of the topic config
 };

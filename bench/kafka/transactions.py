@@ -1,0 +1,214 @@
+#!/usr/bin/env python3
+"""Measures transactions on an embedded deployment. $LAKESTREAM names the command; $TMPDIR is the disk under test.
+
+Each comparison alternates its two sides and prints the medians of the rounds. The defaults take about a minute.
+"""
+
+import argparse
+import contextlib
+import json
+import statistics
+import struct
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests/gateway"))
+import harness
+import producing
+import transacting
+import wire
+
+# isort: split
+import confluent_kafka
+from apache_kafka import ApacheKafka
+
+PARTITIONS = 16
+VALUE = bytes(range(256)) * 4
+
+
+def compare(title: str, rounds: int, sides: dict[str, Callable[[], float]]) -> None:
+    results: dict[str, list[float]] = {name: [] for name in sides}
+    for _ in range(rounds):
+        for name, measure in sides.items():
+            results[name].append(measure())
+    medians = [statistics.median(values) for values in results.values()]
+    figures = "; ".join(f"{name} {median:,.2f}" for name, median in zip(sides, medians, strict=True))
+    print(f"{title}: {figures}; ratio {medians[0] / medians[1]:.2f}", flush=True)
+
+
+def new_topic(connection: Any, partitions: int) -> str:
+    name = f"t{time.time_ns()}"
+    producing.create_topic(connection, name, partitions)
+    return name
+
+
+def total(gateway: Any, name: str, *labels: str) -> float:
+    samples = gateway.metrics().items()
+    return float(sum(v for key, v in samples if key.startswith(name) and any(label in key for label in labels or [""])))
+
+
+def produce(gateway: Any, seconds: float, transactional: bool, puts: list[float]) -> float:
+    """Returns MiB/s. The producer commits or flushes every 100 ms."""
+    with wire.Connection(gateway.address) as connection:
+        topic = new_topic(connection, PARTITIONS)
+    settings: dict[str, Any] = {"bootstrap.servers": gateway.address, "enable.idempotence": True, "log_level": 0}
+    producer = confluent_kafka.Producer(settings | ({"transactional.id": topic} if transactional else {}))
+    producer.list_topics(topic, 60)
+    if transactional:
+        producer.init_transactions(60)
+    sent, commits, start = 0, 0, time.monotonic()
+    objects = total(gateway, "lakestream_writer_objects_total")
+    while (now := time.monotonic()) < start + seconds:
+        if transactional:
+            producer.begin_transaction()
+        while time.monotonic() < now + 0.1 and len(producer) < 50_000:
+            for partition in range(PARTITIONS):
+                producer.produce(topic, VALUE, partition=partition)
+            sent += PARTITIONS
+        producer.commit_transaction(60) if transactional else producer.flush(60)
+        commits += 1
+    elapsed = time.monotonic() - start
+    puts.append((total(gateway, "lakestream_writer_objects_total") - objects) / commits)
+    with wire.Connection(gateway.address) as connection:
+        ends = [transacting.fetch(connection, topic, partition=i, max_bytes=1) for i in range(PARTITIONS)]
+        assert sum(end.last_stable_offset for end in ends) == sent
+        connection.call("DeleteTopics", 5, topic_names=[topic], timeout_ms=60000)
+    return sent * len(VALUE) / elapsed / 2**20
+
+
+def throughput(gateway: Any, options: argparse.Namespace) -> None:
+    puts: tuple[list[float], list[float]] = [], []
+    sides = {
+        "transactional": lambda: produce(gateway, options.seconds, True, puts[0]),
+        "idempotent": lambda: produce(gateway, options.seconds, False, puts[1]),
+    }
+    compare("MiB/s, committing every 100 ms", options.rounds, sides)
+    print(f"PUTs per commit or flush: {statistics.median(puts[0]):.1f} and {statistics.median(puts[1]):.1f}")
+
+
+def median_ms(prepare: Callable[[], object], call: Callable[[], object]) -> float:
+    times = []
+    for _ in range(30):
+        prepare()
+        start = time.monotonic()
+        call()
+        times.append(time.monotonic() - start)
+    return 1000 * statistics.median(times)
+
+
+def commit_ms(address: str) -> float:
+    with wire.Connection(address) as connection:
+        topic = new_topic(connection, PARTITIONS)
+    producer = confluent_kafka.Producer({"bootstrap.servers": address, "transactional.id": topic, "log_level": 0})
+    producer.init_transactions(60)
+
+    def prepare() -> None:
+        producer.begin_transaction()
+        for partition in range(PARTITIONS):
+            producer.produce(topic, VALUE, partition=partition)
+        producer.flush(60)
+
+    return median_ms(prepare, lambda: producer.commit_transaction(60))
+
+
+def offset_commit_ms(address: str) -> float:
+    with wire.Connection(address) as connection:
+        topic = new_topic(connection, 1)
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": address, "group.id": topic, "log_level": 0})
+
+    def commit() -> None:
+        consumer.commit(offsets=[confluent_kafka.TopicPartition(topic, 0, time.time_ns())], asynchronous=False)
+
+    with contextlib.closing(consumer):
+        return median_ms(lambda: None, commit)
+
+
+def latency(gateway: Any, options: argparse.Namespace) -> None:
+    title = f"p50 in ms with {PARTITIONS} partitions"
+    commit = {"commit": lambda: commit_ms(gateway.address)}
+    compare(title, options.rounds, commit | {"OffsetCommit": lambda: offset_commit_ms(gateway.address)})
+    if options.kafka:
+        with ApacheKafka({"log.flush.interval.messages": 1}) as kafka:
+            commit_ms(kafka.address)
+            compare(title, options.rounds, commit | {"Kafka with fsync": lambda: commit_ms(kafka.address)})
+
+
+def consume(connection: Any, topic: str, committed: bool, expected: int) -> float:
+    """Returns thousands of offsets per second."""
+    offset, records, start = 0, 0, time.monotonic()
+    while True:
+        data = transacting.fetch(connection, topic, offset, max_bytes=1 << 20, committed=committed)
+        at = 0
+        while at < len(data.records or b""):
+            base, size, flags, delta = struct.unpack_from(">qi5x4xhi", data.records, at)
+            offset, at = base + delta + 1, at + 12 + size
+            records += 0 if flags & 0x20 else delta + 1
+        if offset >= data.last_stable_offset:
+            assert records == expected, records
+            return offset / (time.monotonic() - start) / 1000
+
+
+def reading(gateway: Any, options: argparse.Namespace) -> None:
+    with wire.Connection(gateway.address) as connection:
+        topic = new_topic(connection, 1)
+        producer = transacting.Producer(connection, topic)
+        for number in range(500):
+            producer.send(topic, *[VALUE] * 100)
+            assert producer.end(number % 10 != 0) == 0
+        sides = {
+            "read_committed": lambda: consume(connection, topic, True, 45_000),
+            "read_uncommitted": lambda: consume(connection, topic, False, 50_000),
+        }
+        compare("thousand offsets/s, one transaction in ten aborted", options.rounds, sides)
+
+
+def growth(gateway: Any, options: argparse.Namespace) -> None:
+    """Half of the transactions abort. Their records are deleted after each quarter."""
+    with wire.Connection(gateway.address) as connection:
+        topic = new_topic(connection, 1)
+        producer = transacting.Producer(connection, topic)
+        for quarter in range(1, 5):
+            for number in range(options.transactions // 4):
+                producer.send(topic, b"x")
+                assert producer.end(number % 2 == 0) == 0
+            wanted = [{"name": topic, "partitions": [{"offset": -1}]}]
+            connection.call("DeleteRecords", 2, topics=wanted, timeout_ms=60000)
+            listed = gateway.run("inspect", "meta", "--keys", "/lakestream/gateway/", "--json").stdout.splitlines()
+            parts = ("/ledger", "/hidden-", "/transactions/")
+            size = sum(r["value_size"] for r in map(json.loads, listed) if any(part in r["key"] for part in parts))
+            done, heap = quarter * options.transactions // 4, gateway.memory_mib("RssAnon")
+            print(f"after {done:,} transactions: {size:,} bytes of their metadata, {heap:.0f} MiB of heap", flush=True)
+
+
+def overhead(gateway: Any, options: argparse.Namespace) -> None:
+    if options.baseline is None:
+        return
+    harness.LAKESTREAM = options.baseline
+    with harness.Gateway() as earlier:
+        sides = {
+            "this build": lambda: produce(gateway, options.seconds, False, []),
+            "baseline": lambda: produce(earlier, options.seconds, False, []),
+        }
+        compare("MiB/s without transactions", options.rounds, sides)
+
+
+def main() -> None:
+    shapes = {shape.__name__: shape for shape in (throughput, latency, reading, growth, overhead)}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("shapes", nargs="*", help=f"of {', '.join(shapes)} (default: all)")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--seconds", type=float, default=2, help="of each round of producing")
+    parser.add_argument("--transactions", type=int, default=4000, help="for growth")
+    parser.add_argument("--kafka", action="store_true", help="compare the latency with Apache Kafka's")
+    parser.add_argument("--baseline", help="for overhead: a command that was built without transactions")
+    options = parser.parse_args()
+    for name in options.shapes or shapes:
+        with harness.Gateway() as gateway:
+            shapes[name](gateway, options)
+
+
+if __name__ == "__main__":
+    main()

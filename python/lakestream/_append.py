@@ -1,0 +1,68 @@
+"""The steps of an append."""
+
+import itertools
+import time
+from collections.abc import Iterable, Iterator, Mapping
+
+from . import _native
+from ._errors import InvalidArgumentError, PartialAppendError
+from ._steps import Steps
+from ._types import Compression, NewRecord, Record, Span
+
+_CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # in Kafka's numbering
+_RECORDS_PER_CHUNK = 256
+
+
+def _chunks(call: _native.Append, records: Iterable[object]) -> Iterator[tuple[object, ...]]:
+    if isinstance(records, list | tuple):
+        chunk = tuple(records)
+        call.validate(chunk)
+        yield chunk
+        return
+    iterator = iter(records)
+    while chunk := tuple(itertools.islice(iterator, _RECORDS_PER_CHUNK)):
+        yield chunk
+
+
+def _submit(call: _native.Append, records: Iterable[object]) -> Steps[None]:
+    for number, chunk in enumerate(_chunks(call, records)):
+        index = 0
+        while index < len(chunk):
+            if number or index:
+                yield 0.0  # lets other tasks run
+            index = call.add(chunk, index, time.time_ns() // 1_000_000)
+            yield from iter(call.submit, None)
+    call.seal()
+    yield from iter(call.submit, None)
+
+
+def append(
+    stream: _native.Stream, records: Iterable[object], partition: int | None, compression: Compression
+) -> Steps[list[Span]]:
+    if isinstance(records, (str, bytes, bytearray, memoryview, Mapping, NewRecord, Record)):
+        raise TypeError(f"expected a list or an iterator of records, not {type(records).__name__}")
+    if compression not in _CODECS:
+        raise InvalidArgumentError(f"compression must be one of {', '.join(_CODECS)}, got {compression!r}")
+    call = _native.Append(stream, partition, _CODECS.index(compression))
+    try:
+        try:
+            yield from _submit(call, records)
+        except Exception:
+            # Whether anything was stored decides which error it is.
+            yield from iter(call.unfinished, None)
+            call.check()
+            raise
+        yield from iter(call.unfinished, None)
+        call.check()
+    except Exception as error:
+        stored = [Span(*span) for span in call.stored()]
+        if not stored:
+            raise
+        count = sum(span.end - span.start for span in stored)
+        partial = PartialAppendError(f"{count} records were stored before the append failed: {error}")
+        partial.stored = stored
+        raise partial from error
+    except BaseException:
+        call.cancel()
+        raise
+    return [Span(*span) for span in call.stored()]

@@ -1,0 +1,53 @@
+#include "log/fsck/transaction_check.h"
+
+#include <charconv>
+
+#include "format/transaction_records.h"
+
+namespace lakestream {
+namespace {
+
+Task<Result<bool>> HasAllPages(FsckJob& job, LogId log, const Ledger& ledger) {
+  std::int64_t next = ledger.floor;
+  while (next < ledger.paged) {
+    LS_CO_ASSIGN(const ReadAnswer stored, co_await job.Get(Partition::OfLog(log), HiddenPageKey(log, next)));
+    if (!stored) co_return false;
+    const Result<HiddenPage> page = DecodeHiddenPage(stored->value.span(), stored->key);
+    // It is reported as a record of its own.
+    if (!page.ok()) co_return true;
+    if (page->first != next) co_return false;
+    next = page->last;
+  }
+  co_return next == ledger.paged;
+}
+
+}  // namespace
+
+Task<Status> CheckTransactionRecord(FsckJob& job, const MetadataRecord& record) {
+  const std::optional<Description> described = DescribeTransactionRecord(record.key, record.value.span());
+  if (!described) co_return OkStatus();
+  Status damage = described->damage;
+  std::int64_t id = 0;
+  const std::size_t name = record.key.rfind('/');
+  std::from_chars(record.key.data() + record.key.rfind('/', name - 1) + 1, record.key.data() + name, id);
+  if (const LogId log(id); damage.ok() && record.key == LedgerKey(log)) {
+    LS_CO_ASSIGN(const Ledger ledger, DecodeLedger(record.value.span(), record.key));
+    LS_CO_ASSIGN(const bool complete, co_await HasAllPages(job, log, ledger));
+    if (complete) co_return OkStatus();
+    // Pages are deleted after their ledger has changed.
+    LS_CO_ASSIGN(const bool stands, co_await job.StillStands(Partition::OfLog(log), record.key, record.version));
+    if (stands) damage = Corrupt("a page of aborted transactions is missing");
+  }
+  if (damage.ok()) co_return OkStatus();
+  std::string_view remedy = "restore a backup, or delete the topic";
+  if (record.key.starts_with(kTransactionPrefix)) remedy = "lakestream restore --discard-transaction";
+  if (record.key.starts_with(kPendingOffsetsPrefix)) remedy = "lakestream group delete";
+  if (damage.code() == StatusCode::kUnimplemented) remedy = "upgrade";
+  job.Report(Finding(FindingKind::kUnreadableRecord)
+                 .With("record", record.key)
+                 .With("why", damage.message())
+                 .With("remedy", remedy));
+  co_return OkStatus();
+}
+
+}  // namespace lakestream

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "lakestream/status.h"
+#include "lakestream/task.h"
+#include "model/cleaning.h"
+#include "runtime/op_context.h"
+
+namespace lakestream {
+
+struct CleaningOutcome {
+  enum class Kind : std::uint8_t {
+    kNothing,
+    kCleaned,     ///< or, in a dry run, it would be
+    kBusy,        ///< another process is cleaning the log
+    kOldGateway,  ///< a gateway of an earlier release is running, which could not serve the log
+  };
+  Kind kind = Kind::kNothing;
+  Offset end = Offset(0);    ///< the offsets below it are cleaned
+  std::int64_t records = 0;  ///< committed records that the pass examined
+  std::int64_t removed = 0;
+  std::int64_t input_bytes = 0;
+  std::int64_t segments = 0;  ///< written
+  std::int64_t segment_bytes = 0;
+  std::optional<std::int64_t> due_ms = std::nullopt;  ///< when time alone makes the next visit necessary
+};
+
+/// Compacts logs by key. Maintenance calls it through this interface, because the engine does not know Kafka's records.
+class LogCleaner {
+ public:
+  virtual ~LogCleaner() = default;
+
+  /// Makes a pass if one is due. One call at a time. Errors: fenced (the log is being deleted, or the deployment was
+  /// restored), corrupt, and the stores'. After any of them the log reads as before the pass or as after it.
+  virtual Task<Result<CleaningOutcome>> Visit(OpContext context, LogId log, model::CleaningRules rules) = 0;
+  /// Ends the sessions. Call it before the deployment stops.
+  virtual Task<Status> Stop(OpContext context) = 0;
+};
+
+}  // namespace lakestream

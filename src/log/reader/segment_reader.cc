@@ -1,0 +1,258 @@
+#include "log/reader/segment_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "format/log_records.h"
+
+namespace lakestream {
+namespace {
+
+constexpr Duration kCleaningRecordAge = std::chrono::seconds(10);
+constexpr int kSegmentReadAttempts = 4;
+constexpr std::int64_t kSegmentItemOverhead = 256;
+
+std::string SegmentBlockKey(const std::string& name, const SegmentBlock& block) {
+  return name + "@" + std::to_string(block.position);
+}
+
+/// What is left of a read's bounds.
+class SegmentAllowance {
+ public:
+  explicit SegmentAllowance(const ReadBounds& bounds) : left_(bounds) {}
+
+  bool Take(const LogEntryHeader& header) {
+    if (header.offset >= left_.until) return false;
+    left_.max_bytes -= header.entry_size;
+    left_.max_records -= header.number_of_records;
+    --left_.max_entries;
+    return std::exchange(first_, false) || std::min({left_.max_bytes, left_.max_records, left_.max_entries}) >= 0;
+  }
+  bool spent() const { return !first_ && std::min({left_.max_bytes, left_.max_records, left_.max_entries}) <= 0; }
+
+ private:
+  ReadBounds left_;
+  bool first_ = true;
+};
+
+/// Returns whether the read has reached the end of the block.
+bool TakeSegmentEntries(const std::vector<LogEntry>& entries, const SegmentBlock& block, SegmentAllowance& allowance,
+                        LogRead* read) {
+  const auto begin =
+      std::ranges::upper_bound(entries, read->next, {}, [](const LogEntry& e) { return e.header.end(); });
+  auto end = begin;
+  std::int64_t bytes = 0;
+  for (; end != entries.end() && allowance.Take(end->header); ++end) bytes += end->header.entry_size;
+  // A small part must not keep the whole block in memory.
+  const bool copy = bytes < block.uncompressed_bytes / 4;
+  for (auto at = begin; at != end; ++at) {
+    read->entries.push_back(copy ? LogEntry{at->header, Buffer::CopyOf(at->payload.span())} : *at);
+    read->next = at->header.end();
+  }
+  return end == entries.end();
+}
+
+}  // namespace
+
+SegmentReader::SegmentReader(Runtime& runtime, MetadataStore& meta, ObjectStore& compacted, LogHomes& homes,
+                             CacheBudget& budget, BackgroundTasks* background)
+    : runtime_(runtime),
+      meta_(meta),
+      compacted_(compacted),
+      homes_(homes),
+      budget_(budget),
+      background_(background),
+      flights_(runtime, background) {}
+
+SegmentReader::Value SegmentReader::Find(const std::string& key, bool use, Duration max_age) {
+  const std::lock_guard lock(budget_.mutex());
+  const auto found = cache_.find(key);
+  if (found == cache_.end() || runtime_.Now() - found->second.loaded > max_age) return nullptr;
+  Value value = found->second.value;
+  if (use) {
+    budget_.NoteHitLocked();
+    budget_.TouchLocked(found->second.slot);
+    budget_.ShrinkLocked();
+  }
+  return value;
+}
+
+void SegmentReader::Keep(const std::string& key, Value value, std::int64_t bytes, bool ahead) {
+  const std::lock_guard lock(budget_.mutex());
+  if (const auto old = cache_.find(key); old != cache_.end()) budget_.DropLocked(old->second.slot);
+  const auto drop = [this, key] { cache_.erase(key); };
+  cache_[key] = Cached{std::move(value), budget_.AddLocked(bytes + kSegmentItemOverhead, drop, ahead), runtime_.Now()};
+  budget_.ShrinkLocked();
+}
+
+void SegmentReader::Retire(const std::string& key) {
+  const std::lock_guard lock(budget_.mutex());
+  if (const auto found = cache_.find(key); found != cache_.end()) budget_.RetireLocked(found->second.slot);
+}
+
+Task<Result<ReadAnswer>> SegmentReader::StartRecord(OpContext context, LogId log) {
+  return meta_.Get(std::move(context), Partition::OfLog(log), LogStartKey(log));
+}
+
+Task<Result<SegmentReader::RecordPtr>> SegmentReader::Record(OpContext context, LogId log, Offset covered, bool fresh) {
+  const std::string key = CleaningKey(log);
+  RecordPtr record = std::static_pointer_cast<const CleaningRecord>(Find(key, true, kCleaningRecordAge));
+  if (!fresh && record != nullptr && record->end >= covered) co_return record;
+  std::vector<ReadRequest> requests;
+  requests.push_back(ReadRequest{Partition::OfLog(log), key, KeyComparison::kEqual});
+  requests.push_back(ReadRequest{Partition::OfLog(log), WriteFenceKey(log), KeyComparison::kEqual});
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
+  const ReadAnswer& stored = answers[0];
+  if (!stored && answers[1]) co_return Fenced("the log has been deleted").With("log", log.value());
+  if (!stored) co_return Corrupt("the cleaning record is missing").With("object", key);
+  LS_CO_ASSIGN(CleaningRecord decoded, DecodeCleaningRecord(stored->value.text(), key));
+  if (decoded.end < covered) {
+    co_return Corrupt("the cleaning record does not match the log start record").With("object", key);
+  }
+  record = std::make_shared<const CleaningRecord>(std::move(decoded));
+  Keep(key, record, static_cast<std::int64_t>(stored->value.size()), false);
+  co_return record;
+}
+
+Task<Result<std::int64_t>> SegmentReader::PayloadBytes(OpContext context, LogId log, Offset start, Offset covered) {
+  RecordPtr record = std::static_pointer_cast<const CleaningRecord>(Find(CleaningKey(log), true));
+  if (record == nullptr || record->end < covered) {
+    LS_CO_ASSIGN(record, co_await Record(std::move(context), log, covered, true));
+  }
+  std::int64_t bytes = 0;
+  for (const SegmentInfo& segment : record->segments) bytes += segment.end > start ? segment.payload_bytes : 0;
+  co_return bytes;
+}
+
+Task<Result<Buffer>> SegmentReader::Get(OpContext context, LogId log, std::string name, std::int64_t position,
+                                        std::int64_t bytes) {
+  LS_CO_ASSIGN(const LogHome home, co_await homes_.Find(context, log));
+  const ByteRange range{static_cast<std::uint64_t>(position), static_cast<std::uint64_t>(bytes)};
+  co_return co_await compacted_.Get(std::move(context), home.directory + "/" + name, range);
+}
+
+Task<Result<SegmentReader::Value>> SegmentReader::FetchFooter(OpContext context, LogId log, SegmentInfo segment) {
+  const std::int64_t position = segment.bytes - segment.footer_bytes;
+  LS_CO_ASSIGN(const Buffer bytes, co_await Get(std::move(context), log, segment.name, position, segment.footer_bytes));
+  LS_CO_ASSIGN(std::vector<SegmentBlock> blocks, DecodeSegmentFooter(bytes.span(), segment));
+  const Value value = std::make_shared<const std::vector<SegmentBlock>>(std::move(blocks));
+  Keep(segment.name, value, 2 * segment.footer_bytes, false);
+  co_return value;
+}
+
+Task<Result<SegmentReader::Value>> SegmentReader::FetchBlock(OpContext context, LogId log, std::string name,
+                                                             SegmentBlock block, bool ahead) {
+  LS_CO_ASSIGN(const Buffer bytes, co_await Get(std::move(context), log, name, block.position, block.bytes));
+  const auto decode = [bytes, block, name] { return DecodeSegmentBlock(bytes.span(), block, name); };
+  Task<Result<std::vector<LogEntry>>> decoding = RunBlocking(runtime_, decode);
+  LS_CO_ASSIGN(std::vector<LogEntry> entries, co_await decoding);
+  const auto overhead = static_cast<std::int64_t>(entries.capacity() * sizeof(LogEntry));
+  const Value value = std::make_shared<const std::vector<LogEntry>>(std::move(entries));
+  Keep(SegmentBlockKey(name, block), value, block.uncompressed_bytes + overhead, ahead);
+  co_return value;
+}
+
+Task<Result<SegmentReader::FooterPtr>> SegmentReader::Footer(OpContext context, LogId log, SegmentInfo segment) {
+  Value value = Find(segment.name, true);
+  if (value == nullptr) {
+    const SingleFlight<Value>::MakeWork fetch = [&](OpContext own) {
+      return FetchFooter(std::move(own), log, segment);
+    };
+    LS_CO_ASSIGN(value, co_await flights_.Run(std::move(context), segment.name, fetch));
+  }
+  co_return std::static_pointer_cast<const std::vector<SegmentBlock>>(value);
+}
+
+Task<Result<SegmentReader::BlockPtr>> SegmentReader::Block(OpContext context, LogId log, std::string name,
+                                                           SegmentBlock block, bool ahead) {
+  const std::string key = SegmentBlockKey(name, block);
+  Value value = Find(key, !ahead);
+  if (value == nullptr) {
+    const SingleFlight<Value>::MakeWork fetch = [&](OpContext own) {
+      return FetchBlock(std::move(own), log, name, block, ahead);
+    };
+    LS_CO_ASSIGN(value, co_await flights_.Run(std::move(context), key, fetch));
+  }
+  co_return std::static_pointer_cast<const std::vector<LogEntry>>(value);
+}
+
+Task<Status> SegmentReader::Prefetch(OpContext context, LogId log, std::string name, SegmentBlock block) {
+  const Result<BlockPtr> fetched = co_await Block(std::move(context), log, std::move(name), block, true);
+  co_return fetched.status();
+}
+
+Task<Status> SegmentReader::ReadSegments(OpContext context, ReadTarget target, RecordPtr record, int ahead,
+                                         LogRead* read) {
+  SegmentAllowance allowance(target.bounds);
+  const Offset until = std::max(target.from, std::min(record->end, target.bounds.until));
+  auto segment = std::ranges::upper_bound(record->segments, target.from, {}, &SegmentInfo::end);
+  int blocks = 0;
+  for (; segment != record->segments.end() && segment->first < until && !allowance.spent(); ++segment) {
+    LS_CO_ASSIGN(const FooterPtr footer, co_await Footer(context, target.log, *segment));
+    read->places.push_back(
+        EntryPlace{segment->first, std::make_shared<const std::string>(segment->name), FileType::kParquet});
+    auto block = std::ranges::upper_bound(*footer, target.from, {}, &SegmentBlock::end);
+    for (; block != footer->end() && block->first < until && !allowance.spent(); ++block) {
+      const std::string key = SegmentBlockKey(segment->name, *block);
+      // A long read, or one that continues another, is likely to be continued.
+      const bool sequential = background_ != nullptr && (++blocks > 2 || Find(key, false) != nullptr);
+      for (auto next = block + 1; sequential && next != footer->end() && next - block <= ahead; ++next) {
+        if (next->first >= until || Find(SegmentBlockKey(segment->name, *next), false) != nullptr) continue;
+        background_->Spawn(Prefetch(background_->ContextFor(context), target.log, segment->name, *next));
+      }
+      LS_CO_ASSIGN(const BlockPtr entries, co_await Block(context, target.log, segment->name, *block));
+      if (!TakeSegmentEntries(*entries, *block, allowance, read)) break;
+      Retire(key);
+    }
+    if (block != footer->end()) break;
+  }
+  if (read->entries.empty()) read->next = until;
+  co_return OkStatus();
+}
+
+Task<Result<LogRead>> SegmentReader::Read(OpContext context, ReadTarget target, Offset covered, int ahead) {
+  RecordPtr failed;
+  for (int attempt = 0; attempt < kSegmentReadAttempts; ++attempt) {
+    LS_CO_ASSIGN(const RecordPtr record, co_await Record(context, target.log, covered, attempt > 0));
+    LogRead read;
+    read.next = target.from;
+    read.places.push_back(
+        EntryPlace{Offset(0), std::make_shared<const std::string>(CleaningKey(target.log)), FileType::kParquet});
+    const Status status = co_await ReadSegments(context, target, record, ahead, &read);
+    if (status.ok() || !read.entries.empty()) co_return read;
+    if (status.code() != StatusCode::kNotFound && status.code() != StatusCode::kCorrupt) co_return status;
+    // The first failure may come from an old record or a bad response. A third shows that the segment was referenced
+    // both before and after the second.
+    if (attempt > 1 && failed->segments == record->segments) {
+      co_return status.As(StatusCode::kCorrupt).With("log", target.log.value());
+    }
+    failed = record;
+  }
+  co_return Unavailable("the segments of the log keep changing; try again").With("log", target.log.value());
+}
+
+Task<Result<std::optional<LogEntryHeader>>> SegmentReader::FindAppendTime(OpContext context, LogId log,
+                                                                          RecordPtr record, Offset from,
+                                                                          std::int64_t ms) {
+  std::optional<LogEntryHeader> found;
+  for (const SegmentInfo& segment : record->segments) {
+    if (segment.end <= from || segment.newest_ms < ms) continue;
+    if (segment.first >= from && segment.first_ms >= ms) {
+      found.emplace().offset = segment.first;
+      found->timestamp_ms = segment.first_ms;
+      co_return found;
+    }
+    LS_CO_ASSIGN(const FooterPtr footer, co_await Footer(context, log, segment));
+    for (const SegmentBlock& block : *footer) {
+      if (block.end <= from || block.newest_ms < ms) continue;
+      LS_CO_ASSIGN(const BlockPtr entries, co_await Block(context, log, segment.name, block));
+      for (const LogEntry& entry : *entries) {
+        if (entry.header.end() > from && entry.header.timestamp_ms >= ms) co_return std::optional(entry.header);
+      }
+    }
+  }
+  co_return found;
+}
+
+}  // namespace lakestream

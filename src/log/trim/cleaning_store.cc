@@ -1,0 +1,62 @@
+#include "log/trim/cleaning_store.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/try.h"
+#include "format/log_records.h"
+#include "log/trim/log_start.h"
+
+namespace lakestream {
+
+Task<Result<CleaningState>> ReadCleaningState(MetadataStore& meta, OpContext context, LogId log) {
+  const Partition partition = Partition::OfLog(log);
+  // In the reverse order of their writes.
+  std::vector<ReadRequest> requests;
+  for (const std::string& key : {TrimMarkerKey(log), LogStartKey(log), CleaningKey(log), WriteFenceKey(log)}) {
+    requests.push_back(ReadRequest{partition, key, KeyComparison::kEqual});
+  }
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(std::move(context), std::move(requests)));
+  if (answers[3]) co_return Fenced("the log has been deleted").With("log", log.value());
+  CleaningState state;
+  if (const ReadAnswer& marker = answers[0]) {
+    LS_CO_ASSIGN(state.marker, DecodeTrimMarker(marker->value.text(), marker->key));
+  }
+  LS_CO_ASSIGN(state.start, DecodeLogStart(answers[1]));
+  if (const ReadAnswer& record = answers[2]) {
+    LS_CO_ASSIGN(state.record, DecodeCleaningRecord(record->value.text(), record->key));
+    state.version = record->version;
+  }
+  if (state.record.end < state.start.covered) {
+    co_return Corrupt("the cleaning record does not match the log start record").With("object", CleaningKey(log));
+  }
+  co_return state;
+}
+
+Task<Result<CleaningState>> EditCleaningRecord(MetadataStore& meta, OpContext context, LogId log, CleaningEdit edit) {
+  constexpr int kMaxAttempts = 10;
+  const Partition partition = Partition::OfLog(log);
+  const std::string key = CleaningKey(log);
+  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+    LS_CO_ASSIGN(CleaningState state, co_await ReadCleaningState(meta, context, log));
+    const CleaningRecord before = state.record;
+    LS_CO_TRY(edit(state.record));
+    if (state.record == before) co_return state;
+    const Buffer value(EncodeCleaningRecord(state.record));
+    // A record that cannot be read would make the partition unreadable.
+    LS_CO_TRY(DecodeCleaningRecord(value.text(), key).status());
+    Status written;
+    if (state.version) {
+      const Result<WriteAnswer> set = co_await meta.CompareAndSet(context, partition, key, value, *state.version);
+      written = set.status();
+    } else {
+      written = co_await CreateLogRecord(meta, context, log, key, value);
+    }
+    if (written.ok()) co_return state;
+    const StatusCode code = written.code();
+    if (code != StatusCode::kPreconditionFailed && code != StatusCode::kAlreadyExists) co_return written;
+  }
+  co_return Unavailable("the cleaning record is being changed concurrently; try again").With("log", log.value());
+}
+
+}  // namespace lakestream

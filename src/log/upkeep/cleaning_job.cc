@@ -1,0 +1,98 @@
+#include "log/upkeep/cleaning_job.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "format/log_records.h"
+
+namespace lakestream {
+namespace {
+
+constexpr Duration kCleaningLookupTimeout = std::chrono::seconds(5);
+/// Only ends a pass that hangs.
+constexpr Duration kCleaningDeadline = std::chrono::hours(24);
+/// A log that keeps failing takes at most this share of the job's time.
+constexpr int kPausePerFailedCleaning = 10;
+
+std::optional<model::CleaningRules> EnabledCleaning(const StreamMetadata& stream) {
+  const std::optional<model::CleaningRules> rules = model::ParseCleaningRules(stream.properties);
+  return rules && rules->enabled ? rules : std::nullopt;
+}
+
+}  // namespace
+
+CleaningJob::CleaningJob(Runtime& runtime, MetadataStore& meta, StreamCache& streams,
+                         std::unique_ptr<LogCleaner> cleaner, Duration every)
+    : runtime_(runtime),
+      meta_(meta),
+      streams_(streams),
+      cleaner_(std::move(cleaner)),
+      due_(runtime, meta, every, model::VisitSchedule::kMaxDoublings) {}
+
+Task<Status> CleaningJob::Visit(OpContext context, NamedLog log) {
+  const MonotonicTime started = runtime_.Now();
+  const OpContext brief = context.WithDeadline(started + kCleaningLookupTimeout);
+  LS_CO_ASSIGN(const ReadAnswer fence,
+               co_await meta_.Get(brief, Partition::OfLog(log.log()), WriteFenceKey(log.log())));
+  // The cached config could remove what the topic has since been told to keep.
+  const Result<StreamCache::StreamPtr> stream = co_await streams_.Current(brief, log.stream);
+  if (fence || stream.status().code() == StatusCode::kNotFound) co_return OkStatus();
+  LS_CO_TRY(stream.status());
+  const std::optional<model::CleaningRules> rules = EnabledCleaning(**stream);
+  if (!rules) co_return OkStatus();
+
+  const Result<CleaningOutcome> outcome =
+      co_await cleaner_->Visit(context.WithDeadline(started + kCleaningDeadline), log.log(), *rules);
+  const Duration took = runtime_.Now() - started;
+  if (!outcome.ok()) {
+    LS_CO_TRY(context.Check(runtime_.Now()));
+    const bool damaged = outcome.status().code() == StatusCode::kCorrupt;
+    const Duration pause = damaged ? std::max<Duration>(due_.every(), std::chrono::minutes(10)) : due_.every();
+    retry_at_[log.log()] = runtime_.Now() + std::max(pause, took * kPausePerFailedCleaning);
+    if (outcome.status().code() == StatusCode::kFenced) co_return OkStatus();
+    LogMessage(LogLevel::kWarning, "the compaction by key of a log failed",
+               outcome.status().With("stream", log.stream_name()).With("partition", log.partition));
+    co_return OkStatus();
+  }
+  due_.Note(log.log(), static_cast<std::uint64_t>(outcome->end.value()), outcome->due_ms);
+  if (outcome->kind == CleaningOutcome::Kind::kOldGateway && !std::exchange(warned_of_old_gateway_, true)) {
+    LogMessage(LogLevel::kWarning, "compaction by key waits until no gateway of an earlier release is running");
+  }
+  if (outcome->kind != CleaningOutcome::Kind::kCleaned) co_return OkStatus();
+  LogMessage(LogLevel::kInfo,
+             fmt::format("compacted by key stream={} partition={} end={} records={} removed={} input_bytes={} "
+                         "segments={} segment_bytes={} seconds={:.3f}",
+                         log.stream_name(), log.partition, outcome->end.value(), outcome->records, outcome->removed,
+                         outcome->input_bytes, outcome->segments, outcome->segment_bytes,
+                         std::chrono::duration<double>(took).count()));
+  co_return OkStatus();
+}
+
+Task<Result<model::PassEnd>> CleaningJob::Pass(OpContext context, LogShare share) {
+  std::vector<StreamCache::StreamPtr> streams = streams_.streams();
+  std::erase_if(streams, [](const StreamCache::StreamPtr& stream) { return !EnabledCleaning(*stream); });
+  std::erase_if(retry_at_, [this](const auto& entry) { return entry.second <= runtime_.Now(); });
+  const DueLogs::Chosen chosen = due_.Choose(streams, share);
+  std::set<ShardId> failed_shards;
+  Status failure;
+  for (const NamedLog& log : chosen.logs) {
+    const ShardId shard = meta_.ShardIdOf(Partition::OfLog(log.log()));
+    if (retry_at_.contains(log.log()) || failed_shards.contains(shard)) continue;
+    const Status visited = co_await Visit(context, log);
+    LS_CO_TRY(context.Check(runtime_.Now()));
+    if (visited.ok()) continue;
+    failure = visited;
+    failed_shards.insert(shard);
+    // The fault may be the stream's own, so the next passes begin with other logs.
+    retry_at_[log.log()] = runtime_.Now() + due_.every() * kPausePerFailedCleaning;
+  }
+  LS_CO_TRY(failure);
+  co_return model::PassEnd::kDone;
+}
+
+}  // namespace lakestream

@@ -1,0 +1,20 @@
+# The files of ui/ become one generated source, so changing them recompiles nothing else.
+file(GLOB assets CONFIGURE_DEPENDS ui/*.html ui/*.css ui/*.js ui/*.svg)
+set(embedded ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
+add_custom_command(OUTPUT ${embedded}
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${embedded} "-DFILES=${assets}" -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
+  DEPENDS embed.cmake ${assets} VERBATIM)
+
+lakestream_library(server_console_input
+  SOURCES kafka_json.cc record_scan.cc
+  DEPS base codec format kafka_protocol kafka_records)
+
+lakestream_library(server_console
+  SOURCES console_call.cc console_service.cc cluster_views.cc group_views.cc kafka_calls.cc record_views.cc
+    topic_views.cc
+  DEPS api log_deployment log_inspect model schema_store server_cluster server_console_input server_core server_groups
+    server_http server_monitor server_partition server_topics)
+target_sources(lakestream_server_console PRIVATE ${embedded})
+set_source_files_properties(${embedded} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+
+lakestream_fuzz(console_input DEPS server_console_input)

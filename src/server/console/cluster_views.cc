@@ -1,0 +1,78 @@
+// Who is looking, and the gateways.
+
+#include "api/engine_access.h"
+#include "log/deployment/deployment.h"
+#include "model/cost.h"
+#include "objstore/wrap/object_op.h"
+#include "server/cluster/membership.h"
+#include "server/console/console_call.h"
+#include "server/core/settings.h"
+#include "server/monitor/monitor_service.h"
+
+namespace lakestream::server::console {
+namespace {
+
+/// In nanodollars, by the object store operation as metrics name it, and for a GiB-month.
+JsonValue Prices() {
+  const model::StorePrices prices;
+  const auto nano = [](double dollars) { return JsonValue::Int(static_cast<std::int64_t>(dollars * 1e9)); };
+  JsonValue json = JsonValue::Object();
+  for (const ObjectOp op : kObjectOps) {
+    const auto billed = model::ClassOfRequest(ObjectOpName(op)).value_or(model::RequestClass::kFree);
+    json.Add(ObjectOpName(op), nano(model::CostOfRequests(billed, 1, prices)));
+  }
+  json.Add("storage", nano(prices.per_gb_month));
+  return json;
+}
+
+}  // namespace
+
+Task<Result<JsonValue>> ViewSession(const ConsoleCall& call) {
+  const GatewayContext& gateway = call.state.gateway;
+  const ClientSession& session = call.context.session();
+  const std::shared_ptr<const ClusterView> view = gateway.membership.view();
+  const Node* const self = view->Find(view->self_id);
+  const Endpoint* const advertised = self != nullptr ? self->EndpointFor(session.protocol) : nullptr;
+  const Endpoint& endpoint = advertised != nullptr ? *advertised : gateway.listeners.front();
+  JsonValue json = JsonValue::Object();
+  json.Add("principal", JsonValue::String(session.principal))
+      .Add("read_only", JsonValue::Bool(call.state.read_only))
+      .Add("cluster_id", JsonValue::String(gateway.cluster_id))
+      .Add("node_id", JsonValue::Int(view->self_id))
+      .Add("own_catalog", JsonValue::Bool(gateway.settings.Text("table.catalog.uri").empty()))
+      .Add("bootstrap", JsonValue::String(endpoint.Address()))
+      .Add("protocol", JsonValue::String(ProtocolName(endpoint.protocol)));
+  co_return json;
+}
+
+Task<Result<JsonValue>> ViewCluster(const ConsoleCall& call) {
+  ConsoleState& state = call.state;
+  const std::shared_ptr<const ClusterView> view = state.gateway.membership.view();
+  JsonValue gateways = JsonValue::Array();
+  for (const Node& node : view->nodes) {
+    const Endpoint* const endpoint = node.EndpointFor(call.context.session().protocol);
+    gateways.Append(JsonValue::Object()
+                        .Add("id", JsonValue::Int(node.id))
+                        .Add("zone", JsonValue::String(node.zone))
+                        .Add("address", JsonValue::String(endpoint != nullptr ? endpoint->Address() : "")));
+  }
+  JsonValue json = JsonValue::Object();
+  json.Add("node_id", JsonValue::Int(view->self_id)).Add("gateways", std::move(gateways));
+  if (!call.context.AllowedOnCluster(AclOperation::kDescribe)) co_return json;
+
+  const Status health = state.gateway.membership.Health();
+  if (!health.ok()) json.Add("unhealthy", JsonValue::String(call.Explain(health)));
+  // A probe that takes longer goes on, and a later call gets its verdict.
+  const OpContext brief = call.op.WithDeadline(call.runtime().Now() + std::chrono::milliseconds(300));
+  const Status ready = co_await state.monitor.Ready(brief);
+  if (health.ok() && !ready.ok() && ready.code() != StatusCode::kDeadlineExceeded) {
+    json.Add("not_ready", JsonValue::String(call.Explain(ready)));
+  }
+  Task<std::string> scraping = RunBlocking(call.runtime(), state.scrape);
+  const std::string metrics = co_await scraping;
+  const bool in_bucket = !DeploymentOf(state.gateway.catalog).options().compacted_url.starts_with("file:");
+  json.Add("metrics", JsonValue::String(metrics)).Add("prices", Prices()).Add("in_bucket", JsonValue::Bool(in_bucket));
+  co_return json;
+}
+
+}  // namespace lakestream::server::console

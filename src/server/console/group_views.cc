@@ -1,0 +1,284 @@
+// Consumer groups. They are read from the store, so any gateway can show those of the others.
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "base/try.h"
+#include "runtime/when_all.h"
+#include "server/cluster/membership.h"
+#include "server/console/console_call.h"
+#include "server/groups/consumer_protocol.h"
+
+namespace lakestream::server::console {
+namespace {
+
+using groups::Group;
+using groups::GroupSummary;
+using groups::StoredGroup;
+
+constexpr std::ptrdiff_t kMaxGroupBytes = std::ptrdiff_t{64} << 20;
+constexpr std::size_t kMaxShownMembers = 500;
+
+/// Bounds the memory of the groups that one request holds at a time.
+struct GroupBudget {
+  explicit GroupBudget(const ConsoleCall& call)
+      : account{call.context.session().client->user,
+                [this](std::ptrdiff_t bytes) { return (used += bytes) <= kMaxGroupBytes; }} {}
+
+  std::atomic<std::ptrdiff_t> used = 0;
+  const groups::GroupReadAccount account;
+};
+
+bool MayDescribeGroup(const ConsoleCall& call, const std::string& id) {
+  return call.context.Allowed(AclOperation::kDescribe, ResourceType::kGroup, id);
+}
+
+struct GroupPosition {
+  TopicLog place;
+  std::optional<groups::CommittedOffset> committed = std::nullopt;
+  std::string member = {};
+};
+/// By topic name and partition.
+using GroupPositions = std::map<std::pair<std::string, std::int32_t>, GroupPosition>;
+using KnownRanges = std::map<LogId, std::optional<PartitionRange>>;
+
+/// Null if the partition does not exist, or the user may not know of it.
+GroupPosition* AddPosition(const ConsoleCall& call, GroupPositions& positions, const TopicPtr& topic,
+                           std::int32_t partition) {
+  const std::optional<LogId> log = topic != nullptr ? topic->LogOf(partition) : std::nullopt;
+  if (!log || !call.MayDescribe(*topic)) return nullptr;
+  return &positions.try_emplace({topic->name, partition}, GroupPosition{{topic, *log}}).first->second;
+}
+
+GroupPositions CommittedPositions(const ConsoleCall& call, const Group& group) {
+  GroupPositions positions;
+  group.offsets().ForEach([&](const groups::TopicPartition& at, const groups::CommittedOffset& committed) {
+    GroupPosition* const position = AddPosition(call, positions, call.state.topics.Find(at.topic), at.partition);
+    if (position != nullptr && committed.offset >= 0) position->committed = committed;
+  });
+  return positions;
+}
+
+void WantRanges(const GroupPositions& positions, KnownRanges& known, std::vector<TopicLog>& wanted) {
+  for (const auto& [name, position] : positions) {
+    if (known.try_emplace(position.place.log).second) wanted.push_back(position.place);
+  }
+}
+
+Task<void> LearnRanges(const ConsoleCall& call, const std::vector<TopicLog>& wanted, KnownRanges& known) {
+  const std::vector<Result<PartitionRange>> ranges = co_await call.ReadRanges(wanted);
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    if (ranges[i].ok()) known[wanted[i].log] = *ranges[i];
+  }
+}
+
+/// The retained records after the committed offset, as in the lag metric. -1 if it is unknown.
+std::int64_t LagOf(const GroupPosition& position, const KnownRanges& known) {
+  const std::optional<PartitionRange>& range = known.at(position.place.log);
+  if (!range || !position.committed) return -1;
+  return range->end - std::clamp(Offset(position.committed->offset), range->start, range->end);
+}
+
+/// -1 if no lag is known, or a partition cannot be read.
+std::int64_t TotalLag(const GroupPositions& positions, const KnownRanges& known) {
+  std::int64_t total = -1;
+  for (const auto& [name, position] : positions) {
+    if (!position.committed) continue;
+    const std::int64_t lag = LagOf(position, known);
+    if (lag < 0) return -1;
+    total = std::max<std::int64_t>(total, 0) + lag;
+  }
+  return total;
+}
+
+struct GroupRow {
+  GroupSummary summary;
+  std::int64_t lag = -1;
+};
+
+Task<Result<std::vector<GroupRow>>> ListSlot(const ConsoleCall& call, int slot, GroupBudget& budget) {
+  constexpr int kGroupsPerRead = 256;
+  const bool all = call.context.AllowedOnCluster(AclOperation::kDescribe);
+  std::vector<GroupRow> rows;
+  for (std::optional<std::string> cursor = ""; cursor;) {
+    LS_CO_ASSIGN(groups::GroupListPage page,
+                 co_await call.state.group_store.List(call.op, slot, *cursor, kGroupsPerRead, budget.account));
+    for (GroupSummary& group : page.groups) {
+      if (!call.MatchesSearch(group.id) || !(all || MayDescribeGroup(call, group.id))) continue;
+      if (!budget.account.room(std::ssize(group.id) + std::ptrdiff_t{sizeof(GroupRow)})) {
+        co_return InvalidArgument("There are too many groups to list. Search for a part of the ID.");
+      }
+      rows.push_back({std::move(group)});
+    }
+    cursor = std::move(page.next);
+    co_await Yield(call.runtime());
+  }
+  co_return rows;
+}
+
+/// A group that is too large or damaged has no known lag.
+Task<Status> MeasureGroups(const ConsoleCall& call, std::span<GroupRow> rows) {
+  constexpr std::size_t kGroupsAtOnce = 16;
+  KnownRanges known;
+  for (std::size_t next = 0; next < rows.size();) {
+    GroupBudget budget(call);
+    std::vector<GroupRow*> chosen;
+    std::vector<Task<Result<StoredGroup>>> loads;
+    for (; next < rows.size() && loads.size() < kGroupsAtOnce; ++next) {
+      if (!MayDescribeGroup(call, rows[next].summary.id)) continue;
+      chosen.push_back(&rows[next]);
+      loads.push_back(
+          call.state.group_store.Load(call.op, groups::GroupKey::Of(rows[next].summary.id), budget.account));
+    }
+    const std::vector<Result<StoredGroup>> loaded = co_await WhenAll(call.runtime(), std::move(loads));
+    std::vector<GroupPositions> positions(loaded.size());
+    std::vector<TopicLog> wanted;
+    for (std::size_t i = 0; i < loaded.size(); ++i) {
+      if (loaded[i].status().code() == StatusCode::kResourceExhausted) continue;
+      LS_CO_TRY(loaded[i].status());
+      positions[i] = CommittedPositions(call, loaded[i]->group);
+      WantRanges(positions[i], known, wanted);
+    }
+    co_await LearnRanges(call, wanted, known);
+    for (std::size_t i = 0; i < chosen.size(); ++i) chosen[i]->lag = TotalLag(positions[i], known);
+    co_await Yield(call.runtime());
+  }
+  co_return OkStatus();
+}
+
+/// Also notes each partition's member in `positions`.
+JsonValue DescribeMembers(const ConsoleCall& call, const Group& group, GroupPositions& positions) {
+  JsonValue members = JsonValue::Array();
+  const auto add = [&](const std::string& id, const groups::MemberClient& client,
+                       const groups::PartitionsByName& assigned) {
+    JsonValue topics = JsonValue::Array();
+    for (const auto& [name, partitions] : assigned) {
+      const TopicPtr topic = call.state.topics.Find(name);
+      JsonValue visible = JsonValue::Array();
+      for (const std::int32_t partition : partitions) {
+        GroupPosition* const position = AddPosition(call, positions, topic, partition);
+        // A classic group's leader can assign a partition any number of times.
+        if (position == nullptr || !position->member.empty()) continue;
+        position->member = id.substr(0, 200);
+        visible.Append(JsonValue::Int(partition));
+      }
+      if (visible.items.empty()) continue;
+      topics.Append(JsonValue::Object().Add("topic", JsonValue::String(name)).Add("partitions", std::move(visible)));
+    }
+    if (members.items.size() == kMaxShownMembers) return;
+    members.Append(JsonValue::Object()
+                       .Add("id", JsonValue::String(id))
+                       .Add("instance_id", JsonValue::String(client.instance_id.value_or("")))
+                       .Add("client_id", JsonValue::String(client.id))
+                       .Add("host", JsonValue::String(client.host))
+                       .Add("assignment", std::move(topics)));
+  };
+  if (const groups::ConsumerGroup* const consumer = group.consumer()) {
+    for (const auto& [id, member] : consumer->state().members) add(id, member.client, consumer->AssignedByName(member));
+    return members;
+  }
+  const bool assigned = group.ProtocolType() == groups::kConsumerProtocolType && group.StateName() == "Stable";
+  for (const auto& [id, member] : group.classic()->state().members) {
+    const auto assignment = assigned ? groups::ParseAssignment(member.assignment) : std::nullopt;
+    add(id, member.client, assignment ? assignment->partitions : groups::PartitionsByName());
+  }
+  return members;
+}
+
+JsonValue DescribePosition(const GroupPositions::value_type& entry, const KnownRanges& known) {
+  const GroupPosition& position = entry.second;
+  const std::optional<PartitionRange>& range = known.at(position.place.log);
+  return JsonValue::Object()
+      .Add("topic", JsonValue::String(entry.first.first))
+      .Add("partition", JsonValue::Int(entry.first.second))
+      .Add("offset", JsonValue::Int(position.committed ? position.committed->offset : -1))
+      .Add("committed_ms", JsonValue::Int(position.committed ? position.committed->commit_ms : -1))
+      .Add("end", JsonValue::Int(range ? range->end.value() : -1))
+      .Add("lag", JsonValue::Int(LagOf(position, known)))
+      .Add("member", JsonValue::String(position.member));
+}
+
+}  // namespace
+
+Task<Result<JsonValue>> ViewGroups(const ConsoleCall& call) {
+  LS_CO_TRY(co_await call.state.topics.Refresh(call.op));
+  GroupBudget budget(call);
+  std::vector<Task<Result<std::vector<GroupRow>>>> listings;
+  for (int slot = 0; slot < groups::kSlots; ++slot) listings.push_back(ListSlot(call, slot, budget));
+  std::vector<Result<std::vector<GroupRow>>> slots = co_await WhenAll(call.runtime(), std::move(listings));
+  std::vector<GroupRow> rows;
+  for (Result<std::vector<GroupRow>>& slot : slots) {
+    LS_CO_TRY(slot.status());
+    for (GroupRow& row : *slot) rows.push_back(std::move(row));
+  }
+
+  const bool by_lag = call.arguments.Text("sort") == "lag";
+  if (by_lag) LS_CO_TRY(co_await MeasureGroups(call, rows));
+  std::sort(rows.begin(), rows.end(), [](const GroupRow& a, const GroupRow& b) {
+    return a.lag != b.lag ? a.lag < b.lag : a.summary.id < b.summary.id;
+  });
+  if (call.arguments.Flag("descending")) std::reverse(rows.begin(), rows.end());
+  const Page page = call.PageOf(rows.size(), 200);
+  const std::span<GroupRow> shown = std::span(rows).subspan(page.begin, page.end - page.begin);
+  if (!by_lag) LS_CO_TRY(co_await MeasureGroups(call, shown));
+
+  JsonValue list = JsonValue::Array();
+  for (const auto& [group, lag] : shown) {
+    list.Append(JsonValue::Object()
+                    .Add("id", JsonValue::String(group.id))
+                    .Add("type", JsonValue::String(group.type))
+                    .Add("state", JsonValue::String(group.state))
+                    .Add("members", MayDescribeGroup(call, group.id) ? Count(group.members) : JsonValue::Int(-1))
+                    .Add("lag", JsonValue::Int(lag)));
+  }
+  JsonValue json = JsonValue::Object();
+  json.Add("total", Count(rows.size())).Add("groups", std::move(list));
+  co_return json;
+}
+
+Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call) {
+  const std::string id = call.arguments.Text("group");
+  if (!MayDescribeGroup(call, id)) co_return PermissionDenied("Your ACLs do not allow describing this group.");
+  LS_CO_TRY(co_await call.state.topics.Refresh(call.op));
+  GroupBudget budget(call);
+  const groups::GroupKey key = groups::GroupKey::Of(id);
+  LS_CO_ASSIGN(const StoredGroup stored, co_await call.state.group_store.Load(call.op, key, budget.account));
+  LS_CO_TRY(stored.damage);
+  const Group& group = stored.group;
+  if (!group.exists()) co_return NotFound("There is no such group.");
+  GroupPositions positions = CommittedPositions(call, group);
+  JsonValue members = DescribeMembers(call, group, positions);
+  KnownRanges known;
+  std::vector<TopicLog> wanted;
+  WantRanges(positions, known, wanted);
+  co_await LearnRanges(call, wanted, known);
+
+  const Page page = call.PageOf(positions.size(), 200);
+  JsonValue topics = JsonValue::Array();
+  JsonValue partitions = JsonValue::Array();
+  std::size_t index = 0;
+  for (const auto& entry : positions) {
+    const std::string& topic = entry.first.first;
+    if (topics.items.empty() || topics.items.back().text != topic) topics.Append(JsonValue::String(topic));
+    if (index >= page.begin && index < page.end) partitions.Append(DescribePosition(entry, known));
+    ++index;
+  }
+  const std::shared_ptr<const ClusterView> view = call.state.gateway.membership.view();
+  const Node* const coordinator = view->CoordinatorOf(key.slot);
+  JsonValue json = JsonValue::Object();
+  json.Add("type", JsonValue::String(group.TypeName()))
+      .Add("state", JsonValue::String(group.StateName()))
+      .Add("coordinator", JsonValue::Int(coordinator != nullptr ? coordinator->id : -1))
+      .Add("lag", JsonValue::Int(TotalLag(positions, known)))
+      .Add("member_count", Count(group.size()))
+      .Add("members", std::move(members))
+      .Add("topics", std::move(topics))
+      .Add("total", Count(positions.size()))
+      .Add("partitions", std::move(partitions));
+  co_return json;
+}
+
+}  // namespace lakestream::server::console

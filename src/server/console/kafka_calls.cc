@@ -1,0 +1,109 @@
+// The Kafka APIs that the console's scripts call in JSON. Every change that the console makes is one of them.
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/try.h"
+#include "kafka/protocol/messages/create_topics.h"
+#include "kafka/protocol/messages/delete_topics.h"
+#include "kafka/protocol/messages/describe_configs.h"
+#include "kafka/protocol/messages/describe_transactions.h"
+#include "kafka/protocol/messages/incremental_alter_configs.h"
+#include "kafka/protocol/messages/list_offsets.h"
+#include "kafka/protocol/messages/list_transactions.h"
+#include "kafka/protocol/messages/offset_commit.h"
+#include "kafka/protocol/messages/produce.h"
+#include "server/console/console_call.h"
+#include "server/console/kafka_json.h"
+#include "server/core/admin_log.h"
+#include "server/groups/groups_service.h"
+
+namespace lakestream::server::console {
+namespace {
+
+namespace wire = kafka::protocol;
+
+template <class Request, std::int16_t kVersion>
+std::shared_ptr<KafkaExchange> NewExchange() {
+  struct Messages {
+    Request request;
+    typename Request::Response response;
+    KafkaExchange exchange{kVersion, request, response};
+  };
+  const auto messages = std::make_shared<Messages>();
+  return {messages, &messages->exchange};
+}
+
+struct ConsoleApi {
+  std::string_view name;
+  std::shared_ptr<KafkaExchange> (*make)();
+  bool changes;
+};
+
+// These versions identify topics by name.
+constexpr ConsoleApi kConsoleApis[] = {
+    {"DescribeConfigs", NewExchange<wire::DescribeConfigsRequest, 4>, false},
+    {"DescribeTransactions", NewExchange<wire::DescribeTransactionsRequest, 0>, false},
+    {"ListOffsets", NewExchange<wire::ListOffsetsRequest, 10>, false},
+    {"ListTransactions", NewExchange<wire::ListTransactionsRequest, 0>, false},
+    {"CreateTopics", NewExchange<wire::CreateTopicsRequest, 6>, true},
+    {"DeleteTopics", NewExchange<wire::DeleteTopicsRequest, 5>, true},
+    {"IncrementalAlterConfigs", NewExchange<wire::IncrementalAlterConfigsRequest, 1>, true},
+    {"OffsetCommit", NewExchange<wire::OffsetCommitRequest, 9>, true},
+    {"Produce", NewExchange<wire::ProduceRequest, 9>, true},
+};
+
+/// Whether OffsetCommit would accept any of the offsets.
+bool MayCommitAny(const ConsoleCall& call, const wire::OffsetCommitRequest& request) {
+  if (!call.context.Allowed(AclOperation::kRead, ResourceType::kGroup, request.group_id)) return false;
+  for (const auto& wanted : request.topics) {
+    const TopicPtr topic = call.state.topics.Find(wanted.name);
+    if (topic == nullptr || !call.context.Allowed(AclOperation::kRead, ResourceType::kTopic, wanted.name)) continue;
+    for (const auto& partition : wanted.partitions) {
+      if (topic->LogOf(partition.partition_index)) return true;
+    }
+  }
+  return false;
+}
+
+/// A Kafka client would turn to the group's coordinator, which a browser cannot reach.
+Task<Status> ResetOffsets(const ConsoleCall& call, KafkaExchange& exchange) {
+  const auto& request = *static_cast<const wire::OffsetCommitRequest*>(exchange.request);
+  const std::string& group = request.group_id;
+  LS_CO_TRY(co_await call.state.topics.Refresh(call.op));
+  if (!MayCommitAny(call, request)) co_return co_await Exchange(call, exchange);
+  LS_CO_TRY(co_await call.state.groups.Coordinate(call.context, group, Exchange(call, exchange)));
+  for (const auto& topic : static_cast<const wire::OffsetCommitResponse*>(exchange.response)->topics) {
+    std::size_t count = 0;
+    for (const auto& partition : topic.partitions) count += partition.error_code == wire::ErrorCode::kNone ? 1 : 0;
+    if (count == 0) continue;
+    LogAdminChange(call.context, {"reset_offsets", "Group", group},
+                   {{"topic", topic.name}, {"partitions", std::to_string(count)}});
+  }
+  co_return OkStatus();
+}
+
+}  // namespace
+
+Task<Result<JsonValue>> CallKafka(const ConsoleCall& call) {
+  const ConsoleApi* const api = std::ranges::find(kConsoleApis, std::string_view(call.name), &ConsoleApi::name);
+  if (api == std::end(kConsoleApis)) co_return NotFound("The console has no such call.");
+  if (api->changes && call.state.read_only) {
+    co_return PermissionDenied("This console is read-only, because console.read.only is set.");
+  }
+  const std::shared_ptr<KafkaExchange> exchange = api->make();
+  const std::int64_t now_ms = ToMillis(call.runtime().clock.Wall());
+  LS_CO_TRY(MessageFromJson(call.arguments.object, exchange->request_layout.fields, now_ms, exchange->request));
+  // Each resource adds about 30 KiB to the response.
+  if (exchange->key == wire::ApiKey::kDescribeConfigs &&
+      static_cast<const wire::DescribeConfigsRequest*>(exchange->request)->resources.size() > 1) {
+    co_return InvalidArgument("The console describes one resource at a time.");
+  }
+  Task<Status> sending =
+      exchange->key == wire::ApiKey::kOffsetCommit ? ResetOffsets(call, *exchange) : Exchange(call, *exchange);
+  LS_CO_TRY(co_await sending);
+  co_return MessageToJson(exchange->response_layout.fields, exchange->response);
+}
+
+}  // namespace lakestream::server::console

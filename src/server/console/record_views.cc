@@ -1,0 +1,162 @@
+// Records, read with one Fetch request as a read_committed consumer reads them.
+
+#include <algorithm>
+#include <deque>
+#include <limits>
+#include <utility>
+
+#include "base/try.h"
+#include "kafka/protocol/messages/fetch.h"
+#include "schema/json_writer.h"
+#include "schema/store/writer_schemas.h"
+#include "server/console/console_call.h"
+#include "server/console/record_scan.h"
+#include "server/core/settings.h"
+
+namespace lakestream::server::console {
+namespace {
+
+using kafka::protocol::FetchRequest;
+using kafka::protocol::FetchResponse;
+
+constexpr std::size_t kMaxWindows = 500;
+constexpr std::int32_t kMaxFetchBytes = 8 << 20;
+constexpr std::size_t kMaxDecodedMiB = 4;
+/// Decoding can take far longer than a record's size suggests.
+constexpr Duration kMaxDecodingTime = std::chrono::milliseconds(500);
+
+struct FetchedWindow {
+  std::int64_t wanted_to = 0;
+  Buffer batches;
+  RecordWindow window;
+  std::string error;
+};
+
+/// Decodes keys and values with the registry's schemas. With ACLs, only the topic's own subjects count: otherwise a
+/// user could read any schema by producing a record with its ID.
+class RecordSchemas {
+ public:
+  RecordSchemas(const ConsoleCall& call, const std::string& topic)
+      : keys_(call.state.registry, call.state.gateway.settings.Bool("authorizer.enable") ? topic + "-key" : ""),
+        values_(call.state.registry, call.state.gateway.settings.Bool("authorizer.enable") ? topic + "-value" : "") {}
+
+  /// If the registry cannot be read, the records are shown undecoded.
+  Task<void> Load(OpContext op, const RecordWindow& window) {
+    for (const kafka::Record& record : window.records) {
+      if (failure_.ok() && record.key && keys_.NeedsLoad(*record.key)) failure_ = co_await keys_.Load(op, *record.key);
+      if (failure_.ok() && record.value && values_.NeedsLoad(*record.value)) {
+        failure_ = co_await values_.Load(op, *record.value);
+      }
+    }
+  }
+
+  std::optional<Result<std::string>> Decode(std::string_view bytes, bool is_key) {
+    if (!schema::SchemaIdOf(bytes)) return std::nullopt;
+    const auto writer = (is_key ? keys_ : values_).Find(bytes);
+    if (writer.ok()) return ToJson(**writer, bytes);
+    // Binary keys such as big-endian numbers often start with a zero byte.
+    if (is_key) return std::nullopt;
+    return Result<std::string>(failure_.ok() ? writer.status() : Unavailable("the schema registry cannot be read"));
+  }
+
+ private:
+  /// Unlike BodyDecoder::ToJson, it takes little memory for any record.
+  Result<std::string> ToJson(const schema::Schema& writer, std::string_view bytes) {
+    if (bytes.size() > kMaxDecodedMiB << 20) return InvalidArgument("it is too large to decode here");
+    LS_ASSIGN(const schema::FramedRecord record, OpenFrame(writer, bytes));
+    if (writer.language == schema::Language::kJson) return std::string(record.body);
+    std::string json;
+    schema::JsonWriter out;
+    out.Reset(&json, kMaxDecodedMiB);
+    LS_TRY(bodies_.Decode(writer.language, record, out));
+    if (!out.problem().empty()) return InvalidArgument("a value " + out.problem());
+    return json;
+  }
+
+  schema::WriterSchemas keys_;
+  schema::WriterSchemas values_;
+  schema::BodyDecoder bodies_;
+  Status failure_;
+};
+
+RecordQuery QueryOf(const Arguments& arguments) {
+  return {.backward = arguments.Flag("backward"),
+          .limit = static_cast<std::size_t>(arguments.Int("limit", 1, 500)),
+          .preview = static_cast<std::size_t>(arguments.Int("preview", 16, 64 << 10)),
+          .key = arguments.Text("key"),
+          .text = arguments.Text("text")};
+}
+
+Status UnpackAll(const FetchResponse::FetchableTopicResponse& fetched, bool backward, ScanBudget& budget,
+                 std::deque<FetchedWindow>& windows) {
+  for (std::size_t i = 0; i < windows.size(); ++i) {
+    FetchedWindow& one = windows[i];
+    if (const auto code = fetched.partitions[i].error_code; code != kafka::protocol::ErrorCode::kNone) {
+      one.error = ErrorName(code);
+      continue;
+    }
+    one.batches = fetched.partitions[i].records.Flatten();
+    const Status unpacked = UnpackRecords(one.batches.span(), budget, one.window);
+    if (!unpacked.ok()) one.error = unpacked.message();
+    // Going backward, a window is of no use without its end.
+    if (!unpacked.ok() || (backward && one.window.to < one.wanted_to)) one.window.records.clear();
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Task<Result<JsonValue>> ViewRecords(const ConsoleCall& call) {
+  LS_CO_ASSIGN(const TopicPtr topic, co_await call.FindTopic(AclOperation::kRead));
+  const JsonValue* const wanted = call.arguments.object.Find("windows");
+  if (wanted == nullptr || wanted->items.empty() || wanted->items.size() > kMaxWindows) {
+    co_return InvalidArgument("A request needs 1 to 500 windows.");
+  }
+  FetchRequest request;
+  request.max_bytes = kMaxFetchBytes;
+  request.isolation_level = 1;
+  request.topics.emplace_back().topic = topic->name;
+  std::deque<FetchedWindow> windows;
+  for (const JsonValue& item : wanted->items) {
+    constexpr std::int64_t kMaxOffset = std::numeric_limits<std::int64_t>::max();
+    const Arguments given{item};
+    FetchedWindow& one = windows.emplace_back();
+    one.window.from = given.Int("from", 0, kMaxOffset);
+    one.window.to = one.wanted_to = given.Int("to", one.window.from, kMaxOffset);
+    FetchRequest::FetchPartition& partition = request.topics[0].partitions.emplace_back();
+    partition.partition = static_cast<std::int32_t>(given.Int("partition", -1, INT32_MAX));
+    partition.fetch_offset = one.window.from;
+    partition.partition_max_bytes = static_cast<std::int32_t>(given.Int("bytes", 1, kMaxFetchBytes));
+  }
+  FetchResponse response;
+  KafkaExchange exchange(12, request, response);
+  LS_CO_TRY(co_await Exchange(call, exchange));
+  if (response.responses.size() != 1 || response.responses[0].partitions.size() != windows.size()) {
+    co_return InvalidArgument("Each partition may have only one window.");
+  }
+
+  RecordQuery query = QueryOf(call.arguments);
+  ScanBudget budget;
+  Task<Status> unpacking =
+      RunBlocking(call.runtime(), [&] { return UnpackAll(response.responses[0], query.backward, budget, windows); });
+  LS_CO_TRY(co_await unpacking);
+  RecordSchemas schemas(call, topic->name);
+  for (const FetchedWindow& one : windows) co_await schemas.Load(call.op, one.window);
+  const MonotonicTime deadline = call.runtime().Now() + kMaxDecodingTime;
+  query.decode = [&](std::string_view bytes, bool is_key) {
+    std::optional<Result<std::string>> decoded = schemas.Decode(bytes, is_key);
+    if (decoded && call.runtime().Now() > deadline) budget.out_of_time = true;
+    return decoded;
+  };
+  Task<JsonValue> selecting = RunBlocking(call.runtime(), [&] {
+    JsonValue list = JsonValue::Array();
+    for (const FetchedWindow& one : windows) {
+      JsonValue& json = list.items.emplace_back(SelectRecords(one.window, query, budget));
+      if (!one.error.empty()) json.Add("error", JsonValue::String(one.error));
+    }
+    return list;
+  });
+  co_return co_await selecting;
+}
+
+}  // namespace lakestream::server::console

@@ -1,0 +1,218 @@
+// The list of topics, and the partitions of one.
+
+#include <algorithm>
+#include <utility>
+
+#include "api/engine_access.h"
+#include "base/try.h"
+#include "format/log_records.h"
+#include "log/deployment/deployment.h"
+#include "log/inspect/log_summary.h"
+#include "log/reader/segment_reader.h"
+#include "log/trim/table_offset.h"
+#include "model/table_config.h"
+#include "runtime/when_all.h"
+#include "server/cluster/membership.h"
+#include "server/console/console_call.h"
+
+namespace lakestream::server::console {
+namespace {
+
+/// Empty if the topic has no table.
+std::string TableFormat(const Topic& topic) {
+  const std::optional<model::TableConfig> config = model::ParseTableConfig(topic.stream.properties);
+  return config ? config->format : std::string();
+}
+
+/// For each log, the first offset that its table may lack.
+Task<Result<std::vector<Offset>>> ReadTableOffsets(const ConsoleCall& call, const std::vector<TopicLog>& logs) {
+  constexpr std::size_t kKeysPerRead = 500;
+  std::vector<Offset> offsets;
+  while (offsets.size() < logs.size()) {
+    std::vector<ReadRequest> requests;
+    for (std::size_t i = offsets.size(); i < logs.size() && requests.size() < kKeysPerRead; ++i) {
+      requests.push_back(ReadRequest{Partition::OfLog(logs[i].log), TableOffsetKey(logs[i].log)});
+    }
+    LS_CO_ASSIGN(const auto answers, co_await call.state.gateway.metadata.Read(call.op, std::move(requests)));
+    for (const ReadAnswer& answer : answers) {
+      Result<Offset> offset = Offset(0);
+      if (answer) offset = DecodeTrimMarker(answer->value.text(), answer->key);
+      LS_CO_TRY(offset.status());
+      offsets.push_back(*offset);
+    }
+  }
+  co_return offsets;
+}
+
+std::int64_t RecordsFrom(Offset next, const PartitionRange& range) {
+  return range.end - std::clamp(next, range.start, range.end);
+}
+
+/// What compaction by key has kept of the records that the log no longer has. 0 if that cannot be read.
+Task<std::int64_t> SegmentBytes(const ConsoleCall& call, LogId log, Offset covered) {
+  SegmentReader& reader = DeploymentOf(call.state.gateway.catalog).reader().segments();
+  const Result<SegmentReader::RecordPtr> record = co_await reader.Record(call.op, log, covered, false);
+  std::int64_t bytes = 0;
+  if (!record.ok()) co_return bytes;
+  for (const SegmentInfo& segment : (*record)->segments) bytes += segment.payload_bytes;
+  co_return bytes;
+}
+
+struct TopicRow {
+  TopicPtr topic;
+  std::int64_t records = 0;
+  std::int64_t bytes = 0;
+  std::int64_t table_lag = 0;
+  std::int64_t unreadable = 0;  ///< partitions
+};
+
+Task<Status> MeasureTopics(const ConsoleCall& call, std::span<TopicRow> rows, bool tables) {
+  std::vector<TopicLog> logs;
+  for (const TopicRow& row : rows) {
+    for (const LogId log : row.topic->stream.logs) logs.push_back({row.topic, log});
+  }
+  std::vector<Offset> table_offsets;
+  if (tables) {
+    LS_CO_ASSIGN(table_offsets, co_await ReadTableOffsets(call, logs));
+  }
+  const std::vector<Result<PartitionRange>> ranges = co_await call.ReadRanges(logs);
+  std::size_t next = 0;
+  for (TopicRow& row : rows) {
+    for (const std::size_t end = next + row.topic->stream.logs.size(); next < end; ++next) {
+      const Result<PartitionRange>& range = ranges[next];
+      row.unreadable += range.ok() ? 0 : 1;
+      if (!range.ok()) continue;
+      row.records += range->end - range->start;
+      row.bytes += range->stored_size;
+      if (range->covered > Offset(0)) row.bytes += co_await SegmentBytes(call, logs[next].log, range->covered);
+      if (tables) row.table_lag += RecordsFrom(table_offsets[next], *range);
+    }
+  }
+  co_return OkStatus();
+}
+
+/// Requires: the rows are ordered by name.
+void SortTopics(std::vector<TopicRow>& rows, const std::string& column, bool descending) {
+  std::vector<std::pair<std::int64_t, std::size_t>> order;
+  for (const TopicRow& row : rows) {
+    const std::int64_t key = column == "partitions" ? row.topic->partitions()
+                             : column == "records"  ? row.records
+                             : column == "bytes"    ? row.bytes
+                                                    : std::ssize(order);
+    order.emplace_back(descending ? -key : key, order.size());
+  }
+  std::sort(order.begin(), order.end());
+  std::vector<TopicRow> sorted;
+  for (const auto& [key, index] : order) sorted.push_back(std::move(rows[index]));
+  rows = std::move(sorted);
+}
+
+/// Reads all of the logs' index records.
+Task<Status> AddStorage(const ConsoleCall& call, const std::vector<TopicLog>& logs, std::vector<JsonValue>& rows) {
+  constexpr std::size_t kLogsAtOnce = 8;
+  for (std::size_t next = 0; next < logs.size();) {
+    std::vector<Task<Result<LogSummary>>> scans;
+    for (std::size_t i = next; i < logs.size() && scans.size() < kLogsAtOnce; ++i) {
+      scans.push_back(SummarizeLog(call.state.gateway.metadata, call.op, logs[i].log));
+    }
+    const std::vector<Result<LogSummary>> summaries = co_await WhenAll(call.runtime(), std::move(scans));
+    for (const Result<LogSummary>& summary : summaries) {
+      LS_CO_TRY(summary.status());
+      rows[next++]
+          .Add("wal_bytes", JsonValue::Int(summary->raw_bytes))
+          .Add("parquet_bytes", JsonValue::Int(summary->payload_bytes - summary->raw_bytes));
+    }
+    co_await Yield(call.runtime());
+  }
+  co_return OkStatus();
+}
+
+}  // namespace
+
+Task<Result<JsonValue>> ViewTopics(const ConsoleCall& call) {
+  LS_CO_TRY(co_await call.state.topics.Refresh(call.op));
+  const bool tables = call.arguments.Flag("tables");
+  std::vector<TopicRow> rows;
+  std::int64_t partitions = 0;
+  for (TopicPtr& topic : call.state.topics.List()) {
+    if (!call.MatchesSearch(topic->name) || (tables && TableFormat(*topic).empty())) continue;
+    if (!call.MayDescribe(*topic)) continue;
+    partitions += topic->partitions();
+    rows.push_back({std::move(topic)});
+  }
+  JsonValue json = JsonValue::Object();
+  json.Add("total", Count(rows.size())).Add("partitions", JsonValue::Int(partitions));
+
+  // Only an order by size needs the size of every topic.
+  const std::string column = call.arguments.Text("sort");
+  const bool by_size = column == "records" || column == "bytes";
+  if (by_size) {
+    LS_CO_TRY(co_await MeasureTopics(call, rows, tables));
+    std::int64_t bytes = 0;
+    bool complete = true;
+    for (const TopicRow& row : rows) {
+      bytes += row.bytes;
+      complete = complete && row.unreadable == 0;
+    }
+    if (complete) json.Add("bytes", JsonValue::Int(bytes));
+  }
+  SortTopics(rows, column, call.arguments.Flag("descending"));
+  const Page page = call.PageOf(rows.size(), 200);
+  const std::span<TopicRow> shown = std::span(rows).subspan(page.begin, page.end - page.begin);
+  if (!by_size) LS_CO_TRY(co_await MeasureTopics(call, shown, tables));
+
+  JsonValue list = JsonValue::Array();
+  for (const TopicRow& row : shown) {
+    list.Append(JsonValue::Object()
+                    .Add("name", JsonValue::String(row.topic->name))
+                    .Add("partitions", JsonValue::Int(row.topic->partitions()))
+                    .Add("records", JsonValue::Int(row.records))
+                    .Add("bytes", JsonValue::Int(row.bytes))
+                    .Add("unreadable", JsonValue::Int(row.unreadable))
+                    .Add("compact", JsonValue::Bool(row.topic->config.compact))
+                    .Add("table", JsonValue::String(TableFormat(*row.topic)))
+                    .Add("table_lag", JsonValue::Int(row.table_lag)));
+  }
+  json.Add("topics", std::move(list));
+  co_return json;
+}
+
+Task<Result<JsonValue>> ViewPartitions(const ConsoleCall& call) {
+  LS_CO_ASSIGN(const TopicPtr topic, co_await call.FindTopic(AclOperation::kDescribe));
+  const bool storage = call.arguments.Flag("storage");
+  const std::string table = TableFormat(*topic);
+  const Page page = call.PageOf(topic->stream.logs.size(), storage ? 200 : 2000);
+  std::vector<TopicLog> logs;
+  for (std::size_t i = page.begin; i < page.end; ++i) logs.push_back({topic, topic->stream.logs[i]});
+  std::vector<Offset> table_offsets;
+  if (storage && !table.empty()) {
+    LS_CO_ASSIGN(table_offsets, co_await ReadTableOffsets(call, logs));
+  }
+  const std::vector<Result<PartitionRange>> ranges = co_await call.ReadRanges(logs);
+  const std::shared_ptr<const ClusterView> view = call.state.gateway.membership.view();
+  JsonValue list = JsonValue::Array();
+  for (std::size_t i = 0; i < logs.size(); ++i) {
+    JsonValue& row = list.items.emplace_back(JsonValue::Object());
+    const PartitionRange range = ranges[i].ok() ? *ranges[i] : PartitionRange();
+    std::int64_t segment_bytes = 0;
+    if (range.covered > Offset(0)) segment_bytes = co_await SegmentBytes(call, logs[i].log, range.covered);
+    const Node* const leader = view->LeaderOf(logs[i].log);
+    row.Add("partition", Count(page.begin + i))
+        .Add("leader", JsonValue::Int(leader != nullptr ? leader->id : -1))
+        .Add("start", JsonValue::Int(range.start.value()))
+        .Add("stable", JsonValue::Int(range.stable.value()))
+        .Add("end", JsonValue::Int(range.end.value()))
+        .Add("bytes", JsonValue::Int(range.stored_size + segment_bytes))
+        .Add("segment_bytes", JsonValue::Int(segment_bytes));
+    if (!ranges[i].ok()) row.Add("error", JsonValue::String(call.Explain(ranges[i].status())));
+    if (!table_offsets.empty()) row.Add("table_lag", JsonValue::Int(RecordsFrom(table_offsets[i], range)));
+  }
+  if (storage) LS_CO_TRY(co_await AddStorage(call, logs, list.items));
+  JsonValue json = JsonValue::Object();
+  json.Add("total", JsonValue::Int(topic->partitions()))
+      .Add("table", JsonValue::String(table))
+      .Add("partitions", std::move(list));
+  co_return json;
+}
+
+}  // namespace lakestream::server::console

@@ -1,0 +1,99 @@
+// What is stored, and what it would cost for a month.
+
+import { h } from "./dom.js";
+import { ago, bytes, dollars, duration, plural, sum } from "./format.js";
+import { Metrics } from "./metrics.js";
+import { maintenanceJobs } from "./problems.js";
+import { card, facts, meter } from "./widgets.js";
+
+const SECONDS_PER_MONTH = 730 * 3600;
+/** For this many seconds, the requests of a gateway's start would dominate its average. */
+const WARM_UP = 3600;
+
+/** The metrics since which requests are averaged: the first that were seen of a young gateway, and otherwise none. */
+let baseline = new Metrics("");
+
+/**
+ * Garbage collection counts the objects, so the console need not list them. Null if this gateway runs none.
+ * @param {Metrics} metrics
+ */
+export function storedBytes(metrics) {
+  const collection = maintenanceJobs(metrics).find((job) => job.name === "collection");
+  if (!collection?.done) return null;
+  // The first pass runs at the start, so everything that was written since then is missing from it.
+  const first = collection.done === 1;
+  const [wal, parquet] = ["wal", "compacted"].map((root) => {
+    const written = metrics.sum("objects_bytes_total", new RegExp(`root="${root}",op="(put|append)"`));
+    return metrics.sum("collection_bytes", new RegExp(`root="${root}",state="(?!foreign)`)) + (first ? written : 0);
+  });
+  const note = `Counted by garbage collection ${ago(collection.age)}${first ? ", plus this gateway's writes" : ""}.`;
+  return { wal, parquet, total: wal + parquet, note };
+}
+
+/**
+ * @param {Cluster} cluster
+ * @param {Metrics} metrics
+ */
+export function estimateBill(cluster, metrics) {
+  const prices = cluster.prices ?? {};
+  if (metrics.age >= WARM_UP) baseline = new Metrics("");
+  else if (baseline.age === 0 || baseline.age > metrics.age) baseline = metrics;
+  const seconds = metrics.age - baseline.age;
+  /** @param {string} op */
+  const answered = (op) => new RegExp(`op="${op}",code="(?!unavailable)`);
+  const spent = sum(Object.keys(prices), (op) =>
+    (metrics.increase(baseline, "objects_calls_total", answered(op)) * prices[op]) / 1e9);
+  const requests = seconds < 1 ? NaN : (spent / seconds) * SECONDS_PER_MONTH;
+  const others = requests * Math.max(cluster.gateways.length - 1, 0);
+  const stored = storedBytes(metrics);
+  const storage = ((stored?.total ?? 0) / 2 ** 30) * (prices.storage / 1e9);
+  return { seconds, requests, others, storage, storageKnown: stored !== null, total: requests + others + storage };
+}
+
+/**
+ * @param {Cluster} cluster
+ * @param {Metrics} metrics
+ */
+export function billCard(cluster, metrics) {
+  const bill = estimateBill(cluster, metrics);
+  /** @type {[Child, Child][]} */
+  const lines = [
+    ["Storage", bill.storageKnown ? dollars(bill.storage) : "not included"],
+    [`Requests of gateway ${cluster.node_id}`, dollars(bill.requests)],
+  ];
+  const others = cluster.gateways.length - 1;
+  if (others > 0) lines.push([`${plural(others, "other gateway")}, if as busy`, dollars(bill.others)]);
+  lines.push([h("strong", {}, "Total"), h("strong", {}, dollars(bill.total))]);
+  return card("Monthly bill", "estimate", facts(lines), h("p", "footnote",
+    `At S3 Standard's list prices and the average request rate of the last ${duration(Math.max(1, bill.seconds))}. `,
+    "Machines and the metadata store are extra."));
+}
+
+/**
+ * @param {Cluster} cluster
+ * @param {Metrics} metrics
+ */
+export function storageCard(cluster, metrics) {
+  const stored = storedBytes(metrics);
+  const objects = stored && [
+    meter([[stored.wal / stored.total, "series0"], [stored.parquet / stored.total, "series1"]]),
+    facts([
+      [h("span", "key series0", "WAL objects"), bytes(stored.wal)],
+      [h("span", "key series1", "Compacted files"), bytes(stored.parquet)],
+    ]),
+  ];
+  const sizes = metrics.select("disk_size_bytes");
+  const free = metrics.select("disk_free_bytes");
+  // Stores on one file system have the same size.
+  const disks = sizes.flatMap(({ labels, value }, i) => {
+    if (sizes.findIndex((other) => other.value === value) < i) return [];
+    const name = sizes.every((other) => other.value === value) ? "Disk" : `Disk of ${labels.split('"')[1]}`;
+    const used = 1 - free[i].value / value;
+    return [
+      facts([[name, `${bytes(free[i].value)} free of ${bytes(value)}`]]),
+      meter([[used, used > 0.85 ? "bad" : "plain"]]),
+    ];
+  });
+  const note = stored?.note ?? "This gateway has not counted the objects. “lakestream cost” does.";
+  return card(cluster.in_bucket ? "Bucket" : "Storage", "cluster", objects, disks, h("p", "footnote", note));
+}

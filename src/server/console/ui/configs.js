@@ -1,0 +1,89 @@
+// A topic's configs.
+
+import { change, kafka } from "./api.js";
+import { openDialog } from "./dialog.js";
+import { h } from "./dom.js";
+import { bytes, duration } from "./format.js";
+import { table } from "./table.js";
+import { topicHeading } from "./topics.js";
+import { badge, button, field, toast } from "./widgets.js";
+
+// Wire values of Kafka's protocol.
+const TOPIC_RESOURCE = 2;
+const TOPIC_SOURCE = 1;
+const SET = 0;
+const DELETE = 1;
+
+/**
+ * The value in a friendlier unit, if there is one.
+ * @param {Config} config
+ */
+function friendly({ name, value }) {
+  const number = Number(value);
+  if (!/\.(ms|bytes|records)$/.test(name) || Number.isNaN(number)) return "";
+  if (number === -1 || number >= 2 ** 62) return "unlimited";
+  if (number < 1000 || name.endsWith(".records")) return "";
+  return name.endsWith(".ms") ? duration(number / 1000) : bytes(number);
+}
+
+/** @param {Config} config */
+const describe = (config) => (config.documentation ?? "").replace(/\[([^\]]*)\]\([^)]*\)/g, "$1").replaceAll("`", "");
+
+/**
+ * @param {string} topic
+ * @param {Config} config
+ * @param {() => void} reload
+ */
+function edit(topic, config, reload) {
+  const value = h("input", { name: "value", value: config.value ?? "", autocomplete: "off", spellcheck: "false" });
+  const reset = h("input", { name: "reset", type: "checkbox" });
+  reset.addEventListener("change", () => (value.disabled = reset.checked));
+  const content = [
+    field("Value", value, describe(config)),
+    config.config_source === TOPIC_SOURCE && h("label", "check", reset, "Use the default instead"),
+  ];
+  openDialog(config.name, content, "Save", async () => {
+    const entry = { name: config.name, config_operation: reset.checked ? DELETE : SET, value: value.value };
+    const resource = { resource_type: TOPIC_RESOURCE, resource_name: topic, configs: [entry] };
+    await change("IncrementalAlterConfigs", { resources: [resource] });
+    toast(`Saved ${config.name}.`);
+    reload();
+  });
+}
+
+/** @param {import("./page.js").Page} page */
+export function configsPage(page) {
+  const topic = page.text("topic");
+  /** @type {Column<Config>[]} */
+  const columns = [
+    { title: "Config", kind: "name", cell: (config) => [
+      h("strong", {}, config.name),
+      config.config_source === TOPIC_SOURCE && badge("set on this topic", "info"),
+      h("p", "muted", describe(config)),
+    ] },
+    { title: "Value", kind: "value", cell: (config) =>
+      [h("code", {}, config.value), h("p", "muted", friendly(config))] },
+    { title: "", kind: "number", cell: (config) => {
+      const control = button("Edit", () => edit(topic, config, list.reload));
+      control.setAttribute("aria-label", `Edit ${config.name}`);
+      return !page.session.read_only && control;
+    } },
+  ];
+  /** @returns {Promise<Config[]>} */
+  const load = async () => {
+    const resource = { resource_type: TOPIC_RESOURCE, resource_name: topic, configuration_keys: null };
+    const message = { resources: [resource], include_documentation: true };
+    return (await kafka("DescribeConfigs", message, page.signal)).results[0].configs;
+  };
+  /** @type {HTMLElement & { reload: () => void }} */
+  const list = page.watch(load, (configs) => {
+    const inert = configs.filter((config) =>
+      config.config_source !== TOPIC_SOURCE && describe(config).endsWith("it has no effect."));
+    return [
+      h("section", "card flush", table(columns, configs.filter((config) => !inert.includes(config)))),
+      h("details", {}, h("summary", {}, `${inert.length} configs of Kafka that have no effect here`),
+        h("section", "card flush", table(columns, inert))),
+    ];
+  });
+  return [topicHeading(page), list];
+}

@@ -1,0 +1,89 @@
+// Consumer groups and their lag.
+
+import { view } from "./api.js";
+import { CHART_SPAN, chart } from "./chart.js";
+import { h } from "./dom.js";
+import { UNKNOWN, count, plural, runs, time } from "./format.js";
+import { link } from "./page.js";
+import { resetOffsets } from "./reset.js";
+import { PAGE_ROWS, listing, pager, table } from "./table.js";
+import { kcat } from "./welcome.js";
+import { badge, button, card, empty, heading, snippet, tiles } from "./widgets.js";
+
+/** @param {string} state */
+const stateBadge = (state) => badge(state, state === "Stable" ? "good" : state === "Empty" ? "plain" : "warn");
+
+/** @param {import("./page.js").Page} page */
+export function groupsPage(page) {
+  /** @type {Column<GroupRow>[]} */
+  const columns = [
+    { title: "Group", sort: "id", kind: "name", cell: ({ id }) => link(id || "(empty ID)", "group", { group: id }) },
+    { title: "State", cell: (group) => stateBadge(group.state) },
+    { title: "Protocol", kind: "minor", cell: (group) => group.type },
+    { title: "Members", kind: "number", cell: (group) => count(group.members) },
+    { title: "Lag", sort: "lag", kind: "number", cell: (group) => count(group.lag) },
+  ];
+  return [heading("Consumer groups"), listing(page, {
+    search: "Search groups",
+    columns,
+    load: (query) => view("groups", query, page.signal).then(({ total, groups }) => ({ total, rows: groups })),
+    none: () => empty("No consumer groups", h("p", {}, "A group appears when its first consumer joins:"),
+      snippet(`${kcat(page.session)} -G my-group greetings`)),
+  })];
+}
+
+/** @param {Group} group */
+function membersCard({ members, member_count }) {
+  if (member_count === 0) return card("Members", "", h("p", "muted", "No consumer is running."));
+  return card("Members", members.length < member_count ? `the first ${members.length}` : "", table([
+    { title: "Client", kind: "name", cell: (member) => [member.client_id, h("p", "muted", member.id)] },
+    { title: "Instance", kind: "name minor", cell: (member) => member.instance_id || UNKNOWN },
+    { title: "Host", kind: "code minor", cell: (member) => member.host.replace(/^\//, "") },
+    { title: "Assignment", kind: "name", cell: (member) => member.assignment.map(({ topic, partitions }) =>
+      h("div", {}, link(topic, "records", { topic }), " ", h("span", "muted", runs(partitions)))) },
+  ], members));
+}
+
+/** @type {Column<GroupPosition>[]} */
+const POSITION_COLUMNS = [
+  { title: "Topic", kind: "name", cell: ({ topic }) => link(topic, "records", { topic }) },
+  { title: "Partition", kind: "number", cell: (row) => row.partition },
+  { title: "Committed", kind: "number", cell: ({ topic, partition, offset }) =>
+    (offset < 0 ? UNKNOWN : link(count(offset), "records", { topic, partition, start: "offset", offset })) },
+  { title: "End", kind: "number minor", cell: (row) => count(row.end) },
+  { title: "Lag", kind: "number", cell: (row) => h("strong", {}, count(row.lag)) },
+  { title: "Last commit", kind: "muted line minor", cell: (row) => time(row.committed_ms).slice(0, 19) },
+  { title: "Member", kind: "muted cut minor", cell: (row) => row.member || UNKNOWN },
+];
+
+/** @param {import("./page.js").Page} page */
+export function groupPage(page) {
+  const id = page.text("group");
+  /** @type {{ time: number, lag: number }[]} */
+  let points = [];
+  /** @type {string[]} */
+  let topics = [];
+  const load = async () => {
+    const group = await view("group", { group: id, offset: page.number("offset"), limit: PAGE_ROWS }, page.signal);
+    const now = Date.now();
+    points = [...points.filter((point) => point.time >= now - CHART_SPAN), { time: now, lag: group.lag }];
+    topics = group.topics;
+    return { group, now };
+  };
+  /** @type {HTMLElement & { reload: () => void }} */
+  const content = page.watch(load, ({ group }) => [
+    tiles([
+      ["State", group.state, `${group.type} protocol`],
+      ["Lag", count(group.lag), "records"],
+      ["Members", count(group.member_count), `for ${plural(group.total, "partition")}`],
+      ["Coordinator", group.coordinator < 0 ? UNKNOWN : `Gateway ${group.coordinator}`],
+    ]),
+    card("Lag over time", "while this page is open",
+      chart(points, [["Records", ({ lag }) => (lag < 0 ? NaN : lag)]], { format: count, least: 2 })),
+    membersCard(group),
+    group.total > 0 && card("Partitions", "", table(POSITION_COLUMNS, group.partitions),
+      pager(page, group.total, content.reload)),
+  ], 2000, 10);
+  const actions = !page.session.read_only && button("Reset offsets", () => resetOffsets(id, topics, content.reload));
+  return [heading(id, { above: link("Consumer groups", "groups"), actions }), content];
+}

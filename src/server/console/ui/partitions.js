@@ -1,0 +1,105 @@
+// A topic's partitions, and where its records are stored.
+
+import { get, view } from "./api.js";
+import { h } from "./dom.js";
+import { ago, bytes, count, plural, sum } from "./format.js";
+import { link } from "./page.js";
+import { PAGE_ROWS, pager, table } from "./table.js";
+import { topicHeading } from "./topics.js";
+import { badge, tiles } from "./widgets.js";
+
+const TOTALS_PAGE = 200;
+
+/**
+ * The summary of the table's current snapshot, if this gateway's catalog has it and the user may read it.
+ * @param {string} topic
+ * @param {AbortSignal} signal
+ * @returns {Promise<Record<string, string> | null>}
+ */
+async function readSnapshot(topic, signal) {
+  const path = `/iceberg/v1/namespaces/default/tables/${encodeURIComponent(topic)}`;
+  const loaded = await get(path, signal).catch(() => null);
+  const snapshots = loaded?.metadata.snapshots ?? [];
+  const current = snapshots[snapshots.length - 1];
+  return current ? { ...current.summary, time: current["timestamp-ms"] } : null;
+}
+
+/**
+ * Adds up a page of partitions at a time, and shows the sums so far.
+ * @param {import("./page.js").Page} page
+ */
+function totals(page) {
+  const topic = page.text("topic");
+  const none = { next: 0, readable: 0, records: 0, wal: 0, parquet: 0, segments: 0, lag: 0 };
+  let sums = none;
+  let total = Infinity;
+  /** @type {Record<string, string> | null} */
+  let snapshot = null;
+  let format = "";
+  const load = async () => {
+    // Only what takes a single request is counted again.
+    const earlier = total <= TOTALS_PAGE ? none : sums;
+    if (earlier.next < total) {
+      const query = { topic, offset: earlier.next, limit: TOTALS_PAGE, storage: true };
+      const part = await view("partitions", query, page.signal);
+      const rows = part.partitions;
+      sums = {
+        next: earlier.next + TOTALS_PAGE,
+        readable: earlier.readable + rows.filter((row) => !row.error).length,
+        records: earlier.records + sum(rows, (row) => row.end - row.start),
+        wal: earlier.wal + sum(rows, (row) => row.wal_bytes ?? 0),
+        parquet: earlier.parquet + sum(rows, (row) => row.parquet_bytes ?? 0),
+        segments: earlier.segments + sum(rows, (row) => row.segment_bytes),
+        lag: earlier.lag + sum(rows, (row) => row.table_lag ?? 0),
+      };
+      ({ total, table: format } = part);
+      if (sums.next < total) setTimeout(() => box.reload());
+      else if (format) snapshot = await readSnapshot(topic, page.signal);
+    }
+    return { ...sums, now: Date.now() };
+  };
+  /** @type {HTMLElement & { reload: () => void }} */
+  const box = page.watch(load, ({ readable, records, wal, parquet, segments, lag }) => {
+    const scope = readable < total ? `in ${count(readable)} of` : "in";
+    const committed = snapshot && `, last commit ${ago((Date.now() - Number(snapshot.time)) / 1000)}`;
+    return tiles([
+      ["Records", count(records), `${scope} ${plural(total, "partition")}`],
+      ["In WAL objects", bytes(wal), "of record batches"],
+      ["In Parquet", bytes(parquet), segments > 0 ? `and ${bytes(segments)} compacted by key` : "of record batches"],
+      format === ""
+        ? ["In the table", "No table", "set the config lakestream.table"]
+        : ["In the table", plural(Number(snapshot?.["total-records"] ?? records - lag), "row"),
+          [`${count(lag)} behind`, committed]],
+    ]);
+  }, 5000);
+  return box;
+}
+
+/** @param {import("./page.js").Page} page */
+export function partitionsPage(page) {
+  const topic = page.text("topic");
+  /** @type {(title: string, value: (row: PartitionRow) => number, format: typeof count) => Column<PartitionRow>} */
+  const figure = (title, value, format) =>
+    ({ title, kind: "number", cell: (row) => format(row.error ? -1 : value(row)) });
+  /** @type {Column<PartitionRow>[]} */
+  const columns = [
+    { title: "Partition", kind: "name", cell: (row) => [
+      link(row.partition, "records", { topic, partition: row.partition }),
+      row.error && badge(row.error, "bad"),
+      row.stable < row.end && badge(`open transaction from ${count(row.stable)}`, "warn"),
+    ] },
+    { title: "Leader", kind: "number", cell: (row) => count(row.leader) },
+    figure("Start offset", (row) => row.start, count),
+    figure("End offset", (row) => row.end, count),
+    figure("Size", (row) => row.bytes, bytes),
+    figure("In WAL objects", (row) => row.wal_bytes ?? -1, bytes),
+    figure("In Parquet", (row) => row.parquet_bytes ?? -1, bytes),
+  ];
+  const tableLag = figure("Not yet in the table", (row) => row.table_lag ?? -1, count);
+  const load = () =>
+    view("partitions", { topic, offset: page.number("offset"), limit: PAGE_ROWS, storage: true }, page.signal);
+  /** @type {HTMLElement & { reload: () => void }} */
+  const list = page.watch(load, (data) => h("section", "card flush",
+    table(data.table ? [...columns, tableLag] : columns, data.partitions), pager(page, data.total, list.reload)), 5000);
+  return [topicHeading(page), totals(page), list];
+}

@@ -1,0 +1,108 @@
+// What is wrong with a gateway, and what to do about it. The conditions follow packaging/prometheus/alerts.yml.
+
+import { ago, bytes, count, duration, plural } from "./format.js";
+
+const DOCTOR = "Run “lakestream doctor” to check both stores and their credentials.";
+const LOG = "The gateway's log gives the reason.";
+
+/** @type {[metric: string, labels: RegExp, title: string, remedy: string][]} Counters that must not rise. */
+const FAILURES = [
+  ["writer_failed_entries_total", /^/, "Some records that producers sent were not stored.", DOCTOR],
+  ["gateway_fetch_errors_total", /^/, "Consumers cannot read some partitions.", `${DOCTOR} ${LOG}`],
+  ["metadata_calls_total", /code="(unavailable|indeterminate)"/, "Calls to the metadata store fail.",
+    "Check that it is running, and that the gateway can reach it."],
+  ["objects_calls_total", /code="permission_denied"/, "The object store denies access.",
+    `Its credentials have expired, or a policy has changed. ${DOCTOR}`],
+];
+
+/** @type {[metric: string, tone: Tone, title: (value: number) => string, remedy: string][]} Gauges that must be 0. */
+const CONDITIONS = [
+  ["writer_parked_logs", "bad", (n) => `A write with an unknown outcome blocks ${plural(n, "partition")}.`,
+    "This ends by itself once the metadata store responds. Check that store."],
+  ["gateway_unreadable_topics", "bad", (n) => `The definition of ${plural(n, "topic")} is damaged.`,
+    "Run “lakestream fsck”."],
+  ["gateway_acls_bypassed", "bad", () => "The deployment has ACLs that this gateway does not enforce.",
+    "Restart it with authorizer.enable=true."],
+  ["gateway_standby", "bad", () => "This gateway does not fit the cluster, and stands by.",
+    "Give it the same listeners and authorization as the other gateways."],
+  ["gateway_mismatched_nodes", "warn", (n) => `The listeners differ on ${plural(n, "other gateway")}.`,
+    "Give all gateways the same listeners."],
+  ["writer_backlogged_appends", "warn", () => "Producers send more than the stores accept.",
+    "Add gateways, or look for a slow store with “lakestream doctor”."],
+  ["compaction_failing_logs", "warn", (n) => `${plural(n, "partition")} cannot be compacted, so WAL objects pile up.`,
+    LOG],
+  ["gateway_failing_tables", "warn", (n) => `${plural(n, "table")} cannot be updated.`, LOG],
+  ["collection_holds", "info", () => "A hold keeps space from being freed.",
+    "That is normal during a backup. Otherwise see “lakestream hold”."],
+];
+
+/**
+ * @param {Cluster} cluster
+ * @param {import("./metrics.js").Metrics} now
+ * @param {import("./metrics.js").Metrics} earlier from about half a minute ago
+ */
+export function findProblems(cluster, now, earlier) {
+  /** @type {Problem[]} */
+  const problems = [];
+  /** @type {(tone: Tone, title: string, remedy: string, detail?: string) => void} */
+  const add = (tone, title, remedy, detail) => void problems.push({ tone, title, remedy, detail });
+  if (cluster.unhealthy) {
+    add("bad", "This gateway has lost contact with the cluster.",
+      "Check that the metadata store is running, and that the gateway can reach it.", cluster.unhealthy);
+  }
+  if (cluster.not_ready) {
+    const full = cluster.not_ready.startsWith("resource_exhausted");
+    const remedy = full
+      ? "The disk is full. Delete topics, shorten their retention or enlarge the disk."
+      : `The object store does not accept writes. ${DOCTOR}`;
+    add("bad", "Records cannot be stored.", remedy, cluster.not_ready);
+  }
+  for (const [metric, labels, title, remedy] of FAILURES) {
+    if (now.increase(earlier, metric, labels) > 0) add("bad", title, remedy);
+  }
+  for (const [metric, tone, title, remedy] of CONDITIONS) {
+    if (now.sum(metric) > 0) add(tone, title(now.sum(metric)), remedy);
+  }
+  const sizes = now.select("disk_size_bytes");
+  const low = now.select("disk_free_bytes").find((free, i) => free.value < 0.15 * sizes[i].value);
+  if (low) {
+    add("warn", `Only ${bytes(low.value)} of the disk is free.`,
+      "Shorten the retention of large topics, or enlarge the disk. “lakestream cost” shows what takes the space.");
+  }
+  for (const job of maintenanceJobs(now)) {
+    if (job.failed > 0 && (job.done === 0 || job.age > 3600)) add("warn", `${job.title} keeps failing.`, LOG);
+    else if (job.age > 86400) add("warn", `${job.title} last finished ${ago(job.age)}.`, LOG);
+  }
+  const oldest = now.sum("gateway_transaction_oldest_age_seconds");
+  if (oldest > 600) {
+    add("warn", `A transaction has been open for ${duration(oldest)}, and holds back readers of committed records.`,
+      "Find its producer under Transactions. “kafka-transactions.sh forceTerminateTransaction” aborts it.");
+  }
+  if (now.sum("gateway_acl_age_seconds") > 30) {
+    add("warn", "The gateway cannot refresh its ACLs, and enforces old ones.", "Check the metadata store.");
+  }
+  for (const { value } of now.select("gateway_certificate_expiry_timestamp_seconds")) {
+    const days = (value - Date.now() / 1000) / 86400;
+    const when = days < 0 ? "has expired" : `expires in ${count(days)} days`;
+    if (days < 14) add("warn", `The TLS certificate ${when}.`, "Renew it, and replace its file.");
+  }
+  return problems;
+}
+
+/** @param {import("./metrics.js").Metrics} metrics */
+export function maintenanceJobs(metrics) {
+  const titles = {
+    compaction: "Compaction to Parquet",
+    key_compaction: "Compaction by key",
+    retention: "Retention",
+    collection: "Garbage collection",
+  };
+  return Object.entries(titles).flatMap(([name, title]) =>
+    metrics.select("job_last_success_age_seconds", new RegExp(`name="${name}"`)).map(({ value }) => ({
+      name,
+      title,
+      age: value,
+      done: metrics.sum("job_passes_total", new RegExp(`name="${name}",outcome="done"`)),
+      failed: metrics.sum("job_passes_total", new RegExp(`name="${name}",outcome="failed"`)),
+    })));
+}

@@ -1,0 +1,50 @@
+// The Iceberg tables of topics.
+
+import { view } from "./api.js";
+import { fill, h } from "./dom.js";
+import { count } from "./format.js";
+import { link } from "./page.js";
+import { listing } from "./table.js";
+import { badge, card, empty, heading, snippet } from "./widgets.js";
+
+/**
+ * @param {Session} session
+ * @param {string} example a table
+ */
+function attachCard(session, example) {
+  if (!session.own_catalog) {
+    return card("Query them", "", h("p", "muted", "The tables are in the catalog of the setting table.catalog.uri."));
+  }
+  const attach = `ATTACH '' AS lake (TYPE iceberg, ENDPOINT '${location.origin}/iceberg', AUTHORIZATION_TYPE 'none');`;
+  return card("Query them with DuckDB", "",
+    snippet(`${attach}\nSELECT * FROM lake."default"."${example}" LIMIT 10;`),
+    h("p", "footnote", "DuckDB reads the files itself, so it needs the same paths or credentials for the bucket.",
+      session.protocol.startsWith("SASL") && " This catalog also needs your Kafka user, by Basic authentication."));
+}
+
+/** @param {import("./page.js").Page} page */
+export function tablesPage(page) {
+  const attach = h("div", "slot");
+  /** @type {Column<TopicRow>[]} */
+  const columns = [
+    { title: "Table", sort: "name", kind: "name", cell: ({ name }) => link(name, "partitions", { topic: name }) },
+    { title: "Values as", kind: "minor", cell: (row) => badge(row.table) },
+    { title: "Records", sort: "records", kind: "number", cell: (row) =>
+      count(row.unreadable ? -1 : row.records) },
+    { title: "Not yet in it", kind: "number", cell: (row) =>
+      (row.unreadable || row.table_lag ? count(row.unreadable ? -1 : row.table_lag) : badge("up to date", "good")) },
+  ];
+  const list = listing(page, {
+    search: "Search tables",
+    columns,
+    load: async (query) => {
+      const { total, topics } = await view("topics", { ...query, tables: true }, page.signal);
+      if (topics.length > 0 && !attach.firstChild) fill(attach, attachCard(page.session, topics[0].name));
+      return { total, rows: topics };
+    },
+    none: () => empty("No tables",
+      h("p", {}, "One config keeps an Iceberg table of a topic. Set it on the topic's page, or with:"),
+      snippet("lakestream stream set TOPIC lakestream.table=json")),
+  });
+  return [heading("Tables"), list, attach];
+}

@@ -1,0 +1,168 @@
+// The responses of /ui/api, and the types that the scripts share. A count or offset that is unknown is -1.
+
+type Child = Node | string | number | false | null | undefined | Child[];
+type Attributes = Record<string, string | number | boolean | undefined | ((event: any) => void)>;
+type Query = Record<string, string | number | undefined>;
+type Tone = "good" | "warn" | "bad" | "info" | "plain";
+
+interface Session {
+  principal: string;
+  read_only: boolean;
+  cluster_id: string;
+  node_id: number;
+  bootstrap: string;
+  protocol: string;
+  own_catalog: boolean;
+}
+
+interface Cluster {
+  node_id: number;
+  gateways: { id: number; zone: string; address: string }[];
+  // The rest is only for those who may describe the cluster.
+  metrics?: string;
+  prices?: Record<string, number>;
+  in_bucket?: boolean;
+  unhealthy?: string;
+  not_ready?: string;
+}
+
+interface TopicRow {
+  name: string;
+  partitions: number;
+  records: number;
+  bytes: number;
+  unreadable: number;
+  compact: boolean;
+  table: string;
+  table_lag: number;
+}
+
+interface PartitionRow {
+  partition: number;
+  leader: number;
+  start: number;
+  stable: number;
+  end: number;
+  bytes: number;
+  segment_bytes: number;
+  error?: string;
+  wal_bytes?: number;
+  parquet_bytes?: number;
+  table_lag?: number;
+}
+
+interface GroupRow {
+  id: string;
+  type: string;
+  state: string;
+  members: number;
+  lag: number;
+}
+
+interface GroupMember {
+  id: string;
+  instance_id: string;
+  client_id: string;
+  host: string;
+  assignment: { topic: string; partitions: number[] }[];
+}
+
+interface GroupPosition {
+  topic: string;
+  partition: number;
+  offset: number;
+  committed_ms: number;
+  end: number;
+  lag: number;
+  member: string;
+}
+
+interface Group {
+  type: string;
+  state: string;
+  coordinator: number;
+  lag: number;
+  member_count: number;
+  members: GroupMember[];
+  topics: string[];
+  total: number;
+  partitions: GroupPosition[];
+}
+
+/** A key, a value or a part of a header. */
+interface Part {
+  size: number;
+  format: "text" | "schema" | "hex";
+  text: string;
+  omitted: number;
+  problem?: string;
+}
+
+interface KafkaRecord {
+  partition: number;
+  offset: number;
+  timestamp: number;
+  key: Part | null;
+  value: Part | null;
+  header_count: number;
+  headers: { key: Part; value: Part | null }[];
+}
+
+interface RecordWindow {
+  from: number;
+  to: number;
+  timestamp: number | null;
+  records: KafkaRecord[];
+  error?: string;
+}
+
+interface Responses {
+  session: Session;
+  cluster: Cluster;
+  topics: { total: number; partitions: number; bytes?: number; topics: TopicRow[] };
+  partitions: { total: number; table: string; partitions: PartitionRow[] };
+  records: RecordWindow[];
+  groups: { total: number; groups: GroupRow[] };
+  group: Group;
+}
+
+interface Config {
+  name: string;
+  value: string | null;
+  config_source: number;
+  documentation: string | null;
+}
+
+interface Transaction {
+  error_code: string;
+  transactional_id: string;
+  transaction_state: string;
+  transaction_timeout_ms: number;
+  transaction_start_time_ms: number;
+  producer_id: number | string;
+  producer_epoch: number;
+  topics: { topic: string; partitions: number[] }[];
+}
+
+interface SchemaVersion {
+  subject: string;
+  version: number;
+  id: number;
+  schemaType?: string;
+  schema: string;
+}
+
+interface Column<Row> {
+  title: string;
+  cell: (row: Row) => Child;
+  /** A class of the column's cells, such as "number". */
+  kind?: string;
+  sort?: string;
+}
+
+interface Problem {
+  tone: Tone;
+  title: string;
+  remedy: string;
+  detail?: string;
+}

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <stop_token>
+
+#include "base/logging.h"
+#include "meta/metadata_store.h"
+#include "runtime/backoff.h"
+#include "runtime/gate.h"
+
+namespace lakestream::server::txn {
+
+/// How long one step of a transaction may take in the store.
+inline constexpr Duration kStepTimeout = std::chrono::seconds(10);
+
+/// What the parts of the transaction service share. Thread safety: any thread.
+struct Background {
+  Background(Runtime& r, MetadataStore& store) : runtime(r), metadata(store), gate(r) {}
+
+  OpContext UntilStopped() const { return OpContext().WithCancel(stop.get_token()); }
+  OpContext Step() const { return UntilStopped().WithDeadline(runtime.Now() + kStepTimeout); }
+  std::int64_t NowMs() const { return ToMillis(runtime.clock.Wall()); }
+
+  /// Before another attempt at a contended record. The first few follow at once, since each conflict means progress.
+  Task<Status> Pause(OpContext context, int attempt) const {
+    constexpr int kImmediateAttempts = 3;
+    constexpr Backoff kBackoff{std::chrono::milliseconds(1), std::chrono::milliseconds(100)};
+    const Duration delay =
+        attempt < kImmediateAttempts ? Duration::zero() : kBackoff.Delay(runtime.random, attempt - kImmediateAttempts);
+    return SleepFor(runtime, std::move(context), delay);
+  }
+
+  /// Logs at most one failure in ten seconds.
+  void Report(const Status& failure) {
+    if (failure.ok() || failure.code() == StatusCode::kCancelled) return;
+    const std::int64_t period = ToMillis(runtime.Now().time_since_epoch()) / 10'000;
+    if (last_report.exchange(period) != period) LogMessage(LogLevel::kWarning, "a transaction is delayed", failure);
+  }
+
+  Runtime& runtime;
+  MetadataStore& metadata;
+  std::stop_source stop;
+  std::atomic<std::int64_t> last_report = -1;
+  Gate gate;
+};
+
+}  // namespace lakestream::server::txn

@@ -1,0 +1,76 @@
+#include "server/transactions/keys.h"
+
+#include <openssl/sha.h>
+
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "codec/hex.h"
+#include "format/transaction_records.h"
+#include "server/groups/group_store.h"
+
+namespace lakestream::server::txn {
+namespace {
+
+static_assert(kSlots == groups::kSlots);
+
+std::string SlotName(std::string_view prefix, int slot) { return std::string(prefix) + std::to_string(slot); }
+
+KeyRange DigestRange(Partition partition, const std::string& slot_name) {
+  return {std::move(partition), slot_name + "/0", slot_name + "/g"};
+}
+
+}  // namespace
+
+std::string DigestOf(std::string_view transactional_id) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
+  SHA256(AsBytes(transactional_id).data(), transactional_id.size(), hash.data());
+  return HexEncode(hash).substr(0, kTransactionDigestLength);
+}
+
+int SlotOf(std::string_view digest) {
+  int first_byte = 0;
+  std::from_chars(digest.data(), digest.data() + 2, first_byte, 16);
+  return first_byte % kSlots;
+}
+
+RecordKey TransactionKey(const std::string& digest) {
+  const std::string slot = SlotName(kTransactionPrefix, SlotOf(digest));
+  return {Partition::OfKey(slot), slot + "/" + digest};
+}
+
+KeyRange TransactionsOfSlot(int slot) {
+  const std::string name = SlotName(kTransactionPrefix, slot);
+  return DigestRange(Partition::OfKey(name), name);
+}
+
+RecordKey PendingOffsetsKey(const std::string& group_digest, const std::string& digest) {
+  const int slot = SlotOf(group_digest);
+  return {groups::SlotPartition(slot), SlotName(kPendingOffsetsPrefix, slot) + "/" + group_digest + "-" + digest};
+}
+
+KeyRange PendingOffsetsOfSlot(int slot) {
+  return DigestRange(groups::SlotPartition(slot), SlotName(kPendingOffsetsPrefix, slot));
+}
+
+Task<Result<WriteAnswer>> ReplaceRecord(MetadataStore& metadata, OpContext context, RecordKey at, Buffer value,
+                                        std::optional<std::int64_t> version) {
+  if (!version) {
+    return metadata.CreateIfAbsent(std::move(context), std::move(at.partition), std::move(at.key), std::move(value));
+  }
+  return metadata.CompareAndSet(std::move(context), std::move(at.partition), std::move(at.key), std::move(value),
+                                *version);
+}
+
+Task<Status> DeleteRecord(MetadataStore& metadata, OpContext context, RecordKey at, std::int64_t version) {
+  WriteGuard guard;
+  guard.delete_version = version;
+  return metadata.Delete(std::move(context), std::move(at.partition), std::move(at.key), std::move(guard));
+}
+
+bool IsConflict(const Status& written) {
+  return written.code() == StatusCode::kPreconditionFailed || written.code() == StatusCode::kAlreadyExists;
+}
+
+}  // namespace lakestream::server::txn

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "meta/metadata_store.h"
+
+// Where the records of transactions are stored. Keys hold hashes, so that no client's ID can shape one.
+
+namespace lakestream::server::txn {
+
+/// Transactional IDs are divided among this many slots. Stored keys depend on it.
+inline constexpr int kSlots = 32;
+
+struct RecordKey {
+  Partition partition;
+  std::string key;
+};
+
+std::string DigestOf(std::string_view transactional_id);
+/// Of the hash of a transactional ID or of a group ID.
+int SlotOf(std::string_view digest);
+
+RecordKey TransactionKey(const std::string& digest);
+KeyRange TransactionsOfSlot(int slot);
+
+/// In the partition of the group's slot.
+RecordKey PendingOffsetsKey(const std::string& group_digest, const std::string& digest);
+KeyRange PendingOffsetsOfSlot(int slot);
+
+/// Replaces the record that was read, or creates it if there was none.
+Task<Result<WriteAnswer>> ReplaceRecord(MetadataStore& metadata, OpContext context, RecordKey at, Buffer value,
+                                        std::optional<std::int64_t> version);
+Task<Status> DeleteRecord(MetadataStore& metadata, OpContext context, RecordKey at, std::int64_t version);
+/// Whether a conditional write failed because of another write.
+bool IsConflict(const Status& written);
+
+}  // namespace lakestream::server::txn

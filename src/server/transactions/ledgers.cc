@@ -1,0 +1,246 @@
+#include "server/transactions/ledgers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "format/index_key.h"
+#include "format/log_records.h"
+#include "log/trim/log_start.h"
+#include "server/transactions/keys.h"
+
+namespace lakestream::server::txn {
+namespace {
+
+constexpr std::size_t kMaxEntries = 5000;
+constexpr std::ptrdiff_t kMinPageSerials = 512;
+constexpr std::ptrdiff_t kMaxPageSerials = 4096;
+// An open transaction keeps later serials from moving to pages. Beyond this, new transactions wait for it.
+constexpr std::size_t kMaxInlineSerials = 65'536;
+// An entry whose write had an unknown outcome may appear this late.
+constexpr Duration kOpeningWatch = std::chrono::minutes(1);
+
+/// How many hidden serials are final.
+std::ptrdiff_t Movable(const Ledger& ledger) {
+  const auto end = std::ranges::lower_bound(ledger.hidden, ledger.FirstOpenSerial(), {}, &HiddenSerial::serial);
+  return end - ledger.hidden.begin();
+}
+
+HiddenPage NextPage(const Ledger& ledger, Offset end) {
+  HiddenPage page{.first = ledger.paged, .end = end};
+  page.hidden.assign(ledger.hidden.begin(), ledger.hidden.begin() + std::min(Movable(ledger), kMaxPageSerials));
+  page.last = page.hidden.back().serial + 1;
+  return page;
+}
+
+}  // namespace
+
+Task<Result<Ledgers::Stored>> Ledgers::Load(OpContext context, LogId log) {
+  const Partition partition = Partition::OfLog(log);
+  std::vector<ReadRequest> requests;
+  requests.push_back(ReadRequest{partition, LedgerKey(log), KeyComparison::kEqual});
+  requests.push_back(ReadRequest{partition, LastIndexKey(log), KeyComparison::kFloor});
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers,
+               co_await background_.metadata.Read(std::move(context), std::move(requests)));
+  Stored stored;
+  if (const ReadAnswer& ledger = answers[0]; ledger) {
+    LS_CO_ASSIGN(stored.ledger, DecodeLedger(ledger->value.span(), ledger->key));
+    stored.version = ledger->version;
+  }
+  if (const ReadAnswer& last = answers[1]; last && IsIndexKeyOf(last->key, log)) {
+    LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(last->key));
+    stored.end = key.end;
+  }
+  co_return stored;
+}
+
+Task<Result<LedgerPtr>> Ledgers::Read(OpContext context, LogId log) {
+  LS_CO_ASSIGN(Stored stored, co_await Load(std::move(context), log));
+  co_return std::make_shared<const Ledger>(std::move(stored.ledger));
+}
+
+Task<Result<LedgerPtr>> Ledgers::Update(OpContext context, LogId log, Edit edit) {
+  const Future<Result<LedgerPtr>> result(background_.runtime.executor);
+  {
+    const MutexLock lock(mutex_);
+    if (!queues_.contains(log) && !background_.gate.Spawn(RunQueue(log)))
+      co_return Cancelled("the gateway is stopping");
+    queues_[log].push_back(Change{std::move(edit), result});
+  }
+  LS_CO_TRY(co_await result.Ready(std::move(context)));
+  co_return result.value();
+}
+
+Task<void> Ledgers::RunQueue(LogId log) {
+  while (true) {
+    std::vector<Change> changes;
+    {
+      const MutexLock lock(mutex_);
+      changes.swap(queues_.at(log));
+      if (changes.empty()) {
+        queues_.erase(log);
+        co_return;
+      }
+    }
+    const Result<LedgerPtr> result = co_await Apply(log, changes);
+    for (const Change& change : changes) change.result.Set(result);
+  }
+}
+
+Task<Result<LedgerPtr>> Ledgers::Apply(LogId log, const std::vector<Change>& changes) {
+  MetadataStore& metadata = background_.metadata;
+  const OpContext context = background_.Step();
+  const LogStart guard{.has_ledger = true};
+  for (int attempt = 0;; ++attempt) {
+    LS_CO_ASSIGN(Stored stored, co_await Load(context, log));
+    bool changed = false;
+    for (const Change& change : changes) changed = change.edit(stored.ledger, stored.end) || changed;
+    Status written;
+    if (changed && stored.version) {
+      const Result<WriteAnswer> set = co_await metadata.CompareAndSet(context, Partition::OfLog(log), LedgerKey(log),
+                                                                      EncodeLedger(stored.ledger), *stored.version);
+      written = set.status();
+    } else if (changed) {
+      // Gateways of earlier releases would serve aborted records. This makes them refuse the partition.
+      LS_CO_TRY((co_await UpdateLogStart(background_.runtime, metadata, context, log, guard)).status());
+      written = co_await CreateLogRecord(metadata, context, log, LedgerKey(log), EncodeLedger(stored.ledger));
+    }
+    if (written.ok()) co_return std::make_shared<const Ledger>(std::move(stored.ledger));
+    if (!IsConflict(written) && written.code() != StatusCode::kIndeterminate) co_return written;
+    LS_CO_TRY(co_await background_.Pause(context, attempt));
+  }
+}
+
+Task<Result<LedgerEntry>> Ledgers::Open(OpContext context, LogId log, LedgerEntry entry) {
+  Watch(log, kOpeningWatch);
+  Edit open = [entry](Ledger& ledger, Offset end) {
+    // Half of the serials are left for cuts.
+    const bool full = ledger.entries.size() >= kMaxEntries || ledger.hidden.size() >= kMaxInlineSerials ||
+                      ledger.next_serial >= kMaxSerials / 2;
+    if (full || ledger.Find(entry.transaction) != nullptr) return false;
+    ledger.Open(entry);
+    ledger.entries.back().begin = end;
+    return true;
+  };
+  LS_CO_ASSIGN(const LedgerPtr ledger, co_await Update(std::move(context), log, std::move(open)));
+  const LedgerEntry* const found = ledger->Find(entry.transaction);
+  if (found != nullptr) co_return *found;
+  co_return ResourceExhausted("the partition has too many transactions").With("log", log.value());
+}
+
+Task<Status> Ledgers::Close(OpContext context, LogId log, TransactionRef transaction, bool commit) {
+  Edit close = [transaction, commit](Ledger& ledger, Offset) { return ledger.Close(transaction, commit); };
+  LS_CO_ASSIGN(const LedgerPtr ledger, co_await Update(std::move(context), log, std::move(close)));
+  if (Movable(*ledger) >= kMinPageSerials) Tidy(log, *ledger);
+  co_return OkStatus();
+}
+
+Task<Result<LedgerPtr>> Ledgers::Cut(OpContext context, LogId log, ProducerFilter producers,
+                                     std::function<bool()> owned) {
+  Edit cut = [producers, owned](Ledger& ledger, Offset end) {
+    // A deposed owner would hide what its successor has acknowledged.
+    if (!owned()) return false;
+    const std::int64_t before = ledger.next_serial;
+    for (LedgerEntry& entry : ledger.entries) {
+      if (producers(entry.producer_id)) ledger.Cut(entry, end);
+    }
+    return ledger.next_serial != before;
+  };
+  LS_CO_ASSIGN(LedgerPtr ledger, co_await Update(std::move(context), log, std::move(cut)));
+  if (!owned()) co_return Unavailable("the gateway no longer owns the partition");
+  co_return ledger;
+}
+
+void Ledgers::Tidy(LogId log, const Ledger& ledger) {
+  if (ledger.floor == ledger.paged && Movable(ledger) < kMinPageSerials) return;
+  const MutexLock lock(mutex_);
+  if (tidying_.insert(log).second) background_.gate.Spawn(RunTidy(log));
+}
+
+Task<void> Ledgers::RunTidy(LogId log) {
+  Status status = co_await WritePages(log);
+  if (status.ok()) status = co_await DeletePages(log);
+  if (status.code() != StatusCode::kFenced) background_.Report(status);
+  const MutexLock lock(mutex_);
+  tidying_.erase(log);
+}
+
+Task<Result<HiddenPage>> Ledgers::ReadPage(OpContext context, LogId log, std::int64_t first) {
+  LS_CO_ASSIGN(const ReadAnswer stored,
+               co_await background_.metadata.Get(std::move(context), Partition::OfLog(log), HiddenPageKey(log, first)));
+  if (!stored) co_return NotFound("a page of aborted transactions is missing").With("log", log.value());
+  co_return DecodeHiddenPage(stored->value.span(), stored->key);
+}
+
+Task<Status> Ledgers::WritePages(LogId log) {
+  while (true) {
+    const OpContext context = background_.Step();
+    LS_CO_ASSIGN(const Stored stored, co_await Load(context, log));
+    if (Movable(stored.ledger) < kMinPageSerials) co_return OkStatus();
+    HiddenPage page = NextPage(stored.ledger, stored.end);
+    const Status created = co_await CreateLogRecord(background_.metadata, context, log, HiddenPageKey(log, page.first),
+                                                    EncodeHiddenPage(page));
+    if (created.code() == StatusCode::kAlreadyExists) {
+      LS_CO_ASSIGN(page, co_await ReadPage(context, log, page.first));
+    } else {
+      LS_CO_TRY(created);
+    }
+    Edit adopt = [first = page.first, last = page.last](Ledger& ledger, Offset) {
+      if (ledger.paged != first || last > ledger.FirstOpenSerial()) return false;
+      ledger.paged = last;
+      std::erase_if(ledger.hidden, [last](const HiddenSerial& one) { return one.serial < last; });
+      return true;
+    };
+    LS_CO_ASSIGN(const LedgerPtr ledger, co_await Update(context, log, std::move(adopt)));
+    if (ledger->paged == page.first) co_return Corrupt("a page does not match its ledger").With("log", log.value());
+  }
+}
+
+Task<Status> Ledgers::DeletePages(LogId log) {
+  MetadataStore& metadata = background_.metadata;
+  const Partition partition = Partition::OfLog(log);
+  LS_CO_ASSIGN(const Stored stored, co_await Load(background_.Step(), log));
+  LS_CO_ASSIGN(const ReadAnswer marker, co_await metadata.Get(background_.Step(), partition, TrimMarkerKey(log)));
+  if (!marker) co_return OkStatus();
+  LS_CO_ASSIGN(const Offset trimmed, DecodeTrimMarker(marker->value.text(), marker->key));
+  std::int64_t floor = stored.ledger.floor;
+  while (floor < stored.ledger.paged) {
+    const Result<HiddenPage> page = co_await ReadPage(background_.Step(), log, floor);
+    // Another gateway is doing the same.
+    if (page.status().code() == StatusCode::kNotFound) break;
+    LS_CO_TRY(page.status());
+    if (page->end > trimmed) break;
+    floor = page->last;
+  }
+  if (floor == stored.ledger.floor) co_return OkStatus();
+  Edit raise = [floor](Ledger& ledger, Offset) {
+    if (floor <= ledger.floor || floor > ledger.paged) return false;
+    ledger.floor = floor;
+    return true;
+  };
+  LS_CO_ASSIGN(const LedgerPtr ledger, co_await Update(background_.Step(), log, std::move(raise)));
+  co_return co_await metadata.DeleteRange(background_.Step(), partition, HiddenPageKey(log, 0),
+                                          HiddenPageKey(log, ledger->floor));
+}
+
+void Ledgers::Watch(LogId log, Duration at_least) {
+  const MonotonicTime until = background_.runtime.Now() + at_least;
+  const MutexLock lock(mutex_);
+  MonotonicTime& watched = watched_.try_emplace(log, until).first->second;
+  watched = std::max(watched, until);
+}
+
+std::vector<LogId> Ledgers::Watched() {
+  const MutexLock lock(mutex_);
+  std::vector<LogId> logs;
+  logs.reserve(watched_.size());
+  for (const auto& [log, until] : watched_) logs.push_back(log);
+  return logs;
+}
+
+void Ledgers::Unwatch(LogId log, MonotonicTime read_at) {
+  const MutexLock lock(mutex_);
+  if (const auto found = watched_.find(log); found != watched_.end() && found->second <= read_at) watched_.erase(found);
+}
+
+}  // namespace lakestream::server::txn

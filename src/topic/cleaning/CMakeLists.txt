@@ -1,0 +1,7 @@
+lakestream_library(topic_cleaning
+  SOURCES cleaning_pass.cc dead_records.cc key_cleaner.cc record_sieve.cc sip_hash.cc
+  DEPS base format kafka_records log_compactor log_deployment log_reader log_trim meta model objstore runtime topic)
+
+lakestream_test(topic_cleaning
+  SOURCES cleaner_test.cc cleaning_test.cc
+  DEPS topic_cleaning meta_memory objstore_memory runtime_sim)

@@ -1,0 +1,225 @@
+// The cleaner and retention on a whole deployment in memory, with virtual time.
+
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "kafka/records/batch_builder.h"
+#include "kafka/records/entry_payload.h"
+#include "log/cursor/cursor_store.h"
+#include "log/deployment/deployment.h"
+#include "log/deployment/deployment_stores.h"
+#include "log/retention/cleaned_log.h"
+#include "log/trim/table_offset.h"
+#include "log/writer/testing/append.h"
+#include "meta/memory/memory_metadata_store.h"
+#include "objstore/memory/memory_object_store.h"
+#include "runtime/sim/sim_runtime.h"
+#include "topic/cleaning/key_cleaner.h"
+#include "topic/topic_reader.h"
+
+namespace lakestream::cleaner_test {
+namespace {
+
+using std::chrono::hours;
+using std::chrono::minutes;
+
+constexpr Duration kGrace = minutes(10);
+constexpr model::CleaningRules kRules{.enabled = true, .dirty_ratio = 0.5, .max_lag_ms = INT32_MAX, .segment_bytes = 1};
+
+/// Lets a number of writes of the cleaning and start records pass, and fails all later ones, as if their process had
+/// died.
+class DyingStore final : public ForwardingMetadataStore {
+ public:
+  explicit DyingStore(MetadataStore& inner) : ForwardingMetadataStore(inner) {}
+
+  Task<Result<WriteAnswer>> CompareAndSet(OpContext context, Partition partition, std::string key, Buffer value,
+                                          std::int64_t version, WriteGuard guard) override {
+    if (key.starts_with("/lakestream/gateway/logs/") && writes_left-- <= 0) co_return PermissionDenied("dead");
+    co_return co_await inner().CompareAndSet(context, partition, key, value, version, guard);
+  }
+
+  std::int64_t writes_left = INT64_MAX;
+};
+
+class CleanerTest : public testing::Test {
+ protected:
+  CleanerTest() {
+    DeploymentOptions options;
+    options.metadata_url = options.wal_url = options.compacted_url = "memory:";
+    options.create = true;
+    options.times.grace = options.writer.times.grace = kGrace;
+    StoreBackends stores;
+    stores.metadata = std::make_unique<DyingStore>(meta_);
+    dying_ = static_cast<DyingStore*>(stores.metadata.get());
+    stores.wal = std::make_unique<MemoryObjectStore>(runtime_);
+    stores.compacted = std::make_unique<MemoryObjectStore>(runtime_, compacted_);
+    deployment_ = Must(OpenDeployment(runtime_, std::move(options), std::move(stores)));
+    log_ = Must(deployment_->catalog().CreateStream(OpContext(), {"default", "t"}, 1, {})).logs.at(0);
+    const CleanerOptions small{.block_bytes = 200, .segment_bytes = 1000, .keys_per_table = 10};
+    cleaner_ = MakeKeyCleaner(runtime_, *deployment_, small);
+  }
+  ~CleanerTest() override {
+    EXPECT_TRUE(sim_.Run(cleaner_->Stop(OpContext())).ok());
+    EXPECT_TRUE(sim_.Run(deployment_->Stop(OpContext())).ok());
+  }
+
+  template <class T>
+  T Must(Task<Result<T>> task) {
+    Result<T> result = sim_.Run(std::move(task));
+    EXPECT_TRUE(result.ok()) << result.status().ToString();
+    return *std::move(result);
+  }
+
+  /// Appends batches of five records. Returns the start of the last.
+  Offset Append(int batches, std::uint64_t keys) {
+    LogEntryHeader last;
+    for (int i = 0; i < batches; ++i) {
+      kafka::BatchBuilder builder(Compression::kNone);
+      while (builder.record_count() < 5) {
+        const std::string key = std::to_string(runtime_.random.Below(keys));
+        EXPECT_TRUE(builder.Append(0, key, "a value that is longer than the header of its batch, at least").ok());
+        table_[key] = end_++;
+      }
+      AppendRequest request;
+      request.log = log_;
+      request.payload = *builder.Finish();
+      request.records = 5;
+      last = Must(AppendEntry(deployment_->writer(), OpContext(), std::move(request)));
+      appended_bytes_ += last.entry_size;
+    }
+    return last.offset;
+  }
+
+  std::map<std::string, std::int64_t> Replay() {
+    std::map<std::string, std::int64_t> table;
+    const TopicReader reader(deployment_->reader());
+    for (Offset at(0); at.value() < end_;) {
+      const TargetRead read = Must(reader.ReadMany(OpContext(), {{log_, at}}, 700, std::nullopt)).at(0);
+      if (!read.status.ok() || read.read.next <= at) return {};
+      Take(read.read, &table);
+      at = read.read.next;
+    }
+    return table;
+  }
+
+  static void Take(const LogRead& read, std::map<std::string, std::int64_t>* table) {
+    for (const LogEntry& entry : read.entries) {
+      kafka::PayloadReader records(entry.payload.span(), entry.header.offset.value(), 0, kafka::BatchSource());
+      for (kafka::Record record; *records.Next(&record);) (*table)[std::string(*record.key)] = record.offset;
+    }
+  }
+
+  CleaningOutcome Clean() { return Must(cleaner_->Visit(OpContext(), log_, kRules)); }
+  CleaningState State() { return Must(ReadCleaningState(meta_, OpContext(), log_)); }
+
+  /// Returns the trim marker.
+  Offset RetainAfter(Duration time) {
+    EXPECT_TRUE(sim_.RunFor(time).ok());
+    const auto retainer = deployment_->MakeRetainer(RetainerOptions());
+    const RetentionObserver observer = [](const RetentionOutcome& outcome) { EXPECT_TRUE(outcome.status.ok()); };
+    EXPECT_TRUE(sim_.Run(retainer->Pass(OpContext(), {{log_, retention_}}, observer)).ok());
+    return State().marker;
+  }
+
+  void Collect() {
+    const auto collector = deployment_->MakeCollector(deployment_->DefaultCollectorOptions());
+    for (int pass = 0; pass < 2; ++pass) {
+      EXPECT_TRUE(sim_.RunFor(kGrace + minutes(1)).ok());
+      EXPECT_TRUE(Must(collector->Pass(OpContext(), [](const CollectedObject&) {})).deletion_status.ok());
+    }
+  }
+
+  std::size_t StoredSegments() { return Must(compacted_.List(OpContext(), "default/", "", 10'000)).objects.size(); }
+
+  SimScheduler sim_{1};
+  Runtime& runtime_ = sim_.AddNode("node").runtime();
+  MemoryMetadataStore meta_{runtime_};
+  MemoryObjectStore compacted_{runtime_};
+  DyingStore* dying_ = nullptr;
+  std::unique_ptr<Deployment> deployment_;
+  std::unique_ptr<LogCleaner> cleaner_;
+  LogId log_;
+  model::RetentionRules retention_{.ms = {}, .bytes = {}, .records = {}, .kafka_topic = true};
+  std::map<std::string, std::int64_t> table_;
+  std::int64_t end_ = 0;
+  std::int64_t appended_bytes_ = 0;
+};
+
+TEST_F(CleanerTest, APassMayDieBeforeAnyOfItsWrites) {
+  Append(20, 40);
+  Clean();
+  int writes = 0;
+  for (bool done = false; !done; ++writes) {
+    const Offset end = Append(20, 40);
+    dying_->writes_left = writes;
+    done = sim_.Run(cleaner_->Visit(OpContext(), log_, kRules)).ok();
+    dying_->writes_left = INT64_MAX;
+    EXPECT_EQ(Replay(), table_) << writes;
+    Collect();
+    RetainAfter(Duration::zero());
+    EXPECT_EQ(Replay(), table_) << writes;
+    Clean();
+    EXPECT_EQ(RetainAfter(kGrace), end) << writes;
+    EXPECT_EQ(Replay(), table_) << writes;
+  }
+  EXPECT_GT(writes, 6);
+  Collect();
+  EXPECT_EQ(StoredSegments(), State().record.segments.size());
+}
+
+TEST_F(CleanerTest, TheTrimWaitsForTheGracePeriodACursorAndATable) {
+  const Offset end = Append(10, 5);
+  CursorStore cursors(runtime_, deployment_->metadata(), deployment_->leases());
+  Must(cursors.Claim(OpContext(), log_, "slow", Offset(19)));
+  retention_.table = model::TableWait{ToMillis(hours(1))};
+  ASSERT_TRUE(sim_.Run(SetTableOffset(meta_, OpContext(), log_, Offset(10))).ok());
+  Clean();
+  EXPECT_EQ(RetainAfter(kGrace - minutes(1)), Offset(0));
+  EXPECT_EQ(RetainAfter(minutes(2)), Offset(10));
+  EXPECT_EQ(RetainAfter(hours(1)), Offset(20));
+  // A week of virtual time would take seconds.
+  const CleaningEdit age = [](CleaningRecord& record) {
+    record.trims.at(0).ms -= kCursorWaitMs - ToMillis(minutes(70));
+    return OkStatus();
+  };
+  Must(EditCleaningRecord(meta_, OpContext(), log_, age));
+  EXPECT_EQ(RetainAfter(Duration::zero()), Offset(20));
+  EXPECT_EQ(RetainAfter(minutes(10)), end);
+  EXPECT_EQ(Replay(), table_);
+}
+
+TEST_F(CleanerTest, AReadWhoseLookupPrecedesThePassAndTheTrimLosesNothing) {
+  Append(20, 1000);
+  const TopicReader reader(deployment_->reader());
+  const std::vector<ReadTarget> targets = {{log_, Offset(0)}};
+  const TrackedLogList stale(targets);
+  ASSERT_TRUE(sim_.Run(reader.LookUp(OpContext(), stale.logs(), reader.Now(), true)).ok());
+  Clean();
+  ASSERT_GT(RetainAfter(kGrace), Offset(0));
+  const TargetRead read = sim_.Run(reader.Read(OpContext(), stale.logs(), 1 << 20))->at(0);
+  EXPECT_EQ(read.extent.first, Offset(0));
+  ASSERT_FALSE(read.read.entries.empty()) << read.status.ToString();
+  EXPECT_EQ(read.read.entries.front().header.offset, Offset(0));
+}
+
+TEST_F(CleanerTest, AtTheDefaultRatioEachByteIsWrittenAtMostTwice) {
+  for (const std::uint64_t keys : {30u, 300u, 1'000'000u}) {
+    std::int64_t written = 0;
+    appended_bytes_ = 0;
+    for (int round = 0; round < 40; ++round) {
+      Append(3, keys);
+      const CleaningRecord before = State().record;
+      Clean();
+      for (const SegmentInfo& segment : State().record.segments) {
+        if (std::ranges::count(before.segments, segment) == 0) written += segment.payload_bytes;
+      }
+    }
+    EXPECT_GT(written, 0);
+    EXPECT_LE(written, 2 * appended_bytes_) << keys;
+    EXPECT_EQ(Replay(), table_);
+  }
+}
+
+}  // namespace
+}  // namespace lakestream::cleaner_test

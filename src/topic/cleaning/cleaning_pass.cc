@@ -1,0 +1,207 @@
+#include "topic/cleaning/cleaning_pass.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "log/trim/cleaning_store.h"
+#include "runtime/when_all.h"
+
+namespace lakestream {
+namespace {
+
+constexpr std::size_t kBlocksPerRead = 4;
+constexpr Duration kAbortTimeout = std::chrono::seconds(5);
+
+}  // namespace
+
+Status CheckOwnPass(const CleaningRecord& record, const std::string& id) {
+  return record.pass == id ? OkStatus() : PreconditionFailed("another process has taken over the compaction by key");
+}
+
+CleaningPass::CleaningPass(const CompactorParts& parts, TopicReader topics, const CleanerOptions& options,
+                           const CleaningPlan& plan, std::string id)
+    : parts_(parts),
+      topics_(topics),
+      options_(options),
+      plan_(plan),
+      id_(std::move(id)),
+      reader_(parts.runtime, parts.meta, parts.compacted, parts.homes, no_cache_) {
+  std::int64_t position = 0;
+  for (const SegmentInfo& segment : plan.record.segments) {
+    inputs_.push_back(SieveInput{position, position + segment.records});
+    position += segment.records;
+  }
+  inputs_.push_back(SieveInput{position, position + (plan.end - plan.from), plan.from});
+  const Hash128 secret = {parts.runtime.random.Next(), parts.runtime.random.Next()};
+  dead_ = std::make_shared<DeadRecords>(secret, inputs_.back().end_position, options.keys_per_table);
+  sieve_ = std::make_shared<RecordSieve>(dead_, plan.start, plan.expired_below, options.block_bytes);
+}
+
+Task<Status> CleaningPass::Take(OpContext context, std::vector<LogEntry> entries, Phase phase) {
+  if (phase == Phase::kMark) {
+    for (const LogEntry& entry : entries) outcome_.input_bytes += entry.header.entry_size;
+  }
+  const auto shared = std::make_shared<const std::vector<LogEntry>>(std::move(entries));
+  for (std::size_t at = 0; at < shared->size();) {
+    LS_CO_TRY(context.Check(parts_.runtime.Now()));
+    const auto sift = [sieve = sieve_, shared, at, phase] {
+      const std::span<const LogEntry> rest = std::span(*shared).subspan(at);
+      return phase == Phase::kMark ? sieve->Mark(rest) : sieve->Sweep(rest);
+    };
+    Task<Result<std::size_t>> sifting = RunBlocking(parts_.runtime, sift);
+    LS_CO_ASSIGN(const std::size_t taken, co_await sifting);
+    at += taken;
+    Task<Status> drain = phase == Phase::kMark ? dead_->SpillIfFull(parts_.scratch) : WriteBlocks(context);
+    LS_CO_TRY(co_await drain);
+  }
+  co_return OkStatus();
+}
+
+Task<Status> CleaningPass::ReadSegment(OpContext context, std::size_t index, Phase phase) {
+  const SegmentInfo& segment = plan_.record.segments[index];
+  LS_CO_ASSIGN(const SegmentReader::FooterPtr footer, co_await reader_.Footer(context, plan_.log, segment));
+  sieve_->Begin(inputs_[index]);
+  for (std::size_t from = 0; from < footer->size(); from += kBlocksPerRead) {
+    std::vector<Task<Result<SegmentReader::BlockPtr>>> reads;
+    for (std::size_t i = from; i < std::min(footer->size(), from + kBlocksPerRead); ++i) {
+      reads.push_back(reader_.Block(context, plan_.log, segment.name, (*footer)[i]));
+    }
+    const std::vector<Result<SegmentReader::BlockPtr>> blocks = co_await WhenAll(parts_.runtime, std::move(reads));
+    for (const Result<SegmentReader::BlockPtr>& block : blocks) {
+      LS_CO_TRY(block.status());
+      LS_CO_TRY(co_await Take(context, **block, phase));
+    }
+  }
+  co_return OkStatus();
+}
+
+/// A read that skips ahead has met a deletion, which hides the skipped records for good.
+Task<Status> CleaningPass::ReadLog(OpContext context, Phase phase) {
+  sieve_->Begin(inputs_.back());
+  const std::int64_t max_bytes = static_cast<std::int64_t>(kBlocksPerRead) * options_.block_bytes;
+  ReadTarget target{plan_.log, plan_.from};
+  target.bounds.until = plan_.end;
+  target.bounds.max_bytes = max_bytes;
+  while (target.from < plan_.end) {
+    std::vector<ReadTarget> targets(1, target);
+    LS_CO_ASSIGN(std::vector<TargetRead> reads,
+                 co_await topics_.ReadMany(context, std::move(targets), max_bytes, std::nullopt));
+    TargetRead& read = reads.front();
+    LS_CO_TRY(read.status);
+    const Offset next = std::max(read.read.next, read.extent.first);
+    if (next <= target.from) co_return Unavailable("the log changed during its compaction by key");
+    target.from = next;
+    LS_CO_TRY(co_await Take(context, std::move(read.read.entries), phase));
+  }
+  co_return OkStatus();
+}
+
+Task<Status> CleaningPass::Mark(OpContext context) {
+  const std::vector<SegmentInfo>& segments = plan_.record.segments;
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    const bool expires = segments[i].first_tombstone && *segments[i].first_tombstone < plan_.expired_below;
+    const bool may_lose = plan_.from < plan_.end || expires || segments[i].first < plan_.start;
+    if (may_lose && segments[i].end > plan_.start) LS_CO_TRY(co_await ReadSegment(context, i, Phase::kMark));
+  }
+  LS_CO_TRY(co_await ReadLog(context, Phase::kMark));
+  LS_CO_TRY(co_await dead_->Resolve(parts_.runtime, context));
+  outcome_.kind = CleaningOutcome::Kind::kCleaned;
+  outcome_.end = plan_.end;
+  outcome_.records = sieve_->marked_records();
+  outcome_.removed = dead_->CountDead(0, inputs_.back().end_position);
+  co_return OkStatus();
+}
+
+bool CleaningPass::Loses(std::size_t index) const {
+  return dead_->CountDead(inputs_[index].first_position, inputs_[index].end_position) > 0;
+}
+
+/// A small segment is merged with a neighbor that is written anyway, or is small too.
+bool CleaningPass::Rewrites(std::size_t index) const {
+  const std::vector<SegmentInfo>& segments = plan_.record.segments;
+  const auto small = [&](std::size_t i) { return segments[i].payload_bytes < options_.segment_bytes / 4; };
+  if (Loses(index)) return true;
+  if (!small(index) || plan_.from == plan_.end) return false;
+  return upload_ != nullptr || sieve_->filling() || index + 1 == segments.size() || small(index + 1) ||
+         Loses(index + 1);
+}
+
+Task<Status> CleaningPass::SweepAll(OpContext context) {
+  const std::vector<SegmentInfo>& segments = plan_.record.segments;
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    if (segments[i].end <= plan_.start) continue;
+    if (Rewrites(i)) {
+      LS_CO_TRY(co_await ReadSegment(context, i, Phase::kSweep));
+    } else {
+      LS_CO_TRY(co_await Flush(context));
+      segments_.push_back(segments[i]);
+    }
+  }
+  LS_CO_TRY(co_await ReadLog(context, Phase::kSweep));
+  co_return co_await Flush(std::move(context));
+}
+
+Task<Result<std::vector<SegmentInfo>>> CleaningPass::Sweep(OpContext context) {
+  const Status swept = co_await SweepAll(std::move(context));
+  if (swept.ok()) co_return std::move(segments_);
+  // What cannot be aborted is left to the collector.
+  if (upload_ != nullptr) (void)co_await upload_->Abort(OpContext().WithDeadline(parts_.runtime.Now() + kAbortTimeout));
+  co_return swept;
+}
+
+Task<Status> CleaningPass::OpenSegment(OpContext context, SurvivorBlock first) {
+  const std::string name = SegmentName(plan_.log, parts_.runtime.random.Uuid());
+  // The collector deletes a segment that the record does not name.
+  const CleaningEdit add_name = [this, name](CleaningRecord& record) {
+    if (std::ranges::count(record.files, name) == 0) record.files.push_back(name);
+    return CheckOwnPass(record, id_);
+  };
+  const Result<CleaningState> named = co_await EditCleaningRecord(parts_.meta, context, plan_.log, add_name);
+  LS_CO_TRY(named.status());
+  LS_CO_ASSIGN(const LogHome home, co_await parts_.homes.Find(context, plan_.log));
+  LS_CO_ASSIGN(upload_, co_await parts_.compacted.StartUpload(context, home.directory + "/" + name, PutMode::kCreate));
+  segments_.push_back(SegmentInfo{.name = name, .first = first.block.first, .first_ms = first.first_ms});
+  co_return OkStatus();
+}
+
+Task<Status> CleaningPass::WriteBlocks(OpContext context) {
+  const std::vector<SurvivorBlock> sealed = sieve_->TakeBlocks();
+  for (const SurvivorBlock& survivors : sealed) {
+    if (upload_ == nullptr) LS_CO_TRY(co_await OpenSegment(context, survivors));
+    LS_CO_TRY(co_await upload_->Append(context, BufferChain(survivors.bytes)));
+    blocks_.push_back(survivors.block);
+    SegmentInfo& segment = segments_.back();
+    segment.end = survivors.block.end;
+    segment.bytes += survivors.block.bytes;
+    segment.records += survivors.records;
+    segment.payload_bytes += survivors.payload_bytes;
+    segment.max_timestamp = std::max(segment.max_timestamp, survivors.block.max_timestamp);
+    segment.newest_ms = std::max(segment.newest_ms, survivors.block.newest_ms);
+    if (!segment.first_tombstone) segment.first_tombstone = survivors.first_tombstone;
+    if (segment.payload_bytes >= options_.segment_bytes) LS_CO_TRY(co_await CloseSegment(context));
+  }
+  co_return OkStatus();
+}
+
+Task<Status> CleaningPass::CloseSegment(OpContext context) {
+  const Buffer footer(EncodeSegmentFooter(std::exchange(blocks_, {})));
+  LS_CO_TRY(co_await upload_->Append(context, BufferChain(footer)));
+  LS_CO_TRY(co_await upload_->Complete(context));
+  upload_.reset();
+  SegmentInfo& segment = segments_.back();
+  segment.footer_bytes = static_cast<std::int64_t>(footer.size());
+  segment.bytes += segment.footer_bytes;
+  ++outcome_.segments;
+  outcome_.segment_bytes += segment.bytes;
+  co_return OkStatus();
+}
+
+Task<Status> CleaningPass::Flush(OpContext context) {
+  LS_CO_TRY(sieve_->Seal());
+  LS_CO_TRY(co_await WriteBlocks(context));
+  if (upload_ != nullptr) LS_CO_TRY(co_await CloseSegment(context));
+  co_return OkStatus();
+}
+
+}  // namespace lakestream

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "log/compactor/compactor.h"
+#include "log/reader/segment_reader.h"
+#include "topic/cleaning/key_cleaner.h"
+#include "topic/cleaning/record_sieve.h"
+#include "topic/topic_reader.h"
+
+namespace lakestream {
+
+/// What a pass cleans: the segments of `record`, and the log from `from` to `end`.
+struct CleaningPlan {
+  LogId log = LogId(0);
+  CleaningRecord record = {};
+  Offset start = Offset(0);  ///< Kafka's log start
+  Offset from = Offset(0);
+  Offset end = Offset(0);
+  Offset expired_below = Offset(0);  ///< of tombstones
+  LogEntryHeader next = {};          ///< the entry at `end`, if that is above `from`
+};
+
+/// Reads the input of one pass twice, and writes the new segments. It installs nothing.
+class CleaningPass {
+ public:
+  /// `id`: that of the pass in the cleaning record. The references outlive this.
+  CleaningPass(const CompactorParts& parts, TopicReader topics, const CleanerOptions& options, const CleaningPlan& plan,
+               std::string id);
+
+  /// Finds the dead records. Errors: not_found (a segment is missing), corrupt, resource_exhausted, and the stores'.
+  Task<Status> Mark(OpContext context);
+  /// Returns all segments that the log has after the pass. Errors: as Mark; precondition_failed (displaced).
+  Task<Result<std::vector<SegmentInfo>>> Sweep(OpContext context);
+
+  const CleaningOutcome& outcome() const { return outcome_; }
+
+ private:
+  enum class Phase : std::uint8_t { kMark, kSweep };
+
+  Task<Status> ReadSegment(OpContext context, std::size_t index, Phase phase);
+  Task<Status> ReadLog(OpContext context, Phase phase);
+  Task<Status> Take(OpContext context, std::vector<LogEntry> entries, Phase phase);
+  Task<Status> SweepAll(OpContext context);
+  bool Loses(std::size_t index) const;
+  bool Rewrites(std::size_t index) const;
+
+  Task<Status> WriteBlocks(OpContext context);
+  Task<Status> OpenSegment(OpContext context, SurvivorBlock first);
+  Task<Status> CloseSegment(OpContext context);
+  /// Writes all survivors so far.
+  Task<Status> Flush(OpContext context);
+
+  const CompactorParts& parts_;
+  const TopicReader topics_;
+  const CleanerOptions& options_;
+  const CleaningPlan& plan_;
+  const std::string id_;
+  CacheBudget no_cache_{0};
+  SegmentReader reader_;
+  std::vector<SieveInput> inputs_;  ///< of each segment, then of the log
+  // Shared with calls on the blocking pool.
+  std::shared_ptr<DeadRecords> dead_;
+  std::shared_ptr<RecordSieve> sieve_;
+  CleaningOutcome outcome_;
+
+  std::vector<SegmentInfo> segments_;  ///< the last is being written while there is an upload
+  std::unique_ptr<ObjectUpload> upload_;
+  std::vector<SegmentBlock> blocks_;
+};
+
+/// ok, or precondition_failed if the record names another pass.
+Status CheckOwnPass(const CleaningRecord& record, const std::string& id);
+
+}  // namespace lakestream

@@ -1,0 +1,85 @@
+"""The manual's examples, the type annotations, and the parts of the build that need no compiler."""
+
+import ast
+import os
+import subprocess
+import sys
+import unittest
+
+from case import PACKAGE, PackageTestCase, harness, lakestream, wheels
+
+sys.path.insert(1, str(harness.ROOT / "tests/docs"))
+
+from examples import blocks
+
+
+def example(page):
+    return "".join(code for _, code in blocks(page, "python") if page != "README.md" or "import lakestream" in code)
+
+
+class Manual(PackageTestCase):
+    def test_the_page_runs_twice(self):
+        for rows in (1001, 2102):
+            lines = self.python(example("docs/python.md")).splitlines()
+            self.assertEqual(lines[0], """b'ada' b'{"item": "pen"}' (('source', b'web'),)""")
+            self.assertIn("[(1001,)]", lines)
+            self.assertEqual(lines[-2], str(rows))
+
+    def test_the_readme(self):
+        self.assertIn("hello", self.python(example("README.md")))
+
+
+class Types(PackageTestCase):
+    def test_mypy_accepts_the_manual_and_finds_mistakes(self):
+        mistakes = [
+            "orders.append(5)",
+            "coroutine = orders.append_async('v', keys='k')",
+            "next(orders.read()).value.decode()",
+            "orders.log().cursor('c').ack('text')",
+            "async def wrong() -> str: return (await orders.append_async('v')).offset",
+        ]
+        # The packages of other projects are not under test.
+        code = example("docs/python.md").replace(
+            "import duckdb, polars, pyarrow", "import duckdb, polars, pyarrow # type: ignore"
+        )
+        (self.tmp / "user.py").write_text(code + "\n".join(mistakes))
+        command = ["mypy", "--check-untyped-defs", "--no-site-packages", "--cache-dir", f"{PACKAGE}/mypy", "user.py"]
+        env = os.environ | {"MYPYPATH": str(harness.ROOT / "python")}
+        output = subprocess.run(command, cwd=self.tmp, env=env, capture_output=True, text=True).stdout
+        found = [":".join(line.split(":")[:2]) for line in output.splitlines() if ": error:" in line]
+        first = code.count("\n") + 1
+        self.assertEqual(found, [f"user.py:{first + n}" for n in range(len(mistakes))], output)
+
+    def test_the_stub_declares_the_native_module(self):
+        def public(names):
+            return {name for name in names if not name.startswith("_")}
+
+        def declared(node):
+            return public(getattr(each, "name", "_") for each in node.body)
+
+        stub = ast.parse((harness.ROOT / "python/lakestream/_native.pyi").read_text())
+        self.assertEqual(declared(stub) | {"version"}, public(dir(lakestream._native)))
+        for node in stub.body:
+            if isinstance(node, ast.ClassDef):
+                self.assertEqual(declared(node), public(dir(getattr(lakestream._native, node.name))))
+
+
+class Build(PackageTestCase):
+    def test_the_pins_agree_with_setup(self):
+        for name in ("nanobind", "pyarrow"):
+            pin = wheels.installed(name).name.replace("-", "==")
+            self.assertIn(f'"{pin}"', (harness.ROOT / "pyproject.toml").read_text())
+
+    def test_missing_packages_are_named(self):
+        sys.path.insert(1, str(harness.ROOT / "python/backend"))
+        import backend
+
+        self.assertEqual(backend.missing_packages(), [])
+        (self.tmp / "status").touch()
+        os.environ["DPKG_ADMINDIR"] = str(self.tmp)
+        self.addCleanup(os.environ.pop, "DPKG_ADMINDIR")
+        self.assertLessEqual({"g++", "liblmdb-dev", "libpq-dev"}, set(backend.missing_packages()))
+
+
+if __name__ == "__main__":
+    unittest.main()
