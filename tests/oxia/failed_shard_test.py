@@ -26,14 +26,11 @@ def record(partition, value):
 
 class OneShardDown(ClusterTestCase):
     def start_cluster(self):
-        """Returns each shard's node. The coordinator would move a shard that shares one, losing its only replica."""
-        for _ in range(50):
-            self.oxia = self.enterContext(OxiaCluster(shards=3, replication_factor=1))
-            nodes = [self.oxia.wait_for_leader(shard) for shard in range(3)]
-            if len(set(nodes)) == 3:
-                return nodes
-            self.oxia.close()
-        self.fail("the shards never get a node each")
+        """Returns each shard's node."""
+        self.oxia = self.enterContext(OxiaCluster(shards=3, replication_factor=1))
+        nodes = [self.oxia.wait_for_leader(shard) for shard in range(3)]
+        self.assertEqual(nodes, [0, 1, 2])
+        return nodes
 
     def create(self, partitions, tables="", **keys):
         """Creates the stream `s`. The node that is to fail is the one with the deployment record."""

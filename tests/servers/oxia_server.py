@@ -197,8 +197,8 @@ class OxiaCluster(Oxia):
     """Data servers 0 to `replicas` - 1, each with a replica of every shard, and a coordinator.
 
     `partitionable` routes the traffic between them through proxies, which cut_off needs. `oidc` is the URL of a token
-    issuer and one valid token; the servers then require tokens. With `replication_factor` 1, a shard fails with its
-    only server.
+    issuer and one valid token; the servers then require tokens. With `replication_factor` 1, shard N is on node N
+    alone and fails with it.
     """
 
     def __init__(
@@ -235,6 +235,22 @@ class OxiaCluster(Oxia):
         config.write_text(json.dumps({"namespaces": [namespace], "servers": servers}))
         self._commands[COORDINATOR] = ["coordinator", "-addr", self._address(), "-admin", self._address()]
         self._commands[COORDINATOR] += ["-cluster", str(config)]
+        if self._replication_factor == 1:
+            self._place_shards(servers)
+
+    def _place_shards(self, servers: list[dict[str, str]]) -> None:
+        """The coordinator's own placement is random, and it later moves shards that share a node, losing their data."""
+        width = (1 << 32) // self.shards + 1
+        shards = {}
+        for shard in range(self.shards):
+            hashes = {"min": shard * width, "max": min((shard + 1) * width, 1 << 32) - 1}
+            ensemble = [servers[shard % len(servers)]]
+            shards[str(shard)] = {"status": "Unknown", "term": -1, "ensemble": ensemble, "int32HashRange": hashes}
+        namespace = {"replicationFactor": 1, "shards": shards}
+        status = {"namespaces": {"default": namespace}, "shardIdGenerator": self.shards}
+        path = self.directory / "coordinator/cluster-status.json"
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(json.dumps({"clusterStatus": status, "version": "0"}))
 
     def leader(self, shard: int = 0) -> int | None:
         """The node that the coordinator last elected for the shard; None during an election."""
