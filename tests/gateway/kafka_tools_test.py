@@ -84,6 +84,25 @@ class KafkaTools(ClientTestCase):
             self.assertEqual(done.returncode, 0, f"{words}: {done.stderr}")
         self.assertEqual(done.stdout, "one\n")
 
+    def test_a_restore_into_a_volume_can_be_repeated_after_a_kill_at_its_last_step(self):
+        def run(*words, under=()):
+            command = [*under, LAKESTREAM, *words]
+            return subprocess.run(command, cwd=self.tmp, input="one\n", capture_output=True, text=True, check=False)
+
+        for words in ("stream create s", "append s", "backup saved"):
+            self.assertEqual(run(*words.split(), "--deployment", "data").returncode, 0)
+        volume = self.tmp / "data/meta"
+        (volume / "lost+found").mkdir()
+        (volume / "data.mdb").unlink()
+        restore = ("restore", "saved", "--to", "data")
+        kill = ("strace", "-f", "-P", volume / "data.mdb", "-P", "data/meta/data.mdb")
+        killed = run(*restore, under=(*kill, "-e", "inject=?link,linkat:signal=KILL"))
+        self.assertIn("killed by SIGKILL", killed.stderr)
+        done = run(*restore)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(list(volume.glob("restored*")), [])
+        self.assertEqual(run("read", "s", "--deployment", "data").stdout, "one\n")
+
 
 if __name__ == "__main__":
     unittest.main()

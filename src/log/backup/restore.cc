@@ -55,16 +55,13 @@ bool IsVolumeRoot(const std::string& directory) {
   return self.st_dev != parent.st_dev || fs::exists(directory + "/lost+found", error);
 }
 
-/// Moves the data file out of the finished folder inside a volume.
-Status MoveIntoVolume(const std::string& volume) {
-  const fs::path folder = fs::path(volume) / kFolderInVolume;
+/// Links the data file into the volume. `folder` stays partial, so a later restore clears what a crash leaves of it.
+Status LinkIntoVolume(const fs::path& folder, const std::string& volume) {
   std::error_code error;
   fs::create_hard_link(folder / kDataFile, fs::path(volume) / kDataFile, error);  // never replaces a file
   if (error) return ErrnoStatus(error.value(), "cannot move the restored metadata into place", folder.string());
   const Status synced = SyncDirectory(volume);
-  if (!synced.ok()) return synced.As(StatusCode::kIndeterminate);
-  fs::remove_all(folder, error);
-  return OkStatus();
+  return synced.ok() ? synced : synced.As(StatusCode::kIndeterminate);
 }
 
 /// Removes a metadata directory that has lost its data and holds only what LMDB and sessions leave beside it.
@@ -193,9 +190,10 @@ class Restore {
       const std::string file = folder_->partial() + "/" + std::string(kDataFile);
       return ImportPostgres(postgres, runtime_.clock, mode_, std::bind_front(ReadLmdbCopy, file));
     }
-    const Status ended = done.ok() ? folder_->Finish() : done;
-    if (!ended.ok() && folder_) folder_->Abandon();
-    return ended.ok() && into_volume_ ? MoveIntoVolume(urls_.metadata.path) : ended;
+    Status ended = done;
+    if (ended.ok()) ended = into_volume_ ? LinkIntoVolume(folder_->partial(), urls_.metadata.path) : folder_->Finish();
+    if (folder_) folder_->Abandon();  // does nothing to a finished folder
+    return ended;
   }
 
   Task<Status> OpenAndChange() {
