@@ -58,7 +58,8 @@ void Override(GivenSettings& given, std::string name, std::string_view value) {
     std::ranges::replace(name, '_', '.');
     std::ranges::replace(name, '-', '.');
   }
-  given.values[name] = value;
+  const bool only_port = !value.empty() && value.find_first_not_of("0123456789") == std::string_view::npos;
+  given.values[name] = (name == "http.address" && only_port ? "127.0.0.1:" : "") + std::string(value);
 }
 
 std::optional<std::string> ClosestSetting(const std::string& name) {
@@ -144,7 +145,7 @@ Result<LoadedSettings> LoadSettings(const SettingSources& sources, const std::ma
   if (const std::string http = settings->Text("http.address"); !http.empty() && http != "off") {
     const Result<server::Endpoint> address = server::ParseEndpoint(http);
     if (!address.ok() || http.find('/') != std::string::npos) {
-      return InvalidArgument("http.address (--http) must be HOST:PORT or off").With("got", http);
+      return InvalidArgument("http.address (--http) must be HOST:PORT, PORT or off").With("got", http);
     }
   }
   return loaded;

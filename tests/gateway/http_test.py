@@ -110,6 +110,7 @@ class HttpProtocol(HttpTestCase):
             self.assertIn(message, done.stderr)
         self.assertFalse((self.tmp / "other").exists())
         self.assertIsNone(self.gateway(arguments=["--http", "off"]).http_url)
+        self.assertEqual(urlsplit(self.gateway(settings={"http.address": 0}).http_url).hostname, "127.0.0.1")
 
 
 class HttpAccess(HttpTestCase):

@@ -19,8 +19,7 @@ struct ServeFlags {
     std::map<std::string, std::string>& settings = options.settings.flags;
     if (!listen.empty()) settings["listeners"] = model::JoinList(listen);
     if (!advertise.empty()) settings["advertised.listeners"] = model::JoinList(advertise);
-    const bool only_port = http.find_first_not_of("0123456789") == std::string::npos;
-    if (!http.empty()) settings["http.address"] = only_port ? "127.0.0.1:" + http : http;
+    if (!http.empty()) settings["http.address"] = http;
     if (allow_unauthenticated) settings["allow.unauthenticated"] = "true";
     if (no_maintenance) settings["maintenance.enable"] = "false";
     if (options.common.metrics) settings["metrics.address"] = options.common.metrics->ToString();
@@ -54,7 +53,7 @@ void DefineServe(Command& root) {
   command
       .Text("--http", &flags->http,
             "Where to serve the console, schema registry and Iceberg catalog, or off (default: 127.0.0.1:9465)")
-      .Value("HOST:PORT");
+      .Value("[HOST:]PORT");
   options.settings.AddFlags(command);
   command.Flag("--allow-unauthenticated", &flags->allow_unauthenticated,
                "Allow a listener without authentication beyond loopback");

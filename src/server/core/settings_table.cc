@@ -119,7 +119,7 @@ constexpr auto kRows = std::to_array<Row>({
          "Allow a listener without authentication beyond loopback. Flag: `--allow-unauthenticated`."),
     Text("metrics.address", "", "`HOST:PORT` of the metrics and probes. Flag: `--metrics`.")
         .Computed("`127.0.0.1:9464`, if free"),
-    Text("http.address", "", "`HOST:PORT` of the [HTTP address](security.md#the-http-address), or `off`. Flag: `--http`.")
+    Text("http.address", "", "`[HOST:]PORT` of the [HTTP address](security.md#the-http-address), or `off`. Flag: `--http`.")
         .Computed("`127.0.0.1:9465`, if free"),
     Text("http.allowed.hosts", "", "More host names that HTTP clients may use without TLS or a password; `*` for any."),
     Bool("console.enable", true, "Serve the [web console](console.md) at `/ui/` of the HTTP address."),
