@@ -67,6 +67,16 @@ class OffsetsTopic(ClientTestCase):
         self.assertEqual(copies[0].key, key(b"stopped", b"t", 0))
         self.assertEqual(struct.unpack_from(">q", copies[0].value, 2), (5,))
 
+    def test_a_group_that_exceeds_the_queue_is_copied_whole(self):
+        client = self.connect(self.gateway())
+        client.create("t", 500)
+        group = "g" * 30_000  # each record's key holds it
+        self.assertEqual(set(gm.commit(client, group, {("t", p): p for p in range(500)})), {0})
+        client.topic(NAME)
+        wait_until(lambda: client.offset(NAME, LATEST).offset >= 500)
+        copied = {struct.unpack(">i", record.key[-4:])[0] for record in producing.read_all(client, NAME)}
+        self.assertEqual(copied, set(range(500)))
+
     def test_can_be_disabled(self):
         client = self.connect(self.gateway(settings={"offsets.topic.enable": False}))
         client.create("t")

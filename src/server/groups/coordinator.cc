@@ -116,6 +116,7 @@ Task<void> Coordinator::RefillOffsetsTopic() {
         slot = StateOf(index).serving;
       }
       Refill& last = refills[static_cast<std::size_t>(index)];
+      if (shared_.offsets_topic.TakeDropped(index)) last.failed = true;
       const Duration interval = std::min(RefillInterval(*topic), last.failed ? kRefillRetry : Duration::max());
       const bool current = last.slot.lock() == slot && last.topic == topic->id && runtime.Now() < last.began + interval;
       if (slot == nullptr || current) continue;

@@ -20,11 +20,17 @@ namespace {
 constexpr Duration kKeepAfterRead = std::chrono::seconds(1);
 constexpr Duration kKeepAfterCommit = std::chrono::seconds(12);
 constexpr Duration kSweepRetry = std::chrono::seconds(5);
+// Between two groups, since each stays in memory for a moment.
+constexpr Duration kSweepPace = std::chrono::milliseconds(10);
 // Few, because all slots sweep at once and a group ID can have 32 KiB.
 constexpr int kSweepPageGroups = 16;
 // An empty group with its task, timer and events.
 constexpr std::size_t kEntryBytes = 2560;
 constexpr int kMaxExecuteAttempts = 5;
+// A group is copied to __consumer_offsets in parts, of which two fit into the queue beside the commits.
+constexpr std::size_t kCopyPartBytes = std::size_t{4} << 20U;
+// A queued offset with the longest topic name, but without its group ID and metadata.
+constexpr std::size_t kCopiedOffsetBytes = 512;
 
 using Verdict = GroupMemory::Verdict;
 
@@ -325,10 +331,8 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
       const OffsetPage& page = group.offsets().page(number);
       if (!page.empty()) body = EncodePageBody(owner_epoch_, page);
     }
-    std::vector<TopicPartition> changed = group.offsets().TakeChanged();
-    if (std::exchange(entry.copy_due, false)) {
-      group.offsets().ForEach([&changed](const TopicPartition& at, const CommittedOffset&) { changed.push_back(at); });
-    }
+    const std::vector<TopicPartition> changed = group.offsets().TakeChanged();
+    entry.copy_due = false;
     if (!changed.empty() && context_.offsets_topic.exists()) {
       for (const TopicPartition& partition : changed) {
         const CommittedOffset* const offset = group.offsets().Find(partition);
@@ -411,11 +415,27 @@ GroupOperation GroupSlot::Expiry() {
   return operation;
 }
 
+Task<Status> GroupSlot::CopyGroup(OpContext context, GroupKey key, std::string group_id) {
+  std::optional<TopicPartition> next = TopicPartition();
+  GroupOperation operation;
+  operation.copies_offsets = operation.accepts_damaged = true;
+  operation.apply = [&next, overhead = kCopiedOffsetBytes + group_id.size()](Group& group, Step& /*step*/) {
+    if (next) next = group.offsets().MarkChanged(*next, overhead, kCopyPartBytes);
+  };
+  while (next) {
+    const Outcome outcome = co_await Execute(context, key, group_id, operation);
+    do {
+      LS_CO_TRY(co_await SleepFor(context_.runtime, context, kSweepPace));
+    } while (context_.offsets_topic.busy());
+    if (std::get<ErrorCode>(outcome) != ErrorCode::kNone) co_return Unavailable("a group was not copied");
+  }
+  co_return OkStatus();
+}
+
 // A group for which there is no room is left for a later sweep.
 Task<Status> GroupSlot::Sweep(OpContext context, SweepKind kind) {
   const bool expire = kind == SweepKind::kExpire;
-  GroupOperation operation = expire ? Expiry() : GroupOperation();
-  operation.copies_offsets = operation.accepts_damaged = kind == SweepKind::kCopy;
+  const GroupOperation operation = expire ? Expiry() : GroupOperation();
   Status result;
   GroupMemory::Charge scan(context_.memory, "", GroupMemory::Charge::Kind::kResponse);
   GroupReadAccount account;
@@ -431,13 +451,13 @@ Task<Status> GroupSlot::Sweep(OpContext context, SweepKind kind) {
       const GroupKey key = GroupKey::Of(group.id);
       // If the transaction aborts, its consumer goes back to the stored offsets.
       if (expire && pending_.MayHaveAny(key)) continue;
-      const Outcome outcome = co_await Execute(context, key, group.id, operation);
-      if (kind == SweepKind::kResume) continue;
-      if (!expire && std::get<ErrorCode>(outcome) != ErrorCode::kNone) result = Unavailable("a group was not copied");
-      // Paced, since each group stays in memory for a moment.
-      do {
-        LS_CO_TRY(co_await SleepFor(context_.runtime, context, std::chrono::milliseconds(10)));
-      } while (!expire && context_.offsets_topic.busy());
+      if (kind == SweepKind::kCopy) {
+        const Status copied = co_await CopyGroup(context, key, group.id);
+        if (!copied.ok()) result = copied;
+        continue;
+      }
+      (void)co_await Execute(context, key, group.id, operation);
+      if (expire) LS_CO_TRY(co_await SleepFor(context_.runtime, context, kSweepPace));
     }
     cursor = std::move(page.next);
     co_await Yield(context_.runtime);

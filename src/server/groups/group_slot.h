@@ -52,7 +52,7 @@ struct GroupOperation {
   /// Called after `apply`, without the lock.
   std::function<void()> applied = nullptr;
   bool accepts_damaged = false;
-  /// Copies all of the group's offsets to __consumer_offsets, in order with its commits.
+  /// Copies the offsets that `apply` marks as changed to __consumer_offsets, in order with the group's commits.
   bool copies_offsets = false;
   /// The request is from one of the group's consumers, not from a client that inspects or manages it.
   /// The group's memory is then charged to its user.
@@ -124,6 +124,7 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
 
   Task<void> Maintain();
   Task<Status> Sweep(OpContext context, SweepKind kind);
+  Task<Status> CopyGroup(OpContext context, GroupKey key, std::string group_id);
   GroupOperation Expiry();
 
   SlotContext& context_;

@@ -78,6 +78,17 @@ std::vector<TopicPartition> OffsetTable::TakeChanged() {
   return std::exchange(changed_, {});
 }
 
+std::optional<TopicPartition> OffsetTable::MarkChanged(const TopicPartition& from, std::size_t overhead,
+                                                       std::size_t max_bytes) {
+  std::size_t marked_bytes = 0;
+  for (auto at = page_of_.lower_bound(from); at != page_of_.end(); ++at) {
+    if (marked_bytes >= max_bytes) return at->first;
+    marked_bytes += overhead + pages_.at(at->second).at(at->first).metadata.size();
+    changed_.push_back(at->first);
+  }
+  return std::nullopt;
+}
+
 void OffsetTable::MarkDirty(std::int32_t number) {
   dirty_.insert(number);
   restored_.erase(number);

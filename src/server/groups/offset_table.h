@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -62,6 +63,9 @@ class OffsetTable {
   std::set<std::int32_t> TakeDirty() { return std::exchange(dirty_, {}); }
   /// The partitions whose offsets were put or erased since the last call.
   std::vector<TopicPartition> TakeChanged();
+  /// Makes TakeChanged also report the offsets from `from` on, until they reach `max_bytes`, at `overhead` plus the
+  /// metadata for each. Returns the first partition that was left out.
+  std::optional<TopicPartition> MarkChanged(const TopicPartition& from, std::size_t overhead, std::size_t max_bytes);
 
  private:
   void MarkDirty(std::int32_t number);

@@ -72,10 +72,16 @@ bool OffsetsTopic::busy() const {
   return pending_bytes_ > kMaxPendingCopyBytes / 8;
 }
 
+bool OffsetsTopic::TakeDropped(int slot) {
+  const MutexLock lock(mutex_);
+  return dropped_.erase(slot) > 0;
+}
+
 bool OffsetsTopic::Enqueue(const std::string& user, Records::key_type key, Records::mapped_type value) {
   std::size_t& user_bytes = user_bytes_[user];
   if (pending_bytes_ >= (user_bytes < kSmallCopyShareBytes ? kMaxPendingCopyBytes : kMaxPendingCopyBytes / 4 * 3)) {
     full_.Reached(user);
+    dropped_.insert(key.first);
     return false;
   }
   const std::size_t before = pending_bytes_;
@@ -105,7 +111,7 @@ Task<void> OffsetsTopic::Run() {
     if (closing_.stop_requested()) co_return;
     const MutexLock lock(mutex_);
     for (auto& [key, value] : records) {
-      if (!pending_.contains(key) && !Enqueue("", key, std::move(value))) break;
+      if (!pending_.contains(key)) Enqueue("", key, std::move(value));
     }
   }
 }

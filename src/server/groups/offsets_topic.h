@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -36,6 +37,8 @@ class OffsetsTopic {
   bool busy() const;
   /// Drops the changes for which `user` has no room. Requires: they are durable.
   void Add(int slot, const std::string& user, const std::string& group_id, const Changes& changes);
+  /// Whether changes of this slot were dropped since the last call.
+  bool TakeDropped(int slot);
   /// Submits what is pending. Closing the catalog completes those appends.
   Task<void> Close();
 
@@ -57,6 +60,7 @@ class OffsetsTopic {
   Records pending_ LS_GUARDED_BY(mutex_);
   std::size_t pending_bytes_ LS_GUARDED_BY(mutex_) = 0;
   std::map<std::string, std::size_t> user_bytes_ LS_GUARDED_BY(mutex_);
+  std::set<int> dropped_ LS_GUARDED_BY(mutex_);  // slots
   bool running_ LS_GUARDED_BY(mutex_) = false;
 
   Gate gate_;
