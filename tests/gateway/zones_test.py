@@ -169,8 +169,12 @@ class ZoneTraffic(ZonesTestCase):
             def idempotent(zone=zone):
                 self.produce(client_in(zone), **{"enable.idempotence": True})
 
+            # The same ID in every zone, so it is also resumed from another.
+            def transactional(zone=zone):
+                self.produce(client_in(zone), **{"transactional.id": "moving"})
+
             # Metadata and the other control requests go anywhere, but are smaller than a single record.
-            for work in (plain, idempotent):
+            for work in (plain, idempotent, transactional):
                 self.assertLess(self.crossing(zone, work), 1 / self.RECORDS)
                 written += self.RECORDS
 
