@@ -10,6 +10,7 @@ import faults_test  # isort: skip
 import fetch_test  # isort: skip
 import group_failover_test  # isort: skip
 import group_limits_test  # isort: skip
+import group_members as gm  # isort: skip
 import groups_test  # isort: skip
 import producing as p  # isort: skip
 import sequencer_test  # isort: skip
@@ -69,6 +70,22 @@ class LateBatch(PostgresTestCase):
         with wire.Connection(gateway.address) as c:
             p.create_topic(c, "t")
         self.check(gateway, gateway, 0, everything=False)
+
+
+class LostAnnouncement(PostgresTestCase, group_failover_test.FailoverTestCase):
+    def test_a_new_coordinator_returns_the_offsets_of_a_topic_that_it_has_not_heard_of(self):
+        first, second = self.pair()
+        self.pg.sql(
+            f"create function {self.schema}.lose() returns trigger language plpgsql as 'begin return null; end'",
+            f"create trigger lose before insert or update on {self.schema}.records for each row"
+            f" when (position('catalog-change'::bytea in new.key) > 0) execute function {self.schema}.lose()",
+        )
+        self.c = self.connect(first)
+        self.create("unannounced", 1)
+        self.assertEqual(gm.commit(self.c, "g", {("unannounced", 0): 5}), [0])
+        first.stop()
+        self.coordinator_of("g", [second])
+        self.assertEqual(gm.committed(self.connect(second), "g"), {("unannounced", 0): 5})
 
 
 class SuiteTestCase(PostgresTestCase):
