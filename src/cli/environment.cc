@@ -119,12 +119,12 @@ Status Environment::ServeMetrics(Deployment& deployment, const Upkeep* upkeep) {
   return OkStatus();
 }
 
-Status Environment::Close() {
+Status Environment::Close(std::optional<Duration> timeout) {
   EndMetrics();
   if (!deployment_) return OkStatus();
   if (catalog_) LS_TRY(catalog_->Close());
   catalog_.reset();
-  const OpContext context = OpContext().WithDeadline(runtime_.Now() + kStopDeadline);
+  const OpContext context = OpContext().WithDeadline(runtime_.Now() + timeout.value_or(kStopDeadline));
   LS_TRY(Wait(deployment_->Stop(context)));
   deployment_.reset();
   return OkStatus();

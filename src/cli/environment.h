@@ -74,7 +74,8 @@ class Environment {
   const std::string& change() const { return change_; }
 
   /// Stops the deployment. When that fails, threads may be stuck that must not be waited for.
-  Status Close();
+  /// Appends in flight get `timeout`, by default enough to end by themselves.
+  Status Close(std::optional<Duration> timeout = std::nullopt);
 
  private:
   Result<Deployment*> Open(DeploymentOptions located, bool create);

@@ -88,6 +88,18 @@ class LostAnnouncement(PostgresTestCase, group_failover_test.FailoverTestCase):
         self.assertEqual(gm.committed(self.connect(second), "g"), {("unannounced", 0): 5})
 
 
+class OutageDeep(PostgresTestCase):
+    def test_sigterm_does_not_wait_for_the_server(self):
+        gateway = self.gateway()
+        with wire.Connection(gateway.address) as c:
+            p.create_topic(c, "t")
+            self.assertEqual(p.produce(c, "t", wire.batch([b"one"])).error_code, p.NONE)
+        self.pg.kill()
+        gateway.process.terminate()
+        self.assertIn(gateway.process.wait(80), (0, 1))
+        gateway.process = None
+
+
 class SuiteTestCase(PostgresTestCase):
     """These suites expect a killed gateway's sessions to end at once, so kill() ends them. LateBatch waits for real."""
 

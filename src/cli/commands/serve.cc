@@ -31,6 +31,8 @@ using Listeners = std::vector<std::unique_ptr<server::Listener>>;
 
 constexpr int kDefaultStatusPort = 9464;
 constexpr const char* kDefaultHttpAddress = "127.0.0.1:9465";
+/// After the drain no client waits for an append, and a session that cannot be ended expires.
+constexpr Duration kStoreCloseTimeout = std::chrono::seconds(5);
 /// Half of the usual size, because a miss on a local disk costs little.
 constexpr std::int64_t kEmbeddedCacheBytes = 64 << 20;
 
@@ -220,7 +222,7 @@ int RunServe(Environment& outer, const ServeOptions& given) {
   AsioRuntime asio(static_cast<int>(settings.Int("num.network.threads")));
   Environment environment(asio.runtime(), outer.out(), options.common);
   const int code = Ended(OpenAndServe(asio, environment, settings, options));
-  const Status closed = environment.Close();
+  const Status closed = environment.Close(kStoreCloseTimeout);
   if (!closed.ok()) {
     // A thread that waits for another process's lock cannot be joined.
     PrintError(closed);
