@@ -36,7 +36,7 @@ external:
   type: LoadBalancer
   annotations: {}
 
-# Serve the schema registry and the table catalog on port 9465.
+# Serve the web console, the schema registry and the table catalog on port 9465.
 http: false
 
 # Pods are spread over the zones. From Kubernetes 1.35 on, each takes its node's zone as `broker.rack`. On older
