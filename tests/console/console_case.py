@@ -23,14 +23,15 @@ from s3_server import skip
 class Api:
     """Calls /ui/api as the scripts do. An HTTP error is returned as its status."""
 
-    def __init__(self, gateway, user=None):
+    def __init__(self, gateway, user=None, host="127.0.0.1"):
+        self.source = (host, 0)
         self.address = urlsplit(gateway.http_url).netloc
         self.login = {}
         if user:
             self.login["Authorization"] = "Basic " + base64.b64encode(f"{user}:{PASSWORD}".encode()).decode()
 
     def request(self, method, path, body=None, **headers):
-        connection = http.client.HTTPConnection(self.address, timeout=120)
+        connection = http.client.HTTPConnection(self.address, timeout=120, source_address=self.source)
         try:
             connection.request(method, path, body, self.login | {k.replace("_", "-"): v for k, v in headers.items()})
             response = connection.getresponse()

@@ -2,11 +2,32 @@
 
 import json
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
-from console_case import Api, BrowserTestCase, create_topics
+from console_case import Api, BrowserTestCase, ConsoleTestCase, create_topics
+from s3_proxy import S3Proxy
 from s3_server import Minio
 
 VALUE = 5  # the column of a record's value
+
+
+class Sharing(ConsoleTestCase):
+    def test_one_users_stalled_scans_do_not_keep_another_out(self):
+        s3 = self.enterContext(Minio())
+        proxy = self.enterContext(S3Proxy(s3.endpoint))
+        roots = f'wal = "{s3.url("wal", proxy.endpoint)}"\ncompacted = "{s3.url("compacted")}"\n'
+        (self.tmp / "lake.toml").write_text(f'metadata = "lmdb://{self.tmp}/meta"\n{roots}')
+        gateway = self.gateway(deployment=self.tmp / "lake.toml", env=s3.environment(), arguments=["--no-maintenance"])
+        create_topics(self.connect(gateway), ["slow", "empty"])
+        gateway.run("append", "slow", input="one\n")
+        pool = self.enterContext(ThreadPoolExecutor(4))
+        self.addCleanup(proxy.resume)
+        proxy.stall()
+        scans = [pool.submit(Api(gateway).records, "slow") for _ in range(4)]
+        other = Api(gateway, host="127.0.0.2")  # anonymous users are told apart by their address
+        for _ in range(20):
+            self.assertEqual(other.records("empty")["records"], [])
+        self.assertFalse(any(scan.done() for scan in scans))
 
 
 class ScaleDeep(BrowserTestCase):

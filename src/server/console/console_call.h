@@ -8,7 +8,7 @@
 
 #include "format/json.h"
 #include "schema/store/registry_reader.h"
-#include "server/core/fair_queue.h"
+#include "server/console/view_queue.h"
 #include "server/core/router.h"
 #include "server/core/service.h"
 #include "server/groups/group_store.h"
@@ -35,8 +35,8 @@ struct ConsoleState {
   groups::GroupStore group_store;
   schema::RegistryReader registry;
   // These bound the memory and the store reads of all users together.
-  FairQueue lists;
-  FairQueue scans;
+  ViewQueue lists;
+  ViewQueue scans;
 };
 
 /// The members of a JSON object. One that is missing or has another type is empty, or the lowest allowed number.

@@ -28,7 +28,7 @@ constexpr const char* kContentSecurityPolicy =
 struct ConsoleView {
   std::string_view name;
   Task<Result<JsonValue>> (*handler)(const ConsoleCall&);
-  FairQueue ConsoleState::*queue = nullptr;
+  ViewQueue ConsoleState::*queue = nullptr;
 };
 
 constexpr ConsoleView kConsoleViews[] = {
@@ -63,7 +63,7 @@ Task<HttpResponse> ServeAsset(RequestContext& /*context*/, HttpRequest request) 
 Task<Result<JsonValue>> RunView(const ConsoleCall& call) {
   for (const ConsoleView& view : kConsoleViews) {
     if (view.name != call.name) continue;
-    FairQueue::Turn turn;
+    ViewQueue::Turn turn;
     if (view.queue != nullptr) {
       LS_CO_ASSIGN(turn, co_await (call.state.*view.queue).Acquire(call.op, call.context.session().client->user));
     }
@@ -120,8 +120,8 @@ ConsoleService::ConsoleService(GatewayContext& gateway, Router& router, TopicsSe
                               gateway.settings.Bool("console.read.only"),
                               groups::GroupStore(gateway.runtime, gateway.metadata),
                               schema::RegistryReader(gateway.runtime, gateway.metadata),
-                              FairQueue(gateway.runtime.executor, kConcurrentLists),
-                              FairQueue(gateway.runtime.executor, kConcurrentScans)}) {}
+                              ViewQueue(gateway.runtime.executor, kConcurrentLists),
+                              ViewQueue(gateway.runtime.executor, kConcurrentScans)}) {}
 
 ConsoleService::~ConsoleService() = default;
 
