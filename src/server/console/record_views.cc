@@ -97,7 +97,11 @@ Status UnpackAll(const FetchResponse::FetchableTopicResponse& fetched, bool back
     }
     one.batches = fetched.partitions[i].records.Flatten();
     const Status unpacked = UnpackRecords(one.batches.span(), budget, one.window);
-    if (!unpacked.ok()) one.error = unpacked.message();
+    if (!unpacked.ok()) {
+      one.error = unpacked.message();
+      // The budget does not know what the failed batch took, and each further window could take as much.
+      budget.unpacked_bytes = 0;
+    }
     // Going backward, a window is of no use without its end.
     if (!unpacked.ok() || (backward && one.window.to < one.wanted_to)) one.window.records.clear();
   }
