@@ -103,6 +103,9 @@ def main() -> None:
                 ("groups", "g1"),
                 ("groups?sort=lag&order=down", "g0"),
                 ("group?group=g0", f"1–50 of {size:,}"),
+                ("transactions", "No open transactions"),
+                ("tables", "No tables"),
+                ("configs?topic=wide", "retention.ms"),
                 ("record?topic=large&offset=0", "left out"),
             ]:
                 first_view(browser, gateway, page, text)

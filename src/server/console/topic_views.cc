@@ -48,13 +48,26 @@ std::int64_t RecordsFrom(Offset next, const PartitionRange& range) {
   return range.end - std::clamp(next, range.start, range.end);
 }
 
-/// What compaction by key has kept of the records that the log no longer has. 0 if that cannot be read.
-Task<std::int64_t> SegmentBytes(const ConsoleCall& call, LogId log, Offset covered) {
+/// For each log, what compaction by key has kept of the records that it no longer has. 0 if that cannot be read.
+Task<std::vector<std::int64_t>> ReadSegmentBytes(const ConsoleCall& call, const std::vector<TopicLog>& logs,
+                                                 const std::vector<Result<PartitionRange>>& ranges) {
+  constexpr std::size_t kRecordsAtOnce = 64;
   SegmentReader& reader = DeploymentOf(call.state.gateway.catalog).reader().segments();
-  const Result<SegmentReader::RecordPtr> record = co_await reader.Record(call.op, log, covered, false);
-  std::int64_t bytes = 0;
-  if (!record.ok()) co_return bytes;
-  for (const SegmentInfo& segment : (*record)->segments) bytes += segment.payload_bytes;
+  std::vector<std::int64_t> bytes(logs.size());
+  for (std::size_t next = 0; next < logs.size();) {
+    std::vector<std::size_t> chosen;
+    std::vector<Task<Result<std::int64_t>>> reads;
+    for (; next < logs.size() && reads.size() < kRecordsAtOnce; ++next) {
+      const Result<PartitionRange>& range = ranges[next];
+      if (!range.ok() || range->covered <= Offset(0)) continue;
+      chosen.push_back(next);
+      reads.push_back(reader.PayloadBytes(call.op, logs[next].log, range->start, range->covered));
+    }
+    if (reads.empty()) break;
+    const std::vector<Result<std::int64_t>> sizes = co_await WhenAll(call.runtime(), std::move(reads));
+    for (std::size_t i = 0; i < chosen.size(); ++i) bytes[chosen[i]] = sizes[i].ok() ? *sizes[i] : 0;
+    co_await Yield(call.runtime());
+  }
   co_return bytes;
 }
 
@@ -76,6 +89,7 @@ Task<Status> MeasureTopics(const ConsoleCall& call, std::span<TopicRow> rows, bo
     LS_CO_ASSIGN(table_offsets, co_await ReadTableOffsets(call, logs));
   }
   const std::vector<Result<PartitionRange>> ranges = co_await call.ReadRanges(logs);
+  const std::vector<std::int64_t> segment_bytes = co_await ReadSegmentBytes(call, logs, ranges);
   std::size_t next = 0;
   for (TopicRow& row : rows) {
     for (const std::size_t end = next + row.topic->stream.logs.size(); next < end; ++next) {
@@ -83,8 +97,7 @@ Task<Status> MeasureTopics(const ConsoleCall& call, std::span<TopicRow> rows, bo
       row.unreadable += range.ok() ? 0 : 1;
       if (!range.ok()) continue;
       row.records += range->end - range->start;
-      row.bytes += range->stored_size;
-      if (range->covered > Offset(0)) row.bytes += co_await SegmentBytes(call, logs[next].log, range->covered);
+      row.bytes += range->stored_size + segment_bytes[next];
       if (tables) row.table_lag += RecordsFrom(table_offsets[next], *range);
     }
   }
@@ -189,21 +202,20 @@ Task<Result<JsonValue>> ViewPartitions(const ConsoleCall& call) {
     LS_CO_ASSIGN(table_offsets, co_await ReadTableOffsets(call, logs));
   }
   const std::vector<Result<PartitionRange>> ranges = co_await call.ReadRanges(logs);
+  const std::vector<std::int64_t> segment_bytes = co_await ReadSegmentBytes(call, logs, ranges);
   const std::shared_ptr<const ClusterView> view = call.state.gateway.membership.view();
   JsonValue list = JsonValue::Array();
   for (std::size_t i = 0; i < logs.size(); ++i) {
     JsonValue& row = list.items.emplace_back(JsonValue::Object());
     const PartitionRange range = ranges[i].ok() ? *ranges[i] : PartitionRange();
-    std::int64_t segment_bytes = 0;
-    if (range.covered > Offset(0)) segment_bytes = co_await SegmentBytes(call, logs[i].log, range.covered);
     const Node* const leader = view->LeaderOf(logs[i].log);
     row.Add("partition", Count(page.begin + i))
         .Add("leader", JsonValue::Int(leader != nullptr ? leader->id : -1))
         .Add("start", JsonValue::Int(range.start.value()))
         .Add("stable", JsonValue::Int(range.stable.value()))
         .Add("end", JsonValue::Int(range.end.value()))
-        .Add("bytes", JsonValue::Int(range.stored_size + segment_bytes))
-        .Add("segment_bytes", JsonValue::Int(segment_bytes));
+        .Add("bytes", JsonValue::Int(range.stored_size + segment_bytes[i]))
+        .Add("segment_bytes", JsonValue::Int(segment_bytes[i]));
     if (!ranges[i].ok()) row.Add("error", JsonValue::String(call.Explain(ranges[i].status())));
     if (!table_offsets.empty()) row.Add("table_lag", JsonValue::Int(RecordsFrom(table_offsets[i], range)));
   }
