@@ -15,11 +15,14 @@ function attachCard(session, example) {
   if (!session.own_catalog) {
     return card("Query them", "", h("p", "muted", "The tables are in the catalog of the setting table.catalog.uri."));
   }
-  const attach = `ATTACH '' AS lake (TYPE iceberg, ENDPOINT '${location.origin}/iceberg', AUTHORIZATION_TYPE 'none');`;
+  const sasl = session.protocol.startsWith("SASL");
+  const header = "{'Authorization': 'Basic ' || base64(encode('USER:PASSWORD'))}";
+  const login = sasl ? `,\n  EXTRA_HTTP_HEADERS MAP ${header}` : "";
+  const options = `TYPE iceberg, ENDPOINT '${location.origin}/iceberg', AUTHORIZATION_TYPE 'none'${login}`;
   return card("Query them with DuckDB", "",
-    snippet(`${attach}\nSELECT * FROM lake."default"."${example}" LIMIT 10;`),
+    snippet(`ATTACH '' AS lake (${options});\nSELECT * FROM lake."default"."${example}" LIMIT 10;`),
     h("p", "footnote", "DuckDB reads the files itself, so it needs the same paths or credentials for the bucket.",
-      session.protocol.startsWith("SASL") && " This catalog also needs your Kafka user, by Basic authentication."));
+      sasl && " Replace USER and PASSWORD with your Kafka user's."));
 }
 
 /** @param {import("./page.js").Page} page */
