@@ -1,6 +1,7 @@
 """Streams, logs, readers and cursors."""
 
 import asyncio
+import contextlib
 import inspect
 import pickle
 import random
@@ -259,6 +260,23 @@ class Cursors(PackageTestCase):
         self.assertEqual(self.log.list_cursors(), {"c": 8, "new": 11})
         self.log.delete_cursor("c")
         self.assertEqual(self.log.list_cursors(), {"new": 11})
+
+    def test_a_reset_just_before_a_read_takes_the_lock_loses_nothing(self):
+        cursor = self.log.cursor("c")
+        cursor.commit(list(cursor)[-1])
+        self.log.append("10")
+        lock = cursor._lock
+
+        @contextlib.contextmanager
+        def overtaken():
+            cursor._lock = lock
+            cursor.reset(0)
+            with lock:
+                yield
+
+        cursor._scan.fetch(0).wait(120_000)  # the old scan has record 10 ready
+        cursor._lock = overtaken()
+        self.assertEqual(values(cursor), numbered(11))
 
     def test_refusals(self):
         old = self.log.cursor("c")

@@ -120,6 +120,27 @@ class Interpreter(PackageTestCase):
                 self.assertEqual(process.stdout.readline(), "1\n")
         self.assertEqual((process.stdout.read(), process.wait(120)), ("0\n", 0))
 
+    def test_a_call_that_fails_while_the_interpreter_finalizes(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            self.config(metadata=f"postgres://lake@127.0.0.1:{silent.getsockname()[1]}/lake")
+            process = self.start_python("""
+                import atexit, os, sys, threading, time, lakestream
+                atexit.unregister(lakestream._catalog._close_at_exit)  # it would wait for the call
+                class Finalizing:
+                    def __del__(self, write=os.write, sleep=time.sleep, leave=os._exit):
+                        write(1, b"finalizing\\n")
+                        sleep(1)  # the call fails, and its thread asks for the GIL
+                        leave(0)
+                sys.finalizing = Finalizing()
+                threading.Thread(target=lakestream.open, args=("lake.toml",), daemon=True).start()
+                input()
+            """)
+            silent.settimeout(120)
+            with silent.accept()[0]:
+                print(file=process.stdin, flush=True)
+                self.assertEqual(process.stdout.readline(), "finalizing\n")
+        self.assertEqual(process.wait(120), 0, process.stderr.read())
+
     def test_acknowledged_records_survive_a_kill(self):
         process = self.start_python("""
             import itertools, lakestream
