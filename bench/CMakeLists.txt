@@ -27,7 +27,7 @@ target_include_directories(lakestream_bench PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/
 # nothing references them, hence an object library.
 file(GLOB registered CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
 list(FILTER registered EXCLUDE REGEX "_test[.]cc$")
-list(REMOVE_ITEM registered ${listed} main.cc)
+list(REMOVE_ITEM registered ${listed} main.cc python_peer.cc)
 add_library(lakestream_bench_registered OBJECT ${registered})
 lakestream_precompiled(lakestream_bench_registered std)
 lakestream_link(lakestream_bench_registered PUBLIC bench fmt::fmt)
