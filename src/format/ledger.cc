@@ -12,6 +12,13 @@ namespace {
 
 constexpr std::string_view kHiddenPageName = "hidden-";
 constexpr std::size_t kSerialDigits = 15;
+constexpr std::int64_t kMaxLedgerEntries = 5000;
+// An open transaction keeps later serials from moving to pages. Beyond this, new transactions wait for it.
+constexpr std::int64_t kMaxInlineSerials = 65'536;
+// While pages keep up, `hidden` stays shorter than this, and nobody's aborts are counted.
+constexpr std::int64_t kUncountedSerials = 1024;
+// A user may hold this many times what is still free: four fifths if alone.
+constexpr std::int64_t kHeldPerFree = 4;
 
 void HideSerial(HiddenSerials& hidden, std::int64_t serial, Offset from) {
   const auto at = std::ranges::lower_bound(hidden, serial, {}, &HiddenSerial::serial);
@@ -70,6 +77,15 @@ std::int64_t Ledger::FirstOpenSerial() const {
   return first;
 }
 
+bool Ledger::Admits(std::int64_t user) const {
+  const std::int64_t open = std::ranges::count(entries, user, &LedgerEntry::user);
+  const auto found = aborts.find(user);
+  const std::int64_t aborted = found == aborts.end() ? 0 : found->second;
+  // Half of the serials are left for cuts.
+  return open < kHeldPerFree * (kMaxLedgerEntries - std::ssize(entries)) &&
+         aborted < kHeldPerFree * (kMaxInlineSerials - std::ssize(hidden)) && next_serial < kMaxSerials / 2;
+}
+
 void Ledger::Open(LedgerEntry entry) {
   entry.serials.assign(1, next_serial++);
   entries.push_back(std::move(entry));
@@ -85,9 +101,20 @@ bool Ledger::Close(const TransactionRef& transaction, bool commit) {
   if (at == entries.end()) return false;
   if (!commit) {
     for (const std::int64_t serial : at->serials) HideSerial(hidden, serial, Offset(0));
+    if (std::ssize(hidden) > kUncountedSerials) ++aborts[at->user];
   }
   entries.erase(at);
   return true;
+}
+
+void Ledger::NotePaged(std::int64_t last) {
+  const std::int64_t before = std::ssize(hidden);
+  paged = last;
+  std::erase_if(hidden, [last](const HiddenSerial& one) { return one.serial < last; });
+  if (std::ssize(hidden) <= kUncountedSerials) aborts.clear();
+  // Serials do not say whose they are, so all counts shrink alike.
+  for (auto& [user, count] : aborts) count = count * std::ssize(hidden) / before;
+  std::erase_if(aborts, [](const auto& item) { return item.second == 0; });
 }
 
 std::string LedgerKey(LogId log) { return GatewayLogKey(log, "ledger"); }
@@ -115,6 +142,12 @@ Buffer EncodeLedger(const Ledger& ledger) {
     out.Number(entry.begin.value());
     out.Count(entry.serials.size());
     for (const std::int64_t serial : entry.serials) out.Number(serial);
+    out.Number(entry.user);
+  }
+  out.Count(ledger.aborts.size());
+  for (const auto& [user, count] : ledger.aborts) {
+    out.Number(user);
+    out.Number(count);
   }
   return out.Finish();
 }
@@ -141,6 +174,13 @@ Result<Ledger> DecodeLedger(ByteSpan value, std::string_view key) {
       serial = in.Number("serial", least, ledger.next_serial - 1);
       least = serial + 1;
     }
+    entry.user = in.Number("user");
+  }
+  std::int64_t previous_user = -1;
+  for (std::size_t left = in.Count("aborts", 2); left > 0; --left) {
+    const std::int64_t user = in.Number("user");
+    in.Require(std::exchange(previous_user, user) < user, "user");
+    ledger.aborts[user] = in.Number("count", 1, std::ssize(ledger.hidden));
   }
   LS_TRY(in.Finish());
   return ledger;

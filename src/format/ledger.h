@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -51,6 +52,7 @@ struct LedgerEntry {
   std::int64_t deadline_ms = 0;
   Offset begin = Offset(0);                ///< none of its batches is below
   std::vector<std::int64_t> serials = {};  ///< ascending; the last one stamps new batches
+  std::int64_t user = 0;                   ///< a hash of the name of the user who opened it
   friend bool operator==(const LedgerEntry&, const LedgerEntry&) = default;
 };
 
@@ -60,6 +62,8 @@ struct Ledger {
   std::int64_t next_serial = 0;
   HiddenSerials hidden;  ///< from `paged` on
   std::vector<LedgerEntry> entries;
+  /// By user, about how many of `hidden` are theirs. Empty while `hidden` is short.
+  std::map<std::int64_t, std::int64_t> aborts = {};
 
   const LedgerEntry* Find(const TransactionRef& transaction) const;
   /// Null if the serial is not open.
@@ -68,6 +72,8 @@ struct Ledger {
   Offset Stable(Offset end) const;
   /// Every serial below it is closed.
   std::int64_t FirstOpenSerial() const;
+  /// Whether the user may open another entry. Each user must leave room for the others.
+  bool Admits(std::int64_t user) const;
 
   /// Gives the entry its first serial.
   void Open(LedgerEntry entry);
@@ -75,6 +81,8 @@ struct Ledger {
   void Cut(LedgerEntry& entry, Offset end);
   /// Returns whether the transaction had an entry.
   bool Close(const TransactionRef& transaction, bool commit);
+  /// Pages now describe the serials below `last`.
+  void NotePaged(std::int64_t last);
 
   friend bool operator==(const Ledger&, const Ledger&) = default;
 };

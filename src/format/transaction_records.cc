@@ -43,7 +43,8 @@ JsonValue FieldsOf(const Ledger& ledger) {
         .Add("started_ms", JsonValue::Int(entry.started_ms))
         .Add("deadline_ms", JsonValue::Int(entry.deadline_ms))
         .Add("begin", JsonValue::Int(entry.begin.value()))
-        .Add("serials", std::move(serials));
+        .Add("serials", std::move(serials))
+        .Add("user", JsonValue::Int(entry.user));
     entries.Append(std::move(item));
   }
   JsonValue fields = JsonValue::Object();

@@ -63,7 +63,7 @@ class Transactions(PostgresTestCase):
         self.assertEqual(self.stored("/ledger"), after)
 
         # The second ledger refers to a page that does not exist.
-        for damaged in ("02ff", "020004040000"):
+        for damaged in ("02ff", "02000404000000"):
             self.store("/ledger", damaged)
             self.assertEqual(t.fetch(c, "a").error_code, p.CORRUPT_MESSAGE)
             self.assertEqual(p.values(c, "a"), [b"no", b"no", b"x"])

@@ -8,6 +8,7 @@
 #include "log/trim/log_start.h"
 #include "server/cluster/membership.h"
 #include "server/sequencer/producer_replay.h"
+#include "server/transactions/keys.h"
 #include "server/transactions/ledgers.h"
 #include "server/transactions/transactions.h"
 
@@ -19,8 +20,9 @@ constexpr Duration kInUseTime = std::chrono::seconds(60);
 constexpr std::size_t kMaxKeptReplies = 16;
 constexpr std::size_t kMaxCachedEntries = 256;
 
-constexpr KafkaError kTooManyTransactions{kafka::protocol::ErrorCode::kNotLeaderOrFollower,
-                                          "the partition has too many open or recently aborted transactions"};
+constexpr KafkaError kTooManyTransactions{
+    kafka::protocol::ErrorCode::kNotLeaderOrFollower,
+    "the user has too many open or recently aborted transactions in the partition"};
 
 class AppendBarrier final : public PendingBatch {
  public:
@@ -120,6 +122,7 @@ Task<OpenedEntry> PartitionWriter::OpenEntry(OpContext op, const PoolClient& cli
     const MutexLock lock(mutex_);
     incarnation = claim_.incarnation();
   }
+  wanted.user = txn::UserHash(client.user);
   const Result<LedgerEntry> entry = co_await context_.transactions.ledgers().Open(op, log_, std::move(wanted));
   if (entry.status().code() == StatusCode::kResourceExhausted && entry.status().reason() == StatusReason::kNone) {
     context_.partition_transactions.Reached(client.user);

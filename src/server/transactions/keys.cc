@@ -35,6 +35,14 @@ int SlotOf(std::string_view digest) {
   return first_byte % kSlots;
 }
 
+std::int64_t UserHash(std::string_view user) {
+  constexpr std::size_t kDigits = 8;
+  const std::string digest = DigestOf(user);
+  std::int64_t hash = 0;
+  std::from_chars(digest.data(), digest.data() + kDigits, hash, 16);
+  return hash;
+}
+
 RecordKey TransactionKey(const std::string& digest) {
   const std::string slot = SlotName(kTransactionPrefix, SlotOf(digest));
   return {Partition::OfKey(slot), slot + "/" + digest};

@@ -20,6 +20,8 @@ struct RecordKey {
 std::string DigestOf(std::string_view transactional_id);
 /// Of the hash of a transactional ID or of a group ID.
 int SlotOf(std::string_view digest);
+/// For LedgerEntry::user.
+std::int64_t UserHash(std::string_view user);
 
 RecordKey TransactionKey(const std::string& digest);
 KeyRange TransactionsOfSlot(int slot);

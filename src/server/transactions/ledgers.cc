@@ -12,11 +12,8 @@
 namespace lakestream::server::txn {
 namespace {
 
-constexpr std::size_t kMaxEntries = 5000;
 constexpr std::ptrdiff_t kMinPageSerials = 512;
 constexpr std::ptrdiff_t kMaxPageSerials = 4096;
-// An open transaction keeps later serials from moving to pages. Beyond this, new transactions wait for it.
-constexpr std::size_t kMaxInlineSerials = 65'536;
 // An entry whose write had an unknown outcome may appear this late.
 constexpr Duration kOpeningWatch = std::chrono::minutes(1);
 
@@ -114,10 +111,7 @@ Task<Result<LedgerPtr>> Ledgers::Apply(LogId log, const std::vector<Change>& cha
 Task<Result<LedgerEntry>> Ledgers::Open(OpContext context, LogId log, LedgerEntry entry) {
   Watch(log, kOpeningWatch);
   Edit open = [entry](Ledger& ledger, Offset end) {
-    // Half of the serials are left for cuts.
-    const bool full = ledger.entries.size() >= kMaxEntries || ledger.hidden.size() >= kMaxInlineSerials ||
-                      ledger.next_serial >= kMaxSerials / 2;
-    if (full || ledger.Find(entry.transaction) != nullptr) return false;
+    if (ledger.Find(entry.transaction) != nullptr || !ledger.Admits(entry.user)) return false;
     ledger.Open(entry);
     ledger.entries.back().begin = end;
     return true;
@@ -187,8 +181,7 @@ Task<Status> Ledgers::WritePages(LogId log) {
     }
     Edit adopt = [first = page.first, last = page.last](Ledger& ledger, Offset) {
       if (ledger.paged != first || last > ledger.FirstOpenSerial()) return false;
-      ledger.paged = last;
-      std::erase_if(ledger.hidden, [last](const HiddenSerial& one) { return one.serial < last; });
+      ledger.NotePaged(last);
       return true;
     };
     LS_CO_ASSIGN(const LedgerPtr ledger, co_await Update(context, log, std::move(adopt)));

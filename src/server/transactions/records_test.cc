@@ -36,8 +36,9 @@ void ExpectStoredAs(const Record& record, const std::string& hex, Buffer (*encod
 TEST(TransactionRecords, KeepTheirBytes) {
   const std::string digest = "40" + Repeated("61", 32);
   Ledger ledger{.floor = 1, .paged = 2, .next_serial = 6, .hidden = {{2, Offset(0)}, {4, Offset(9)}}, .entries = {}};
-  ledger.entries.push_back({{SampleDigest(), 7}, 8, 10, 11, Offset(3), {4, 5}});
-  ExpectStoredAs(ledger, "0202040c040000021202" + digest + "0e1014160604080a", EncodeLedger, DecodeLedger);
+  ledger.entries.push_back({{SampleDigest(), 7}, 8, 10, 11, Offset(3), {4, 5}, 12});
+  ledger.aborts[12] = 1;
+  ExpectStoredAs(ledger, "0202040c040000021202" + digest + "0e1014160604080a18021802", EncodeLedger, DecodeLedger);
   ExpectStoredAs(HiddenPage{1, 4, Offset(64), {{3, Offset(0)}}}, "0202088001020400", EncodeHiddenPage,
                  DecodeHiddenPage);
 
@@ -66,6 +67,7 @@ TEST(TransactionRecords, KeepTheirKeys) {
   EXPECT_EQ(TransactionKey(DigestOf("abc")).key,
             "/lakestream/gateway/transactions/26/ba7816bf8f01cfea414140de5dae2223");
   EXPECT_EQ(TransactionKey(DigestOf("abc")).partition.name(), "/lakestream/gateway/transactions/26");
+  EXPECT_EQ(UserHash("abc"), 0xba7816bfLL);
   EXPECT_EQ(PendingOffsetsKey("21ff", "ab").key, "/lakestream/gateway/pending/1/21ff-ab");
   EXPECT_EQ(HiddenPageKey(LogId(7), 512), "/lakestream/gateway/logs/7/hidden-000000000000512");
 }
@@ -87,6 +89,39 @@ TEST(TransactionLedger, ACommitKeepsOnlyItsCutsHidden) {
   EXPECT_FALSE(Hides(ledger.hidden, 0, Offset(8)));
   EXPECT_TRUE(Hides(ledger.hidden, 0, Offset(9)));
   EXPECT_FALSE(Hides(ledger.hidden, 2, Offset(9)));
+}
+
+/// Returns how many transactions the ledger admits of the user.
+int OpenUntilRefused(Ledger& ledger, std::int64_t user, bool abort) {
+  int opened = 0;
+  for (; ledger.Admits(user); ++opened) {
+    const TransactionRef transaction{SampleDigest(), ledger.next_serial};
+    ledger.Open({.transaction = transaction, .user = user});
+    if (abort) ledger.Close(transaction, false);
+  }
+  return opened;
+}
+
+TEST(TransactionLedger, AUsersOpenTransactionsLeaveRoomForOthers) {
+  Ledger ledger;
+  EXPECT_EQ(OpenUntilRefused(ledger, 1, false), 4000);
+  EXPECT_EQ(OpenUntilRefused(ledger, 2, false), 800);
+  EXPECT_TRUE(ledger.Admits(3));
+}
+
+TEST(TransactionLedger, AUsersAbortsLeaveRoomForOthers) {
+  Ledger ledger;
+  // It is the victim's transaction that keeps the aborts in the ledger.
+  const TransactionRef lasting{SampleDigest(), 0};
+  ledger.Open({.transaction = lasting, .user = 2});
+  EXPECT_EQ(OpenUntilRefused(ledger, 1, true), 52'634);
+  EXPECT_TRUE(ledger.Admits(2));
+  EXPECT_EQ(*DecodeLedger(EncodeLedger(ledger).span(), "k"), ledger);
+  ledger.Close(lasting, true);
+  ledger.NotePaged(4096);
+  EXPECT_TRUE(ledger.Admits(1));
+  ledger.NotePaged(ledger.next_serial);
+  EXPECT_TRUE(ledger.aborts.empty());
 }
 
 }  // namespace
