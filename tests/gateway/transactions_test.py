@@ -352,6 +352,25 @@ class TransactionState(TransactionsTestCase):
         self.assertEqual(t.committed(self.c, "a"), [b"1", b"2", b"3", b"4"])
         self.server.run("fsck")
 
+    def test_a_delayed_copy_is_refused_after_a_replay_and_a_handover(self):
+        self.serve()
+        producer = t.Producer(self.c, old=True)
+        producer.enlist("a", [0])
+        first = producer.request("a", [b"1"])
+        producer.resend(first)
+        producer.commit()
+        self.crash(producer)
+        # Another producer causes the replay, and the clean stop leaves its successor nothing to replay.
+        wait_until(lambda: p.produce(self.c, "a", p.numbered(7, 0)).error_code == p.NONE)
+        self.server.stop()
+        self.crash(producer)
+        producer.enlist("a", [0])
+        self.assertEqual(producer.produce(first)[0].error_code, p.NOT_LEADER)
+        producer.commit()
+        self.assertEqual(t.committed(self.c, "a"), [b"1", b"7:0"])
+        response = must(self.c, "DescribeProducers", 0, topics=[{"name": "a", "partition_indexes": [0]}])
+        self.assertEqual([one.producer_id for one in response.topics[0].partitions[0].active_producers], [7])
+
     def test_commands_show_committed_records(self):
         self.serve(1)
         producer, out = t.Producer(self.c), self.tmp / "out"

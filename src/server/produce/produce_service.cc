@@ -16,6 +16,7 @@
 #include "server/produce/produce_handler.h"
 #include "server/produce/producer_ids.h"
 #include "server/sequencer/produce_context.h"
+#include "server/sequencer/sequencer.h"
 #include "server/topics/topics_service.h"
 
 namespace lakestream::server {
@@ -139,6 +140,7 @@ Task<ErrorCode> ProduceService::Impl::DescribePartition(TopicPtr topic,
     const Result<ProducerTable> table = co_await partition.Producers();
     if (!table.ok()) co_return ErrorCode::kNotLeaderOrFollower;
     for (const auto& [id, producer] : table->producers()) {
+      if (id == kDoubtProducerId) continue;
       const ProducerBatch& last = producer.batches.back();
       const auto begin = begins.extract(id);
       response.active_producers.push_back({.producer_id = id,

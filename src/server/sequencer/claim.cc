@@ -201,7 +201,7 @@ ClaimAction Claim::Replay() {
 }
 
 ClaimAction Claim::Open(SequencerStep& step, LogSpan replayed) {
-  sequencer_ = std::make_unique<Sequencer>(std::move(record_.table), record_.offset, ++sequencers_, replayed.doubt);
+  sequencer_ = std::make_unique<Sequencer>(std::move(record_.table), record_.offset, ++sequencers_);
   intake_ = Intake::kQueue;
   failures_ = 0;
   leaving_ = false;

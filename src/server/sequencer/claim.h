@@ -17,7 +17,6 @@ struct LogSpan {
   std::int64_t entries = 0;
   std::int64_t bytes = 0;
   bool incomplete = false;  ///< some entries could not be read
-  ReplayDoubt doubt = {};
 };
 
 /// The I/O that a claim needs next. The comments name the fields that each kind uses, and those of its result.

@@ -17,8 +17,29 @@ constexpr std::int64_t kShortReplayBytes = std::int64_t{256} << 10;
 constexpr std::size_t kMaxReplayedProducers = 28'000;
 constexpr Duration kReplayReadTimeout = std::chrono::seconds(60);
 
+static_assert(IsStamp(kDoubtProducerId));
+
+/// What a replay could not learn about transactional producers.
+struct ReplayDoubt {
+  Offset forgot_below = Offset(0);  ///< the table lacks the batches below it
+  bool unattributed = false;        ///< it has passed batches of transactions that have ended, or skipped some
+};
+
+void RecordDoubt(const ReplayDoubt& doubt, const Ledger& ledger, std::int64_t now_ms, ProducerTable& table) {
+  if (!doubt.unattributed || ledger.next_serial == 0) return;
+  ProducerBatch mark{kDoubtProducerId, 0, 0, 1, -1, doubt.forgot_below.value()};
+  if (const ProducerTable::Producer* const earlier = table.Find(kDoubtProducerId)) {
+    mark.base_offset = std::max(mark.base_offset, earlier->batches.back().base_offset);
+  }
+  // It must outlast the open transactions.
+  std::int64_t active_ms = now_ms;
+  for (const LedgerEntry& entry : ledger.entries) active_ms = std::max(active_ms, entry.deadline_ms);
+  table.Add(mark, active_ms);
+}
+
 void SkipTo(Offset offset, SequencerRecord& record, ReplayDoubt& doubt) {
   doubt.forgot_below = offset;
+  doubt.unattributed = true;
   record.table = ProducerTable();
   record.offset = offset;
 }
@@ -77,9 +98,10 @@ Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, ZoneId
                                       SequencerRecord& record) {
   LS_CO_ASSIGN(const LogExtent range, co_await context.claim_reads.Extent(log));
   LogSpan replayed;
+  ReplayDoubt doubt;
   // A restored backup can hold a snapshot that is newer than the log's index.
   replayed.incomplete = record.offset > range.end;
-  if (replayed.incomplete) SkipTo(range.end, record, replayed.doubt);
+  if (replayed.incomplete) SkipTo(range.end, record, doubt);
   while (record.offset < range.end) {
     Result<std::vector<LogEntry>> entries = std::vector<LogEntry>();
     if (replayed.entries == 0 && record.offset >= range.first) {
@@ -94,12 +116,12 @@ Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, ZoneId
         LogMessage(LogLevel::kError, "cannot replay a partition; retries of its latest batches may be duplicated",
                    (status.ok() ? NotFound("entries are missing") : status).With("log", log.value()));
       }
-      SkipTo(trimmed ? range.first : range.end, record, replayed.doubt);
+      SkipTo(trimmed ? range.first : range.end, record, doubt);
       replayed.incomplete = true;
       continue;
     }
     for (const LogEntry& entry : *entries) {
-      ReplayEntry(entry, zone, ledger, context.NowMs(), record, replayed.doubt);
+      ReplayEntry(entry, zone, ledger, context.NowMs(), record, doubt);
       record.table.Evict(context.config.max_producers, context.config.EvictionCutoffMs(context.NowMs()));
       record.table.Evict(kMaxReplayedProducers);
       context.stats.replayed_bytes += entry.header.entry_size;
@@ -107,6 +129,7 @@ Task<Result<LogSpan>> ReplayProducers(ProduceContext& context, LogId log, ZoneId
       ++replayed.entries;
     }
   }
+  RecordDoubt(doubt, ledger, context.NowMs(), record.table);
   co_return replayed;
 }
 

@@ -86,14 +86,16 @@ KafkaError Sequencer::Check(SequencerStep& step, const ProducerBatch* last, cons
   const std::optional<TransactionEntry>& transaction = submission.transaction;
   const bool inherited = transaction && !by_producer_.contains(batch.producer_id) &&
                          (last == nullptr || last->base_offset < std::min(opened_at_, transaction->begin).value());
-  if (inherited && transaction->begin < doubt_.forgot_below) return kUntraceable;
-  if (last == nullptr) return AdmitProducer(step, batch, inherited && doubt_.unattributed);
+  const ProducerTable::Producer* const doubt = inherited ? table_.Find(kDoubtProducerId) : nullptr;
+  const bool suspect = doubt != nullptr;
+  if (suspect && transaction && transaction->begin.value() < doubt->batches.back().base_offset) return kUntraceable;
+  if (last == nullptr) return AdmitProducer(step, batch, suspect);
   const KafkaError error = CheckSequence(*last, batch);
   const bool behind = batch.epoch == last->epoch
                           ? ((batch.first_sequence - last->next_sequence()) & INT32_MAX) >= 1 << 30
                           : batch.epoch < last->epoch;
-  if (!inherited || behind || (error.code == ErrorCode::kNone && !doubt_.unattributed)) return error;
-  return StartsAtEarliestBatch(step, batch, doubt_.unattributed) ? KafkaError() : kUnknownProducer;
+  if (!inherited || behind || (error.code == ErrorCode::kNone && !suspect)) return error;
+  return StartsAtEarliestBatch(step, batch, suspect) ? KafkaError() : kUnknownProducer;
 }
 
 // Evicting a recent producer to make room would store its retries twice.

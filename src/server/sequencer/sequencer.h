@@ -11,19 +11,17 @@
 
 namespace lakestream::server {
 
-/// What a replay could not learn about transactional producers.
-struct ReplayDoubt {
-  Offset forgot_below = Offset(0);  ///< the table lacks the batches below it
-  bool unattributed = false;        ///< it has passed batches of transactions that have ended
-};
+/// No client can have this ID. A table has it if a replay could not attribute all transactional batches, and the table
+/// lacks all batches below its last `base_offset`. As a producer, that doubt reaches successors and expires.
+inline constexpr std::int64_t kDoubtProducerId = std::int64_t{1} << 62;
 
 /// Decides for each idempotent batch of one partition whether it is new, a duplicate or out of order. It is right only
 /// while nobody else appends batches of its producers, which Claim ensures.
 class Sequencer {
  public:
   /// `table` reflects every batch below `position`.
-  Sequencer(ProducerTable table, Offset position, std::uint64_t incarnation, ReplayDoubt doubt)
-      : table_(std::move(table)), position_(position), opened_at_(position), incarnation_(incarnation), doubt_(doubt) {}
+  Sequencer(ProducerTable table, Offset position, std::uint64_t incarnation)
+      : table_(std::move(table)), position_(position), opened_at_(position), incarnation_(incarnation) {}
 
   /// Appends the batch, replies to it, or attaches it to the append that it retries.
   void Submit(SequencerStep& step, SubmissionPtr submission);
@@ -61,7 +59,6 @@ class Sequencer {
   Offset position_;
   const Offset opened_at_;  ///< the batches from here on went through this sequencer
   const std::uint64_t incarnation_;
-  const ReplayDoubt doubt_;
   std::deque<SubmissionPtr> in_flight_;                   ///< in append order
   std::multimap<std::int64_t, Submission*> by_producer_;  ///< the same
   std::size_t new_producers_ = 0;                         ///< in flight, but not in table_
