@@ -182,7 +182,9 @@ Result<Ledger> DecodeLedger(ByteSpan value, std::string_view key) {
     in.Require(std::exchange(previous_user, user) < user, "user");
     ledger.aborts[user] = in.Number("count", 1, std::ssize(ledger.hidden));
   }
-  LS_TRY(in.Finish());
+  const Status status = in.Finish();
+  if (status.code() == StatusCode::kCorrupt) return status.With("remedy", "restore a backup, or delete the topic");
+  LS_TRY(status);
   return ledger;
 }
 

@@ -71,6 +71,29 @@ class Transactions(PostgresTestCase):
             self.on(gateway.deployment, "fsck", status=5)
             self.assertIn("/ledger", self.output)
 
+    def test_a_damaged_ledger_blocks_only_commits_and_only_until_its_topic_is_deleted(self):
+        gateway = self.gateway(settings=SETTINGS)
+        c = self.connect(gateway)
+        for topic in "ab":
+            p.create_topic(c, topic)
+        aborting, committing = t.Producer(c, "aborting"), t.Producer(c, "committing")
+        aborting.send("a", b"no")
+        committing.send("a", b"x")
+        self.store("/ledger", "02ff")
+        aborting.abort()
+        aborting.send("b", b"1")
+        aborting.commit()
+        committing.commit()
+        self.assertEqual(t.describe(c, "committing").transaction_state, "PrepareCommit")
+        wait_until(lambda: "delete the topic" in gateway.log())
+        self.on(gateway.deployment, "fsck", status=5)
+        self.assertIn("delete the topic", self.output)
+        c.call("DeleteTopics", 5, topic_names=["a"], timeout_ms=60000)
+        wait_until(lambda: t.describe(c, "committing").transaction_state == "CompleteCommit")
+        committing.send("b", b"2")
+        committing.commit()
+        wait_until(lambda: t.committed(c, "b") == [b"1", b"2"])
+
     def test_a_damaged_transactional_id_can_be_discarded(self):
         gateway = self.gateway(settings=SETTINGS)
         c = self.connect(gateway)

@@ -165,7 +165,12 @@ Task<Status> TransactionStore::CloseAll(const StoredTransaction& stored) {
     }
     const std::vector<Status> results = co_await WhenAll(background_.runtime, std::move(closes));
     for (const Status& result : results) {
-      if (!result.ok()) failure = result;
+      // What an idle transaction has left behind counts as aborted, so a damaged record need not block an abort.
+      if (!commit && result.code() == StatusCode::kCorrupt) {
+        background_.Report(result);
+      } else if (!result.ok()) {
+        failure = result;
+      }
     }
   }
   co_return failure;
