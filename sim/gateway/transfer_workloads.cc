@@ -124,7 +124,9 @@ Task<bool> Teller::Ask(const char* what, std::int8_t coordinator, const Request&
                        typename Request::Response& response) {
   for (repeated_ = false;; repeated_ = true) {
     const std::string host = co_await client_.FindCoordinator(id_, coordinator);
-    if (OneIn(8)) {
+    // Only an old EndTxn can be taken for that of the next transaction.
+    const bool ambiguous = Request::kApiKey == wire::ApiKey::kEndTxn && !kip890_;
+    if (OneIn(ambiguous ? 3 : 8)) {
       client_.SendAndGiveUp(host, request, version);
       continue;
     }
@@ -266,6 +268,8 @@ Task<bool> Teller::Transact(Ending ending) {
   history.transfers.push_back(transfer_);
   if (transfer_.outcome == Transfer::Outcome::kCommitted) {
     history.acknowledged.insert(history.acknowledged.end(), acknowledged_.begin(), acknowledged_.end());
+    // Before the coordinator has copied the offset by itself.
+    if (transfer_.has_offset && OneIn(2)) co_await FetchResumePoint(client_, teller_);
   }
   co_return alive&& reusable;
 }

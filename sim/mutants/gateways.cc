@@ -39,7 +39,7 @@ const MutantRegistration kRegistered[] = {
                         Rule::kClaimCuts,
                         "gateway_transfers",
                         {"transfers_are_atomic"},
-                        500}),
+                        100}),
     MutantRegistration({"claim_cuts_all_zones",
                         "a claim hides what another zone's sequencer acknowledges",
                         Rule::kClaimCutsItsZone,
@@ -51,13 +51,13 @@ const MutantRegistration kRegistered[] = {
                         Rule::kOwnerAcknowledges,
                         "gateway_transfers",
                         {"transfers_are_atomic"},
-                        500}),
+                        100}),
     MutantRegistration({"stale_end_txn",
                         "a delayed EndTxn of the old protocol ends the next transaction",
                         Rule::kOldEndTxnIsVouchedFor,
                         "gateway_transfers",
                         {"transfers_are_atomic"},
-                        500}),
+                        100}),
     MutantRegistration({"idle_before_closed",
                         "a transaction becomes idle while its entries are open",
                         Rule::kEntriesCloseFirst,
@@ -69,7 +69,7 @@ const MutantRegistration kRegistered[] = {
                         Rule::kPendingOffsetsAreSettled,
                         "gateway_transfers",
                         {"offsets_follow_transfers"},
-                        500}),
+                        100}),
 };
 
 }  // namespace
