@@ -123,7 +123,6 @@ enum class Rule : std::uint8_t {
   // Transactions.
   kClaimCuts,
   kClaimCutsItsZone,
-  kOwnerAcknowledges,
   kOldEndTxnIsVouchedFor,
   kEntriesCloseFirst,
   kPendingOffsetsAreSettled,
