@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures transactions on an embedded deployment. $LAKESTREAM names the command; $TMPDIR is the disk under test.
 
-Each comparison alternates its two sides and prints the medians of the rounds. The defaults take about a minute.
+Each comparison alternates its two sides and prints the medians of the rounds. The defaults take about two minutes.
 """
 
 import argparse
@@ -10,6 +10,7 @@ import json
 import statistics
 import struct
 import sys
+import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -51,7 +52,7 @@ def total(gateway: Any, name: str, *labels: str) -> float:
 
 
 def produce(gateway: Any, seconds: float, transactional: bool, puts: list[float]) -> float:
-    """Returns MiB/s. The producer commits or flushes every 100 ms."""
+    """Returns MiB/s, and adds the PUTs per second to `puts`. The producer commits or flushes every 100 ms."""
     with wire.Connection(gateway.address) as connection:
         topic = new_topic(connection, PARTITIONS)
     settings: dict[str, Any] = {"bootstrap.servers": gateway.address, "enable.idempotence": True, "log_level": 0}
@@ -59,8 +60,13 @@ def produce(gateway: Any, seconds: float, transactional: bool, puts: list[float]
     producer.list_topics(topic, 60)
     if transactional:
         producer.init_transactions(60)
-    sent, commits, start = 0, 0, time.monotonic()
+        producer.begin_transaction()
+    # An idempotent producer gets its ID only now, and the gateway claims the partitions.
+    for partition in range(PARTITIONS):
+        producer.produce(topic, VALUE, partition=partition)
+    producer.commit_transaction(60) if transactional else producer.flush(60)
     objects = total(gateway, "lakestream_writer_objects_total")
+    sent, start = 0, time.monotonic()
     while (now := time.monotonic()) < start + seconds:
         if transactional:
             producer.begin_transaction()
@@ -69,12 +75,11 @@ def produce(gateway: Any, seconds: float, transactional: bool, puts: list[float]
                 producer.produce(topic, VALUE, partition=partition)
             sent += PARTITIONS
         producer.commit_transaction(60) if transactional else producer.flush(60)
-        commits += 1
     elapsed = time.monotonic() - start
-    puts.append((total(gateway, "lakestream_writer_objects_total") - objects) / commits)
+    puts.append((total(gateway, "lakestream_writer_objects_total") - objects) / elapsed)
     with wire.Connection(gateway.address) as connection:
         ends = [transacting.fetch(connection, topic, partition=i, max_bytes=1) for i in range(PARTITIONS)]
-        assert sum(end.last_stable_offset for end in ends) == sent
+        assert sum(end.last_stable_offset for end in ends) == PARTITIONS + sent
         connection.call("DeleteTopics", 5, topic_names=[topic], timeout_ms=60000)
     return sent * len(VALUE) / elapsed / 2**20
 
@@ -86,7 +91,18 @@ def throughput(gateway: Any, options: argparse.Namespace) -> None:
         "idempotent": lambda: produce(gateway, options.seconds, False, puts[1]),
     }
     compare("MiB/s, committing every 100 ms", options.rounds, sides)
-    print(f"PUTs per commit or flush: {statistics.median(puts[0]):.1f} and {statistics.median(puts[1]):.1f}")
+    print(f"PUTs per second: {statistics.median(puts[0]):.1f} and {statistics.median(puts[1]):.1f}")
+
+
+def billed(_: Any, options: argparse.Namespace) -> None:
+    """The same with S3's budget of PUTs. On a disk they are free, and one starts whenever none is in flight."""
+    with tempfile.TemporaryDirectory() as folder:
+        roots = "".join(f'{root} = "file://{folder}/{root}"\n' for root in ("wal", "compacted"))
+        config = Path(folder) / "lake.toml"
+        config.write_text(f'metadata = "lmdb://{folder}/meta"\n{roots}[writer]\nput_budget_per_second = 10\n')
+        with harness.Gateway(deployment=config) as gateway:
+            print("with a budget of 10 PUTs per second:")
+            throughput(gateway, options)
 
 
 def median_ms(prepare: Callable[[], object], call: Callable[[], object]) -> float:
@@ -136,9 +152,9 @@ def latency(gateway: Any, options: argparse.Namespace) -> None:
             compare(title, options.rounds, commit | {"Kafka with fsync": lambda: commit_ms(kafka.address)})
 
 
-def consume(connection: Any, topic: str, committed: bool, expected: int) -> float:
-    """Returns thousands of offsets per second."""
-    offset, records, start = 0, 0, time.monotonic()
+def consume(connection: Any, topic: str, committed: bool, expected: int, seconds: float) -> float:
+    """Returns thousands of offsets per second. One pass is too short to measure, so it is repeated."""
+    offset, records, passed, start = 0, 0, 0, time.monotonic()
     while True:
         data = transacting.fetch(connection, topic, offset, max_bytes=1 << 20, committed=committed)
         at = 0
@@ -148,7 +164,9 @@ def consume(connection: Any, topic: str, committed: bool, expected: int) -> floa
             records += 0 if flags & 0x20 else delta + 1
         if offset >= data.last_stable_offset:
             assert records == expected, records
-            return offset / (time.monotonic() - start) / 1000
+            offset, records, passed = 0, 0, passed + offset
+            if (elapsed := time.monotonic() - start) >= seconds:
+                return passed / elapsed / 1000
 
 
 def reading(gateway: Any, options: argparse.Namespace) -> None:
@@ -159,8 +177,8 @@ def reading(gateway: Any, options: argparse.Namespace) -> None:
             producer.send(topic, *[VALUE] * 100)
             assert producer.end(number % 10 != 0) == 0
         sides = {
-            "read_committed": lambda: consume(connection, topic, True, 45_000),
-            "read_uncommitted": lambda: consume(connection, topic, False, 50_000),
+            "read_committed": lambda: consume(connection, topic, True, 45_000, options.seconds),
+            "read_uncommitted": lambda: consume(connection, topic, False, 50_000, options.seconds),
         }
         compare("thousand offsets/s, one transaction in ten aborted", options.rounds, sides)
 
@@ -196,11 +214,11 @@ def overhead(gateway: Any, options: argparse.Namespace) -> None:
 
 
 def main() -> None:
-    shapes = {shape.__name__: shape for shape in (throughput, latency, reading, growth, overhead)}
+    shapes = {shape.__name__: shape for shape in (throughput, billed, latency, reading, growth, overhead)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("shapes", nargs="*", help=f"of {', '.join(shapes)} (default: all)")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=2, help="of each round of producing")
+    parser.add_argument("--seconds", type=float, default=2, help="of each round of producing or reading")
     parser.add_argument("--transactions", type=int, default=4000, help="for growth")
     parser.add_argument("--kafka", action="store_true", help="compare the latency with Apache Kafka's")
     parser.add_argument("--baseline", help="for overhead: a command that was built without transactions")
