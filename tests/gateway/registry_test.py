@@ -1,13 +1,15 @@
 """The schema registry's REST API: its rules, its errors, its storage, and who may see what."""
 
 import json
+import socket
 import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import urlsplit
 
 import wire
 from accounts import acl, credential, must
-from harness import LAKESTREAM, oxia_deployment
+from harness import LAKESTREAM, oxia_deployment, wait_until
 from registry_client import RegistryTestCase, body, record, reference
 
 from oxia_server import Oxia  # isort: skip
@@ -18,6 +20,25 @@ USES_R = record(("r", "R"), name="Outer")
 
 
 class RegistryApi(RegistryTestCase):
+    def test_unread_listings_hold_bounded_memory(self):
+        gateway = self.gateway()
+        r, url, clients = self.registry(gateway), urlsplit(gateway.http_url), []
+        for n in range(16):
+            self.assertEqual(r.register(f"s{n}", {"description": chr(97 + n) * 900_000}, "JSON"), n + 1)
+
+        def status_of_listing():
+            client = self.enterContext(socket.create_connection((url.hostname, url.port), timeout=60))
+            clients.append(client)
+            client.sendall(f"GET /schemas HTTP/1.1\r\nHost: {url.netloc}\r\n\r\n".encode())
+            return int(client.recv(12, socket.MSG_WAITALL)[9:])
+
+        # The fifth response of 14 MB fills the pool of 64 MiB.
+        self.assertEqual([status_of_listing() for _ in range(7)], [200] * 5 + [503] * 2)
+        self.assertEqual((r.register("small", A), r.get("/subjects/small/versions")), (17, [1]))
+        for client in clients:
+            client.close()
+        wait_until(lambda: status_of_listing() == 200)
+
     def test_versions_and_lookups(self):
         r = self.registry()
         self.assertEqual([r.register("s", A), r.register("s", AB), r.register("a%2Fb", A)], [1, 2, 1])

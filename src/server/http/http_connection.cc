@@ -14,6 +14,8 @@ constexpr Duration kHttpHandshakeTimeout = 10s;
 constexpr Duration kHttpTimeout = 60s;
 constexpr Duration kHttpLinger = 2s;
 constexpr std::size_t kHttpReadBytes = 16 << 10;
+/// A response may always exceed its request's grant by this much, so that the result of a change is not withheld.
+constexpr std::int64_t kHttpSmallResponseBytes = 256 << 10;
 
 }  // namespace
 
@@ -92,6 +94,11 @@ Task<bool> HttpConnection::ServeRequest() {
   RequestContext context(session_, authorizer, Within(kHttpTimeout), nullptr);
   context.memory_ = std::move(memory);
   HttpResponse response = co_await environment_.router.Handle(context, std::move(parser.request()));
+  // The response stays in memory for as long as the client does not read it.
+  const std::int64_t excess = std::ssize(response.body) - context.memory_.amount();
+  if (!head && excess > kHttpSmallResponseBytes && !context.memory_.TryGrow(excess)) {
+    response = HttpError(503, "the request was handled, but the gateway is short of memory for its response");
+  }
   std::string bytes = EncodeHttpHeader(response, parser.keep_alive());
   if (!head) bytes += std::exchange(response.body, std::string());
   context.memory_.Resize(std::ssize(bytes));
