@@ -17,6 +17,6 @@ lakestream_library(iceberg_admin
 
 lakestream_test(iceberg
   SOURCES table_record_test.cc
-  DEPS iceberg_admin)
+  DEPS iceberg_admin meta_memory runtime_sim)
 
 lakestream_fuzz(iceberg_files DEPS iceberg_format)

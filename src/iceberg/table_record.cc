@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/logging.h"
 #include "base/try.h"
 
 namespace lakestream::iceberg {
@@ -89,14 +90,23 @@ Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpC
   range.from = topic.empty() ? std::string(kTableKeyPrefix) + "!" : TableKey(topic, "");
   range.to = TableKey(topic, "~");
   std::vector<TableRecord> records;
+  Status unreadable;
+  std::int64_t skipped = 0;
   for (std::optional<std::string> cursor = ""; cursor;) {
     LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, kTableRecordsPerPage));
     for (const MetadataRecord& stored : page.records) {
       Result<TableRecord> record = DecodeStored(stored);
       if (!record.ok() && !skip_unreadable) co_return record.status();
-      if (record.ok()) records.push_back(*std::move(record));
+      if (record.ok()) {
+        records.push_back(*std::move(record));
+      } else if (skipped++ == 0) {
+        unreadable = record.status();
+      }
     }
     cursor = std::move(page.next);
+  }
+  if (skipped > 0) {
+    LogMessage(LogLevel::kWarning, "ignoring unreadable table records", unreadable.With("records", skipped));
   }
   // Log IDs only grow, so the latest topic of a name comes first.
   std::ranges::sort(records, std::greater<>(), &TableRecord::first_log);

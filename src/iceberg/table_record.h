@@ -39,7 +39,7 @@ std::string EncodeTableRecord(const TableRecord& record);
 Result<TableRecord> DecodeTableRecord(std::string_view text, std::string_view key);
 
 /// The tables of all topics that have had the name `topic`, or of all topics if it is empty. Ordered by name.
-/// With `skip_unreadable`, a damaged record or one of a later release is left out instead of failing the call.
+/// With `skip_unreadable`, a damaged record or one of a later release is logged and left out.
 Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpContext context, std::string topic,
                                                         bool skip_unreadable = false);
 /// By its name, or by the topic's name and ID. Errors: not_found.

@@ -3,6 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "iceberg/topic_tables.h"
+#include "lakestream/logging.h"
+#include "meta/memory/memory_metadata_store.h"
+#include "runtime/sim/sim_runtime.h"
 #include "runtime/thread_runtime.h"
 
 namespace lakestream::iceberg {
@@ -26,6 +29,19 @@ TEST(TableRecordTest, RefusesAFolderThatIsNotTheTablesOwn) {
     record.folder = folder;
     EXPECT_EQ(DecodeTableRecord(EncodeTableRecord(record), "k").status().code(), StatusCode::kCorrupt) << folder;
   }
+}
+
+TEST(TableRecordTest, LogsTheRecordsThatItSkips) {
+  static std::string logged;
+  SetLogSink(LogLevel::kWarning, [](LogLevel /*level*/, std::string_view message) { logged = message; });
+  SimScheduler sim(1);
+  MemoryMetadataStore meta(sim.runtime(), MemoryMetadataOptions());
+  TableRecord record = *DecodeTableRecord(kStoredRecord, "k");
+  ASSERT_TRUE(sim.Run(WriteTableRecord(meta, OpContext(), record)).ok());
+  const std::string key = "/lakestream/gateway/tables/later~id";
+  ASSERT_TRUE(sim.Run(meta.Put({}, Partition::OfKey(key), key, Buffer(std::string(R"({"version":2})")), {})).ok());
+  EXPECT_EQ(sim.Run(ListTableRecords(meta, OpContext(), "", /*skip_unreadable=*/true)).value().size(), 1U);
+  EXPECT_NE(logged.find("later~id"), std::string::npos) << logged;
 }
 
 TEST(TopicTablesTest, TheDefaultRootIsBesideTheCompactedRoot) {
