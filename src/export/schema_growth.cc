@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -34,37 +35,110 @@ void AdaptNames(std::vector<TableColumn>& columns, bool nested) {
   }
 }
 
-/// JavaScript writes 10.0 as 10, so a price may begin as an integer, and Iceberg cannot promote that type.
-bool NeedsFractionColumn(const TableColumn& known, const TableColumn& found, const std::vector<TableColumn>& columns) {
-  return known.type == ColumnType::kInt64 && !known.declared &&
-         (found.type == ColumnType::kDouble || found.type == ColumnType::kDecimal) &&
-         std::ranges::count(columns, known.field, &TableColumn::field) == 1;
-}
-
-/// `room` is the number of scalar columns that may still be added.
-void AddMissingColumns(const std::vector<TableColumn>& found, bool nested, std::vector<TableColumn>& columns,
-                       std::size_t& room) {
-  for (const TableColumn& column : found) {
-    const auto known = std::ranges::find(columns, column.field, &TableColumn::field);
-    if (known != columns.end() && !NeedsFractionColumn(*known, column, columns)) {
-      if (known->type == column.type) AddMissingColumns(column.children, true, known->children, room);
-      continue;
-    }
-    const std::size_t leaves = std::max<std::size_t>(CountLeafColumns(column.children), 1);
-    if (leaves > room) continue;
-    columns.push_back(column);
-    SetFreeName(columns, columns.size() - 1, column.name, nested);
-    room -= leaves;
-  }
+std::size_t OwnMetadataBytes(const TableColumn& column) {
+  constexpr std::size_t kBytesBesideName = 64;
+  return kBytesBesideName + DumpJson(JsonValue::String(column.field)).size();
 }
 
 std::size_t MetadataBytes(const std::vector<TableColumn>& columns) {
-  constexpr std::size_t kBytesBesideName = 64;
   std::size_t bytes = 0;
-  for (const TableColumn& column : columns) {
-    bytes += kBytesBesideName + DumpJson(JsonValue::String(column.field)).size() + MetadataBytes(column.children);
-  }
+  for (const TableColumn& column : columns) bytes += OwnMetadataBytes(column) + MetadataBytes(column.children);
   return bytes;
+}
+
+/// What new columns may still take.
+struct ColumnRoom {
+  std::size_t leaves = 0;
+  std::size_t bytes = 0;
+};
+
+/// `column` without the nested fields that do not fit; nothing if no field is left.
+std::optional<TableColumn> FitColumn(const TableColumn& column, ColumnRoom& room) {
+  const std::size_t own = OwnMetadataBytes(column);
+  if (room.leaves == 0 || own > room.bytes) return std::nullopt;
+  room.bytes -= own;
+  if (column.children.empty()) {
+    --room.leaves;
+    return column;
+  }
+  TableColumn fitted = column;
+  fitted.children.clear();
+  for (const TableColumn& child : column.children) {
+    if (std::optional<TableColumn> kept = FitColumn(child, room)) fitted.children.push_back(*std::move(kept));
+  }
+  if (!fitted.children.empty()) return fitted;
+  room.bytes += own;
+  return std::nullopt;
+}
+
+/// JavaScript writes 10.0 as 10, so a price may begin as an integer, and Iceberg cannot promote that type.
+bool NeedsFractionColumn(const TableColumn& known, const TableColumn& found) {
+  return known.type == ColumnType::kInt64 && !known.declared &&
+         (found.type == ColumnType::kDouble || found.type == ColumnType::kDecimal);
+}
+
+void AddMissingColumns(const std::vector<TableColumn>& found, bool nested, std::vector<TableColumn>& columns,
+                       ColumnRoom& room) {
+  for (const TableColumn& column : found) {
+    if (const auto same = std::ranges::find(columns, column.field, &TableColumn::field); same != columns.end()) {
+      // A list has one element type, so for fractions the whole list gets a second column.
+      TableColumn* known = &*same;
+      const TableColumn* seen = &column;
+      while (known->type == ColumnType::kList && seen->type == ColumnType::kList) {
+        known = known->children.data();
+        seen = seen->children.data();
+      }
+      if (known->type == seen->type) AddMissingColumns(seen->children, true, known->children, room);
+      if (!NeedsFractionColumn(*known, *seen) || std::ranges::count(columns, column.field, &TableColumn::field) > 1)
+        continue;
+    }
+    std::optional<TableColumn> fitted = FitColumn(column, room);
+    if (!fitted) continue;
+    columns.push_back(*std::move(fitted));
+    SetFreeName(columns, columns.size() - 1, column.name, nested);
+  }
+}
+
+/// False if the values have no usable fields, or too many.
+bool AddJsonFields(std::span<const std::string_view> values, std::vector<TableColumn>& columns, ColumnRoom& room) {
+  StreamSample sample;
+  for (const std::string_view value : values) sample.records.push_back({0, 0, 0, std::string(value)});
+  SchemaRequest request;
+  request.format = ValueFormat::kJson;
+  const Result<std::optional<TableSchema>> found = InferTableSchema(request, sample);
+  if (found.ok() && *found) AddMissingColumns((*found)->columns, false, columns, room);
+  return found.ok();
+}
+
+std::optional<TableSchema> GrowFromJson(const TableSchema& schema, std::span<const std::string_view> values) {
+  const std::size_t leaves = CountLeafColumns(schema.columns);
+  const std::size_t bytes = MetadataBytes(schema.columns);
+  if (leaves >= kMaxTableColumns || bytes >= kMaxTableSchemaBytes) return std::nullopt;
+  TableSchema grown = schema;
+  ColumnRoom room{kMaxTableColumns - leaves, kMaxTableSchemaBytes - bytes};
+  if (!AddJsonFields(values, grown.columns, room)) {
+    // A value with too many fields must not keep the others from getting columns.
+    for (std::size_t i = 0; i < values.size() && room.leaves > 0; ++i) {
+      AddJsonFields(values.subspan(i, 1), grown.columns, room);
+    }
+  }
+  if (CountLeafColumns(grown.columns) == leaves) return std::nullopt;
+  return grown;
+}
+
+std::optional<TableSchema> GrowFromRegistry(const TableSchema& schema, std::span<const std::string_view> values) {
+  std::optional<TableSchema> fitting;
+  TableSchema grown = schema;
+  ColumnGrowth growth;
+  for (const std::string_view value : values) {
+    if (!growth.Add(value, &grown)) continue;
+    if (FitsTableMetadata(grown)) {
+      fitting = grown;
+    } else {
+      grown = fitting.value_or(schema);
+    }
+  }
+  return fitting;
 }
 
 }  // namespace
@@ -75,26 +149,9 @@ void AdaptNamesForIceberg(TableSchema& schema) { AdaptNames(schema.columns, fals
 
 std::optional<TableSchema> GrowSchema(const TableSchema& schema, const RowBlock& block) {
   if (block.counts.parse_errors == 0) return std::nullopt;
-  if (schema.format == ValueFormat::kSchema) {
-    TableSchema grown = schema;
-    ColumnGrowth growth;
-    bool changed = false;
-    for (const std::string_view value : UnparsedValues(block)) changed |= growth.Add(value, &grown);
-    return changed && FitsTableMetadata(grown) ? std::optional(std::move(grown)) : std::nullopt;
-  }
-  const std::size_t leaves = CountLeafColumns(schema.columns);
-  if (schema.format != ValueFormat::kJson || leaves >= kMaxTableColumns) return std::nullopt;
-  StreamSample sample;
-  for (const std::string_view value : UnparsedValues(block)) sample.records.push_back({0, 0, 0, std::string(value)});
-  SchemaRequest request;
-  request.format = schema.format;
-  const Result<std::optional<TableSchema>> found = InferTableSchema(request, sample);
-  if (!found.ok() || !*found) return std::nullopt;
-  TableSchema grown = schema;
-  std::size_t room = kMaxTableColumns - leaves;
-  AddMissingColumns((*found)->columns, false, grown.columns, room);
-  if (CountLeafColumns(grown.columns) == leaves || !FitsTableMetadata(grown)) return std::nullopt;
-  return grown;
+  if (schema.format == ValueFormat::kSchema) return GrowFromRegistry(schema, UnparsedValues(block));
+  if (schema.format == ValueFormat::kJson) return GrowFromJson(schema, UnparsedValues(block));
+  return std::nullopt;
 }
 
 }  // namespace lakestream

@@ -14,7 +14,7 @@ bool FitsTableMetadata(const TableSchema& schema);
 
 /// `schema` with columns for the fields that it lacks, judging by the rows of `block` that have a parse error. Nothing
 /// if no column can be added. Existing columns keep their names and types, except that a decimal may get wider.
-/// A JSON field of integers gets a second column for the numbers that are not.
+/// A JSON field of integers, or of lists of them, gets a second column for the values that have other numbers.
 std::optional<TableSchema> GrowSchema(const TableSchema& schema, const RowBlock& block);
 
 /// Renames columns that could make a table unreadable: Iceberg confuses the name "a.b" with the field b of a, and a

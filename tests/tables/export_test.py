@@ -134,6 +134,38 @@ class Export(TableTestCase):
             ],
         )
 
+    def test_fractions_in_a_list_of_integers_get_a_second_column(self):
+        self.create()
+        self.append([{"xs": [1], "grid": [[1]]}])
+        self.export("--value", "json")
+        self.append([{"xs": [2, 2.5], "grid": [[1], [0.5]]}, {"xs": [3]}])
+        self.assertEqual(self.export()["parse_errors"], 0)
+        self.append(['{"xs": [0.5', {"xs": [0.5, "a"]}])
+        self.assertEqual(self.export()["parse_errors"], 2)
+        self.assertEqual(
+            rows(load(self.table), "xs", "xs_2", "grid", "grid_2"),
+            [
+                ([1], None, [[1]], None),
+                (None, [2.0, 2.5], None, [[1.0], [0.5]]),
+                ([3], None, None, None),
+                (None,) * 4,
+                (None, [0.5, None], None, None),
+            ],
+        )
+
+    def test_an_oversized_value_does_not_keep_others_from_getting_columns(self):
+        self.create()
+        self.append([{"id": 0}])
+        self.export("--value", "json")
+        long = "x" * 200_000
+        for records in ([{long: 1, "s": {long: 1, "k": 2}}, {"a": 3}], [{f"f{n}": n for n in range(600)}, {"b": 4}]):
+            self.append(records)
+            self.assertEqual(self.export()["parse_errors"], 1)
+        self.assertEqual(
+            rows(load(self.table), "s", "a", "b")[1:],
+            [({"k": 2}, None, None), (None, 3, None), (None,) * 3, (None, None, 4)],
+        )
+
     def test_producers_cannot_inflate_the_metadata(self):
         self.create()
         self.append([{"id": 0}])

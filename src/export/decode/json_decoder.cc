@@ -96,12 +96,31 @@ void JsonRowReader::ReadValue(ColumnValues& values, const Path& path, std::span<
   } else if (type == ColumnType::kStruct && token == JsonToken::kObject) {
     ReadMembers(values.children, &path);
   } else if (type == ColumnType::kList && token == JsonToken::kArray) {
-    const Path element{&path, {}, true};
-    while (reader_.NextElement()) ReadValue(values.children[0], element, {});
+    return ReadList(values, path, later_fields);
   } else {
     return ReadScalar(token, values, path, later_fields);
   }
   values.FinishCell();
+}
+
+void JsonRowReader::ReadList(ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields) {
+  const JsonReader::Position start = reader_.position();
+  const std::size_t row = values.size();
+  const std::size_t non_integers = non_integers_;
+  const bool had_error = !error_.empty();
+  const Path element{&path, {}, true};
+  while (reader_.NextElement()) ReadValue(values.children[0], element, {});
+  values.FinishCell();
+  if (non_integers_ == non_integers) return;
+  // A list with fractions goes into its field's second column as a whole (schema_growth.h).
+  for (ColumnValues& other : later_fields) {
+    if (other.column->field != values.column->field || other.column->type != ColumnType::kList) continue;
+    if (other.size() != row || !reader_.Rewind(start)) return;
+    values.Truncate(row);
+    values.AppendNull();
+    if (!had_error) error_.clear();
+    return ReadList(other, path, {});
+  }
 }
 
 void JsonRowReader::ReadScalar(JsonToken token, ColumnValues& values, const Path& path,
@@ -121,6 +140,7 @@ void JsonRowReader::ReadScalar(JsonToken token, ColumnValues& values, const Path
       if (other_fit == Fit::kApproximate) Note(path, DescribeMisfit(*other.column, other_fit));
       if (other_fit != Fit::kNone) return values.AppendNull();
     }
+    ++non_integers_;
   }
   if (error_.empty()) Note(path, DescribeMisfit(column, fit));
   if (fit == Fit::kNone) values.Reject();

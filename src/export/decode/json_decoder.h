@@ -29,12 +29,14 @@ class JsonRowReader {
   std::size_t FindField(const std::vector<ColumnValues>& fields, std::size_t expected, std::string_view name);
   void ReadMembers(std::vector<ColumnValues>& fields, const Path* parent);
   void ReadValue(ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields);
+  void ReadList(ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields);
   void ReadScalar(JsonToken token, ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields);
   void Note(const Path& path, std::string_view problem);
 
   const std::set<const TableColumn*> hidden_;
   JsonReader reader_;
-  std::string error_;  // the first of the current row
+  std::string error_;             // the first of the current row
+  std::size_t non_integers_ = 0;  // numbers that an integer column has rejected
   std::unordered_map<const ColumnValues*, std::unordered_map<std::string_view, std::size_t>> field_indexes_;
 };
 

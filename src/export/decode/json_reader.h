@@ -32,6 +32,22 @@ class JsonReader {
   /// Reads the rest of the value that `token` began. Unless `out` is null, appends all of it without white space.
   void Finish(JsonToken token, std::string* out = nullptr);
 
+  /// A place between two tokens.
+  struct Position {
+    const char* at = nullptr;
+    int depth = 0;
+    bool first_item = false;
+  };
+  Position position() const { return {at_, depth_, first_item_}; }
+  /// Goes back within the open value. After an error, does nothing and returns false.
+  bool Rewind(const Position& position) {
+    if (failed_at_ != nullptr) return false;
+    at_ = position.at;
+    depth_ = position.depth;
+    first_item_ = position.first_item;
+    return true;
+  }
+
  private:
   char Peek();
   bool NextItem(char closer);
