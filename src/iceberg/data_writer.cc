@@ -1,17 +1,29 @@
 #include "iceberg/data_writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/try.h"
+#include "export/table/iceberg_rows.h"
 
 namespace lakestream::iceberg {
+namespace {
+
+/// A row group of ExportFile.
+constexpr std::int64_t kMaxUnwrittenBytes = std::int64_t{16} << 20;
+
+}  // namespace
 
 Status DataWriter::Write(const TablePartition& partition, RowBlock block) {
   if (file_ != nullptr && (partition != partition_ || file_->full() || !file_->Accepts(block.oversized))) {
     LS_TRY(Close());
   }
+  const TableFiles& files = table_.files();
+  unwritten_bytes_ = (file_ == nullptr ? 0 : std::min(unwritten_bytes_, kMaxUnwrittenBytes)) + BlockBytes(block);
+  // Committing before the room runs out lets retention free some.
+  cramped_ = !files.CheckRoom(3 * unwritten_bytes_).ok();
+  if (cramped_) LS_TRY(files.CheckRoom(unwritten_bytes_));
   if (file_ == nullptr) {
-    const TableFiles& files = table_.files();
     name_ = NewFileName(table_.runtime().random, "data", commit_, suffix_);
     partition_ = partition;
     file_ = std::make_unique<ExportFile>(table_.runtime(), files.context, files.store->objects(), files.KeyOf(name_),

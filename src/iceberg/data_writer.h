@@ -32,8 +32,8 @@ class DataWriter {
   bool Continues(const TablePartition& partition) const { return file_ == nullptr || partition == partition_; }
   Status Close();
 
-  /// True once the files together have reached the size of one.
-  bool full() const { return closed_bytes_ >= file_bytes_ || (file_ != nullptr && file_->full()); }
+  /// True once the files together have reached the size of one, or the disk has little room for more.
+  bool full() const { return cramped_ || closed_bytes_ >= file_bytes_ || (file_ != nullptr && file_->full()); }
   /// The closed files.
   std::vector<ManifestEntry>& files() { return files_; }
   std::size_t file_count() const { return files_.size(); }
@@ -48,6 +48,8 @@ class DataWriter {
   TablePartition partition_;
   std::vector<ManifestEntry> files_;
   std::int64_t closed_bytes_ = 0;
+  std::int64_t unwritten_bytes_ = 0;  // an upper bound on what the open file holds in memory
+  bool cramped_ = false;
 };
 
 }  // namespace lakestream::iceberg

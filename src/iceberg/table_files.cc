@@ -30,6 +30,7 @@ Status TableFiles::Put(std::string_view name, std::string bytes) const {
   if (bytes.size() > kMaxWholeFileBytes) {
     return ResourceExhausted("a file of the table would be larger than 64 MiB").With("file", UriOf(name));
   }
+  LS_TRY(CheckRoom(std::ssize(bytes)));
   return Wait(store->objects().Put(context, KeyOf(name), BufferChain(Buffer(std::move(bytes))), PutMode::kCreate));
 }
 

@@ -18,7 +18,9 @@ struct TableFiles {
   std::string UriOf(std::string_view name) const { return location() + "/" + std::string(name); }
   std::string KeyOf(std::string_view name) const { return (folder.empty() ? "" : folder + "/") + std::string(name); }
 
-  /// Creates a file. Errors: as ObjectStore::Put.
+  /// Errors: resource_exhausted, if the disk cannot spare `bytes` more.
+  Status CheckRoom(std::int64_t bytes) const { return admit ? admit(bytes) : OkStatus(); }
+  /// Creates a file. Errors: as ObjectStore::Put and CheckRoom.
   Status Put(std::string_view name, std::string bytes) const;
   /// Replaces a small file in one step.
   Status Overwrite(std::string_view name, std::string bytes) const;
@@ -31,6 +33,7 @@ struct TableFiles {
   std::shared_ptr<ExportStore> store;
   std::string folder;  ///< Within the store; empty for its root.
   OpContext context;
+  std::function<Status(std::int64_t)> admit = nullptr;  ///< Decides CheckRoom.
 };
 
 /// The name of a file at `uri` within `location`; nothing if it is elsewhere. Engines spell schemes differently.

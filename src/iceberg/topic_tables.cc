@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "iceberg/file_catalog.h"
+#include "iceberg/reserve_guard.h"
 #include "log/deployment/store_url.h"
 
 namespace lakestream::iceberg {
@@ -60,8 +61,12 @@ bool TopicTables::Owns(const TableRecord& record) const {
   return std::filesystem::equivalent(owner->path, self->path, error);
 }
 
-Result<std::unique_ptr<Table>> TopicTables::Open(const TableRecord& record, OpContext context) {
-  LS_ASSIGN(const TableFiles files, FilesOf(record, std::move(context)));
+Result<std::unique_ptr<Table>> TopicTables::Open(const TableRecord& record, OpContext context, ReserveGuard* reserve) {
+  LS_ASSIGN(TableFiles files, FilesOf(record, std::move(context)));
+  if (reserve != nullptr && !files.store->s3()) {
+    const std::string root = files.store->uri().substr(std::string_view("file://").size());
+    files.admit = [reserve, root, op = files.context](std::int64_t bytes) { return reserve->Admit(op, root, bytes); };
+  }
   if (record.catalog.uri.empty()) return std::make_unique<Table>(runtime_, files, MakeFileCatalog(runtime_, files));
   const MutexLock lock(mutex_);
   std::shared_ptr<RestClient>& client = clients_[record.catalog];

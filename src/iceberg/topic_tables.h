@@ -11,6 +11,8 @@
 
 namespace lakestream::iceberg {
 
+class ReserveGuard;
+
 /// Opens the tables of a deployment's topics. They share their connections. Blocks. Thread-safe.
 class TopicTables {
  public:
@@ -26,8 +28,8 @@ class TopicTables {
   std::string Owner() const;
   /// False in a copy of the deployment, whose records name the original's tables.
   bool Owns(const TableRecord& record) const;
-  /// The table is not loaded yet.
-  Result<std::unique_ptr<Table>> Open(const TableRecord& record, OpContext context);
+  /// The table is not loaded yet. Its writes to a local folder ask `reserve`, which outlives it.
+  Result<std::unique_ptr<Table>> Open(const TableRecord& record, OpContext context, ReserveGuard* reserve = nullptr);
 
  private:
   Runtime& runtime_;

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import os
 import random
 import re
 import shutil
@@ -352,6 +353,26 @@ class Retention(GatewayTableTestCase):
         self.assertEqual(table.properties["lakestream.missing-records"], "3")
         wait_until(lambda: metric(gateway, "table_missing_records_total") == 3 and "has a gap" in gateway.log())
         self.assertEqual([(finding["kind"], finding["records"]) for finding in self.findings()], [("table_gap", 3)])
+
+
+class FullDisk(GatewayTableTestCase):
+    def test_a_table_leaves_the_reserve_free(self):
+        volume = self.tmp / "volume"
+        volume.mkdir()
+        mount = ["mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", volume]
+        if subprocess.run(mount, capture_output=True, check=False).returncode != 0:
+            self.skipTest("mounting is not allowed here")
+        self.addCleanup(subprocess.run, ["umount", "-l", volume], check=True)
+        self.deployment = volume / "data"
+        self.create(**table_configs())
+        self.append_numbers(0, 5)
+        info = os.statvfs(volume)
+        (volume / "filler").write_bytes(bytes(info.f_bavail * info.f_frsize - (7 << 20)))  # the reserve is 8 MiB
+        gateway = self.serve()
+        wait_until(lambda: metric(gateway, "failing_tables") == 1 and "except for its reserve" in gateway.log())
+        self.assertEqual(list(self.deployment.glob("tables/*/*/*")), [])
+        (volume / "filler").unlink()
+        self.assert_numbers_once(self.await_table(gateway, "s", 5), 0, 5)
 
 
 class Commands(GatewayTableTestCase):

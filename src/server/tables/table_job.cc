@@ -97,7 +97,7 @@ Status TableJob::Open(const TableRecord& record, const std::optional<model::Tabl
   target_.reset();
   published_.clear();
   record_version_ = -1;
-  LS_ASSIGN(table_, context_.tables.Open(record, context_.op));
+  LS_ASSIGN(table_, context_.tables.Open(record, context_.op, &context_.reserve));
   const std::optional<S3Url>& s3 = table_->files().store->s3();
   if (s3 && !s3->conditional_writes && record.catalog.uri.empty()) {
     return PreconditionFailed("tables need a store with conditional writes, or a REST catalog (table.catalog.uri)");

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "export/exporter.h"
+#include "iceberg/reserve_guard.h"
 #include "iceberg/table_target.h"
 #include "iceberg/topic_tables.h"
 #include "iceberg/upkeep.h"
@@ -31,6 +32,7 @@ struct TableJobContext {
   GatewayContext& gateway;
   const TableSettings settings;
   iceberg::TopicTables& tables;
+  iceberg::ReserveGuard& reserve;
   schema::RegistryReader& registry;
   OpContext op;  ///< Cancelled when the gateway drains.
   std::atomic<std::int64_t> commits = 0;

@@ -60,9 +60,10 @@ class TablesService::Impl {
       : gateway_(gateway),
         topics_(topics),
         tables_(gateway.runtime, DeploymentOf(gateway.catalog).options()),
+        reserve_(gateway.runtime, gateway.metadata, DeploymentOf(gateway.catalog).options()),
         registry_(gateway.runtime, gateway.metadata),
-        context_{gateway, ReadTableSettings(gateway.settings), tables_, registry_,
-                 OpContext().WithCancel(stop_.get_token())} {
+        context_{gateway,   ReadTableSettings(gateway.settings),      tables_, reserve_,
+                 registry_, OpContext().WithCancel(stop_.get_token())} {
     gateway.membership.OnChange([this] { Reassign(); });
     topics.OnChange([this](const TopicPtr& before, const TopicPtr& after) {
       if (!HasTable(before) && !HasTable(after)) return;
@@ -238,6 +239,7 @@ class TablesService::Impl {
   GatewayContext& gateway_;
   TopicCache& topics_;
   iceberg::TopicTables tables_;
+  iceberg::ReserveGuard reserve_;
   schema::RegistryReader registry_;
   std::stop_source stop_;
   TableJobContext context_;
