@@ -179,9 +179,10 @@ Status TableMove::Copy(MetadataStore& meta) {
   LS_ASSIGN(const std::vector<TableRecord> records, Wait(ListTableRecords(meta, OpContext(), "")));
   left_ = std::ranges::count_if(records, [](const TableRecord& record) { return !record.root.empty(); });
   for (TableRecord record : records) {
-    // The old objects stay, so the moved deployment would look like a copy.
+    // Both roots count, since the move may be interrupted before or after its switch.
     if (!record.owner.empty() && source_.Owns(record)) {
-      record.owner.clear();
+      record.owner = source_.Owner();
+      record.next_owner = target_.Owner();
       LS_TRY(Wait(WriteTableRecord(meta, OpContext(), record)));
     }
     if (!record.root.empty() || record.state == TableRecord::State::kDropping) continue;

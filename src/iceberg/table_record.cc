@@ -49,6 +49,7 @@ std::string EncodeTableRecord(const TableRecord& record) {
       .Add("folder", JsonValue::String(record.folder));
   if (!record.root.empty()) json.Add("root", JsonValue::String(record.root));
   if (!record.owner.empty()) json.Add("owner", JsonValue::String(record.owner));
+  if (!record.next_owner.empty()) json.Add("next_owner", JsonValue::String(record.next_owner));
   if (record.catalog.uri.empty()) return DumpJson(json);
   return DumpJson(json.Add("catalog_uri", JsonValue::String(record.catalog.uri))
                       .Add("warehouse", JsonValue::String(record.catalog.warehouse))
@@ -75,7 +76,7 @@ Result<TableRecord> DecodeTableRecord(std::string_view text, std::string_view ke
     return fields.Fail("invalid table folder", "folder");
   }
   for (const auto& [name, value] :
-       {std::pair("root", &record.root), std::pair("owner", &record.owner),
+       {std::pair("root", &record.root), std::pair("owner", &record.owner), std::pair("next_owner", &record.next_owner),
         std::pair("catalog_uri", &record.catalog.uri), std::pair("warehouse", &record.catalog.warehouse),
         std::pair("namespace", &record.catalog.ns)}) {
     LS_ASSIGN(const std::optional<std::string> given, fields.TakeOptionalString(name));

@@ -44,6 +44,23 @@ TEST(TableRecordTest, LogsTheRecordsThatItSkips) {
   EXPECT_NE(logged.find("later~id"), std::string::npos) << logged;
 }
 
+TEST(TopicTablesTest, ACopyIsDetectedAfterAMove) {
+  ThreadRuntime threads{ThreadRuntimeOptions()};
+  TableRecord moved = *DecodeTableRecord(kStoredRecord, "k");
+  moved.owner = "file:///no/such/folder/compacted";
+  moved.next_owner = "s3://lake/compacted";
+  const TableRecord record = *DecodeTableRecord(EncodeTableRecord(moved), "k");
+  const auto owns = [&threads, &record](const std::string& compacted) {
+    DeploymentOptions options;
+    options.compacted_url = compacted;
+    return TopicTables(threads.runtime(), options).Owns(record);
+  };
+  EXPECT_TRUE(owns(moved.owner));
+  EXPECT_TRUE(owns(moved.next_owner));
+  EXPECT_FALSE(owns("s3://lake/copy"));
+  EXPECT_FALSE(owns("file:///copy/compacted"));
+}
+
 TEST(TopicTablesTest, TheDefaultRootIsBesideTheCompactedRoot) {
   ThreadRuntime threads{ThreadRuntimeOptions()};
   const auto resolve = [&threads](const std::string& compacted, const std::string& root = "") {

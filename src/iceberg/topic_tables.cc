@@ -50,15 +50,22 @@ std::string TopicTables::Owner() const {
 }
 
 bool TopicTables::Owns(const TableRecord& record) const {
-  if (record.owner.empty() || record.owner == Owner()) return true;
-  // A folder may have been renamed, or be reached by another path.
-  const Result<StoreUrl> owner = StoreUrl::Parse(record.owner);
+  if (record.owner.empty()) return true;
   const Result<StoreUrl> self = StoreUrl::Parse(deployment_.compacted_url);
-  if (!owner.ok() || !self.ok() || owner->kind == StoreUrl::Kind::kS3) return false;
-  std::error_code error;
-  // A folder that cannot be examined may still be there.
-  if (!std::filesystem::exists(owner->path, error)) return !error;
-  return std::filesystem::equivalent(owner->path, self->path, error);
+  if (!self.ok()) return false;
+  // A folder may have been renamed, or be reached by another path.
+  bool renamed = true;
+  for (const std::string& location : {record.owner, record.next_owner}) {
+    if (location.empty()) continue;
+    if (location == self->Location()) return true;
+    const Result<StoreUrl> owner = StoreUrl::Parse(location);
+    const bool local = owner.ok() && owner->kind != StoreUrl::Kind::kS3;
+    std::error_code error;
+    if (local && std::filesystem::equivalent(owner->path, self->path, error)) return true;
+    // A folder that cannot be examined may still be there.
+    if (!local || std::filesystem::exists(owner->path, error) || error) renamed = false;
+  }
+  return renamed;
 }
 
 Result<std::unique_ptr<Table>> TopicTables::Open(const TableRecord& record, OpContext context, ReserveGuard* reserve) {

@@ -427,7 +427,32 @@ class Commands(GatewayTableTestCase):
         self.run_command("table", "drop", "t")
         self.deployment = shutil.move(original, self.tmp / "renamed")
         self.append_numbers(5, 8, "t")
-        self.assert_numbers_once(self.await_table(self.serve(settings=settings), "t", 8), 0, 8)
+        gateway = self.serve(settings=settings)
+        self.assert_numbers_once(self.await_table(gateway, "t", 8), 0, 8)
+        gateway.stop()
+        self.assert_a_copy_cannot_drop(shutil.copytree(self.deployment, self.tmp / "second"), "t", 8)
+
+    def assert_a_copy_cannot_drop(self, copy, name, count):
+        location = self.listed()[name]["location"]
+        self.deployment = copy
+        self.run_command("stream", "drop", name)
+        self.run_command("table", "drop", name)
+        self.assert_numbers_once(load(location), 0, count)
+
+    def test_a_copy_is_detected_after_a_move(self):
+        self.create("t", **table_configs())
+        self.append_numbers(0, 5, "t")
+        gateway = self.serve(settings={"table.root": str(self.tmp / "shared")})
+        self.await_table(gateway, "t", 5)
+        gateway.stop()
+        roots = "".join(f'{root} = "file://{self.deployment}/new/{root}"\n' for root in ("wal", "compacted"))
+        config, copy = self.tmp / "new.toml", self.tmp / "copy.toml"
+        config.write_text(f'metadata = "lmdb://{self.deployment}/meta"\n{roots}')
+        harness._run([harness.LAKESTREAM, "move", self.deployment, "--to", config], None, True, self.env)
+        shutil.copytree(self.deployment, self.tmp / "copy")
+        copy.write_text(config.read_text().replace(str(self.deployment), str(self.tmp / "copy")))
+        self.deployment = config
+        self.assert_a_copy_cannot_drop(copy, "t", 5)
 
     def test_move_takes_the_table_to_a_bucket(self):
         minio = self.enterContext(Minio())

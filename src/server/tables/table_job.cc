@@ -41,6 +41,12 @@ Status TableJob::Run(const TopicPtr& topic, Outcome& outcome) {
                "the table belongs to the original of this deployment; \"lakestream table drop\" detaches it")
         .With("original", record->owner);
   }
+  // After a move or a rename. A copy would take a former root that is gone for its own.
+  if (!record->owner.empty() && record->owner != context_.tables.Owner()) {
+    record->owner = context_.tables.Owner();
+    record->next_owner.clear();
+    LS_TRY(Wait(iceberg::WriteTableRecord(gateway.metadata, context_.op, *record)));
+  }
   const bool thorough = gateway.runtime.Now() >= next_thorough_upkeep_;
   const auto config = topic == nullptr ? std::nullopt : model::ParseTableConfig(topic->stream.properties);
   // Opening it again also notices what another engine has done to an idle table.
