@@ -90,10 +90,15 @@ Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& ca
     summary.data_files += manifest.added_files + manifest.existing_files;
   }
   LS_ASSIGN(const std::optional<StreamMetadata> topic, LoadTopic(catalog, record));
-  if (!topic) return summary;
+  const std::vector<PartitionProgress>& partitions = table->checkpoint().partitions;
+  if (!topic) {
+    std::int64_t unreached = record.topic_end;
+    for (const PartitionProgress& partition : partitions) unreached -= partition.next.value();
+    summary.missing_records += std::max<std::int64_t>(unreached, 0);
+    return summary;
+  }
   LS_ASSIGN(const std::vector<Result<LogRange>> ranges,
             GetTopicRanges(catalog.log_storage(), topic->logs, Isolation::kUncommitted).Get());
-  const std::vector<PartitionProgress>& partitions = table->checkpoint().partitions;
   std::int64_t lag = 0;
   for (std::size_t p = 0; p < ranges.size(); ++p) {
     LS_ASSIGN(const LogRange range, ranges[p]);

@@ -19,7 +19,7 @@ struct TableSummary {
   std::string location;
   std::int64_t rows = 0;
   std::int64_t data_files = 0;
-  std::int64_t missing_records = 0;  ///< Trimmed before they reached the table.
+  std::int64_t missing_records = 0;  ///< Trimmed, or deleted with the topic, before they reached the table.
   std::optional<std::int64_t> lag;   ///< In offsets. None if the topic was deleted.
 };
 

@@ -22,8 +22,9 @@ struct TableRecord {
   std::string root;           ///< Empty for the deployment's default root.
   std::string folder;         ///< Within the root.
   CatalogAddress catalog;
-  std::string owner;       ///< With a root: the compacted root of the deployment that made the table. May be empty.
-  std::string next_owner;  ///< What `owner` becomes if the last move has switched. May be empty.
+  std::string owner;           ///< With a root: the compacted root of the deployment that made the table. May be empty.
+  std::string next_owner;      ///< What `owner` becomes if the last move has switched. May be empty.
+  std::int64_t topic_end = 0;  ///< The sum of the stable end offsets when the deletion of the topic began, or 0.
 
   // Not stored.
   std::int64_t version = -1;  ///< -1 for a record that does not exist yet.

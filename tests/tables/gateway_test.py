@@ -406,6 +406,18 @@ class Commands(GatewayTableTestCase):
         wait_until(lambda: metric(self.server, "failing_tables") == 1)
         self.assertFalse(self.folder.exists())
 
+    def test_dropping_the_topic_reports_the_gap(self):
+        self.append_numbers(5, 8)
+        self.assertIn("gap in its table", self.run_command("stream", "drop", "s").stderr)
+        self.assertEqual([(finding["kind"], finding["records"]) for finding in self.findings()], [("table_gap", 3)])
+
+    def test_deleting_the_topic_reports_the_gap(self):
+        self.append_numbers(5, 8)
+        self.run_command("stream", "set", "s", "lakestream.table=binary")  # which stops the table
+        self.server.start()
+        must(self.connect(self.server), "DeleteTopics", 6, topics=[{"name": "s"}], timeout_ms=60000)
+        wait_until(lambda: "gap in its table" in self.server.log() and self.listed()["s"]["missing"] == 3)
+
     def test_the_table_moves_with_the_deployments_folder(self):
         self.deployment = shutil.move(self.deployment, self.tmp / "renamed")
         self.append_numbers(5, 8)

@@ -11,8 +11,10 @@
 #include "cli/exit_code.h"
 #include "cli/stream_properties.h"
 #include "format/json.h"
+#include "iceberg/topic_deletion.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_lister.h"
+#include "runtime/wait.h"
 
 namespace lakestream {
 namespace {
@@ -116,6 +118,7 @@ Status Drop(Environment& environment, const StreamDropOptions& options) {
   LS_TRY(environment.Open(false).status());
   LS_ASSIGN(const std::optional<StreamListing> found, environment.catalog().FindStream(options.name).Get());
   if (!found) return NoSuchStream(options.name);
+  Wait(iceberg::NoteTopicDeletion(environment.catalog(), OpContext(), found->id.ToString()));
   LS_ASSIGN(const StreamDropped dropped, environment.catalog().DropStream(found->id.ToString()).Get());
   environment.NoteChanged("the stream was dropped");
   if (options.json) {

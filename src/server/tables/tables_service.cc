@@ -11,6 +11,7 @@
 #include "api/engine_access.h"
 #include "base/logging.h"
 #include "base/mutex.h"
+#include "iceberg/topic_deletion.h"
 #include "log/deployment/deployment.h"
 #include "runtime/backoff.h"
 #include "runtime/wait.h"
@@ -253,7 +254,9 @@ class TablesService::Impl {
 };
 
 TablesService::TablesService(GatewayContext& gateway, TopicsService& topics)
-    : impl_(std::make_unique<Impl>(gateway, topics.cache())) {}
+    : impl_(std::make_unique<Impl>(gateway, topics.cache())) {
+  topics.BeforeDrop(iceberg::NoteTopicDeletion);
+}
 
 TablesService::~TablesService() = default;
 

@@ -96,6 +96,8 @@ class TopicAdmin {
   const bool auto_create;
   const bool delete_enabled;
   const bool offsets_topic_enabled;
+  /// See TopicsService::BeforeDrop.
+  Task<void> (*before_drop)(const StreamCatalog&, OpContext, std::string) = nullptr;
 
  private:
   template <class T>

@@ -25,6 +25,8 @@ TopicsService::~TopicsService() = default;
 
 TopicCache& TopicsService::cache() { return impl_->cache; }
 
+void TopicsService::BeforeDrop(DropHook hook) { impl_->admin.before_drop = hook; }
+
 void TopicsService::Register(Router& router) {
   AddMetadataApis(router, impl_->admin);
   AddTopicApis(router, impl_->admin);

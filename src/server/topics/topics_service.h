@@ -14,7 +14,12 @@ class TopicsService final : public Service {
   explicit TopicsService(GatewayContext& gateway);
   ~TopicsService() override;
 
+  /// Runs before a topic's stream, with this stored name, is dropped.
+  using DropHook = Task<void> (*)(const StreamCatalog&, OpContext, std::string);
+
   TopicCache& cache();
+  /// Call before Start.
+  void BeforeDrop(DropHook hook);
 
   void Register(Router& router) override;
   Task<Status> Start(OpContext context) override;
