@@ -58,6 +58,17 @@ class Export(TableTestCase):
         self.assertEqual(rows(table, "small", "l"), [(expected["small"][0], [1]), (expected["small"][1], [])])
         self.assertEqual([len(data_files(table, row_filter=f)) for f in ("n > 299", "n > 300", "s < 'a'")], [1, 0, 0])
 
+    def test_only_numbers_that_repeat_get_a_dictionary(self):
+        import pyarrow.parquet
+
+        self.create()
+        self.append([{"id": n, "kind": n % 500} for n in range(3000)], times=[JANUARY_1] * 3000)
+        self.export("--value", "json")
+        [file] = self.table.glob("data/*")
+        group = pyarrow.parquet.read_metadata(file).row_group(0)
+        found = {group.column(i).path_in_schema: group.column(i).has_dictionary_page for i in range(group.num_columns)}
+        self.assertEqual((found["id"], found["kind"]), (False, True))
+
     def test_long_values_never_hide_from_a_filter(self):
         self.create()
         values = ["b", "m" * 40, "z" * 1000]

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "codec/utf8.h"
 #include "export/table/arrow_status.h"
@@ -75,6 +76,23 @@ arrow::Status AppendErrorColumns(const arrow::BinaryArray& values, DecodedValues
   return messages.Finish(&decoded->columns.emplace_back());
 }
 
+/// Whether a column of numbers has too many distinct values for a dictionary, judging by the repeats among its first.
+/// Arrow would fill a dictionary in every row group before it gives up.
+bool OverflowsDictionary(const arrow::ArrayData& column) {
+  constexpr std::size_t kSampleSize = 2048;
+  // Expected among the 32,768 values that fill a dictionary.
+  constexpr std::size_t kSampleRepeats = 64;
+  const arrow::Type::type type = column.type->id();
+  if (type != arrow::Type::INT64 && type != arrow::Type::DOUBLE && type != arrow::Type::TIMESTAMP) return false;
+  std::vector<std::int64_t> sample;
+  for (std::int64_t row = 0; row < column.length && sample.size() < kSampleSize; ++row) {
+    if (column.IsValid(row)) sample.push_back(column.GetValues<std::int64_t>(1)[row]);
+  }
+  if (sample.size() < kSampleSize) return false;
+  std::ranges::sort(sample);
+  return std::ranges::unique(sample).size() < kSampleRepeats;
+}
+
 std::shared_ptr<parquet::WriterProperties> TableFileProperties(const RowBlock& first, bool integer_decimals) {
   parquet::WriterProperties::Builder builder;
   builder.memory_pool(ExportMemoryPool())
@@ -93,6 +111,9 @@ std::shared_ptr<parquet::WriterProperties> TableFileProperties(const RowBlock& f
       // The footer stays in memory until the file ends, and long bounds rarely prune anything.
       ->max_statistics_size(256);
   if (integer_decimals) builder.enable_store_decimal_as_integer();
+  for (int i = 0; i < first.batch->num_columns(); ++i) {
+    if (OverflowsDictionary(*first.batch->column_data(i))) builder.disable_dictionary(first.batch->column_name(i));
+  }
   if (first.oversized) {
     builder.disable_dictionary()->disable_statistics();
     for (const auto& field : first.batch->schema()->fields()) {
