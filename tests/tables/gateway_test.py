@@ -19,6 +19,7 @@ import tables
 from tables import TableTestCase, harness, load, rows
 
 # isort: split
+import transacting
 import wire
 from accounts import PASSWORD, acl, credential, must
 from confluent_kafka import Producer
@@ -132,6 +133,23 @@ class Gateway(GatewayTableTestCase):
         listed = self.listed()["orders"]
         self.assertEqual((listed["rows"], listed["lag"], listed["missing"]), (40, 0, 0))
         self.assertTrue(listed["location"].startswith(f"file://{self.tmp.resolve()}/data/tables/orders-"), listed)
+
+    def test_only_committed_records_appear(self):
+        gateway = self.serve()
+        connection = self.connect(gateway)
+        create_topic(connection, "t", configs=table_configs())
+        self.send(connection, "t", [0])
+        producer = transacting.Producer(connection)
+        producer.send("t", b"100")
+        self.send(connection, "t", [1])
+        self.assert_numbers_once(self.await_table(gateway, "t", 1), 0, 1)
+        producer.abort()
+        producer.send("t", b"2", b"3")
+        producer.commit()
+        self.send(connection, "t", [4])
+        table = self.await_table(gateway, "t", 5)
+        self.assert_numbers_once(table, 0, 5)
+        self.assertEqual(table.properties["lakestream.missing-records"], "0")
 
     def test_the_readmes_example(self):
         section = (harness.ROOT / "README.md").read_text().split("## Tables\n")[1]
