@@ -119,6 +119,7 @@ Task<Result<SoftTrimOutcome>> MoveMarker(Runtime& runtime, MetadataStore& meta, 
     const model::TrimDecision decision = model::DecideTrim(state.marker.marker, state.last_record_start, through);
     SoftTrimOutcome outcome = {state.marker.marker, decision.marker, decision.capped};
     const Offset start = through < decision.marker ? through + 1 : decision.marker;
+    // FenceEarlierTrims relies on the marker's version being read before the start record.
     if (deletion != nullptr) {
       LS_CO_TRY(co_await RaiseStartIfCleaned(runtime, meta, context, log, outcome.before, start, deletion));
     }
@@ -162,14 +163,26 @@ Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, Le
   StartChange* const deletion = purpose == TrimPurpose::kDeletion ? &change : nullptr;
   Result<SoftTrimOutcome> outcome = co_await MoveMarker(runtime, meta, leases, context, log, through, deletion);
   if (!outcome.ok()) co_return change.before && change.after > *change.before ? HalfDone(outcome.status()) : outcome.status();
-  if (deletion != nullptr && !change.before && outcome->after > outcome->before) {
-    // The log's first pass may have begun meanwhile, and missed this marker.
-    const Status raised = co_await RaiseStartIfCleaned(runtime, meta, context, log, outcome->before, outcome->after, deletion);
-    LS_CO_TRY(HalfDone(raised));
-  }
   // There the marker says nothing about what was deleted.
   if (change.before) co_return SoftTrimOutcome{*change.before, change.after, outcome->capped};
   co_return outcome;
+}
+
+Task<Status> FenceEarlierTrims(MetadataStore& meta, LeaseKeeper& leases, OpContext context, LogId log) {
+  LS_CO_ASSIGN(const LeaseUse lease, co_await leases.Acquire(context, log));
+  LS_CO_ASSIGN(const ReadAnswer stored, co_await meta.Get(context, Partition::OfLog(log), TrimMarkerKey(log)));
+  LS_CO_ASSIGN(const MarkerRecord found, DecodeMarker(stored));
+  const Status lease_lost = Unavailable("the log's write lease has ended; try again").With("log", log.value());
+  if (!lease.Usable()) co_return lease_lost;
+  Task<Status> write = WriteMarker(meta, context, log, found.marker, found.version, lease.session());
+  const Status written = co_await write;
+  const StatusCode code = written.code();
+  // Another write has changed the version, which has the same effect.
+  if (code == StatusCode::kAlreadyExists || code == StatusCode::kPreconditionFailed) co_return OkStatus();
+  if (code == StatusCode::kIndeterminate) lease.KeepForUnknownChange();
+  if (code != StatusCode::kFenced) co_return written;
+  lease.Invalidate();
+  co_return lease_lost;
 }
 
 }  // namespace lakestream

@@ -29,4 +29,8 @@ enum class TrimPurpose : std::uint8_t {
 Task<Result<SoftTrimOutcome>> SoftTrim(Runtime& runtime, MetadataStore& meta, LeaseKeeper& leases, OpContext context,
                                        LogId log, Offset through, TrimPurpose purpose = TrimPurpose::kMarker);
 
+/// Rewrites the trim marker with its own value, under a write lease. A trim that read the marker before this call has
+/// then either taken effect or must read it again. Errors: fenced, unavailable, indeterminate.
+Task<Status> FenceEarlierTrims(MetadataStore& meta, LeaseKeeper& leases, OpContext context, LogId log);
+
 }  // namespace lakestream

@@ -10,6 +10,7 @@
 #include "log/deployment/deployment.h"
 #include "log/deployment/deployment_stores.h"
 #include "log/retention/cleaned_log.h"
+#include "log/trim/soft_trim.h"
 #include "log/trim/table_offset.h"
 #include "log/writer/testing/append.h"
 #include "meta/memory/memory_metadata_store.h"
@@ -40,6 +41,26 @@ class DyingStore final : public ForwardingMetadataStore {
   }
 
   std::int64_t writes_left = INT64_MAX;
+};
+
+/// For a trim: runs a whole pass just before it creates the marker. If the creation succeeds, the trim dies.
+class OvertakenStore final : public ForwardingMetadataStore {
+ public:
+  OvertakenStore(MetadataStore& inner, Task<Result<CleaningOutcome>> pass)
+      : ForwardingMetadataStore(inner), pass_(std::move(pass)) {}
+
+  Task<Result<WriteAnswer>> CreateIfAbsent(OpContext context, Partition partition, std::string key, Buffer value,
+                                           WriteGuard guard) override {
+    Task<Result<CleaningOutcome>> pass = std::move(pass_);
+    const Result<CleaningOutcome> cleaned = co_await pass;
+    EXPECT_TRUE(cleaned.ok() && cleaned->kind == CleaningOutcome::Kind::kCleaned);
+    const Result<WriteAnswer> created = co_await inner().CreateIfAbsent(context, partition, key, value, guard);
+    if (created.ok()) co_return PermissionDenied("dead");
+    co_return created;
+  }
+
+ private:
+  Task<Result<CleaningOutcome>> pass_;
 };
 
 class CleanerTest : public testing::Test {
@@ -201,6 +222,18 @@ TEST_F(CleanerTest, AReadWhoseLookupPrecedesThePassAndTheTrimLosesNothing) {
   EXPECT_EQ(read.extent.first, Offset(0));
   ASSERT_FALSE(read.read.entries.empty()) << read.status.ToString();
   EXPECT_EQ(read.read.entries.front().header.offset, Offset(0));
+}
+
+TEST_F(CleanerTest, ATrimThatTheFirstPassOvertakesRaisesTheStartBeforeTheMarker) {
+  Append(20, 40);
+  OvertakenStore store(deployment_->metadata(), cleaner_->Visit(OpContext(), log_, kRules));
+  const SoftTrimOutcome trimmed =
+      Must(SoftTrim(runtime_, store, deployment_->leases(), OpContext(), log_, Offset(29), TrimPurpose::kDeletion));
+  EXPECT_EQ(trimmed.before, Offset(0));
+  EXPECT_EQ(trimmed.after, Offset(30));
+  EXPECT_EQ(State().start.covered, Offset(95));
+  EXPECT_EQ(State().marker, Offset(30));
+  EXPECT_EQ(State().log_start(), Offset(30));
 }
 
 TEST_F(CleanerTest, AtTheDefaultRatioEachByteIsWrittenAtMostTwice) {

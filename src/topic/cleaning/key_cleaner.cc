@@ -9,6 +9,7 @@
 #include "log/deployment/deployment.h"
 #include "log/trim/cleaning_store.h"
 #include "log/trim/log_start.h"
+#include "log/trim/soft_trim.h"
 #include "topic/cleaning/cleaning_pass.h"
 
 namespace lakestream {
@@ -268,6 +269,8 @@ class KeyCleaner final : public LogCleaner {
     const LogStart cleaned{.start = plan->start, .cleaned = true};
     const Result<LogStart> flagged = co_await UpdateLogStart(runtime_, parts_.meta, context, log, cleaned);
     LS_CO_TRY(flagged.status());
+    // A trim that has missed the flag must not move the marker after the install has read it.
+    if (plan->record.end == Offset(0)) LS_CO_TRY(co_await FenceEarlierTrims(parts_.meta, parts_.leases, context, log));
     const CleaningEdit begin = [&](CleaningRecord& record) {
       if (record.pass.empty() && record.end == plan->record.end && record.segments == plan->record.segments) {
         record.owner = owner;
