@@ -47,7 +47,7 @@ Task<void> CleanByHand(Runtime& runtime, Deployment& deployment, OpContext conte
       const NamedLog& log = logs[runtime.random.Below(logs.size())];
       const model::CleaningRules rules =
           model::ParseCleaningRules(log.stream->properties).value_or(model::CleaningRules());
-      (void)co_await cleaner->Visit(context, log.log(), rules);
+      (void)co_await cleaner->Visit(context, log.log(), rules, CleaningConsent());
     }
     slept = co_await SleepFor(runtime, context, std::chrono::milliseconds(runtime.random.Below(20'000)));
   }

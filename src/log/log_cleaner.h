@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "lakestream/status.h"
@@ -27,6 +28,9 @@ struct CleaningOutcome {
   std::optional<std::int64_t> due_ms = std::nullopt;  ///< when time alone makes the next visit necessary
 };
 
+/// Whether the topic's configs still allow what a pass has removed.
+using CleaningConsent = std::function<Task<Result<bool>>(OpContext)>;
+
 /// Compacts logs by key. Maintenance calls it through this interface, because the engine does not know Kafka's records.
 class LogCleaner {
  public:
@@ -34,7 +38,9 @@ class LogCleaner {
 
   /// Makes a pass if one is due. One call at a time. Errors: fenced (the log is being deleted, or the deployment was
   /// restored), corrupt, and the stores'. After any of them the log reads as before the pass or as after it.
-  virtual Task<Result<CleaningOutcome>> Visit(OpContext context, LogId log, model::CleaningRules rules) = 0;
+  /// `consent`, unless empty, is asked just before the install. If it refuses, the pass is discarded.
+  virtual Task<Result<CleaningOutcome>> Visit(OpContext context, LogId log, model::CleaningRules rules,
+                                              CleaningConsent consent) = 0;
   /// Ends the sessions. Call it before the deployment stops.
   virtual Task<Status> Stop(OpContext context) = 0;
 };

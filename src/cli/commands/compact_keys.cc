@@ -12,6 +12,7 @@
 #include "cli/counted.h"
 #include "cli/exit_code.h"
 #include "format/json.h"
+#include "log/upkeep/cleaning_job.h"
 #include "log/upkeep/log_groups.h"
 #include "log/upkeep/stream_cache.h"
 #include "runtime/wait.h"
@@ -61,7 +62,8 @@ class CompactKeysRun {
           if (log.partition == 0) thread_.Do([this, log, compact = rules.has_value()] { Skip(log, compact); });
           continue;
         }
-        const Result<CleaningOutcome> outcome = co_await cleaner_->Visit(thread_.context(), log.log(), *rules);
+        const CleaningConsent consent = ConsentOfStream(streams, log.stream, *rules);
+        const Result<CleaningOutcome> outcome = co_await cleaner_->Visit(thread_.context(), log.log(), *rules, consent);
         LS_CO_TRY(thread_.context().Check(environment_.runtime().Now()));
         thread_.Do([this, log, outcome, enabled = rules->enabled] { Report(log, outcome, enabled); });
       }

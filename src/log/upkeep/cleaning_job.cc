@@ -24,7 +24,24 @@ std::optional<model::CleaningRules> EnabledCleaning(const StreamMetadata& stream
   return rules && rules->enabled ? rules : std::nullopt;
 }
 
+Task<Result<bool>> StillAllows(OpContext context, StreamCache* streams, StreamCache::StreamPtr stream,
+                               model::CleaningRules applied) {
+  const Result<StreamCache::StreamPtr> current = co_await streams->Current(std::move(context), stream);
+  if (current.status().code() == StatusCode::kNotFound) co_return false;
+  LS_CO_TRY(current.status());
+  const std::optional<model::CleaningRules> rules = EnabledCleaning(**current);
+  co_return rules && rules->min_lag_ms <= applied.min_lag_ms &&
+      rules->delete_retention_ms <= applied.delete_retention_ms;
+}
+
 }  // namespace
+
+CleaningConsent ConsentOfStream(StreamCache& streams, const StreamCache::StreamPtr& stream,
+                                const model::CleaningRules& applied) {
+  return [&streams, stream, applied](OpContext context) {
+    return StillAllows(std::move(context), &streams, stream, applied);
+  };
+}
 
 CleaningJob::CleaningJob(Runtime& runtime, MetadataStore& meta, StreamCache& streams,
                          std::unique_ptr<LogCleaner> cleaner, Duration every)
@@ -46,8 +63,9 @@ Task<Status> CleaningJob::Visit(OpContext context, NamedLog log) {
   const std::optional<model::CleaningRules> rules = EnabledCleaning(**stream);
   if (!rules) co_return OkStatus();
 
+  const CleaningConsent consent = ConsentOfStream(streams_, *stream, *rules);
   const Result<CleaningOutcome> outcome =
-      co_await cleaner_->Visit(context.WithDeadline(started + kCleaningDeadline), log.log(), *rules);
+      co_await cleaner_->Visit(context.WithDeadline(started + kCleaningDeadline), log.log(), *rules, consent);
   const Duration took = runtime_.Now() - started;
   if (!outcome.ok()) {
     LS_CO_TRY(context.Check(runtime_.Now()));

@@ -9,6 +9,11 @@
 
 namespace lakestream {
 
+/// Refuses once the stream is dropped, has turned compaction by key off, or keeps records or tombstones longer than
+/// `applied` does. `streams` outlives the result.
+CleaningConsent ConsentOfStream(StreamCache& streams, const StreamCache::StreamPtr& stream,
+                                const model::CleaningRules& applied);
+
 /// Maintenance's job of compaction by key. Thread safety: none.
 class CleaningJob {
  public:

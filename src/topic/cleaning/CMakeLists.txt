@@ -4,4 +4,4 @@ lakestream_library(topic_cleaning
 
 lakestream_test(topic_cleaning
   SOURCES cleaner_test.cc cleaning_test.cc
-  DEPS topic_cleaning meta_memory objstore_memory runtime_sim)
+  DEPS topic_cleaning log_upkeep meta_memory objstore_memory runtime_sim)

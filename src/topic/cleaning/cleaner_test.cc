@@ -12,6 +12,7 @@
 #include "log/retention/cleaned_log.h"
 #include "log/trim/soft_trim.h"
 #include "log/trim/table_offset.h"
+#include "log/upkeep/cleaning_job.h"
 #include "log/writer/testing/append.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "objstore/memory/memory_object_store.h"
@@ -131,7 +132,7 @@ class CleanerTest : public testing::Test {
     }
   }
 
-  CleaningOutcome Clean() { return Must(cleaner_->Visit(OpContext(), log_, kRules)); }
+  CleaningOutcome Clean() { return Must(cleaner_->Visit(OpContext(), log_, kRules, nullptr)); }
   CleaningState State() { return Must(ReadCleaningState(meta_, OpContext(), log_)); }
 
   /// Returns the trim marker.
@@ -174,7 +175,7 @@ TEST_F(CleanerTest, APassMayDieBeforeAnyOfItsWrites) {
   for (bool done = false; !done; ++writes) {
     const Offset end = Append(20, 40);
     dying_->writes_left = writes;
-    done = sim_.Run(cleaner_->Visit(OpContext(), log_, kRules)).ok();
+    done = sim_.Run(cleaner_->Visit(OpContext(), log_, kRules, nullptr)).ok();
     dying_->writes_left = INT64_MAX;
     EXPECT_EQ(Replay(), table_) << writes;
     Collect();
@@ -226,7 +227,7 @@ TEST_F(CleanerTest, AReadWhoseLookupPrecedesThePassAndTheTrimLosesNothing) {
 
 TEST_F(CleanerTest, ATrimThatTheFirstPassOvertakesRaisesTheStartBeforeTheMarker) {
   Append(20, 40);
-  OvertakenStore store(deployment_->metadata(), cleaner_->Visit(OpContext(), log_, kRules));
+  OvertakenStore store(deployment_->metadata(), cleaner_->Visit(OpContext(), log_, kRules, nullptr));
   const SoftTrimOutcome trimmed =
       Must(SoftTrim(runtime_, store, deployment_->leases(), OpContext(), log_, Offset(29), TrimPurpose::kDeletion));
   EXPECT_EQ(trimmed.before, Offset(0));
@@ -234,6 +235,37 @@ TEST_F(CleanerTest, ATrimThatTheFirstPassOvertakesRaisesTheStartBeforeTheMarker)
   EXPECT_EQ(State().start.covered, Offset(95));
   EXPECT_EQ(State().marker, Offset(30));
   EXPECT_EQ(State().log_start(), Offset(30));
+}
+
+TEST_F(CleanerTest, APassIsDiscardedIfTheTopicNowKeepsMore) {
+  const std::map<std::string, std::string> on = {
+      {"lakestream.binding", "kafka"}, {"cleanup.policy", "compact"}, {"lakestream.cleaning", "true"}};
+  CatalogStore& catalog = deployment_->catalog();
+  StreamCache streams(runtime_, deployment_->metadata(), catalog);
+  const StreamIdentifier id = Must(catalog.CreateStream(OpContext(), {"default", "topic"}, 1, on)).id;
+  const auto stream = std::make_shared<const StreamMetadata>(Must(catalog.LoadStream(OpContext(), id)));
+  log_ = stream->logs.at(0);
+  const Offset end = Append(20, 40);
+  const CleaningConsent consent =
+      ConsentOfStream(streams, stream, model::ParseCleaningRules(stream->properties).value_or(kRules));
+  const auto clean_after = [&](const std::string& name, const std::string& value) {
+    PropertyChange change;
+    change.set = {{"cleanup.policy", "compact"},
+                  {"lakestream.cleaning", "true"},
+                  {"min.compaction.lag.ms", "0"},
+                  {"delete.retention.ms", "1000"}};
+    change.set[name] = value;
+    Must(catalog.SetProperties(OpContext(), id, change));
+    Must(cleaner_->Visit(OpContext(), log_, kRules, consent));
+    EXPECT_TRUE(State().record.pass.empty()) << name;
+    return State().record.end;
+  };
+  EXPECT_EQ(clean_after("lakestream.cleaning", "false"), Offset(0));
+  EXPECT_EQ(clean_after("cleanup.policy", "delete"), Offset(0));
+  EXPECT_EQ(clean_after("min.compaction.lag.ms", "1"), Offset(0));
+  EXPECT_EQ(clean_after("delete.retention.ms", "86400001"), Offset(0));
+  EXPECT_EQ(clean_after("segment.ms", "5000"), end);
+  EXPECT_EQ(Replay(), table_);
 }
 
 TEST_F(CleanerTest, AtTheDefaultRatioEachByteIsWrittenAtMostTwice) {

@@ -58,11 +58,13 @@ class KeyCleaner final : public LogCleaner {
 
   Task<Status> Stop(OpContext context) override { return claims_.Close(std::move(context)); }
 
-  Task<Result<CleaningOutcome>> Visit(OpContext context, LogId log, model::CleaningRules rules) override {
+  Task<Result<CleaningOutcome>> Visit(OpContext context, LogId log, model::CleaningRules rules,
+                                      CleaningConsent consent) override {
     std::int64_t max_offsets = options_.max_offsets;
     for (int attempt = 0;; ++attempt) {
       Choice choice{.rules = rules, .max_offsets = max_offsets};
       choice.plan.log = log;
+      choice.consent = &consent;
       const Result<CleaningOutcome> outcome = co_await VisitOnce(context, &choice);
       // A smaller pass needs less space, and frees some.
       max_offsets = (choice.plan.end - choice.plan.from) / 4;
@@ -77,6 +79,7 @@ class KeyCleaner final : public LogCleaner {
   struct Choice {
     model::CleaningRules rules;
     std::int64_t max_offsets = 0;
+    const CleaningConsent* consent = nullptr;
     CleaningPlan plan = {};
     bool due = false;
     std::optional<std::int64_t> due_ms = std::nullopt;
@@ -233,21 +236,22 @@ class KeyCleaner final : public LogCleaner {
     }
     outcome.due_ms = choice->due_ms;
     if (!choice->due) co_return outcome;
-    if (!options_.dry_run) co_return co_await RunClaimed(std::move(context), &choice->plan);
+    if (!options_.dry_run) co_return co_await RunClaimed(std::move(context), &choice->plan, choice->consent);
     CleaningPass pass(parts_, TopicReader(reader_), options_, choice->plan, "");
     LS_CO_TRY(co_await pass.Mark(std::move(context)));
     co_return pass.outcome();
   }
 
   /// The claim only keeps others from displacing a live pass. Safety rests on the pass's ID in the record.
-  Task<Result<CleaningOutcome>> RunClaimed(OpContext context, const CleaningPlan* plan) {
+  Task<Result<CleaningOutcome>> RunClaimed(OpContext context, const CleaningPlan* plan,
+                                           const CleaningConsent* consent) {
     ClaimKeeper& keeper = claims_.For(plan->log);
     LS_CO_ASSIGN(const ClaimKeeper::SessionPtr session, co_await keeper.Live(context));
     const Result<std::optional<std::int64_t>> claimed = co_await keeper.Claim(context, session, plan->log);
     if (claimed.status().code() == StatusCode::kFenced) keeper.Forget(session);
     LS_CO_TRY(claimed.status());
     const std::string id = runtime_.random.Uuid();
-    Result<CleaningOutcome> outcome = co_await Run(std::move(context), plan, session->id(), id);
+    Result<CleaningOutcome> outcome = co_await Run(std::move(context), plan, consent, session->id(), id);
     const OpContext cleanup = OpContext().WithDeadline(runtime_.Now() + kCleanupTimeout);
     if (!outcome.ok()) {
       const Result<CleaningState> now = co_await EndPass(cleanup, plan->log, id);
@@ -263,7 +267,8 @@ class KeyCleaner final : public LogCleaner {
     co_return outcome;
   }
 
-  Task<Result<CleaningOutcome>> Run(OpContext context, const CleaningPlan* plan, std::string owner, std::string id) {
+  Task<Result<CleaningOutcome>> Run(OpContext context, const CleaningPlan* plan, const CleaningConsent* consent,
+                                    std::string owner, std::string id) {
     const LogId log = plan->log;
     // From now on, whoever trims the log raises the start first.
     const LogStart cleaned{.start = plan->start, .cleaned = true};
@@ -284,6 +289,14 @@ class KeyCleaner final : public LogCleaner {
     CleaningPass pass(parts_, TopicReader(reader_), options_, *plan, id);
     LS_CO_TRY(co_await pass.Mark(context));
     LS_CO_ASSIGN(const std::vector<SegmentInfo> segments, co_await pass.Sweep(context));
+    if (*consent) {
+      Task<Result<bool>> asking = (*consent)(context);
+      LS_CO_ASSIGN(const bool allowed, co_await asking);
+      if (!allowed) {
+        LS_CO_ASSIGN(const CleaningState unchanged, co_await EndPass(context, log, id));
+        co_return CleaningOutcome{.end = unchanged.record.end, .due_ms = NowMs()};
+      }
+    }
 
     const CleaningEdit install = [&](CleaningRecord& record) {
       LS_TRY(CheckOwnPass(record, id));
