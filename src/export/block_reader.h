@@ -22,6 +22,7 @@ class BlockReader {
     RowBlock rows;
     std::vector<PartitionProgress> progress;  ///< after its last record
     std::int64_t trimmed = 0;                 ///< StreamScanner::trimmed at that point
+    std::int64_t superseded = 0;              ///< likewise
   };
 
   /// `runtime`, `scanner` and `screen` outlive this. `should_stop` is called after each block and ends the scan early.
@@ -46,6 +47,7 @@ class BlockReader {
     bool oversized = false;
     std::vector<PartitionProgress> progress;
     std::int64_t trimmed = 0;
+    std::int64_t superseded = 0;
   };
 
   Status ReadAhead();

@@ -229,11 +229,13 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
     earlier_gap += std::max<std::int64_t>(ranges[p].first - checkpoint.partitions[p].next, 0);
   }
   std::int64_t trimmed = 0;
+  std::int64_t superseded = 0;
   std::optional<TableSchema> grown;
   // The records read before an error are still committed: after a drop they exist nowhere else.
   while (!blocks.done() && !grown) {
     const std::unique_ptr<ExportBatch> batch = target_.StartBatch(*state_, checkpoint);
     const std::int64_t trimmed_before = trimmed;
+    const std::int64_t superseded_before = superseded;
     RowCounts counts;
     while (!blocks.done() && !batch->full()) {
       LS_ASSIGN(const bool oversized, blocks.NextIsOversized());
@@ -245,15 +247,16 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
       LS_TRY(batch->Append(std::move(block.rows)));
       checkpoint.partitions = std::move(block.progress);
       trimmed = block.trimmed;
+      superseded = block.superseded;
     }
     // The first commit is made even without rows, so that the destination has a schema and opens as a table.
     if (counts.rows == 0 && (state_->checkpoint || grown || !blocks.read_error().ok())) break;
     if (blocks.done() && blocks.read_error().ok() && !ShouldStop())
       checkpoint.header_changes.KeepLast(kHeaderChangesKept);
     LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before));
+    totals_.superseded += superseded - superseded_before;
   }
-  totals_.missed +=
-      std::max<std::int64_t>((grown ? trimmed : scanner.trimmed()) - earlier_gap - scanner.superseded(), 0);
+  totals_.missed += std::max<std::int64_t>((grown ? trimmed : scanner.trimmed()) - earlier_gap, 0);
   if (!grown) LS_TRY(blocks.read_error());
   if (grown) checkpoint.schema = *grown;
   return grown.has_value();

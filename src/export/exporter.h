@@ -45,6 +45,8 @@ struct ExportTotals {
   std::int64_t bytes = 0;
   std::int64_t trimmed = 0;  ///< Records that were trimmed after the export began and before it reached them.
   std::int64_t missed = 0;   ///< Records that were trimmed ahead of a call to ExportAvailable while it ran.
+  /// Offsets that compaction by key had removed. They are no gap: the latest record of each key is exported.
+  std::int64_t superseded = 0;
   /// The timestamp of a CSV header line with other columns that was found only after later rows had been committed.
   std::optional<std::int64_t> late_header_ms;
   bool awaits_data = false;  ///< Nothing was written, because the stream's records give no columns yet.

@@ -110,9 +110,7 @@ void StreamScanner::SkipTo(Offset offset) {
   if (skipped <= 0) return;
   progress.next = progress.next + skipped;
   progress.last_append_ms = 0;
-  if (!current_.segments) return;
-  trimmed_ += skipped;
-  superseded_ += skipped;
+  if (current_.segments) superseded_ += skipped;
 }
 
 // Returns true if the entry is itself the next record.

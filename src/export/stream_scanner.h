@@ -33,9 +33,9 @@ class StreamScanner {
 
   /// The position after the last record returned.
   const std::vector<PartitionProgress>& progress() const { return progress_; }
-  /// Offsets that the scan skipped because they had been trimmed or compacted by key.
+  /// Offsets that the scan skipped because they had been trimmed.
   std::int64_t trimmed() const { return trimmed_; }
-  /// Of those, the latter.
+  /// Offsets that it skipped because compaction by key had removed them.
   std::int64_t superseded() const { return superseded_; }
 
  private:

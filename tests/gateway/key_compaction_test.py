@@ -306,7 +306,9 @@ class CompactedOperations(KeyCompactionTestCase):
         def export(name):
             result = self.server.run("export", "t", self.tmp / name, "--json")
             table = pyarrow.dataset.dataset(sorted((self.tmp / name).rglob("*.parquet"))).to_table()
-            return sorted(table["offset"].to_pylist()), json.loads(result.stdout.splitlines()[-1])["trimmed"]
+            report = json.loads(result.stdout.splitlines()[-1])
+            self.assertEqual((report["trimmed"], "has a gap" in result.stderr), (0, False))
+            return sorted(table["offset"].to_pylist()), report["superseded"]
 
         self.start(grace="1s")
         history = self.fill()

@@ -162,8 +162,10 @@ class ExportCommand {
           "nothing is exported yet: the records have no fields, or are only a CSV header line (see --columns)");
     }
     if (totals.trimmed > 0) {
-      environment_.Warn("the export has a gap: " + Counted(totals.trimmed, "record") +
-                        " had already been trimmed or compacted by key");
+      environment_.Warn("the export has a gap: " + Counted(totals.trimmed, "record") + " had already been trimmed");
+    }
+    if (totals.superseded > 0 && !environment_.quiet()) {
+      PrintNote("compaction by key had already removed " + Counted(totals.superseded, "record"));
     }
     environment_.out().Write((options_.json ? JsonLine(totals) : TextLine(totals)) + "\n");
     environment_.out().Flush();
@@ -207,7 +209,8 @@ class ExportCommand {
         .Add("bytes", JsonValue::Int(totals.bytes))
         .Add("parse_errors", JsonValue::Int(totals.counts.parse_errors))
         .Add("header_lines", JsonValue::Int(totals.counts.header_lines))
-        .Add("trimmed", JsonValue::Int(totals.trimmed));
+        .Add("trimmed", JsonValue::Int(totals.trimmed))
+        .Add("superseded", JsonValue::Int(totals.superseded));
     return DumpJson(json);
   }
 
