@@ -129,6 +129,9 @@ enum class Rule : std::uint8_t {
   // Retention.
   kRetentionKeepsTheBytes,
   kRetentionGoesByTheStoresClock,
+  // Compaction by key.
+  kOnlyCommittedRecordsSurvive,
+  kCoveredBeforeTrimmed,
   // Garbage collection.
   kCandidateIsOld,
   kAgeIsByTheStoresClock,
