@@ -366,6 +366,14 @@ class CompactionOptIn(KeyCompactionTestCase):
         self.assertEqual(self.alter("t", COMPACT, replace=True), "true")
         self.assertGreater(self.clean()["removed"], 0)
 
+    def test_the_command_warns_that_it_copies_no_defaults(self):
+        self.start(settings={"log.cleaner.min.compaction.lag.ms": 3_600_000})
+        self.server.run("stream", "create", "t", "--set", "cleanup.policy=compact")
+        changed = self.server.run("stream", "set", "t", "lakestream.cleaning=true")
+        self.assertIn("min.compaction.lag.ms is 0", changed.stderr)
+        wait_until(lambda: not self.client.topic("t").error_code)
+        wait_until(lambda: self.client.configs("t")["min.compaction.lag.ms"].value == "0")
+
     def test_kafkas_api_turns_it_on_with_the_brokers_defaults(self):
         self.start(settings={"log.cleaner.min.compaction.lag.ms": 3_600_000})
         self.fill()
