@@ -255,6 +255,7 @@ class CompactRun {
 };
 
 Result<int> Compact(Environment& environment, const CompactCommandOptions& options) {
+  if (options.keys) environment.AdjustOptions(LimitCacheForCompactKeys);
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   if (!options.dry_run) LS_TRY(deployment->CheckMaintenanceAllowed());
   if (options.keys) return CompactKeys(environment, *deployment, options);

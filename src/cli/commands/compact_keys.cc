@@ -136,6 +136,10 @@ class CompactKeysRun {
 
 }  // namespace
 
+void LimitCacheForCompactKeys(DeploymentOptions& options) {
+  options.reader.cache_bytes = std::min(options.reader.cache_bytes, std::int64_t{32} << 20);
+}
+
 Result<int> CompactKeys(Environment& environment, Deployment& deployment, const CompactCommandOptions& options) {
   CompactKeysRun run(environment, deployment, options);
   return run.Run();
