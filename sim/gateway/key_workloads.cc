@@ -31,7 +31,11 @@ using Fate = KeyedRecord::Fate;
 
 constexpr std::uint64_t kKeys = 30;
 constexpr std::int64_t kDeleteRetentionMs = 15'000;
-constexpr CleanerOptions kTinyCleaner{.block_bytes = 150, .segment_bytes = 400, .keys_per_table = 8, .max_offsets = 40};
+constexpr CleanerOptions kTinyCleaner{.block_bytes = 150,
+                                      .segment_bytes = 400,
+                                      .keys_per_table = 8,
+                                      .max_offsets = 40,
+                                      .timeout = std::chrono::seconds(5)};
 
 Task<void> CleanByHand(Runtime& runtime, Deployment& deployment, OpContext context) {
   CleanerOptions options = kTinyCleaner;

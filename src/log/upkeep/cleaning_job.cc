@@ -14,8 +14,6 @@ namespace lakestream {
 namespace {
 
 constexpr Duration kCleaningLookupTimeout = std::chrono::seconds(5);
-/// Only ends a pass that hangs.
-constexpr Duration kCleaningDeadline = std::chrono::hours(24);
 /// A log that keeps failing takes at most this share of the job's time.
 constexpr int kPausePerFailedCleaning = 10;
 
@@ -58,14 +56,15 @@ Task<Status> CleaningJob::Visit(OpContext context, NamedLog log) {
                co_await meta_.Get(brief, Partition::OfLog(log.log()), WriteFenceKey(log.log())));
   // The cached config could remove what the topic has since been told to keep.
   const Result<StreamCache::StreamPtr> stream = co_await streams_.Current(brief, log.stream);
-  if (fence || stream.status().code() == StatusCode::kNotFound) co_return OkStatus();
-  LS_CO_TRY(stream.status());
+  const bool deleted = fence || stream.status().code() == StatusCode::kNotFound;
+  if (!deleted) LS_CO_TRY(stream.status());
+  failed_.erase(log.log());
+  if (deleted) co_return OkStatus();
   const std::optional<model::CleaningRules> rules = EnabledCleaning(**stream);
   if (!rules) co_return OkStatus();
 
   const CleaningConsent consent = ConsentOfStream(streams_, *stream, *rules);
-  const Result<CleaningOutcome> outcome =
-      co_await cleaner_->Visit(context.WithDeadline(started + kCleaningDeadline), log.log(), *rules, consent);
+  const Result<CleaningOutcome> outcome = co_await cleaner_->Visit(context, log.log(), *rules, consent);
   const Duration took = runtime_.Now() - started;
   if (!outcome.ok()) {
     LS_CO_TRY(context.Check(runtime_.Now()));
@@ -73,6 +72,7 @@ Task<Status> CleaningJob::Visit(OpContext context, NamedLog log) {
     const Duration pause = damaged ? std::max<Duration>(due_.every(), std::chrono::minutes(10)) : due_.every();
     retry_at_[log.log()] = runtime_.Now() + std::max(pause, took * kPausePerFailedCleaning);
     if (outcome.status().code() == StatusCode::kFenced) co_return OkStatus();
+    failed_.emplace(log.log(), log);
     LogMessage(LogLevel::kWarning, "the compaction by key of a log failed",
                outcome.status().With("stream", log.stream_name()).With("partition", log.partition));
     co_return OkStatus();
@@ -95,7 +95,10 @@ Task<Result<model::PassEnd>> CleaningJob::Pass(OpContext context, LogShare share
   std::vector<StreamCache::StreamPtr> streams = streams_.streams();
   std::erase_if(streams, [](const StreamCache::StreamPtr& stream) { return !EnabledCleaning(*stream); });
   std::erase_if(retry_at_, [this](const auto& entry) { return entry.second <= runtime_.Now(); });
-  const DueLogs::Chosen chosen = due_.Choose(streams, share);
+  DueLogs::Chosen chosen = due_.Choose(streams, share);
+  for (const auto& [id, log] : failed_) {
+    if (!share.Contains(id)) chosen.logs.push_back(log);
+  }
   std::set<ShardId> failed_shards;
   Status failure;
   for (const NamedLog& log : chosen.logs) {

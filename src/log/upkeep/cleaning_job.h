@@ -35,6 +35,9 @@ class CleaningJob {
   const std::unique_ptr<LogCleaner> cleaner_;
   DueLogs due_;
   std::map<LogId, MonotonicTime> retry_at_;  ///< of logs whose last pass failed
+  /// Such a log may still have this process's claim, which stops the passes of others. So it is visited again even if
+  /// it has left the share.
+  std::map<LogId, NamedLog> failed_;
   bool warned_of_old_gateway_ = false;
 };
 

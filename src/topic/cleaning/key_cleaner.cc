@@ -60,6 +60,7 @@ class KeyCleaner final : public LogCleaner {
 
   Task<Result<CleaningOutcome>> Visit(OpContext context, LogId log, model::CleaningRules rules,
                                       CleaningConsent consent) override {
+    context = context.WithDeadline(runtime_.Now() + options_.timeout);
     std::int64_t max_offsets = options_.max_offsets;
     for (int attempt = 0;; ++attempt) {
       Choice choice{.rules = rules, .max_offsets = max_offsets};
