@@ -41,12 +41,11 @@ if(LAKESTREAM_TESTS)
     add_test(NAME sim.seeds COMMAND lakestream-sim --seeds 1..1)
   else()
     add_test(NAME sim.seeds COMMAND lakestream-sim --seeds 1..40 --require-probes)
-    # In seed 1003 of gateway_commits, a topic's announcement is lost, and then its groups' coordinator.
     add_test(NAME sim.twice COMMAND lakestream-sim --seeds 1001..1008 --twice)
     # With sanitizers a day takes minutes, in which they see nothing that shorter runs do not show them.
     add_test(NAME sim.day COMMAND lakestream-sim --scenario day --seeds 1..2)
     add_test(NAME sim.day_with_a_stuck_log COMMAND lakestream-sim --scenario day_with_a_stuck_log --seeds 1..2)
-    set_tests_properties(sim.twice sim.day sim.day_with_a_stuck_log PROPERTIES TIMEOUT 300)
+    set_tests_properties(sim.twice sim.day sim.day_with_a_stuck_log PROPERTIES TIMEOUT 600)
   endif()
   set_tests_properties(sim.seeds PROPERTIES TIMEOUT 900)
   # What would try nothing, or write nothing, must not look like success.

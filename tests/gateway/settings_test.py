@@ -117,7 +117,7 @@ class SettingSources(SettingsTestCase):
 
     def test_a_kafka_properties_file(self):
         ignored = {"process.roles": "broker,controller", "controller.listener.names": "CONTROLLER", "log.dirs": "/x"}
-        ignored |= {"num.io.threads": 8, "log.segment.bytes": 1 << 30, "ssl.key.password": "hunter2"}
+        ignored |= {"num.io.threads": 8, "num.replica.fetchers": 2, "ssl.key.password": "hunter2"}
         used = {
             "listeners": "PLAINTEXT://127.0.0.1:0,\\\n  CONTROLLER://:0",
             "broker.id": 3,
