@@ -1,7 +1,5 @@
 #include "arrow_batch.h"
 
-#include <sys/mman.h>
-
 #include <limits>
 #include <stdexcept>
 #include <utility>
@@ -60,7 +58,6 @@ struct ArrowNode {
   std::vector<Struct*> child_pointers;
   std::vector<std::string> buffers;
   std::vector<const void*> buffer_pointers;
-  std::shared_ptr<void> token;
 };
 
 ArrowSchema Field(const char* name, const char* format, bool nullable, std::vector<ArrowSchema> children = {}) {
@@ -87,23 +84,6 @@ ArrowArray Array(std::int64_t length, std::int64_t nulls, std::vector<ArrowArray
 }
 
 }  // namespace
-
-ArrowBatch::ArrowBatch(std::size_t value_bytes) {
-  constexpr std::size_t kHugePageBytes = std::size_t{2} << 20;
-  // malloc maps a block of this size separately, so the advice ends with it.
-  constexpr std::size_t kMinAdvisedBytes = std::size_t{32} << 20;
-  values_.bytes.reserve(value_bytes);
-  void* start = values_.bytes.data();
-  if (value_bytes >= kMinAdvisedBytes && std::align(kHugePageBytes, kHugePageBytes, start, value_bytes) != nullptr) {
-    madvise(start, value_bytes / kHugePageBytes * kHugePageBytes, MADV_HUGEPAGE);
-  }
-}
-
-std::size_t ArrowBatch::bytes() const {
-  constexpr std::size_t kRowBytes = 32;
-  return static_cast<std::size_t>(rows()) * kRowBytes + keys_.bytes.size() + values_.bytes.size() +
-         header_names_.bytes.size() + header_values_.bytes.size() + 2 * header_names_.offsets.size();
-}
 
 void ArrowBatch::Validity::Add(bool valid) {
   if (length % 8 == 0) bits.push_back('\0');
@@ -147,7 +127,7 @@ void ArrowBatch::Add(int partition, const kafka::Record& record) {
   values_.Add(record.value);
 }
 
-void ArrowBatch::Export(std::shared_ptr<void> token, ArrowArray* out) && {
+void ArrowBatch::Export(ArrowArray* out) && {
   const auto binary = [](Binary& column) {
     return Array(column.validity.length, column.validity.nulls, {}, std::move(column.validity.bits),
                  std::move(column.offsets), std::move(column.bytes));
@@ -155,13 +135,11 @@ void ArrowBatch::Export(std::shared_ptr<void> token, ArrowArray* out) && {
   const std::string all_valid;
   const ArrowArray headers =
       Array(header_names_.validity.length, 0, {binary(header_names_), binary(header_values_)}, all_valid);
-  const ArrowArray values = binary(values_);
-  static_cast<ArrowNode<ArrowArray>*>(values.private_data)->token = std::move(token);
   *out = Array(
       rows(), 0,
       {Array(rows(), 0, {}, all_valid, std::move(partitions_)), Array(rows(), 0, {}, all_valid, std::move(offsets_)),
        Array(rows(), timestamp_validity_.nulls, {}, std::move(timestamp_validity_.bits), std::move(timestamps_)),
-       binary(keys_), Array(rows(), 0, {headers}, all_valid, std::move(header_offsets_)), values},
+       binary(keys_), Array(rows(), 0, {headers}, all_valid, std::move(header_offsets_)), binary(values_)},
       all_valid);
 }
 

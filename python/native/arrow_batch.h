@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,19 +17,16 @@ namespace lakestream::python {
 class ArrowBatch {
  public:
   /// `value_bytes` is the expected size of all values.
-  explicit ArrowBatch(std::size_t value_bytes);
+  explicit ArrowBatch(std::size_t value_bytes) { values_.bytes.reserve(value_bytes); }
 
   static void ExportSchema(ArrowSchema* out);
 
   /// Throws std::length_error if a column would exceed 2 GiB.
   void Add(int partition, const kafka::Record& record);
-  /// `token` is held until the consumer releases the values.
-  void Export(std::shared_ptr<void> token, ArrowArray* out) &&;
+  void Export(ArrowArray* out) &&;
 
   std::int64_t rows() const { return timestamp_validity_.length; }
   std::size_t value_bytes() const { return values_.bytes.size(); }
-  /// Of all columns, roughly.
-  std::size_t bytes() const;
 
  private:
   struct Validity {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <exception>
-#include <memory>
 #include <string>
 
 #include "arrow_batch.h"
@@ -13,10 +12,6 @@ namespace {
 
 constexpr const char* kCapsuleName = "arrow_array_stream";
 constexpr std::size_t kArrowBatchBytes = 900'000;  // a producer's full batch is one Arrow batch
-// A consumer that keeps every batch needs new memory for each, and its page faults cost several times the copy. So it
-// gets batches that are large enough for huge pages. Other consumers get small ones, whose memory is reused.
-constexpr std::size_t kLargeBatchBytes = std::size_t{32} << 20;
-constexpr std::int64_t kKeptBatchesBeforeLarge = 8;
 constexpr std::chrono::milliseconds kSignalCheckInterval(50);
 
 int RaiseLater(void* exception) {
@@ -73,21 +68,18 @@ class ArrowSource {
 
   void Next(ArrowArray* out) {
     Scan& scan = *scan_;
-    const bool large = exported_ >= kKeptBatchesBeforeLarge && token_.use_count() > exported_;
-    const std::size_t expected = large ? kLargeBatchBytes : value_bytes_;
-    ArrowBatch batch(expected + expected / 16);
+    ArrowBatch batch(value_bytes_ + value_bytes_ / 16);
     const Scan::Visitor add = [&batch](int partition, const kafka::Record& record) { batch.Add(partition, record); };
-    while (!scan.done() && (batch.rows() == 0 || (large && batch.bytes() < kLargeBatchBytes))) {
+    while (batch.rows() == 0) {
+      if (scan.done()) {
+        out->release = nullptr;
+        return;
+      }
       if (!scan.decoding()) AwaitFetch(scan);
       Check(scan.Take(kArrowBatchBytes, add));
     }
-    if (batch.rows() == 0) {
-      out->release = nullptr;
-      return;
-    }
-    ++exported_;
     value_bytes_ = std::min(batch.value_bytes(), 2 * kArrowBatchBytes);
-    std::move(batch).Export(token_, out);
+    std::move(batch).Export(out);
   }
 
   /// Getting the GIL can take milliseconds, so signals are checked for each fetch, not for each batch.
@@ -101,8 +93,6 @@ class ArrowSource {
   const Local<Scan> scan_;
   const unsigned long main_thread_;
   std::size_t value_bytes_ = 0;  // of the last batch
-  std::int64_t exported_ = 0;
-  const std::shared_ptr<void> token_ = std::make_shared<char>();  // each batch that is not released has a copy
   std::string error_;
 };
 

@@ -44,16 +44,6 @@ class Arrow(PackageTestCase):
         self.assertEqual(polars.DataFrame(stream.arrow("end")).shape, (0, 6))
         middle.__arrow_c_stream__()  # never consumed
 
-    def test_only_a_consumer_that_keeps_every_batch_gets_large_ones(self):
-        stream = self.open().create_stream("t", 2)
-        records = numbered(45_000, 1024)
-        stream.log(0).append_many(records[:20_000])
-        stream.log(1).append_many(records[20_000:])
-        column = pyarrow.table(stream.arrow())["value"]
-        self.assertTrue(column.to_pylist() == records)
-        self.assertGreater(max(len(chunk) for chunk in column.chunks), 30_000)
-        self.assertLess(max(len(batch) for batch in pyarrow.RecordBatchReader.from_stream(stream.arrow())), 3000)
-
     def test_batches_outlive_everything_else(self):
         stream = lakestream.open(self.data).create_stream("t")
         stream.append_many(numbered(3000, 1024))
