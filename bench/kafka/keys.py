@@ -58,7 +58,9 @@ def batches(records: int, keys: int, value_bytes: int = load.RECORD_BYTES, per_b
 
 def produce(broker: load.Broker, topic: str, source: Iterable[bytes], rate: float = 0) -> tuple[int, float]:
     """Returns the bytes, and the median time until an acknowledgement. `rate` is in bytes per second."""
-    total, began, sent, waits = 0, time.monotonic(), [], []
+    total, began = 0, time.monotonic()
+    sent: list[float] = []
+    waits: list[float] = []
     with wire.Connection(broker.address) as connection:
 
         def receive() -> None:
@@ -126,7 +128,11 @@ def kafka_speed(records: int) -> float:
                     "configs": [{"name": "cleanup.policy", "value": "compact"}],
                 }
                 connection.call("IncrementalAlterConfigs", 1, resources=[change])
-            harness.wait_until(lambda n=turn: time.sleep(0.2) or kafka.log().count("MB of log processed") >= n, 600)
+            deadline = time.monotonic() + 600
+            while kafka.log().count("MB of log processed") < turn:
+                if time.monotonic() > deadline:
+                    raise RuntimeError("Kafka's cleaner did not finish")
+                time.sleep(0.2)
         return load.number(r"([\d,.]+) MB of log processed", kafka.log().replace(",", "")) / (
             broker.cpu_seconds() - cpu
         )
@@ -189,7 +195,8 @@ def produce_beside_passes(options: argparse.Namespace) -> None:
     records = int(1_000_000 * options.scale)
     source = list(batches(records, records // 10))
     rate = 0.0
-    for label, configs in [("full rate", {}), *[("half", {}), ("half, compacted", COMPACT | {"segment.ms": "1"})] * 2]:
+    halves: list[tuple[str, dict[str, str]]] = [("half", {}), ("half, compacted", COMPACT | {"segment.ms": "1"})]
+    for label, configs in [("full rate", dict[str, str]()), *halves, *halves]:
         with eager_gateway() as gateway:
             broker = load.Broker("gateway", gateway, configs)
             topic, began = broker.new_topic(1), time.monotonic()
