@@ -45,7 +45,7 @@ if(LAKESTREAM_TESTS)
     # With sanitizers a day takes minutes, in which they see nothing that shorter runs do not show them.
     add_test(NAME sim.day COMMAND lakestream-sim --scenario day --seeds 1..2)
     add_test(NAME sim.day_with_a_stuck_log COMMAND lakestream-sim --scenario day_with_a_stuck_log --seeds 1..2)
-    set_tests_properties(sim.twice sim.day sim.day_with_a_stuck_log PROPERTIES TIMEOUT 600)
+    set_tests_properties(sim.twice sim.day sim.day_with_a_stuck_log PROPERTIES TIMEOUT 300)
   endif()
   set_tests_properties(sim.seeds PROPERTIES TIMEOUT 900)
   # What would try nothing, or write nothing, must not look like success.
