@@ -22,7 +22,7 @@ MEASURES = [
     ("append", "topic", "append", "0.7"),
     ("append", "raw", "append", "0.7"),
     ("arrow", "topic", "read", "0.7"),
-    ("table", "topic", "keep", "none; both sides keep everything in memory"),
+    ("table", "topic", "keep", "0.7; both sides keep everything in memory"),
     ("records", "topic", "read", "none"),
 ]
 
