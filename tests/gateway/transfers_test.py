@@ -32,7 +32,7 @@ def retried(call):
                 raise
 
 
-class ClientHangError(Exception):
+class _ClientHangError(Exception):
     pass
 
 
@@ -50,12 +50,12 @@ def bounded(call, seconds):
     try:
         error = outcome.get(timeout=seconds)
     except queue.Empty:
-        raise ClientHangError from None
+        raise _ClientHangError from None
     if error:
         raise error
 
 
-class Teller(threading.Thread):
+class _Teller(threading.Thread):
     """One transactional ID. Each instance names the next zone, and ends by abandoning a transaction or by an error."""
 
     def __init__(self, name, servers, stopping):
@@ -84,7 +84,7 @@ class Teller(threading.Thread):
                     pass
             except confluent_kafka.KafkaException as error:
                 self.errors.append(error.args[0].name())
-            except ClientHangError:
+            except _ClientHangError:
                 self.errors.append("librdkafka hung")
 
     def transfer(self, producer):
@@ -127,7 +127,7 @@ class TransfersTestCase(GatewayTest):
         self.servers = ",".join(gateway.address for gateway in self.gateways)
         self.stopping = threading.Event()
         self.addCleanup(self.stopping.set)
-        self.tellers = [Teller(f"teller-{i}", self.servers, self.stopping) for i in range(3)]
+        self.tellers = [_Teller(f"teller-{i}", self.servers, self.stopping) for i in range(3)]
         self.auditor, self.audited = self.consumer(), []
         self.await_progress()
 
