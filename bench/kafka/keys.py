@@ -113,6 +113,11 @@ def clean(gateway: Any) -> tuple[list[Any], Any]:
     return outcomes, usage
 
 
+def kafka_passes(kafka: Any) -> int:
+    time.sleep(0.2)  # reading the log more often would compete with the cleaner
+    return int(kafka.log().count("MB of log processed"))
+
+
 def kafka_speed(records: int) -> float:
     """Input per CPU second of the second of two passes, which finds the JVM warm."""
     with apache_kafka.ApacheKafka({"log.cleaner.backoff.ms": 200}, jvm=("-Xmx1g",)) as kafka:
@@ -128,11 +133,7 @@ def kafka_speed(records: int) -> float:
                     "configs": [{"name": "cleanup.policy", "value": "compact"}],
                 }
                 connection.call("IncrementalAlterConfigs", 1, resources=[change])
-            deadline = time.monotonic() + 600
-            while kafka.log().count("MB of log processed") < turn:
-                if time.monotonic() > deadline:
-                    raise RuntimeError("Kafka's cleaner did not finish")
-                time.sleep(0.2)
+            harness.wait_until(lambda n=turn: kafka_passes(kafka) >= n, 600)
         return load.number(r"([\d,.]+) MB of log processed", kafka.log().replace(",", "")) / (
             broker.cpu_seconds() - cpu
         )
