@@ -41,7 +41,13 @@ class DyingStore final : public ForwardingMetadataStore {
     co_return co_await inner().CompareAndSet(context, partition, key, value, version, guard);
   }
 
+  Task<Status> Delete(OpContext context, Partition partition, std::string key, WriteGuard guard) override {
+    if (keeps_claims && key.starts_with("/lakestream/compaction-claim/")) co_return PermissionDenied("dead");
+    co_return co_await inner().Delete(context, partition, key, guard);
+  }
+
   std::int64_t writes_left = INT64_MAX;
+  bool keeps_claims = false;
 };
 
 /// For a trim: runs a whole pass just before it creates the marker. If the creation succeeds, the trim dies.
@@ -266,6 +272,34 @@ TEST_F(CleanerTest, APassIsDiscardedIfTheTopicNowKeepsMore) {
   EXPECT_EQ(clean_after("delete.retention.ms", "86400001"), Offset(0));
   EXPECT_EQ(clean_after("segment.ms", "5000"), end);
   EXPECT_EQ(Replay(), table_);
+}
+
+TEST_F(CleanerTest, AFailedPassDoesNotBlockTheLogAfterItLeavesTheShare) {
+  const std::map<std::string, std::string> on = {{"lakestream.binding", "kafka"},
+                                                 {"cleanup.policy", "compact"},
+                                                 {"lakestream.cleaning", "true"},
+                                                 {"segment.ms", "1"}};
+  log_ = Must(deployment_->catalog().CreateStream(OpContext(), {"default", "topic"}, 1, on)).logs.at(0);
+  const Offset end = Append(20, 40);
+  ASSERT_TRUE(sim_.RunFor(minutes(1)).ok());
+  StreamCache streams(runtime_, deployment_->metadata(), deployment_->catalog());
+  ASSERT_TRUE(sim_.Run(streams.RefreshIfDue(OpContext(), minutes(1), [](const Status&) {})).ok());
+  CleaningJob job(runtime_, deployment_->metadata(), streams, MakeKeyCleaner(runtime_, *deployment_), minutes(1));
+
+  dying_->writes_left = 0;
+  dying_->keeps_claims = true;
+  Must(job.Pass(OpContext(), LogShare(1, {})));
+  dying_->writes_left = INT64_MAX;
+  dying_->keeps_claims = false;
+  EXPECT_EQ(Clean().kind, CleaningOutcome::Kind::kBusy);
+
+  std::uint64_t peer = 2;
+  while (LogShare(1, {peer}).Contains(log_)) ++peer;
+  EXPECT_TRUE(sim_.RunFor(minutes(2)).ok());
+  Must(job.Pass(OpContext(), LogShare(1, {peer})));
+  EXPECT_NE(Clean().kind, CleaningOutcome::Kind::kBusy);
+  EXPECT_EQ(State().record.end, end);
+  EXPECT_TRUE(sim_.Run(job.Stop(OpContext())).ok());
 }
 
 TEST_F(CleanerTest, AtTheDefaultRatioEachByteIsWrittenAtMostTwice) {
