@@ -56,13 +56,15 @@ Task<Status> CleaningJob::Visit(OpContext context, NamedLog log) {
                co_await meta_.Get(brief, Partition::OfLog(log.log()), WriteFenceKey(log.log())));
   // The cached config could remove what the topic has since been told to keep.
   const Result<StreamCache::StreamPtr> stream = co_await streams_.Current(brief, log.stream);
-  const bool deleted = fence || stream.status().code() == StatusCode::kNotFound;
-  if (!deleted) LS_CO_TRY(stream.status());
-  failed_.erase(log.log());
-  if (deleted) co_return OkStatus();
+  if (fence || stream.status().code() == StatusCode::kNotFound) {
+    failed_.erase(log.log());
+    co_return OkStatus();
+  }
+  LS_CO_TRY(stream.status());
   const std::optional<model::CleaningRules> rules = EnabledCleaning(**stream);
   if (!rules) co_return OkStatus();
 
+  failed_.erase(log.log());
   const CleaningConsent consent = ConsentOfStream(streams_, *stream, *rules);
   const Result<CleaningOutcome> outcome = co_await cleaner_->Visit(context, log.log(), *rules, consent);
   const Duration took = runtime_.Now() - started;
