@@ -187,8 +187,14 @@ def writes(options: argparse.Namespace) -> None:
             total, _ = produce(
                 broker, broker.new_topic(1), batches(records, keys), rate=records * 1024 / 10 / max(options.scale, 0.3)
             )
-            gateway.run("compact", "--keys", "--now")
-            sizes = passes(gateway)
+            # The gateway's last pass may still be running, and the command's passes are not in its log.
+            sizes, state = [], "waiting"
+            while state in ("waiting", "compacted"):
+                time.sleep(0.2)
+                last = json.loads(gateway.run("compact", "--keys", "--now", "--json").stdout)
+                state = last["outcome"]
+                sizes += [last["segment_bytes"]] if state == "compacted" else []
+            sizes += passes(gateway)
         print(f"writes: {sum(sizes) / total:.2f} per byte in {len(sizes)} passes, with {keys or 'unique'} keys")
 
 
