@@ -118,6 +118,7 @@ class SettingSources(SettingsTestCase):
     def test_a_kafka_properties_file(self):
         ignored = {"process.roles": "broker,controller", "controller.listener.names": "CONTROLLER", "log.dirs": "/x"}
         ignored |= {"num.io.threads": 8, "num.replica.fetchers": 2, "ssl.key.password": "hunter2"}
+        ignored |= {"log.cleaner.enable": "false"}
         used = {
             "listeners": "PLAINTEXT://127.0.0.1:0,\\\n  CONTROLLER://:0",
             "broker.id": 3,
@@ -129,6 +130,7 @@ class SettingSources(SettingsTestCase):
         for name in ignored:
             self.assertEqual(gateway.log().count(f"ignoring the setting {name},"), 1, name)
         self.assertNotIn("hunter2", gateway.log())
+        self.assertIn("compaction by key follows each topic's cleanup.policy", gateway.log())
         configs = self.connect(gateway).configs("3", BROKER)
         self.assertEqual([configs[f"log.retention.{unit}"].value for unit in ("ms", "minutes")], ["600000", "10"])
 

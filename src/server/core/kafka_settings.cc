@@ -29,6 +29,7 @@ constexpr auto kKafkaNames = std::to_array<KafkaNames>({
     {"max.connections.per.ip.overrides", {true, "max.connections.per.ip applies to every address"}},
     {"sasl.jaas.config", {false, "create users with \"lakestream user create\""}},
     {"log.dir log.dirs metadata.log.dir", {false, "--deployment says where data is stored"}},
+    {"log.cleaner.enable", {false, "compaction by key follows each topic's cleanup.policy"}},
     {"add.partitions.to.txn. alter.log.dirs. auto.include.jmx.reporter auto.leader.rebalance.enable "
      "broker.heartbeat.interval.ms broker.id.generation.enable config.providers config.providers. "
      "control.plane.listener.name controlled.shutdown. controller. cordoned.log.dirs delegation.token. "
@@ -37,7 +38,7 @@ constexpr auto kKafkaNames = std::to_array<KafkaNames>({
      "group.consumer.max.assignment.interval.ms group.consumer.max.heartbeat.interval.ms "
      "group.consumer.max.session.timeout.ms group.consumer.min. group.consumer.regex. group.coordinator. group.share. "
      "group.streams. initial.broker.registration.timeout.ms inter.broker. internal.metadata. kafka.metrics. "
-     "leader.imbalance. log.cleaner.enable log.dir.failure.timeout.ms log.flush.offset.checkpoint.interval.ms "
+     "leader.imbalance. log.dir.failure.timeout.ms log.flush.offset.checkpoint.interval.ms "
      "log.flush.start.offset.checkpoint.interval.ms log.initial.task.delay.ms log.message.downconversion.enable "
      "log.message.format.version log.message.timestamp.difference.max.ms max.request.partition.size.limit "
      "metadata.log. metadata.max. metrics.num.samples metrics.recording.level metrics.sample.window.ms "
