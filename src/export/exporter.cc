@@ -249,8 +249,12 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
       trimmed = block.trimmed;
       superseded = block.superseded;
     }
+    // A table also commits its progress past aborted records, since its lag and retention follow the checkpoint.
+    const bool advanced = target_.evolves() && state_->checkpoint && !grown &&
+                          !std::ranges::equal(checkpoint.partitions, state_->checkpoint->partitions, {},
+                                              &PartitionProgress::next, &PartitionProgress::next);
     // The first commit is made even without rows, so that the destination has a schema and opens as a table.
-    if (counts.rows == 0 && (state_->checkpoint || grown || !blocks.read_error().ok())) break;
+    if (counts.rows == 0 && !advanced && (state_->checkpoint || grown || !blocks.read_error().ok())) break;
     if (blocks.done() && blocks.read_error().ok() && !ShouldStop())
       checkpoint.header_changes.KeepLast(kHeaderChangesKept);
     LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before));

@@ -150,6 +150,10 @@ class Gateway(GatewayTableTestCase):
         table = self.await_table(gateway, "t", 5)
         self.assert_numbers_once(table, 0, 5)
         self.assertEqual(table.properties["lakestream.missing-records"], "0")
+        producer.send("t", b"101")
+        producer.abort()
+        wait_until(lambda: self.listed()["t"]["lag"] == 0)
+        self.assert_numbers_once(self.await_table(gateway, "t", 5), 0, 5)
 
     def test_the_readmes_example(self):
         section = (harness.ROOT / "README.md").read_text().split("## Tables\n")[1]
