@@ -17,9 +17,12 @@ lakestream_runs(lakestream lakestream_cli lakestream_cli_arguments lakestream_fo
 add_test(NAME house_link_order
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/link_order.py $<TARGET_FILE:lakestream>
     $<TARGET_FILE:lakestream_cli_arguments> $<TARGET_FILE:lakestream_cli> $<TARGET_FILE:lakestream_format>)
-# Some headers of src/export include Arrow's.
+# Some headers of src/export include Arrow's, and those of python/native include nanobind's.
 find_package(ArrowParquet REQUIRED)
-set(arrow_includes "$<JOIN:$<TARGET_PROPERTY:ArrowParquet::parquet,INTERFACE_INCLUDE_DIRECTORIES>,:>")
-set_tests_properties(house_headers PROPERTIES TIMEOUT 1200 PROCESSORS 2 ENVIRONMENT "CPLUS_INCLUDE_PATH=${arrow_includes}")
+set(includes $<TARGET_PROPERTY:ArrowParquet::parquet,INTERFACE_INCLUDE_DIRECTORIES>)
+if(TARGET python_nanobind)
+  list(APPEND includes $<TARGET_PROPERTY:python_nanobind,INCLUDE_DIRECTORIES>)
+endif()
+set_tests_properties(house_headers PROPERTIES TIMEOUT 1200 PROCESSORS 2 ENVIRONMENT "CPLUS_INCLUDE_PATH=$<JOIN:${includes},:>")
 set_tests_properties(house PROPERTIES TIMEOUT 600)
 set_tests_properties(house_selftest PROPERTIES TIMEOUT 120)
