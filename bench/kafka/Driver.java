@@ -51,7 +51,8 @@ public final class Driver {
             switch (words[0]) {
                 case "verify" -> verify(words[1], words[2], Long.parseLong(words[3]), Path.of(words[4]));
                 case "verify-retained" -> verifyRetained(words[1], words[2], Long.parseLong(words[3]), Path.of(words[4]));
-                case "wait" -> sendAndWait(words[1], words[2], Integer.parseInt(words[3]), Double.parseDouble(words[4]));
+                case "wait" -> sendAndWait(words[1], words[2], Integer.parseInt(words[3]), Double.parseDouble(words[4]),
+                        Double.parseDouble(words[5]));
                 case "verify-waited" -> verifyWaited(words[1], words[2], Long.parseLong(words[3]));
                 case "touch" -> touch(words[1], words[2], Path.of(words[3]));
                 case "latency" -> latency(words[1], words[2], Integer.parseInt(words[3]), Integer.parseInt(words[4]));
@@ -125,8 +126,11 @@ public final class Driver {
         return ByteBuffer.wrap(value).putInt(producer).putInt(number).array();
     }
 
-    /** Each producer waits for every record. The first second, in which they connect, is left out of the rate. */
-    private static void sendAndWait(String address, String topic, int producers, double seconds) throws Exception {
+    /**
+     * Each producer waits for every record, and sends at most one per `intervalMs`. The first second, in which they connect, is left
+     * out of the rate.
+     */
+    private static void sendAndWait(String address, String topic, int producers, double seconds, double intervalMs) throws Exception {
         Map<String, Object> properties = Map.of("bootstrap.servers", address, "acks", "all", "linger.ms", 0);
         var connected = new CyclicBarrier(producers);
         var sent = new AtomicLong();
@@ -137,7 +141,9 @@ public final class Driver {
                 connected.await(60, TimeUnit.SECONDS);
                 long start = System.nanoTime() + 1_000_000_000L, end = start + (long) (seconds * 1e9);
                 for (int number = 0; System.nanoTime() < end; number++) {
+                    long next = System.nanoTime() + (long) (intervalMs * 1e6);
                     producer.send(new ProducerRecord<>(topic, partition, null, waitedValue(id, number))).get();
+                    LockSupport.parkNanos(next - System.nanoTime());
                     sent.incrementAndGet();
                     long now = System.nanoTime();
                     if (now >= start && now < end) timed.incrementAndGet();

@@ -143,8 +143,9 @@ class Comparison:
 
     def send_and_wait(self, label: str, broker: Broker, topic: str, producers: int, seconds: float) -> int:
         """Returns the number of records."""
+        interval_ms = 1000 / self.options.waiting_rate if self.options.waiting_rate else 0
         with self.measured(label, broker):
-            output = self.driver.run(f"wait {broker.address} {topic} {producers} {seconds}")
+            output = self.driver.run(f"wait {broker.address} {topic} {producers} {seconds} {interval_ms}")
         self.record(f"records/s, {label}", broker, load.number(r"rate=([\d.]+)", output))
         return int(load.number(r"records=(\d+)", output))
 
@@ -368,6 +369,7 @@ def main() -> None:
     parser.add_argument("--scale", type=float, default=1, help="multiplies sizes and durations")
     parser.add_argument("--seconds", type=float, default=3, help="of a round of one-waiting and many-waiting")
     parser.add_argument("--waiting-partitions", type=int, default=1, help="of the topic in those two parts")
+    parser.add_argument("--waiting-rate", type=float, help="most records per second of each waiting producer")
     parser.add_argument("--duration", type=float, default=900, help="seconds of disk-use and of file-count")
     parser.add_argument("--s3-client", default=S3_CLIENT, help="producer properties for throughput on S3")
     parser.add_argument("--deployment", help="for the gateway, in place of a temporary embedded one")
