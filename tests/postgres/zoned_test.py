@@ -1,0 +1,19 @@
+"""Zones on PostgreSQL, where a lost zone's sessions must expire before another zone takes over."""
+
+import unittest
+
+from postgres_case import PostgresTestCase
+
+import zones_test  # isort: skip
+
+
+class ZoneLossDeep(PostgresTestCase, zones_test.ZoneLoss):
+    session_timeout_ms = 4000
+
+
+class ZoneTrafficDeep(PostgresTestCase, zones_test.ZoneTraffic):
+    pass
+
+
+if __name__ == "__main__":
+    unittest.main()
