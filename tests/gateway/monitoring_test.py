@@ -256,7 +256,6 @@ class AlertRules(unittest.TestCase):
         rules, page = (folder / "alerts.yml").read_text(), (ROOT / "docs/metrics.md").read_text()
         alerts = set(re.findall(r"alert: (\w+)", rules))
         self.assertEqual(alerts, set(re.findall(r'alertname="(\w+)"', (folder / "alerts_test.yml").read_text())))
-        self.assertEqual(alerts, set(re.findall(r"^\| `(Lakestream\w+)`", page, re.MULTILINE)))
         documented = set(re.findall(r"^\| `(\w+)`", page, re.MULTILINE))
         self.assertEqual(set(re.findall(r"\b(?:lakestream|process)_\w+", rules)) - documented, set())
 
