@@ -120,3 +120,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A consumer group's lag exceeds 10,000 records and keeps growing.
+      - alert: LakestreamTransactionStuck
+        expr: lakestream_gateway_transaction_oldest_age_seconds > 1200
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A transaction has held read_committed consumers back for 20 minutes. See kafka-transactions.sh list.
+      - alert: LakestreamTableFails
+        expr: lakestream_gateway_failing_tables > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: An Iceberg table cannot be updated. See the log.

@@ -161,3 +161,19 @@ tests:
       - expr: count(ALERTS{alertname="LakestreamGroupFallsBehind", alertstate="firing"}) == count(ALERTS)
         eval_time: 1h
         exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'lakestream_gateway_transaction_oldest_age_seconds', values: 0+60x70}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamTransactionStuck", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'lakestream_gateway_failing_tables', values: 0x10 1x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamTableFails", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
