@@ -132,7 +132,7 @@ constexpr auto kRows = std::to_array<Row>({
     Choice("cluster.mismatch.policy", "standby,refuse,join",
            "What a gateway does that lacks a protocol of the others or would bypass the ACLs."),
     Int("broker.session.timeout.ms", 6 * kSecond, 2 * kSecond, 5 * kMinute,
-        "How long the others wait for a silent gateway before they take over."),
+        "How long the others wait for a silent gateway before they take over; 2 s by default on PostgreSQL."),
     Int("num.network.threads", 1, 1, 64,
         "Threads that handle requests and run the engine. A change at run time is stored, but has no effect.")
         .Computed("half of the cores, at most 8").Dynamic(),
