@@ -352,7 +352,7 @@ class TransactionState(TransactionsTestCase):
         self.assertEqual(t.committed(self.c, "a"), [b"1", b"2", b"3", b"4"])
         self.server.run("fsck")
 
-    def test_a_delayed_copy_is_refused_after_a_replay_and_a_handover(self):
+    def test_delayed_copies_are_refused_after_a_replay_and_a_handover(self):
         self.serve()
         producer = t.Producer(self.c, old=True)
         producer.enlist("a", [0])
@@ -365,7 +365,8 @@ class TransactionState(TransactionsTestCase):
         self.server.stop()
         self.crash(producer)
         producer.enlist("a", [0])
-        self.assertEqual(producer.produce(first)[0].error_code, p.NOT_LEADER)
+        for _ in range(3):
+            self.assertEqual(p.first(self.connect().call("Produce", 11, **first)).error_code, p.NOT_LEADER)
         producer.commit()
         self.assertEqual(t.committed(self.c, "a"), [b"1", b"7:0"])
         response = must(self.c, "DescribeProducers", 0, topics=[{"name": "a", "partition_indexes": [0]}])

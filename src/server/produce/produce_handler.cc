@@ -383,6 +383,7 @@ Task<void> ProduceHandler::SubmitTransactional(Call& call, std::optional<std::st
     if (joined && (one.partition.NoteUse(true) || call.wide)) turn = co_await AwaitTurn(call);
     auto batch = std::make_shared<RequestBatch>(std::move(one.valid), call.countdown, std::move(turn));
     batch->transaction = one.entry;
+    batch->connection = connection;
     call.submitted.push_back(Call::Submitted{batch, call.transactional_responses[i],
                                              one.partition.topic().config.log_append_time,
                                              ZoneOfProducer(batch->batch.producer_id)});

@@ -324,6 +324,33 @@ TEST_F(SequencerTest, AnUnknownProducerStartsWithItsLowestSequenceOnTheSecondAtt
   EXPECT_EQ(step_.appends, std::vector{earliest});
 }
 
+TEST_F(SequencerTest, DelayedCopiesOfABatchThatAReplayCouldNotAttributeAreAllRefused) {
+  // Producer 1 is known up to sequence 9, and producer 2 not at all. Each has committed one more record.
+  ProducerTable table;
+  table.Add({1, 0, 0, 10, -1, 0}, 0);
+  table.Add({kDoubtProducerId, 0, 0, 1, -1, 0}, 0);
+  Sequencer sequencer(std::move(table), Offset(12), 1);
+  const auto send = [&](std::int64_t producer, std::int32_t sequence, std::uint64_t connection) {
+    auto submission = std::make_shared<Submission>();
+    submission->batch = {producer, 0, sequence, 1};
+    submission->transaction = TransactionEntry{.begin = Offset(12), .incarnation = 1};
+    submission->connection = connection;
+    sequencer.Submit(step_, submission);
+    return submission;
+  };
+  for (const std::int64_t producer : {1, 2}) {
+    const std::int32_t committed = producer == 1 ? 10 : 0;
+    for (std::uint64_t abandoned = 1; abandoned <= 3; ++abandoned) {
+      EXPECT_EQ(Reply(send(producer, committed, abandoned)), retry_);
+    }
+    EXPECT_EQ(Reply(send(producer, committed + 1, 9)), retry_);
+    EXPECT_EQ(Reply(send(producer, committed + 2, 9)), retry_);
+    const SubmissionPtr live = send(producer, committed + 1, 9);
+    EXPECT_EQ(Reply(send(producer, committed, 4)), Error(ErrorCode::kOutOfOrderSequenceNumber));
+    EXPECT_EQ(std::exchange(step_.appends, {}), std::vector{live});
+  }
+}
+
 TEST_F(SequencerTest, AnExpiredProducerIsUnknown) {
   Serve();
   step_.wall_ms += ToMillis(config_.producer_expiration) + 1;

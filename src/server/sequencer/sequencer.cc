@@ -80,7 +80,8 @@ void Sequencer::AwaitEarlier(SequencerStep& step, SubmissionPtr barrier) {
 
 // A replay cannot tell whose the batches of ended transactions were, so an inherited `last` may be out of date when a
 // transaction begins. A producer that is ahead of it counts as unknown. After such a replay even the expected batch may
-// be a delayed copy of one of those, so it must come twice.
+// be a delayed copy of one of those. It is refused, and accepted when its connection repeats it. A client does that
+// only after it has read the refusal, and so after those transactions ended: it sends other copies on new connections.
 KafkaError Sequencer::Check(SequencerStep& step, const ProducerBatch* last, const Submission& submission) {
   const ProducerBatch& batch = submission.batch;
   const std::optional<TransactionEntry>& transaction = submission.transaction;
@@ -89,42 +90,44 @@ KafkaError Sequencer::Check(SequencerStep& step, const ProducerBatch* last, cons
   const ProducerTable::Producer* const doubt = inherited ? table_.Find(kDoubtProducerId) : nullptr;
   const bool suspect = doubt != nullptr;
   if (suspect && transaction && transaction->begin.value() < doubt->batches.back().base_offset) return kUntraceable;
-  if (last == nullptr) return AdmitProducer(step, batch, suspect);
+  if (last == nullptr) return AdmitProducer(step, submission, suspect);
   const KafkaError error = CheckSequence(*last, batch);
   const bool behind = batch.epoch == last->epoch
                           ? ((batch.first_sequence - last->next_sequence()) & INT32_MAX) >= 1 << 30
                           : batch.epoch < last->epoch;
   if (!inherited || behind || (error.code == ErrorCode::kNone && !suspect)) return error;
-  return StartsAtEarliestBatch(step, batch, suspect) ? KafkaError() : kUnknownProducer;
+  return StartsAtEarliestBatch(step, submission, suspect) ? KafkaError() : kUnknownProducer;
 }
 
 // Evicting a recent producer to make room would store its retries twice.
-KafkaError Sequencer::AdmitProducer(SequencerStep& step, const ProducerBatch& batch, bool suspect) {
+KafkaError Sequencer::AdmitProducer(SequencerStep& step, const Submission& submission, bool suspect) {
   TrimProducers(step);
   const bool table_full = table_.producers().size() + new_producers_ >= ProducerTable::kMaxProducers;
   step.signals.table_full |= table_full;
   if (table_full || !step.host.TryChargeProducer()) {
     // Otherwise a later batch could pass as the producer's earliest.
-    first_attempts_.erase(batch.producer_id);
+    first_attempts_.erase(submission.batch.producer_id);
     return kTooManyProducers;
   }
-  return StartsAtEarliestBatch(step, batch, suspect) ? KafkaError() : kUnknownProducer;
+  return StartsAtEarliestBatch(step, submission, suspect) ? KafkaError() : kUnknownProducer;
 }
 
 // A producer that starts above sequence 0 has expired, has outlived a deleted topic, or has an earlier batch that
 // failed. Accepting the last kind would reorder its batches. Clients retry from their earliest batch, so the lowest
 // sequence is accepted when it arrives for the second time.
-bool Sequencer::StartsAtEarliestBatch(const SequencerStep& step, const ProducerBatch& batch, bool suspect) {
+bool Sequencer::StartsAtEarliestBatch(const SequencerStep& step, const Submission& submission, bool suspect) {
+  const ProducerBatch& batch = submission.batch;
   const auto found = first_attempts_.find(batch.producer_id);
   const bool seen = found != first_attempts_.end() && found->second.batch.epoch == batch.epoch &&
-                    step.now - found->second.at < kFirstAttemptLifetime;
+                    step.now - found->second.at < kFirstAttemptLifetime &&
+                    (!suspect || found->second.connection == submission.connection);
   if ((batch.first_sequence == 0 && !suspect) || (seen && batch.first_sequence == found->second.batch.first_sequence)) {
     first_attempts_.erase(batch.producer_id);
     return true;
   }
   if (seen && batch.first_sequence > found->second.batch.first_sequence) return false;
   if (first_attempts_.size() >= step.config.max_producers) first_attempts_.clear();
-  first_attempts_[batch.producer_id] = FirstAttempt{batch, step.now};
+  first_attempts_[batch.producer_id] = FirstAttempt{batch, step.now, submission.connection};
   last_first_attempt_ = step.now;
   return false;
 }

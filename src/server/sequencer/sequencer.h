@@ -46,12 +46,13 @@ class Sequencer {
   struct FirstAttempt {
     ProducerBatch batch;
     MonotonicTime at;
+    std::uint64_t connection = 0;
   };
 
   void AwaitEarlier(SequencerStep& step, SubmissionPtr barrier);
   KafkaError Check(SequencerStep& step, const ProducerBatch* last, const Submission& submission);
-  KafkaError AdmitProducer(SequencerStep& step, const ProducerBatch& batch, bool suspect);
-  bool StartsAtEarliestBatch(const SequencerStep& step, const ProducerBatch& batch, bool suspect);
+  KafkaError AdmitProducer(SequencerStep& step, const Submission& submission, bool suspect);
+  bool StartsAtEarliestBatch(const SequencerStep& step, const Submission& submission, bool suspect);
   /// Forgets idle producers if there are too many, and charges the memory of the rest.
   void TrimProducers(SequencerStep& step);
 

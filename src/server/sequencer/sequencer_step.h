@@ -65,6 +65,7 @@ using SubmissionPtr = std::shared_ptr<Submission>;
 struct Submission {
   ProducerBatch batch;
   std::optional<TransactionEntry> transaction;  ///< with whose serial the batch is stamped
+  std::uint64_t connection = 0;                 ///< that a transactional batch came on
   /// Stores nothing. Its reply follows the claim and the replies to the producer's earlier batches.
   bool barrier = false;
 
