@@ -7,6 +7,7 @@ Each comparison alternates its two sides and prints the medians of the rounds. T
 import argparse
 import contextlib
 import json
+import random
 import statistics
 import struct
 import sys
@@ -25,8 +26,10 @@ import wire
 # isort: split
 import confluent_kafka
 from apache_kafka import ApacheKafka
+from kafka.record.util import calc_crc32c
 
 PARTITIONS = 16
+GROWTH_PARTITIONS, GROWTH_IDS = 2, 200
 VALUE = bytes(range(256)) * 4
 
 
@@ -183,22 +186,88 @@ def reading(gateway: Any, options: argparse.Namespace) -> None:
         compare("thousand offsets/s, one transaction in ten aborted", options.rounds, sides)
 
 
-def growth(gateway: Any, options: argparse.Namespace) -> None:
-    """Half of the transactions abort. Their records are deleted after each quarter."""
-    with wire.Connection(gateway.address) as connection:
-        topic = new_topic(connection, 1)
-        producer = transacting.Producer(connection, topic)
-        for quarter in range(1, 5):
-            for number in range(options.transactions // 4):
-                producer.send(topic, b"x")
-                assert producer.end(number % 2 == 0) == 0
-            wanted = [{"name": topic, "partitions": [{"offset": -1}]}]
-            connection.call("DeleteRecords", 2, topics=wanted, timeout_ms=60000)
-            listed = gateway.run("inspect", "meta", "--keys", "/lakestream/gateway/", "--json").stdout.splitlines()
-            parts = ("/ledger", "/hidden-", "/transactions/")
-            size = sum(r["value_size"] for r in map(json.loads, listed) if any(part in r["key"] for part in parts))
-            done, heap = quarter * options.transactions // 4, gateway.memory_mib("RssAnon")
-            print(f"after {done:,} transactions: {size:,} bytes of their metadata, {heap:.0f} MiB of heap", flush=True)
+class Lane:
+    """One transactional ID on its own connection. It patches encoded requests, because the codec is too slow."""
+
+    def __init__(self, connection: Any, topic: str, number: int) -> None:
+        self.connection = connection
+        producer = transacting.Producer(connection, f"{topic}-{number}")
+        self.identity = struct.pack(">qh", producer.id, producer.epoch)
+        request = producer.request(topic, [b"x"], [number % GROWTH_PARTITIONS])
+        self.batch = request["topic_data"][0]["partition_data"][0]["records"]
+        body = wire.encode("ProduceRequest", 12, request)
+        self.produce = wire.frame(wire.request_header("Produce", 12) + body).split(self.batch)
+        body = wire.encode("EndTxnRequest", 5, producer.identity())
+        self.end = wire.frame(wire.request_header("EndTxn", 5) + body)[: -len(self.identity) - 2]
+        self.error_at = 12 + len(topic)
+
+    def send_batch(self) -> None:
+        now = struct.pack(">q", time.time_ns() // 10**6)
+        checked = self.batch[21:27] + now + now + self.identity + self.batch[53:]
+        crc = struct.pack(">I", calc_crc32c(checked))
+        self.connection.send_raw(self.produce[0] + self.batch[:17] + crc + checked + self.produce[1])
+
+    def send_end(self, commit: bool) -> None:
+        """Waits for the batch first."""
+        while (error := struct.unpack_from(">h", self.connection.receive_frame(), self.error_at)[0]) != 0:
+            assert error == producing.NOT_LEADER, error
+            self.send_batch()
+        self.connection.send_raw(self.end + self.identity + bytes([commit, 0]))
+
+    def await_end(self) -> None:
+        error, self.identity = struct.unpack_from(">h10s", self.connection.receive_frame(), 9)
+        assert error == 0, error
+
+
+def print_state(gateway: Any, title: str) -> None:
+    """The garbage collector's list holds the objects that await its grace period, so its size follows the rate."""
+    listed = gateway.run("inspect", "meta", "--keys", "", "--json").stdout.splitlines()
+    sizes = {record["key"]: len(record["key"]) + record["value_size"] for record in map(json.loads, listed)}
+
+    def amount(*parts: str) -> str:
+        chosen = [size for key, size in sizes.items() if any(part in key for part in parts)]
+        return f"{len(chosen):,} keys, {sum(chosen):,} B"
+
+    print(
+        f"{title}: heap {gateway.memory_mib('RssAnon'):.0f} MiB, RSS {gateway.memory_mib():.0f} MiB;"
+        f" metadata {amount('')}; of transactions {amount('/ledger', '/hidden-', '/transactions/')};"
+        f" of garbage collection {amount('/gc/')}",
+        flush=True,
+    )
+
+
+def growth(_: Any, options: argparse.Namespace) -> None:
+    """Many IDs run one-record transactions, of which a tenth abort. Records are retained for a second."""
+    settings = {"compaction.check.interval.ms": 1000, "log.retention.check.interval.ms": 1000}
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm"))
+        gateway = stack.enter_context(harness.Gateway(settings, deployment=Path(folder) / "data"))
+        connections = [stack.enter_context(wire.Connection(gateway.address)) for _ in range(GROWTH_IDS)]
+        producing.create_topic(connections[0], "growth", GROWTH_PARTITIONS, {"retention.ms": "1000"})
+        lanes = [Lane(connection, "growth", number) for number, connection in enumerate(connections)]
+        chance = random.Random(1)
+        done, start = 0, time.monotonic()
+        for tenth in range(1, 11):
+            while done < options.transactions * tenth // 10:
+                for lane in lanes:
+                    lane.send_batch()
+                for lane in lanes:
+                    lane.send_end(chance.random() >= 0.1)
+                for lane in lanes:
+                    lane.await_end()
+                done += len(lanes)
+            print_state(gateway, f"{done:,} transactions in {time.monotonic() - start:.0f} s")
+
+        def retained() -> int:
+            wanted = [{"partition_index": i, "timestamp": -2} for i in range(GROWTH_PARTITIONS)]
+            response = connections[0].call("ListOffsets", 7, topics=[{"name": "growth", "partitions": wanted}])
+            return done - int(sum(partition.offset for partition in response.topics[0].partitions))
+
+        harness.wait_until(lambda: retained() == 0, 120)
+        print_state(gateway, "after retention")
+        if options.settle:
+            time.sleep(options.settle)
+            print_state(gateway, f"{options.settle:.0f} s later")
 
 
 def overhead(gateway: Any, options: argparse.Namespace) -> None:
@@ -219,7 +288,8 @@ def main() -> None:
     parser.add_argument("shapes", nargs="*", help=f"of {', '.join(shapes)} (default: all)")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=2, help="of each round of producing or reading")
-    parser.add_argument("--transactions", type=int, default=4000, help="for growth")
+    parser.add_argument("--transactions", type=int, default=50_000, help="for growth")
+    parser.add_argument("--settle", type=float, default=0, help="for growth: seconds to wait for garbage collection")
     parser.add_argument("--kafka", action="store_true", help="compare the latency with Apache Kafka's")
     parser.add_argument("--baseline", help="for overhead: a command that was built without transactions")
     options = parser.parse_args()
