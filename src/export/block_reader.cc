@@ -56,8 +56,8 @@ Status BlockReader::ReadAhead() {
     const bool oversized = builder_.oversized();
     LS_ASSIGN(RowBlockBuilder::Parse parse, builder_.Seal());
     const auto parsed = std::make_shared<std::promise<Result<RowBlock>>>();
-    ahead_.push_back(
-        Pending{parsed->get_future(), oversized, scanner_.progress(), scanner_.trimmed(), scanner_.superseded()});
+    ahead_.push_back(Pending{parsed->get_future(), oversized, scanner_.progress(), scanner_.trimmed(),
+                             scanner_.superseded(), scanner_.overtaken()});
     runtime_.blocking.Submit([parsed, parse = std::move(parse)] { parsed->set_value(parse()); });
   }
   return OkStatus();
@@ -73,7 +73,7 @@ Result<BlockReader::Block> BlockReader::Next() {
   Pending next = std::move(ahead_.front());
   ahead_.pop_front();
   LS_ASSIGN(RowBlock rows, next.rows.get());
-  return Block{std::move(rows), std::move(next.progress), next.trimmed, next.superseded};
+  return Block{std::move(rows), std::move(next.progress), next.trimmed, next.superseded, next.overtaken};
 }
 
 }  // namespace lakestream

@@ -23,6 +23,7 @@ class BlockReader {
     std::vector<PartitionProgress> progress;  ///< after its last record
     std::int64_t trimmed = 0;                 ///< StreamScanner::trimmed at that point
     std::int64_t superseded = 0;              ///< likewise
+    std::int64_t overtaken = 0;               ///< likewise
   };
 
   /// `runtime`, `scanner` and `screen` outlive this. `should_stop` is called after each block and ends the scan early.
@@ -48,6 +49,7 @@ class BlockReader {
     std::vector<PartitionProgress> progress;
     std::int64_t trimmed = 0;
     std::int64_t superseded = 0;
+    std::int64_t overtaken = 0;
   };
 
   Status ReadAhead();

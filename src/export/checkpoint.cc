@@ -148,11 +148,12 @@ std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint) {
   }
   JsonValue partitions = JsonValue::Array();
   for (const PartitionProgress& progress : checkpoint.partitions) {
-    JsonValue triple = JsonValue::Array();
-    triple.Append(JsonValue::Int(progress.log.value()))
+    JsonValue numbers = JsonValue::Array();
+    numbers.Append(JsonValue::Int(progress.log.value()))
         .Append(JsonValue::Int(progress.next.value()))
         .Append(JsonValue::Int(progress.last_append_ms));
-    partitions.Append(std::move(triple));
+    if (progress.whole_from > progress.next) numbers.Append(JsonValue::Int(progress.whole_from.value()));
+    partitions.Append(std::move(numbers));
   }
   return DumpJson(json.Add("partitions", std::move(partitions)));
 }
@@ -173,10 +174,11 @@ Result<ExportCheckpoint> DecodeExportCheckpoint(std::string_view text, std::stri
   const auto is_count = [](const JsonValue& n) { return n.kind == JsonValue::Kind::kInt && n.integer >= 0; };
   for (const JsonValue& partition : partitions) {
     const std::vector<JsonValue>& n = partition.items;
-    if (n.size() != 3 || !std::ranges::all_of(n, is_count)) {
-      return fields.Fail("a partition is not three non-negative integers", "partitions");
+    if (n.size() < 3 || n.size() > 4 || !std::ranges::all_of(n, is_count)) {
+      return fields.Fail("a partition is not three or four non-negative integers", "partitions");
     }
-    checkpoint.partitions.push_back({LogId(n[0].integer), Offset(n[1].integer), n[2].integer});
+    const Offset whole_from(n.size() == 4 ? n[3].integer : 0);
+    checkpoint.partitions.push_back({LogId(n[0].integer), Offset(n[1].integer), n[2].integer, whole_from});
   }
   return checkpoint;
 }

@@ -21,6 +21,8 @@ struct PartitionProgress {
   Offset next;  ///< The first offset that has not been exported.
   /// The append time of the entry that holds next - 1. It reveals a log that was restored and then rewritten.
   std::int64_t last_append_ms = 0;
+  /// Of a table: where the log began when the table did. Below it, only the survivors of compaction by key were left.
+  Offset whole_from = Offset(0);
 };
 
 /// The state of an export after one of its files. ADR 0009 gives the encoding.

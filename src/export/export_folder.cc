@@ -134,7 +134,7 @@ class FolderBatch final : public ExportBatch {
   bool full() const override { return file_.full(); }
   bool Accepts(bool oversized) const override { return file_.Accepts(oversized); }
 
-  Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t /*trimmed*/) override {
+  Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t /*missing*/) override {
     const auto publish = [this](ObjectUpload& upload) {
       return CommitExportFile(OpContext(), store_, upload, number_);
     };

@@ -33,10 +33,10 @@ class ExportBatch {
   virtual bool full() const = 0;
   /// False if such a block belongs in a new batch.
   virtual bool Accepts(bool oversized) const = 0;
-  /// Publishes the rows and the checkpoint after them in one atomic step. `trimmed` counts the offsets that it skips.
+  /// Publishes the rows and the checkpoint after them in one atomic step. `missing` counts the offsets of its gap.
   /// Errors: already_exists, if the export is no longer where the batch started; indeterminate; those of the store.
   /// Requires: Append was called, if only with an empty block.
-  virtual Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t trimmed) = 0;
+  virtual Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t missing) = 0;
 };
 
 /// Where an export goes: a folder of Parquet files or an Iceberg table. Blocks; not thread-safe.

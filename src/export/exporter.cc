@@ -77,6 +77,7 @@ Status Exporter::TryExport() {
   if (state_->checkpoint) LS_TRY(KeepExportedEnds(storage_, state_->checkpoint->partitions, stream.logs, ranges));
   LS_ASSIGN(ExportCheckpoint checkpoint, StartingPoint(stream, ranges));
   if (!state_->checkpoint) {
+    if (target_.evolves()) LS_TRY(NoteWhereLogsBegin(stream.logs, checkpoint));
     LS_ASSIGN(std::optional<TableSchema> schema, ChooseSchema(binding, checkpoint.partitions, ranges));
     if (!schema) {
       totals_.awaits_data = std::ranges::any_of(ranges, [](const LogRange& r) { return r.first < r.end; });
@@ -147,6 +148,16 @@ Result<ExportCheckpoint> Exporter::StartingPoint(const StreamMetadata& stream,
     partitions.push_back(PartitionProgress{stream.logs[p], resuming ? Offset(0) : ranges[p].first, 0});
   }
   return checkpoint;
+}
+
+// What compaction by key had removed before a table began is not a gap in it, however many commits its backlog takes.
+Status Exporter::NoteWhereLogsBegin(const std::vector<LogId>& logs, ExportCheckpoint& checkpoint) const {
+  LS_ASSIGN(const std::vector<Result<LogRange>> ranges, storage_.GetRanges(logs).Get());
+  for (std::size_t p = 0; p < ranges.size(); ++p) {
+    LS_TRY(ranges[p].status());
+    checkpoint.partitions[p].whole_from = ranges[p]->first;
+  }
+  return OkStatus();
 }
 
 Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const std::vector<PartitionProgress>& start,
@@ -230,12 +241,14 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
   }
   std::int64_t trimmed = 0;
   std::int64_t superseded = 0;
+  std::int64_t overtaken = 0;
   std::optional<TableSchema> grown;
   // The records read before an error are still committed: after a drop they exist nowhere else.
   while (!blocks.done() && !grown) {
     const std::unique_ptr<ExportBatch> batch = target_.StartBatch(*state_, checkpoint);
     const std::int64_t trimmed_before = trimmed;
     const std::int64_t superseded_before = superseded;
+    const std::int64_t overtaken_before = overtaken;
     RowCounts counts;
     while (!blocks.done() && !batch->full()) {
       LS_ASSIGN(const bool oversized, blocks.NextIsOversized());
@@ -248,6 +261,7 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
       checkpoint.partitions = std::move(block.progress);
       trimmed = block.trimmed;
       superseded = block.superseded;
+      overtaken = block.overtaken;
     }
     // A table also commits its progress past aborted records, since its lag and retention follow the checkpoint.
     const bool advanced = target_.evolves() && state_->checkpoint && !grown &&
@@ -257,7 +271,7 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
     if (counts.rows == 0 && !advanced && (state_->checkpoint || grown || !blocks.read_error().ok())) break;
     if (blocks.done() && blocks.read_error().ok() && !ShouldStop())
       checkpoint.header_changes.KeepLast(kHeaderChangesKept);
-    LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before));
+    LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before, overtaken - overtaken_before));
     totals_.superseded += superseded - superseded_before;
   }
   totals_.missed += std::max<std::int64_t>((grown ? trimmed : scanner.trimmed()) - earlier_gap, 0);
@@ -267,8 +281,9 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
 }
 
 Status Exporter::Commit(ExportBatch& batch, const ExportCheckpoint& checkpoint, const RowCounts& counts,
-                        std::int64_t trimmed) {
-  LS_ASSIGN(const ExportBatch::Written written, batch.Commit(checkpoint, trimmed));
+                        std::int64_t trimmed, std::int64_t overtaken) {
+  const std::int64_t missing = trimmed + (target_.evolves() ? overtaken : 0);
+  LS_ASSIGN(const ExportBatch::Written written, batch.Commit(checkpoint, missing));
   if (!state_->checkpoint) totals_.created_schema = checkpoint.schema;
   state_ = ExportState{state_->commits + 1, checkpoint};
   state_->checkpoint->schema.writers = nullptr;
@@ -277,6 +292,7 @@ Status Exporter::Commit(ExportBatch& batch, const ExportCheckpoint& checkpoint, 
   totals_.files += written.files;
   totals_.bytes += written.bytes;
   totals_.trimmed += trimmed;
+  totals_.missing += missing;
   return OkStatus();
 }
 

@@ -45,8 +45,10 @@ struct ExportTotals {
   std::int64_t bytes = 0;
   std::int64_t trimmed = 0;  ///< Records that were trimmed after the export began and before it reached them.
   std::int64_t missed = 0;   ///< Records that were trimmed ahead of a call to ExportAvailable while it ran.
-  /// Offsets that compaction by key had removed. They are no gap: the latest record of each key is exported.
+  /// Offsets that compaction by key had removed. The latest record of each key is exported all the same.
   std::int64_t superseded = 0;
+  /// A table's gap: `trimmed`, and the superseded offsets that the log still had when the table began.
+  std::int64_t missing = 0;
   /// The timestamp of a CSV header line with other columns that was found only after later rows had been committed.
   std::optional<std::int64_t> late_header_ms;
   bool awaits_data = false;  ///< Nothing was written, because the stream's records give no columns yet.
@@ -78,6 +80,7 @@ class Exporter {
   Status TryExport();
   Result<StreamMetadata> LoadPinnedStream();
   Result<ExportCheckpoint> StartingPoint(const StreamMetadata& stream, const std::vector<LogRange>& ranges) const;
+  Status NoteWhereLogsBegin(const std::vector<LogId>& logs, ExportCheckpoint& checkpoint) const;
   Result<std::optional<TableSchema>> ChooseSchema(Binding binding, const std::vector<PartitionProgress>& start,
                                                   std::vector<LogRange> ranges) const;
   Result<std::optional<TableSchema>> SchemaFromRegistry(const StreamSample& sample) const;
@@ -88,7 +91,8 @@ class Exporter {
   /// Returns true if it stopped before a record that needs more columns, and added them to the checkpoint.
   Result<bool> WriteWithSchema(Binding binding, HeaderScreen& screen, ExportCheckpoint& checkpoint,
                                const std::vector<LogRange>& ranges);
-  Status Commit(ExportBatch& batch, const ExportCheckpoint& checkpoint, const RowCounts& counts, std::int64_t trimmed);
+  Status Commit(ExportBatch& batch, const ExportCheckpoint& checkpoint, const RowCounts& counts, std::int64_t trimmed,
+                std::int64_t overtaken);
   bool ShouldStop() const { return options_.should_stop && options_.should_stop(); }
 
   Runtime& runtime_;

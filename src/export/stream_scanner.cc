@@ -110,7 +110,9 @@ void StreamScanner::SkipTo(Offset offset) {
   if (skipped <= 0) return;
   progress.next = progress.next + skipped;
   progress.last_append_ms = 0;
-  if (current_.segments) superseded_ += skipped;
+  if (!current_.segments) return;
+  superseded_ += skipped;
+  overtaken_ += std::clamp<std::int64_t>(progress.next - progress.whole_from, 0, skipped);
 }
 
 // Returns true if the entry is itself the next record.

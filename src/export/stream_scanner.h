@@ -37,6 +37,8 @@ class StreamScanner {
   std::int64_t trimmed() const { return trimmed_; }
   /// Offsets that it skipped because compaction by key had removed them.
   std::int64_t superseded() const { return superseded_; }
+  /// Those of them from PartitionProgress::whole_from on. Segments do not record which of them were aborted.
+  std::int64_t overtaken() const { return overtaken_; }
 
  private:
   /// An entry, an error, or neither if the read found only trimmed or aborted offsets.
@@ -69,6 +71,7 @@ class StreamScanner {
   const kafka::Record* record_ = &raw_record_;
   std::int64_t trimmed_ = 0;
   std::int64_t superseded_ = 0;
+  std::int64_t overtaken_ = 0;
 };
 
 /// The last stable offset can step back. Raises each range's end to what was exported, unless the log is shorter.

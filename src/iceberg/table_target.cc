@@ -44,12 +44,12 @@ class TableBatch final : public ExportBatch {
   bool full() const override { return writer_ && (writer_->full() || writer_->file_count() >= kMaxFilesPerCommit); }
   bool Accepts(bool /*oversized*/) const override { return true; }
 
-  Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t trimmed) override {
+  Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t missing) override {
     LS_TRY(Prepare());
     LS_TRY(WritePending(std::nullopt));
     LS_TRY(writer_->Close());
     SnapshotDraft draft = table_.NewSnapshot(/*replaces=*/false);
-    draft.missing_records = trimmed;
+    draft.missing_records = missing;
     const auto files = static_cast<std::int64_t>(writer_->file_count());
     LS_TRY(table_.WriteManifests(std::move(writer_->files()), /*settled=*/false, draft));
     LS_TRY(CheckUnchanged(/*prepared=*/true));

@@ -24,9 +24,10 @@ import wire
 from accounts import PASSWORD, acl, credential, must
 from confluent_kafka import Producer
 from harness import wait_until
+from keyed_records import keyed_batch, last_batch, survivors, workload, write
 from oxia_server import Oxia
 from postgres_server import Postgres
-from producing import await_cluster, create_topic, metric, produce
+from producing import await_cluster, create_topic, metric, produce, request
 from pyiceberg.catalog.rest import RestCatalog
 from s3_proxy import S3Proxy
 from s3_server import Minio
@@ -375,6 +376,90 @@ class Retention(GatewayTableTestCase):
         self.assertEqual(table.properties["lakestream.missing-records"], "3")
         wait_until(lambda: metric(gateway, "table_missing_records_total") == 3 and "has a gap" in gateway.log())
         self.assertEqual([(finding["kind"], finding["records"]) for finding in self.findings()], [("table_gap", 3)])
+
+
+class KeyCompaction(GatewayTableTestCase):
+    def setUp(self):
+        super().setUp()
+        data, self.deployment = self.deployment, self.tmp / "lake.toml"
+        roots = "".join(f'{root} = "file://{data}/{root}"\n' for root in ("wal", "compacted"))
+        self.deployment.write_text(f'metadata = "lmdb://{data}/meta"\n{roots}[times]\npublish_deadline = "1s"\n')
+        self.server = self.serve(arguments=["--no-maintenance"])
+        self.run_command("grace", "1s", "--force")
+        self.connection = self.connect(self.server)
+        create_topic(self.connection, "t", configs={"cleanup.policy": "compact"})
+
+    def set_format(self, value_format, **more):
+        self.run_command("stream", "set", "t", *(f"{n}={v}" for n, v in table_configs(value_format, **more).items()))
+
+    def stall(self, **more):
+        """Another format stops the table, and the topic still waits for it."""
+        self.set_format("text", **more)
+        wait_until(lambda: metric(self.server, "failing_tables") == 1)
+
+    def fill(self, seed):
+        return write(self.connection, "t", [*workload(seed, 20, keys=10), *last_batch()])
+
+    def compact(self, marker):
+        """Runs a pass, and then retention until the log begins at `marker`."""
+
+        def trimmed():
+            self.run_command("retain")
+            stream = json.loads(self.run_command("stream", "describe", "t", "--json").stdout)
+            return stream["partitions"][0]["first_offset"] == marker
+
+        self.run_command("compact", "--keys", "--now")
+        wait_until(trimmed)
+
+    def assert_table(self, records, missing):
+        table = self.await_table(self.server, "t", len(records))
+        self.assertEqual(rows(table, "offset"), [record[:1] for record in records])
+        wait_until(lambda: metric(self.server, "table_records_total") == len(records) and not self.listed()["t"]["lag"])
+        counts = [self.listed()["t"]["missing"], metric(self.server, "table_missing_records_total")]
+        self.assertEqual(counts, [missing, missing])
+        self.assertEqual("has a gap" in self.server.log(), missing > 0)
+        self.assertEqual([finding["records"] for finding in self.findings()], [missing] if missing else [])
+
+    def test_the_trim_waits_for_the_table(self):
+        self.set_format("binary")
+        history = self.fill(1)
+        self.assert_table(history, 0)
+        self.stall()
+        reached = len(history)
+        producer = transacting.Producer(self.connection)
+        aborted = keyed_batch([(1, b"k", b"v", [])], transactional=True, producer=(producer.id, producer.epoch, 0))
+        producer.resend({"transactional_id": producer.name, **request("t", {0: aborted})})
+        producer.abort()
+        history += self.fill(2)
+        self.compact(reached)
+        self.set_format("binary")
+        self.assert_table(history, 0)
+        self.compact(history[-1][0])
+
+    def test_beyond_the_limit_the_gap_is_reported(self):
+        self.set_format("binary")
+        early = self.fill(1)
+        self.assert_table(early, 0)
+        self.stall(lakestream_table_max_wait_ms=0)
+        late = self.fill(2)
+        self.compact(late[-1][0])
+        self.set_format("binary")
+        kept = survivors(late, late[-1][0])
+        self.assertLess(len(kept), len(late))
+        self.assert_table(early + kept, len(late) - len(kept))
+
+    def test_what_was_compacted_before_the_table_began_is_no_gap(self):
+        # Blocks of rows end by size, and the late field ends a commit, so the backlog takes several.
+        history = []
+        for n in range(12):
+            value = json.dumps({"pad": "x" * 500_000} | ({"late": 1} if n == 11 else {})).encode()
+            key = b"%d" % n
+            history += write(self.connection, "t", [([(1, key, b"{}", []), (1, key, value, [])], 0)])
+        history += write(self.connection, "t", last_batch())
+        self.compact(history[-1][0])
+        self.set_format("json")
+        self.assert_table(survivors(history, history[-1][0]), 0)
+        self.assertGreater(metric(self.server, "table_commits_total"), 1)
 
 
 class FullDisk(GatewayTableTestCase):

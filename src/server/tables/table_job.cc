@@ -145,11 +145,11 @@ Status TableJob::Export(TableRecord& record, Outcome& outcome, bool& committed) 
   context_.commits += totals.commits;
   context_.records += totals.counts.rows;
   context_.parse_errors += totals.counts.parse_errors;
-  context_.missing_records += totals.trimmed;
-  if (totals.trimmed > 0) {
+  context_.missing_records += totals.missing;
+  if (totals.missing > 0) {
     LogMessage(
         LogLevel::kWarning, "a table has a gap",
-        NotFound("records were deleted before they reached it").With("topic", topic_).With("records", totals.trimmed));
+        NotFound("records were deleted before they reached it").With("topic", topic_).With("records", totals.missing));
   }
   const ExportCheckpoint* const checkpoint = exporter_->checkpoint();
   if (record.state == TableRecord::State::kNew && (totals.commits > 0 || checkpoint != nullptr)) {
