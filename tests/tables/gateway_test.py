@@ -248,6 +248,19 @@ class Gateway(GatewayTableTestCase):
         self.run_command("stream", "set", "t", "lakestream.table=binary")
         self.assertEqual(rows(self.await_table(gateway, "t", 7), "value")[0], (b"100",))
 
+    def test_deleting_a_topic_waits_for_its_last_records(self):
+        gateways = [self.serve() for _ in range(2)]
+        await_cluster(gateways)
+        connections = [self.connect(gateway) for gateway in gateways]
+        create_topic(connections[0], "t", configs=table_configs(lakestream_table_commit_interval_ms=3_600_000))
+        self.await_table(gateways[0], "t", 0)
+        wait_until(lambda: sorted(metric(gateway, "tables") for gateway in gateways) == [0, 1])
+        self.append_numbers(0, 5, "t")
+        other = next(c for c, gateway in zip(connections, gateways, strict=True) if metric(gateway, "tables") == 0)
+        must(other, "DeleteTopics", 6, topics=[{"name": "t"}], timeout_ms=60000)
+        self.assertEqual([self.listed()["t"][count] for count in ("rows", "missing")], [5, 0])
+        self.assert_numbers_once(self.await_table(gateways[0], "t", 5), 0, 5)
+
     def test_no_topic_config_names_a_place(self):
         connection = self.connect(self.serve())
         elsewhere = str(self.tmp / "elsewhere")

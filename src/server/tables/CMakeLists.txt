@@ -1,4 +1,4 @@
 lakestream_library(server_tables
   SOURCES catalog_api.cc table_job.cc tables_service.cc
-  DEPS api iceberg_admin log_deployment log_trim model server_cluster server_core server_http server_topics
+  DEPS api iceberg_admin log_catalog log_deployment log_trim model server_cluster server_core server_http server_topics
   PRIVATE_DEPS fmt::fmt)

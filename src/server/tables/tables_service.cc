@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <map>
+#include <set>
 #include <stop_token>
 #include <thread>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "base/logging.h"
 #include "base/mutex.h"
 #include "iceberg/topic_deletion.h"
+#include "log/catalog/binding.h"
 #include "log/deployment/deployment.h"
 #include "runtime/backoff.h"
 #include "runtime/wait.h"
@@ -28,6 +30,8 @@ namespace {
 constexpr Backoff kTableRetryBackoff = {std::chrono::milliseconds(500), std::chrono::minutes(1)};
 constexpr Duration kRetiredTablesInterval = std::chrono::hours(6);
 constexpr Duration kRetiredTablesRetry = std::chrono::minutes(1);
+constexpr Duration kLastRoundTimeout = std::chrono::seconds(10);
+constexpr Duration kLastRoundPoll = std::chrono::milliseconds(20);
 
 TableSettings ReadTableSettings(const Settings& settings) {
   return {settings.Text("table.root"),
@@ -48,6 +52,7 @@ struct Assignment {
   Duration interval{};
   MonotonicTime due;
   MonotonicTime caught_up;
+  MonotonicTime concluded = MonotonicTime::min();  ///< The start of the last round that caught up or failed.
   int failures = 0;
   bool running = false;
   bool withdrawn = false;  ///< Removed when its round ends.
@@ -81,6 +86,12 @@ class TablesService::Impl {
                                                             /*skip_unreadable=*/true);
     const bool needed = (records.ok() && !records->empty()) || std::ranges::any_of(topics_.List(), HasTable);
     if (needed) StartThreads();
+  }
+
+  Task<void> BeforeDrop(OpContext context, std::string stream) {
+    const TopicPtr topic = IsTopicStreamName(stream) ? topics_.Find(TopicOfStreamName(stream)) : nullptr;
+    if (HasTable(topic) && topic->stream.id.name == stream) co_await AwaitLastRound(context, topic);
+    co_await iceberg::NoteTopicDeletion(gateway_.catalog, std::move(context), std::move(stream));
   }
 
   void Cancel() {
@@ -141,6 +152,45 @@ class TablesService::Impl {
     wake_.notify_all();
   }
 
+  /// Copies the records since the table's last commit, also if it falls to another gateway.
+  Task<void> AwaitLastRound(OpContext context, TopicPtr topic) {
+    const MonotonicTime since = gateway_.runtime.Now();
+    context = context.WithDeadline(since + kLastRoundTimeout);
+    StartThreads();
+    SetDeleting(topic->id_text, true);
+    while (HasTable(topics_.Find(topic->id)) && HurryRound(topic->id_text, since)) {
+      const Status slept = co_await SleepFor(gateway_.runtime, context, kLastRoundPoll);
+      if (!slept.ok()) break;
+    }
+    SetDeleting(topic->id_text, false);
+  }
+
+  void SetDeleting(const std::string& id, bool deleting) {
+    const MutexLock lock(mutex_);
+    if (deleting) {
+      deleting_.insert(id);
+    } else {
+      deleting_.erase(deleting_.find(id));
+    }
+    outdated_ = true;
+    wake_.notify_all();
+  }
+
+  /// Puts the table first in line. Returns false once a round has concluded since that time, or none can.
+  bool HurryRound(const std::string& id, MonotonicTime since) {
+    const MutexLock lock(mutex_);
+    if (stop_.stop_requested() || threads_.empty()) return false;
+    const auto found = assignments_.find(id);
+    if (found == assignments_.end()) return true;
+    Assignment& assignment = found->second;
+    if (assignment.concluded >= since) return false;
+    if (!assignment.running) {
+      assignment.due = MonotonicTime::min();
+      wake_.notify_all();
+    }
+    return true;
+  }
+
   /// A table falls to the leader of its topic's first partition.
   bool Owns(LogId first_log) const {
     const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
@@ -160,7 +210,7 @@ class TablesService::Impl {
     for (auto& [id, assignment] : assignments_) assignment.withdrawn = assignment.topic != nullptr;
     for (const TopicPtr& topic : topics_.List()) {
       const std::optional<model::TableConfig> config = model::ParseTableConfig(topic->stream.properties);
-      if (!config || !Owns(topic->stream.logs.front())) continue;
+      if (!config || (!Owns(topic->stream.logs.front()) && !deleting_.contains(topic->id_text))) continue;
       Assignment& assignment = Assign(topic->name, topic->id_text);
       if (assignment.topic != topic) assignment.due = std::min(assignment.due, gateway_.runtime.Now());
       assignment.topic = topic;
@@ -225,6 +275,7 @@ class TablesService::Impl {
     const MonotonicTime now = gateway_.runtime.Now();
     assignment.running = false;
     if (outcome.caught_up) assignment.caught_up = started;
+    if (outcome.caught_up || !status.ok()) assignment.concluded = started;
     assignment.due = outcome.more ? now : std::max(now, started + assignment.interval);
     wake_.notify_all();
     if (status.ok() || stop_.stop_requested() || assignment.withdrawn) {
@@ -248,6 +299,7 @@ class TablesService::Impl {
   mutable Mutex mutex_;
   std::condition_variable wake_;
   std::map<std::string, Assignment> assignments_ LS_GUARDED_BY(mutex_);  // by topic ID
+  std::multiset<std::string> deleting_ LS_GUARDED_BY(mutex_);            // IDs of topics that wait for a last round
   bool outdated_ LS_GUARDED_BY(mutex_) = true;
   MonotonicTime retired_due_ LS_GUARDED_BY(mutex_) = MonotonicTime::min();
   std::vector<std::jthread> threads_ LS_GUARDED_BY(mutex_);
@@ -255,7 +307,9 @@ class TablesService::Impl {
 
 TablesService::TablesService(GatewayContext& gateway, TopicsService& topics)
     : impl_(std::make_unique<Impl>(gateway, topics.cache())) {
-  topics.BeforeDrop(iceberg::NoteTopicDeletion);
+  topics.BeforeDrop([this](OpContext context, std::string stream) {
+    return impl_->BeforeDrop(std::move(context), std::move(stream));
+  });
 }
 
 TablesService::~TablesService() = default;

@@ -83,7 +83,7 @@ TopicAdmin::TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache)
 
 Task<void> TopicAdmin::RunDrop(std::string stored_name, Future<Status> dropped) {
   const OpContext context = OpContext().WithCancel(stop_drops_.get_token());
-  if (before_drop != nullptr) co_await before_drop(gateway.catalog, context, stored_name);
+  if (before_drop != nullptr) co_await before_drop(context, stored_name);
   const Result<StreamDropped> result = co_await direct::DropStream(gateway.catalog, context, std::move(stored_name));
   if (!result.ok()) LogMessage(LogLevel::kWarning, "deletion of a topic did not finish", result.status());
   dropped.Set(result.status());

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -97,7 +98,7 @@ class TopicAdmin {
   const bool delete_enabled;
   const bool offsets_topic_enabled;
   /// See TopicsService::BeforeDrop.
-  Task<void> (*before_drop)(const StreamCatalog&, OpContext, std::string) = nullptr;
+  std::function<Task<void>(OpContext, std::string)> before_drop;
 
  private:
   template <class T>

@@ -25,7 +25,7 @@ TopicsService::~TopicsService() = default;
 
 TopicCache& TopicsService::cache() { return impl_->cache; }
 
-void TopicsService::BeforeDrop(DropHook hook) { impl_->admin.before_drop = hook; }
+void TopicsService::BeforeDrop(DropHook hook) { impl_->admin.before_drop = std::move(hook); }
 
 void TopicsService::Register(Router& router) {
   AddMetadataApis(router, impl_->admin);

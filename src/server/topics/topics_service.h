@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "server/core/service.h"
@@ -15,7 +16,7 @@ class TopicsService final : public Service {
   ~TopicsService() override;
 
   /// Runs before a topic's stream, with this stored name, is dropped.
-  using DropHook = Task<void> (*)(const StreamCatalog&, OpContext, std::string);
+  using DropHook = std::function<Task<void>(OpContext, std::string)>;
 
   TopicCache& cache();
   /// Call before Start.
