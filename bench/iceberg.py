@@ -5,11 +5,12 @@ speed     export --iceberg beside export to plain Parquet, as binary and as json
 schemas   Avro and Protobuf records of 20 fields, per CPU second
 latency   from a producer's acknowledgement until a query finds the record
 memory    a gateway with 100 tables of 10 partitions, beside one without tables
-commits   commit time, metadata size and file count over 10,000 commits
+commits   commit time, metadata size and file count over 10,000 commits; TMPDIR=/dev/shm saves their syncs
 """
 
 import argparse
 import json
+import os
 import random
 import resource
 import shutil
@@ -170,6 +171,11 @@ def measure_memory(folder: Path, scale: float) -> None:
     print(f"{peaks[1]:.0f} MiB at the peak, {extra:.0f} more than without tables; target 256: {verdict(extra <= 256)}")
 
 
+def cpu_seconds(pid: int) -> float:
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def measure_commits(folder: Path, scale: float) -> None:
     chance, step, samples = random.Random(1), max(int(1000 * scale), 1), []
     lakestream(folder, "stream", "create", "s")
@@ -185,23 +191,24 @@ def measure_commits(folder: Path, scale: float) -> None:
         assert exporter.stdout
         exporter.stdout.readline()
         for done in range(step, 10 * step + 1, step):
-            began = time.monotonic()
+            began, cpu_before = time.monotonic(), cpu_seconds(exporter.pid)
             for _ in range(step):
                 appender.stdin.write(json_record(chance) + b"\n")
                 appender.stdin.flush()
                 if not exporter.stdout.readline():
                     sys.exit("the exporter failed")
+            elapsed, cpu = time.monotonic() - began, cpu_seconds(exporter.pid) - cpu_before
             files = [path.name for path in folder.glob("table/*/*")]
             newest = max(int(name[1:].split(".")[0]) for name in files if name.endswith(".json"))
             size = (folder / f"table/metadata/v{newest}.metadata.json").stat().st_size
-            samples.append(((time.monotonic() - began) / step * 1000, size / 1024, len(files)))
-            print(
-                "{:6} commits: {:.1f} ms each with the append, metadata {:.0f} KiB, {} files".format(done, *samples[-1])
-            )
+            samples.append((elapsed / step * 1000, cpu / step * 1000, size / 1024, len(files)))
+            line = "{:6} commits: {:.1f} ms each with the append, {:.1f} ms of CPU, metadata {:.0f} KiB, {} files"
+            print(line.format(done, *samples[-1]), flush=True)
         exporter.terminate()
     check_rows(load(folder / "table"), 10 * step)
     growth = [max(column[5:]) / max(column[:5]) for column in zip(*samples, strict=True)]
-    print("second half to first: {:.2f}, {:.2f}, {:.2f}; target 1.25:".format(*growth), verdict(max(growth) <= 1.25))
+    ratios = ", ".join(f"{ratio:.2f}" for ratio in growth)
+    print(f"second half to first: {ratios}; target 1.25: {verdict(max(growth) <= 1.25)}")
 
 
 BENCHMARKS: dict[str, Callable[[Path, float], None]] = {
