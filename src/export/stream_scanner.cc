@@ -96,7 +96,7 @@ Status StreamScanner::FinishRead(AsyncResult<std::vector<Result<ReadResult>>> re
     if (result->end_offset < ends_[partition]) return LogDivergedFromExport(partition, progress_[partition].next);
     const bool segments = !result->sources.empty() && IsCleaningKey(result->sources.front().object);
     for (const LogEntry& entry : result->entries)
-      fetched_.push_back(Fetched{partition, result->first_offset, entry, {}, Offset(0), segments});
+      fetched_.push_back(Fetched{partition, result->first_offset, entry, {}, result->next_offset, segments});
     fetched_.push_back(Fetched{partition, result->first_offset, std::nullopt, {}, result->next_offset, segments});
   }
   scheduler_.Advance(results);
@@ -154,7 +154,9 @@ Result<bool> StreamScanner::Next() {
     if (records_ && current_.entry) {
       const Result<bool> more = records_->Next();
       if (!more.ok()) return more.status().With("partition", current_.partition);
-      if (*more && Offset(records_->record().offset) < ends_[current_.partition]) {
+      // The log may begin within a segment's entry, and also has the superseded records from there on.
+      const Offset end = ends_[current_.partition];
+      if (*more && Offset(records_->record().offset) < (current_.segments ? std::min(end, current_.next) : end)) {
         record_ = &records_->record();
         SkipTo(Offset(record_->offset));
         PartitionProgress& progress = progress_[current_.partition];

@@ -47,7 +47,7 @@ class StreamScanner {
     Offset first_offset;
     std::optional<LogEntry> entry;
     Status status;
-    Offset next = Offset(0);  ///< without an entry: the read has left out the offsets up to here
+    Offset next = Offset(0);  ///< where the read ends. Without an entry, it has left out the offsets up to here
     bool segments = false;    ///< it has read segments, because the log no longer has every record
   };
 

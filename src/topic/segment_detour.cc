@@ -93,8 +93,10 @@ class DetourRead {
       if (!reads[k].ok() || bytes_ >= budget) continue;
       results_[i].read = *std::move(reads[k]);
       for (const LogEntry& entry : results_[i].read.entries) bytes_ += entry.header.entry_size;
-      // Whoever prefers the log needs to know where it has not got it.
-      if (!results_[i].read.entries.empty() || logs_[i].target.bounds.prefer_log) continue;
+      // Whoever prefers the log needs to know where it has not got it. That may end within an entry.
+      const bool prefer_log = logs_[i].target.bounds.prefer_log;
+      if (prefer_log) results_[i].read.next = std::min(results_[i].read.next, SegmentsEndOf(logs_[i]));
+      if (!results_[i].read.entries.empty() || prefer_log) continue;
       logs_[i].target.from = results_[i].read.next;
       if (logs_[i].target.from < logs_[i].target.bounds.until) from_log_.push_back(i);
     }

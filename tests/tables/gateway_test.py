@@ -31,6 +31,7 @@ from producing import await_cluster, create_topic, metric, produce, request
 from pyiceberg.catalog.rest import RestCatalog
 from s3_proxy import S3Proxy
 from s3_server import Minio
+from space_test import released_command
 
 TABLES = "/iceberg/v1/namespaces/default/tables"
 
@@ -391,7 +392,7 @@ class Retention(GatewayTableTestCase):
         self.assertEqual([(finding["kind"], finding["records"]) for finding in self.findings()], [("table_gap", 3)])
 
 
-class KeyCompaction(GatewayTableTestCase):
+class KeyCompactionTestCase(GatewayTableTestCase):
     def setUp(self):
         super().setUp()
         data, self.deployment = self.deployment, self.tmp / "lake.toml"
@@ -433,6 +434,8 @@ class KeyCompaction(GatewayTableTestCase):
         self.assertEqual("has a gap" in self.server.log(), missing > 0)
         self.assertEqual([finding["records"] for finding in self.findings()], [missing] if missing else [])
 
+
+class KeyCompaction(KeyCompactionTestCase):
     def test_the_trim_waits_for_the_table(self):
         self.set_format("binary")
         history = self.fill(1)
@@ -473,6 +476,18 @@ class KeyCompaction(GatewayTableTestCase):
         self.set_format("json")
         self.assert_table(survivors(history, history[-1][0]), 0)
         self.assertGreater(metric(self.server, "table_commits_total"), 1)
+
+
+class KeyCompactionDeep(KeyCompactionTestCase):
+    def test_a_log_that_begins_within_a_batch_is_read_from_there(self):
+        batch = [(1, key, b"v", []) for key in (b"a", b"b", b"b", b"b", b"b", b"b")]
+        history = write(self.connection, "t", [(batch, 0), *last_batch()])
+        self.run_command("compact", "--keys", "--now")
+        # That release moves only the marker, as retention does up to a table that has paused within a batch.
+        trim = self.command("trim", "t", "--before", 3)[1:]
+        subprocess.run([released_command(), *trim], check=True, capture_output=True)
+        self.set_format("binary")
+        self.assert_table(history[:1] + history[3:], 0)
 
 
 class FullDisk(GatewayTableTestCase):
