@@ -35,7 +35,7 @@ constexpr CleanerOptions kTinyCleaner{.block_bytes = 150,
                                       .segment_bytes = 400,
                                       .keys_per_table = 8,
                                       .max_offsets = 40,
-                                      .timeout = std::chrono::seconds(20)};
+                                      .step_timeout = std::chrono::seconds(20)};
 
 Task<void> CleanByHand(Runtime& runtime, Deployment& deployment, OpContext context) {
   CleanerOptions options = kTinyCleaner;

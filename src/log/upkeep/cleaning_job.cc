@@ -14,8 +14,10 @@ namespace lakestream {
 namespace {
 
 constexpr Duration kCleaningLookupTimeout = std::chrono::seconds(5);
-/// A log that keeps failing takes at most this share of the job's time.
+/// A log whose pass fails waits this many times as long as the pass ran, up to the maximum, so that it leaves most of
+/// the job's time to others.
 constexpr int kPausePerFailedCleaning = 10;
+constexpr Duration kMaxCleaningBackoff = std::chrono::minutes(30);
 
 std::optional<model::CleaningRules> EnabledCleaning(const StreamMetadata& stream) {
   const std::optional<model::CleaningRules> rules = model::ParseCleaningRules(stream.properties);
@@ -72,7 +74,8 @@ Task<Status> CleaningJob::Visit(OpContext context, NamedLog log) {
     LS_CO_TRY(context.Check(runtime_.Now()));
     const bool damaged = outcome.status().code() == StatusCode::kCorrupt;
     const Duration pause = damaged ? std::max<Duration>(due_.every(), std::chrono::minutes(10)) : due_.every();
-    retry_at_[log.log()] = runtime_.Now() + std::max(pause, took * kPausePerFailedCleaning);
+    const Duration backoff = std::min<Duration>(took * kPausePerFailedCleaning, kMaxCleaningBackoff);
+    retry_at_[log.log()] = runtime_.Now() + std::max(pause, backoff);
     if (outcome.status().code() == StatusCode::kFenced) co_return OkStatus();
     failed_.emplace(log.log(), log);
     LogMessage(LogLevel::kWarning, "the compaction by key of a log failed",

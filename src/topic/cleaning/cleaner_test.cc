@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "base/try.h"
 #include "kafka/records/batch_builder.h"
 #include "kafka/records/entry_payload.h"
 #include "log/cursor/cursor_store.h"
@@ -50,6 +51,48 @@ class DyingStore final : public ForwardingMetadataStore {
   bool keeps_claims = false;
 };
 
+/// Delays the writes of the cleaning and start records.
+class SlowRecordStore final : public ForwardingMetadataStore {
+ public:
+  SlowRecordStore(Runtime& runtime, MetadataStore& inner) : ForwardingMetadataStore(inner), runtime_(runtime) {}
+
+  Task<Result<WriteAnswer>> CompareAndSet(OpContext context, Partition partition, std::string key, Buffer value,
+                                          std::int64_t version, WriteGuard guard) override {
+    if (key.starts_with("/lakestream/gateway/logs/") && fast_writes-- <= 0) {
+      LS_CO_TRY(co_await SleepFor(runtime_, context, delay));
+    }
+    co_return co_await inner().CompareAndSet(context, partition, key, value, version, guard);
+  }
+
+  std::int64_t fast_writes = INT64_MAX;
+  Duration delay = hours(1);
+
+ private:
+  Runtime& runtime_;
+};
+
+/// Makes reads or uploads hang for an hour.
+class HangingObjects final : public ForwardingObjectStore {
+ public:
+  HangingObjects(Runtime& runtime, ObjectStore& inner) : ForwardingObjectStore(inner), runtime_(runtime) {}
+
+  Task<Result<Buffer>> Get(OpContext context, std::string key, ByteRange range) override {
+    if (reads_hang) LS_CO_TRY(co_await SleepFor(runtime_, context, hours(1)));
+    co_return co_await inner().Get(context, key, range);
+  }
+
+  Task<Result<std::unique_ptr<ObjectUpload>>> StartUpload(OpContext context, std::string key, PutMode mode) override {
+    if (uploads_hang) LS_CO_TRY(co_await SleepFor(runtime_, context, hours(1)));
+    co_return co_await inner().StartUpload(context, key, mode);
+  }
+
+  bool reads_hang = false;
+  bool uploads_hang = false;
+
+ private:
+  Runtime& runtime_;
+};
+
 /// For a trim: runs a whole pass just before it creates the marker. If the creation succeeds, the trim dies.
 class OvertakenStore final : public ForwardingMetadataStore {
  public:
@@ -78,10 +121,11 @@ class CleanerTest : public testing::Test {
     options.create = true;
     options.times.grace = options.writer.times.grace = kGrace;
     StoreBackends stores;
-    stores.metadata = std::make_unique<DyingStore>(meta_);
+    stores.metadata = std::make_unique<DyingStore>(slow_);
     dying_ = static_cast<DyingStore*>(stores.metadata.get());
     stores.wal = std::make_unique<MemoryObjectStore>(runtime_);
-    stores.compacted = std::make_unique<MemoryObjectStore>(runtime_, compacted_);
+    stores.compacted = std::make_unique<HangingObjects>(runtime_, compacted_);
+    hanging_ = static_cast<HangingObjects*>(stores.compacted.get());
     deployment_ = Must(OpenDeployment(runtime_, std::move(options), std::move(stores)));
     log_ = Must(deployment_->catalog().CreateStream(OpContext(), {"default", "t"}, 1, {})).logs.at(0);
     const CleanerOptions small{.block_bytes = 200, .segment_bytes = 1000, .keys_per_table = 10};
@@ -139,6 +183,13 @@ class CleanerTest : public testing::Test {
   }
 
   CleaningOutcome Clean() { return Must(cleaner_->Visit(OpContext(), log_, kRules, nullptr)); }
+  /// Returns whether the pass succeeded.
+  bool CleanWithin(Duration limit) {
+    const MonotonicTime began = runtime_.Now();
+    const bool done = sim_.Run(cleaner_->Visit(OpContext(), log_, kRules, nullptr)).ok();
+    EXPECT_TRUE(runtime_.Now() - began < limit);
+    return done;
+  }
   CleaningState State() { return Must(ReadCleaningState(meta_, OpContext(), log_)); }
 
   /// Returns the trim marker.
@@ -164,7 +215,9 @@ class CleanerTest : public testing::Test {
   Runtime& runtime_ = sim_.AddNode("node").runtime();
   MemoryMetadataStore meta_{runtime_};
   MemoryObjectStore compacted_{runtime_};
+  SlowRecordStore slow_{runtime_, meta_};
   DyingStore* dying_ = nullptr;
+  HangingObjects* hanging_ = nullptr;
   std::unique_ptr<Deployment> deployment_;
   std::unique_ptr<LogCleaner> cleaner_;
   LogId log_;
@@ -194,6 +247,62 @@ TEST_F(CleanerTest, APassMayDieBeforeAnyOfItsWrites) {
   EXPECT_GT(writes, 6);
   Collect();
   EXPECT_EQ(StoredSegments(), State().record.segments.size());
+}
+
+TEST_F(CleanerTest, APassEndsWithinMinutesOfAStoreCallThatHangs) {
+  Append(4, 10);
+  Clean();
+  int writes = 0;
+  for (bool done = false; !done; ++writes) {
+    const Offset end = Append(8, 10);
+    slow_.fast_writes = writes;
+    done = CleanWithin(minutes(6));
+    slow_.fast_writes = INT64_MAX;
+    Clean();
+    EXPECT_EQ(State().start.covered, end) << writes;
+  }
+  EXPECT_GT(writes, 5);
+  for (bool* const hangs : {&hanging_->reads_hang, &hanging_->uploads_hang}) {
+    const Offset end = Append(8, 10);
+    *hangs = true;
+    EXPECT_FALSE(CleanWithin(minutes(6)));
+    *hangs = false;
+    Clean();
+    EXPECT_EQ(State().start.covered, end);
+  }
+  EXPECT_EQ(Replay(), table_);
+}
+
+TEST_F(CleanerTest, APassThatMakesProgressHasNoTimeLimit) {
+  const Offset end = Append(40, 1'000'000);
+  slow_.fast_writes = 0;
+  slow_.delay = minutes(1);
+  const MonotonicTime began = runtime_.Now();
+  EXPECT_EQ(Clean().end, end);
+  EXPECT_TRUE(runtime_.Now() - began > minutes(10));
+}
+
+TEST_F(CleanerTest, APassThatHungIsRepeatedAfterHalfAnHour) {
+  const std::map<std::string, std::string> on = {{"lakestream.binding", "kafka"},
+                                                 {"cleanup.policy", "compact"},
+                                                 {"lakestream.cleaning", "true"},
+                                                 {"segment.ms", "1"}};
+  log_ = Must(deployment_->catalog().CreateStream(OpContext(), {"default", "topic"}, 1, on)).logs.at(0);
+  const Offset end = Append(20, 40);
+  ASSERT_TRUE(sim_.RunFor(minutes(1)).ok());
+  StreamCache streams(runtime_, deployment_->metadata(), deployment_->catalog());
+  ASSERT_TRUE(sim_.Run(streams.RefreshIfDue(OpContext(), minutes(1), [](const Status&) {})).ok());
+  CleaningJob job(runtime_, deployment_->metadata(), streams, MakeKeyCleaner(runtime_, *deployment_), minutes(1));
+
+  hanging_->uploads_hang = true;
+  Must(job.Pass(OpContext(), LogShare(1, {})));
+  hanging_->uploads_hang = false;
+  for (const Offset expected : {Offset(0), end}) {
+    EXPECT_TRUE(sim_.RunFor(minutes(16)).ok());
+    Must(job.Pass(OpContext(), LogShare(1, {})));
+    EXPECT_EQ(State().record.end, expected);
+  }
+  EXPECT_TRUE(sim_.Run(job.Stop(OpContext())).ok());
 }
 
 TEST_F(CleanerTest, TheTrimWaitsForTheGracePeriodACursorAndATable) {

@@ -38,6 +38,10 @@ CleaningPass::CleaningPass(const CompactorParts& parts, TopicReader topics, cons
   sieve_ = std::make_shared<RecordSieve>(dead_, plan.start, plan.expired_below, options.block_bytes);
 }
 
+OpContext CleaningPass::Step(const OpContext& context) const {
+  return context.WithDeadline(parts_.runtime.Now() + options_.step_timeout);
+}
+
 Task<Status> CleaningPass::Take(OpContext context, std::vector<LogEntry> entries, Phase phase) {
   if (phase == Phase::kMark) {
     for (const LogEntry& entry : entries) outcome_.input_bytes += entry.header.entry_size;
@@ -60,12 +64,12 @@ Task<Status> CleaningPass::Take(OpContext context, std::vector<LogEntry> entries
 
 Task<Status> CleaningPass::ReadSegment(OpContext context, std::size_t index, Phase phase) {
   const SegmentInfo& segment = plan_.record.segments[index];
-  LS_CO_ASSIGN(const SegmentReader::FooterPtr footer, co_await reader_.Footer(context, plan_.log, segment));
+  LS_CO_ASSIGN(const SegmentReader::FooterPtr footer, co_await reader_.Footer(Step(context), plan_.log, segment));
   sieve_->Begin(inputs_[index]);
   for (std::size_t from = 0; from < footer->size(); from += kBlocksPerRead) {
     std::vector<Task<Result<SegmentReader::BlockPtr>>> reads;
     for (std::size_t i = from; i < std::min(footer->size(), from + kBlocksPerRead); ++i) {
-      reads.push_back(reader_.Block(context, plan_.log, segment.name, (*footer)[i]));
+      reads.push_back(reader_.Block(Step(context), plan_.log, segment.name, (*footer)[i]));
     }
     const std::vector<Result<SegmentReader::BlockPtr>> blocks = co_await WhenAll(parts_.runtime, std::move(reads));
     for (const Result<SegmentReader::BlockPtr>& block : blocks) {
@@ -86,7 +90,7 @@ Task<Status> CleaningPass::ReadLog(OpContext context, Phase phase) {
   while (target.from < plan_.end) {
     std::vector<ReadTarget> targets(1, target);
     LS_CO_ASSIGN(std::vector<TargetRead> reads,
-                 co_await topics_.ReadMany(context, std::move(targets), max_bytes, std::nullopt));
+                 co_await topics_.ReadMany(Step(context), std::move(targets), max_bytes, std::nullopt));
     TargetRead& read = reads.front();
     LS_CO_TRY(read.status);
     const Offset next = std::max(read.read.next, read.extent.first);
@@ -168,8 +172,8 @@ Task<Status> CleaningPass::OpenSegment(OpContext context, SurvivorBlock first) {
 Task<Status> CleaningPass::WriteBlocks(OpContext context) {
   const std::vector<SurvivorBlock> sealed = sieve_->TakeBlocks();
   for (const SurvivorBlock& survivors : sealed) {
-    if (upload_ == nullptr) LS_CO_TRY(co_await OpenSegment(context, survivors));
-    LS_CO_TRY(co_await upload_->Append(context, BufferChain(survivors.bytes)));
+    if (upload_ == nullptr) LS_CO_TRY(co_await OpenSegment(Step(context), survivors));
+    LS_CO_TRY(co_await upload_->Append(Step(context), BufferChain(survivors.bytes)));
     blocks_.push_back(survivors.block);
     SegmentInfo& segment = segments_.back();
     segment.end = survivors.block.end;
@@ -186,8 +190,8 @@ Task<Status> CleaningPass::WriteBlocks(OpContext context) {
 
 Task<Status> CleaningPass::CloseSegment(OpContext context) {
   const Buffer footer(EncodeSegmentFooter(std::exchange(blocks_, {})));
-  LS_CO_TRY(co_await upload_->Append(context, BufferChain(footer)));
-  LS_CO_TRY(co_await upload_->Complete(context));
+  LS_CO_TRY(co_await upload_->Append(Step(context), BufferChain(footer)));
+  LS_CO_TRY(co_await upload_->Complete(Step(context)));
   upload_.reset();
   SegmentInfo& segment = segments_.back();
   segment.footer_bytes = static_cast<std::int64_t>(footer.size());

@@ -40,6 +40,8 @@ class CleaningPass {
  private:
   enum class Phase : std::uint8_t { kMark, kSweep };
 
+  /// The context for one read or write.
+  OpContext Step(const OpContext& context) const;
   Task<Status> ReadSegment(OpContext context, std::size_t index, Phase phase);
   Task<Status> ReadLog(OpContext context, Phase phase);
   Task<Status> Take(OpContext context, std::vector<LogEntry> entries, Phase phase);

@@ -60,7 +60,6 @@ class KeyCleaner final : public LogCleaner {
 
   Task<Result<CleaningOutcome>> Visit(OpContext context, LogId log, model::CleaningRules rules,
                                       CleaningConsent consent) override {
-    context = context.WithDeadline(runtime_.Now() + options_.timeout);
     std::int64_t max_offsets = options_.max_offsets;
     for (int attempt = 0;; ++attempt) {
       Choice choice{.rules = rules, .max_offsets = max_offsets};
@@ -89,6 +88,9 @@ class KeyCleaner final : public LogCleaner {
   };
 
   std::int64_t NowMs() const { return ToMillis(runtime_.clock.Wall()); }
+  OpContext Step(const OpContext& context) const {
+    return context.WithDeadline(runtime_.Now() + options_.step_timeout);
+  }
 
   Task<Result<std::int64_t>> StoreMs(OpContext context, LogId log) {
     LS_CO_ASSIGN(const LeaseUse lease, co_await parts_.leases.Acquire(std::move(context), log));
@@ -207,33 +209,34 @@ class KeyCleaner final : public LogCleaner {
 
   Task<Result<CleaningOutcome>> VisitOnce(OpContext context, Choice* choice) {
     const LogId log = choice->plan.log;
-    LS_CO_ASSIGN(CleaningState state, co_await ReadCleaningState(parts_.meta, context, log));
+    const OpContext step = Step(context);
+    LS_CO_ASSIGN(CleaningState state, co_await ReadCleaningState(parts_.meta, step, log));
     CleaningOutcome outcome{.end = state.record.end, .due_ms = NowMs()};
     if (!options_.dry_run) {
       if (!state.record.pass.empty()) {
         const std::string key = CompactionClaimKey(log, state.record.owner);
-        LS_CO_ASSIGN(const ReadAnswer claim, co_await parts_.meta.Get(context, Partition::OfLog(log), key));
-        LS_CO_ASSIGN(const ClaimKeeper::SessionPtr own, co_await claims_.For(log).Live(context));
+        LS_CO_ASSIGN(const ReadAnswer claim, co_await parts_.meta.Get(step, Partition::OfLog(log), key));
+        LS_CO_ASSIGN(const ClaimKeeper::SessionPtr own, co_await claims_.For(log).Live(step));
         if (claim && own->id() != state.record.owner) {
           outcome.kind = CleaningOutcome::Kind::kBusy;
           co_return outcome;
         }
-        LS_CO_ASSIGN(state, co_await EndPass(context, log, state.record.pass));
+        LS_CO_ASSIGN(state, co_await EndPass(step, log, state.record.pass));
       }
-      LS_CO_ASSIGN(state, co_await Publish(context, log, state));
+      LS_CO_ASSIGN(state, co_await Publish(step, log, state));
     }
     const std::int64_t now_ms = NowMs();
-    LS_CO_TRY(co_await Choose(context, state, choice, now_ms));
+    LS_CO_TRY(co_await Choose(step, state, choice, now_ms));
     if (choice->due && !options_.dry_run) {
-      LS_CO_ASSIGN(const bool supported, co_await AllGatewaysClean(parts_.meta, context));
+      LS_CO_ASSIGN(const bool supported, co_await AllGatewaysClean(parts_.meta, step));
       if (!supported) {
         outcome.kind = CleaningOutcome::Kind::kOldGateway;
         outcome.due_ms = now_ms + 60'000;
         co_return outcome;
       }
       // A clock that is ahead must remove nothing early.
-      LS_CO_ASSIGN(const std::int64_t store_ms, co_await StoreMs(context, log));
-      if (store_ms < now_ms - kToleratedSkewMs) LS_CO_TRY(co_await Choose(context, state, choice, store_ms));
+      LS_CO_ASSIGN(const std::int64_t store_ms, co_await StoreMs(step, log));
+      if (store_ms < now_ms - kToleratedSkewMs) LS_CO_TRY(co_await Choose(step, state, choice, store_ms));
     }
     outcome.due_ms = choice->due_ms;
     if (!choice->due) co_return outcome;
@@ -247,8 +250,8 @@ class KeyCleaner final : public LogCleaner {
   Task<Result<CleaningOutcome>> RunClaimed(OpContext context, const CleaningPlan* plan,
                                            const CleaningConsent* consent) {
     ClaimKeeper& keeper = claims_.For(plan->log);
-    LS_CO_ASSIGN(const ClaimKeeper::SessionPtr session, co_await keeper.Live(context));
-    const Result<std::optional<std::int64_t>> claimed = co_await keeper.Claim(context, session, plan->log);
+    LS_CO_ASSIGN(const ClaimKeeper::SessionPtr session, co_await keeper.Live(Step(context)));
+    const Result<std::optional<std::int64_t>> claimed = co_await keeper.Claim(Step(context), session, plan->log);
     if (claimed.status().code() == StatusCode::kFenced) keeper.Forget(session);
     LS_CO_TRY(claimed.status());
     const std::string id = runtime_.random.Uuid();
@@ -271,12 +274,13 @@ class KeyCleaner final : public LogCleaner {
   Task<Result<CleaningOutcome>> Run(OpContext context, const CleaningPlan* plan, const CleaningConsent* consent,
                                     std::string owner, std::string id) {
     const LogId log = plan->log;
+    const OpContext before = Step(context);
     // From now on, whoever trims the log raises the start first.
     const LogStart cleaned{.start = plan->start, .cleaned = true};
-    const Result<LogStart> flagged = co_await UpdateLogStart(runtime_, parts_.meta, context, log, cleaned);
+    const Result<LogStart> flagged = co_await UpdateLogStart(runtime_, parts_.meta, before, log, cleaned);
     LS_CO_TRY(flagged.status());
     // A trim that has missed the flag must not move the marker after the install has read it.
-    if (plan->record.end == Offset(0)) LS_CO_TRY(co_await FenceEarlierTrims(parts_.meta, parts_.leases, context, log));
+    if (plan->record.end == Offset(0)) LS_CO_TRY(co_await FenceEarlierTrims(parts_.meta, parts_.leases, before, log));
     const CleaningEdit begin = [&](CleaningRecord& record) {
       if (record.pass.empty() && record.end == plan->record.end && record.segments == plan->record.segments) {
         record.owner = owner;
@@ -284,17 +288,18 @@ class KeyCleaner final : public LogCleaner {
       }
       return CheckOwnPass(record, id);
     };
-    const Result<CleaningState> begun = co_await EditCleaningRecord(parts_.meta, context, log, begin);
+    const Result<CleaningState> begun = co_await EditCleaningRecord(parts_.meta, before, log, begin);
     LS_CO_TRY(begun.status());
 
     CleaningPass pass(parts_, TopicReader(reader_), options_, *plan, id);
     LS_CO_TRY(co_await pass.Mark(context));
     LS_CO_ASSIGN(const std::vector<SegmentInfo> segments, co_await pass.Sweep(context));
+    const OpContext after = Step(context);
     if (*consent) {
-      Task<Result<bool>> asking = (*consent)(context);
+      Task<Result<bool>> asking = (*consent)(after);
       LS_CO_ASSIGN(const bool allowed, co_await asking);
       if (!allowed) {
-        LS_CO_ASSIGN(const CleaningState unchanged, co_await EndPass(context, log, id));
+        LS_CO_ASSIGN(const CleaningState unchanged, co_await EndPass(after, log, id));
         co_return CleaningOutcome{.end = unchanged.record.end, .due_ms = NowMs()};
       }
     }
@@ -317,8 +322,8 @@ class KeyCleaner final : public LogCleaner {
       ClearPass(record);
       return OkStatus();
     };
-    LS_CO_ASSIGN(const CleaningState installed, co_await EditCleaningRecord(parts_.meta, context, log, install));
-    const Result<CleaningState> published = co_await Publish(context, log, installed);
+    LS_CO_ASSIGN(const CleaningState installed, co_await EditCleaningRecord(parts_.meta, after, log, install));
+    const Result<CleaningState> published = co_await Publish(after, log, installed);
     LS_CO_TRY(published.status());
     CleaningOutcome outcome = pass.outcome();
     outcome.due_ms = NowMs();

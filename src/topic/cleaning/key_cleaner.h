@@ -23,8 +23,8 @@ struct CleanerOptions {
   std::int64_t keys_per_table = 1'500'000;              ///< that many take 48 MiB
   /// Of the log, in one pass. Each takes a bit of memory and 24 bytes of scratch space.
   std::int64_t max_offsets = std::int64_t{1} << 28;
-  /// Of a visit. It only ends one whose store never answers.
-  Duration timeout = std::chrono::hours(24);
+  /// Of one read or write of a pass, or of the few store calls before or after them. A whole pass has no limit.
+  Duration step_timeout = std::chrono::minutes(5);
 };
 
 /// Compaction by key (docs/adr/0044-key-compaction.md). Any number of processes may clean the same logs. The
