@@ -7,6 +7,7 @@
 #include "codec/byte_reader.h"
 #include "codec/byte_writer.h"
 #include "codec/compression/compression.h"
+#include "codec/compression/fast_zstd.h"
 #include "codec/crc32c.h"
 
 namespace lakestream {
@@ -88,7 +89,7 @@ void AppendSegmentEntry(std::string& block, Offset offset, std::int32_t offsets,
 
 Result<Buffer> SealSegmentBlock(std::string_view uncompressed, SegmentBlock* block) {
   std::string stored;
-  LS_TRY(Compress(Compression::kZstd, AsBytes(uncompressed), &stored));
+  LS_TRY(CompressFastZstd(AsBytes(uncompressed), &stored));
   if (std::max(stored.size(), uncompressed.size()) > INT32_MAX)
     return ResourceExhausted("a segment block is too large");
   block->bytes = std::ssize(stored);

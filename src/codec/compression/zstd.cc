@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "codec/compression/codecs.h"
+#include "codec/compression/fast_zstd.h"
 
 namespace lakestream::internal {
 namespace {
@@ -24,16 +25,17 @@ std::size_t FirstGuess(ByteSpan bytes) {
   return static_cast<std::size_t>(std::min<unsigned long long>(claim, most));
 }
 
-}  // namespace
-
-Status CompressZstd(ByteSpan bytes, std::string* out) {
+Status CompressZstdAt(int level, ByteSpan bytes, std::string* out) {
   const std::size_t before = out->size();
   out->resize(before + ZSTD_compressBound(bytes.size()));
-  const std::size_t made =
-      ZSTD_compress(out->data() + before, out->size() - before, bytes.data(), bytes.size(), ZSTD_CLEVEL_DEFAULT);
+  const std::size_t made = ZSTD_compress(out->data() + before, out->size() - before, bytes.data(), bytes.size(), level);
   out->resize(before + (ZSTD_isError(made) ? 0 : made));
   return ZSTD_isError(made) ? NoCodecMemory(kZstd) : OkStatus();
 }
+
+}  // namespace
+
+Status CompressZstd(ByteSpan bytes, std::string* out) { return CompressZstdAt(ZSTD_CLEVEL_DEFAULT, bytes, out); }
 
 // In one piece, into a buffer that is made larger until it fits: the streaming interface would allocate the window that
 // a frame claims, up to 128 MiB, before it has read anything.
@@ -61,3 +63,9 @@ Result<Buffer> DecompressZstd(ByteSpan bytes, std::uint64_t limit) {
 }
 
 }  // namespace lakestream::internal
+
+namespace lakestream {
+
+Status CompressFastZstd(ByteSpan bytes, std::string* out) { return internal::CompressZstdAt(1, bytes, out); }
+
+}  // namespace lakestream
