@@ -202,7 +202,11 @@ Task<Status> CleaningPass::CloseSegment(OpContext context) {
 }
 
 Task<Status> CleaningPass::Flush(OpContext context) {
-  LS_CO_TRY(sieve_->Seal());
+  if (sieve_->filling()) {
+    const auto seal = [sieve = sieve_] { return sieve->Seal(); };
+    Task<Status> sealing = RunBlocking(parts_.runtime, seal);
+    LS_CO_TRY(co_await sealing);
+  }
   LS_CO_TRY(co_await WriteBlocks(context));
   if (upload_ != nullptr) LS_CO_TRY(co_await CloseSegment(context));
   co_return OkStatus();
