@@ -10,6 +10,7 @@
 #include "log/cursor/cursor_store.h"
 #include "log/deployment/deployment.h"
 #include "log/deployment/deployment_stores.h"
+#include "log/reader/log_watch.h"
 #include "log/retention/cleaned_log.h"
 #include "log/trim/soft_trim.h"
 #include "log/trim/table_offset.h"
@@ -303,6 +304,14 @@ TEST_F(CleanerTest, APassThatHungIsRepeatedAfterHalfAnHour) {
     EXPECT_EQ(State().record.end, expected);
   }
   EXPECT_TRUE(sim_.Run(job.Stop(OpContext())).ok());
+}
+
+TEST_F(CleanerTest, APassDoesNotMakeTheWriterCacheNewObjects) {
+  const Offset end = Append(20, 40);
+  EXPECT_EQ(Clean().end, end);
+  EXPECT_FALSE(deployment_->reader().watch().HasReaders(log_));
+  EXPECT_EQ(Replay(), table_);
+  EXPECT_TRUE(deployment_->reader().watch().HasReaders(log_));
 }
 
 TEST_F(CleanerTest, TheTrimWaitsForTheGracePeriodACursorAndATable) {

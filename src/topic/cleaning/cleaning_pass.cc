@@ -13,6 +13,20 @@ namespace {
 constexpr std::size_t kBlocksPerRead = 4;
 constexpr Duration kAbortTimeout = std::chrono::seconds(5);
 
+/// As TopicReader::ReadMany. A lookup for payloads would count as a consumer's, and for the next minute the writer
+/// would copy each of the log's new WAL objects into the cache. Requires: the target ends at decided offsets.
+Task<Result<TargetRead>> ReadWithoutTailing(OpContext context, TopicReader topics, ReadTarget target) {
+  TrackedLog log{.target = target};
+  log.scope = ReadScope::kDecided;
+  const std::vector<TrackedLog*> logs(1, &log);
+  log.target.bounds.headers_only = true;
+  LS_CO_TRY(co_await topics.log_reader().Locate(context, logs, std::nullopt, true));
+  LS_CO_TRY(TopicReader::RangeOf(log.ends, log.scope).status());
+  log.target.bounds.headers_only = false;
+  std::vector<TargetRead> reads = co_await topics.Read(std::move(context), logs, target.bounds.max_bytes);
+  co_return std::move(reads.front());
+}
+
 }  // namespace
 
 Status CheckOwnPass(const CleaningRecord& record, const std::string& id) {
@@ -83,15 +97,11 @@ Task<Status> CleaningPass::ReadSegment(OpContext context, std::size_t index, Pha
 /// A read that skips ahead has met a deletion, which hides the skipped records for good.
 Task<Status> CleaningPass::ReadLog(OpContext context, Phase phase) {
   sieve_->Begin(inputs_.back());
-  const std::int64_t max_bytes = static_cast<std::int64_t>(kBlocksPerRead) * options_.block_bytes;
   ReadTarget target{plan_.log, plan_.from};
   target.bounds.until = plan_.end;
-  target.bounds.max_bytes = max_bytes;
+  target.bounds.max_bytes = static_cast<std::int64_t>(kBlocksPerRead) * options_.block_bytes;
   while (target.from < plan_.end) {
-    std::vector<ReadTarget> targets(1, target);
-    LS_CO_ASSIGN(std::vector<TargetRead> reads,
-                 co_await topics_.ReadMany(Step(context), std::move(targets), max_bytes, std::nullopt));
-    TargetRead& read = reads.front();
+    LS_CO_ASSIGN(TargetRead read, co_await ReadWithoutTailing(Step(context), topics_, target));
     LS_CO_TRY(read.status);
     const Offset next = std::max(read.read.next, read.extent.first);
     if (next <= target.from) co_return Unavailable("the log changed during its compaction by key");
