@@ -17,6 +17,7 @@ import re
 import statistics
 import struct
 import subprocess
+import tempfile
 import time
 from collections.abc import Iterable, Iterator
 from typing import Any
@@ -224,7 +225,11 @@ def idle(options: argparse.Namespace) -> None:
         puts = r'lakestream_objects_calls_total\{.*op="(put|start_upload)"'
         return sum(v for k, v in samples if re.match(reads, k)), sum(v for k, v in samples if re.match(puts, k))
 
-    with harness.Gateway(THREADS, arguments=MANUAL) as gateway:
+    # The first passes run one at a time, with about ten syncs each. Only calls are counted, so no disk is needed.
+    with (
+        tempfile.TemporaryDirectory(dir="/dev/shm") as folder,
+        harness.Gateway(THREADS, deployment=f"{folder}/data", arguments=MANUAL) as gateway,
+    ):
         # With a short grace period, the collector writes an object in each pass to read the store's clock.
         gateway.run("grace", "24h")
         topic = load.Broker("gateway", gateway, COMPACT).new_topic(partitions)
@@ -237,9 +242,9 @@ def idle(options: argparse.Namespace) -> None:
         gateway.stop()
         gateway.arguments = []
         gateway.start()
-        seconds = max(20.0, 120 * options.scale)
-        time.sleep(seconds)
+        time.sleep(max(15.0, 40 * options.scale))  # each job first visits every partition
         before = counts(gateway)
+        seconds = 66  # includes a retention pass
         time.sleep(seconds)
         reads, puts = (now - then for now, then in zip(counts(gateway), before, strict=True))
     print(f"idle: {reads / seconds:.0f} metadata reads a second and {puts:.0f} PUTs, with {partitions:,} partitions")
