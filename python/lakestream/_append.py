@@ -1,6 +1,5 @@
 """The steps of an append."""
 
-import itertools
 import time
 from collections.abc import Iterable, Iterator, Mapping
 
@@ -11,6 +10,16 @@ from ._types import Compression, NewRecord, Record, Span
 
 _CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # in Kafka's numbering
 _RECORDS_PER_CHUNK = 256
+_MAX_HELD_LENGTH = 65_536
+
+
+def _can_be_held(item: object) -> bool:
+    """Whether it is small and cannot change. An iterator may reuse any other object for its next record."""
+    if isinstance(item, (bytes, str)):
+        return len(item) <= _MAX_HELD_LENGTH
+    if isinstance(item, (NewRecord, Record)):
+        return item.headers == () and _can_be_held(item.value) and _can_be_held(item.key)
+    return item is None
 
 
 def _chunks(call: _native.Append, records: Iterable[object]) -> Iterator[tuple[object, ...]]:
@@ -19,19 +28,28 @@ def _chunks(call: _native.Append, records: Iterable[object]) -> Iterator[tuple[o
         call.validate(chunk)
         yield chunk
         return
-    iterator = iter(records)
-    while chunk := tuple(itertools.islice(iterator, _RECORDS_PER_CHUNK)):
-        yield chunk
+    held: list[object] = []
+    for record in records:
+        held.append(record)
+        if len(held) == _RECORDS_PER_CHUNK or not _can_be_held(record):
+            yield tuple(held)
+            held.clear()
+    yield tuple(held)
 
 
 def _submit(call: _native.Append, records: Iterable[object]) -> Steps[None]:
-    for number, chunk in enumerate(_chunks(call, records)):
+    last_ms = None
+    for chunk in _chunks(call, records):
         index = 0
         while index < len(chunk):
-            if number or index:
+            now_ms = time.time_ns() // 1_000_000
+            if last_ms not in (None, now_ms):
                 yield 0.0  # lets other tasks run
-            index = call.add(chunk, index, time.time_ns() // 1_000_000)
-            yield from iter(call.submit, None)
+                now_ms = time.time_ns() // 1_000_000
+            last_ms = now_ms
+            index = call.add(chunk, index, now_ms)
+            while blocker := call.submit():
+                yield blocker
     call.seal()
     yield from iter(call.submit, None)
 

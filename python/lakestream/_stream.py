@@ -50,8 +50,8 @@ class _Partitions:
     ) -> Steps[list[Span]]:
         """Appends values or records in order, and returns their offsets once all are durable.
 
-        A list is checked before anything is stored; an iterator is consumed in bounded memory, and written whenever
-        about 1 MB has accumulated. If only a part is stored, the error is PartialAppendError.
+        A list is checked before anything is stored; an iterator is consumed in bounded memory, and written to a topic
+        whenever about 1 MB has accumulated. If only a part is stored, the error is PartialAppendError.
         """
         return (yield from _append.append(self._stream, records, self._partition, compression))
 

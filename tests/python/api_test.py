@@ -153,6 +153,20 @@ class Records(PackageTestCase):
         self.assertEqual(span, stream.log().offsets())
         self.assertEqual(values(stream.read()), numbered(span.end, 1024))
 
+    def test_an_iterator_may_reuse_its_objects(self):
+        def records(raw):
+            buffer, headers = bytearray(), {}
+            for value in numbered(300):
+                buffer[:] = headers["n"] = value
+                yield buffer if raw else NewRecord(buffer, buffer, headers)
+
+        lake = self.open()
+        topic, raw = lake.create_stream("topic"), lake.create_stream("raw", raw=True)
+        topic.append_many(records(raw=False))
+        raw.append_many(records(raw=True))
+        self.assertEqual([record[:3] for record in topic.read()], [(n, n, (("n", n),)) for n in numbered(300)])
+        self.assertEqual(values(raw.read()), numbered(300))
+
     def test_the_gateway_has_the_same_topics(self):
         gateway = self.gateway()
         stream = self.open().create_stream("t", 7)
