@@ -1,13 +1,13 @@
 """Durable cursors."""
 
 import collections
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from . import _native
 from ._errors import Error, IndeterminateError, InvalidArgumentError
 from ._read import Reader, check_offset, new_scan
 from ._steps import Steps, asynchronous, blocking, result_of
-from ._types import Record, Span
+from ._types import Position, Record, Span
 
 
 class Cursor(Reader):
@@ -69,6 +69,8 @@ class Cursor(Reader):
     @blocking
     def ack(self, records: Record | int | Iterable[Record | int]) -> Steps[None]:
         """Acknowledges only these records or offsets, in any order."""
+        if isinstance(records, bytes | bytearray | memoryview | Mapping | Position | Span):  # their items are integers
+            raise TypeError(f"expected records or offsets, not {type(records).__name__}")
         offsets = [self._offset_of(each) for each in ([records] if isinstance(records, Record | int) else records)]
         started = [self._cursor.acknowledge(self._gaps.get(offset, offset), offset + 1) for offset in offsets]
         failures: list[Error] = []

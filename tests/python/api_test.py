@@ -300,6 +300,8 @@ class Cursors(PackageTestCase):
         for bad in (10, -1, 2**63 - 2, record._replace(partition=0)):
             self.assertRaises(lakestream.InvalidArgumentError, cursor.commit, bad)
             self.assertRaises(lakestream.InvalidArgumentError, cursor.ack, bad)
+        for not_offsets in (b"\0", {0: 5}, lakestream.Position(0, 5), Span(0, 1, 5)):
+            self.assertRaises(TypeError, cursor.ack, not_offsets)
         self.assertEqual(cursor.position, 0)
         self.assertRaises(lakestream.IndeterminateError, cursor.ack, [0, 10])
         self.assertEqual(cursor.position, 1)
