@@ -8,6 +8,7 @@ import asyncio
 import concurrent.futures
 import functools
 import itertools
+import sys
 import threading
 import time
 import weakref
@@ -43,10 +44,13 @@ def in_thread(call: Callable[[], T]) -> Steps[T]:
             future.set_exception(error)
 
     future.set_running_or_notify_cancel()
-    try:
-        threading.Thread(target=work, name="lakestream", daemon=True).start()
-    except RuntimeError:  # Python 3.12 starts no thread for an exit handler
+    if sys.is_finalizing():  # starting a thread would wait for ever
         work()
+    else:
+        try:
+            threading.Thread(target=work, name="lakestream", daemon=True).start()
+        except RuntimeError:  # Python 3.12 starts no thread for an exit handler
+            work()
     yield future
     return future.result()
 

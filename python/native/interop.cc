@@ -7,8 +7,7 @@ namespace lakestream::python {
 namespace {
 
 void Raise(std::string_view code, std::string_view message) {
-  const nb::object classes = nb::module_::import_("lakestream._errors").attr("BY_CODE");
-  const nb::object type = classes[Text(code)];
+  const nb::object type = PackageTypes::errors_by_code[Text(code)];
   PyErr_SetObject(type.ptr(), Text(message).ptr());
 }
 
@@ -23,6 +22,13 @@ void AcquireGil(PyThreadState* state) {
 }
 
 }  // namespace
+
+void PackageTypes::Load() {
+  errors_by_code = nb::getattr(nb::module_::import_("lakestream._errors"), "BY_CODE").release();
+  const nb::module_ types = nb::module_::import_("lakestream._types");
+  new_record = nb::getattr(types, "NewRecord").release();
+  record = nb::getattr(types, "Record").release();
+}
 
 void RegisterExceptions() {
   nb::register_exception_translator([](const std::exception_ptr& thrown, void*) {

@@ -23,6 +23,16 @@ struct Failure {
 /// Likewise, for ForkError.
 struct UsedAfterFork {};
 
+/// What the module uses of the package's Python files. It is looked up at import and never released, because
+/// `__del__` methods still run after the exiting interpreter has emptied `sys.modules`.
+struct PackageTypes {
+  static void Load();
+
+  static inline nb::handle errors_by_code;
+  static inline nb::handle new_record;
+  static inline nb::handle record;
+};
+
 void RegisterExceptions();
 
 inline void Check(const Status& status) {

@@ -5,6 +5,7 @@
 NB_MODULE(_native, module) {
   using namespace lakestream::python;
   nb::set_leak_warnings(false);  // objects that daemon threads hold at exit are no defect
+  PackageTypes::Load();
   RegisterExceptions();
   BindPending(module);
   BindCatalog(module);

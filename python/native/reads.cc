@@ -16,7 +16,7 @@ nb::object BytesOrNone(std::optional<std::string_view> bytes) {
   return Steal(PyBytes_FromStringAndSize(bytes->data(), static_cast<Py_ssize_t>(bytes->size())));
 }
 
-nb::object ToRecord(nb::handle type, int partition, const kafka::Record& record) {
+nb::object ToRecord(int partition, const kafka::Record& record) {
   const nb::object headers = Steal(PyTuple_New(static_cast<Py_ssize_t>(record.headers.size())));
   Py_ssize_t index = 0;
   for (const kafka::RecordHeader& header : record.headers) {
@@ -27,15 +27,15 @@ nb::object ToRecord(nb::handle type, int partition, const kafka::Record& record)
   const nb::tuple arguments = nb::make_tuple(
       nb::make_tuple(BytesOrNone(record.value), BytesOrNone(record.key), headers, timestamp, partition, record.offset));
   // A named tuple's own constructor is Python code, and several times slower.
-  return Steal(PyTuple_Type.tp_new(reinterpret_cast<PyTypeObject*>(type.ptr()), arguments.ptr(), nullptr));
+  return Steal(
+      PyTuple_Type.tp_new(reinterpret_cast<PyTypeObject*>(PackageTypes::record.ptr()), arguments.ptr(), nullptr));
 }
 
 /// A returned list would be lost if a signal handler raised an exception before the caller had stored it.
 void TakeRecords(Scan& scan, const nb::object& queue) {
-  const nb::object type = Steal(PyImport_GetModule(Text("lakestream._types").ptr())).attr("Record");
   const nb::object append = queue.attr("append");
-  Check(scan.Take(kListBytes,
-                  [&](int partition, const kafka::Record& record) { append(ToRecord(type, partition, record)); }));
+  Check(
+      scan.Take(kListBytes, [&](int partition, const kafka::Record& record) { append(ToRecord(partition, record)); }));
 }
 
 }  // namespace

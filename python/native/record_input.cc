@@ -19,19 +19,14 @@ std::int64_t ParseTimestamp(PyObject* timestamp) {
 
 }  // namespace
 
-RecordInput::RecordInput() {
-  const nb::object types = Steal(PyImport_GetModule(Text("lakestream._types").ptr()));
-  new_record_type_ = types.attr("NewRecord");
-  record_type_ = types.attr("Record");
-}
-
 const kafka::Record& RecordInput::Parse(PyObject* item) {
   copies_.clear();
   record_.headers.clear();
-  const auto is = [item](const nb::object& type) {
+  const auto is = [item](nb::handle type) {
     return PyObject_TypeCheck(item, reinterpret_cast<PyTypeObject*>(type.ptr()));
   };
-  if (PyTuple_Check(item) && PyTuple_GET_SIZE(item) >= 4 && (is(new_record_type_) || is(record_type_))) {
+  if (PyTuple_Check(item) && PyTuple_GET_SIZE(item) >= 4 &&
+      (is(PackageTypes::new_record) || is(PackageTypes::record))) {
     record_.value = Bytes(PyTuple_GET_ITEM(item, 0), "a value");
     record_.key = Bytes(PyTuple_GET_ITEM(item, 1), "a key");
     ParseHeaders(PyTuple_GET_ITEM(item, 2));

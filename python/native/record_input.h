@@ -13,8 +13,6 @@ namespace lakestream::python {
 /// Reads what a program passes as a record: a value, a NewRecord or a Record.
 class RecordInput {
  public:
-  RecordInput();
-
   /// The result is valid until the next call, while the GIL is held. Its timestamp is -1 if none was given. Throws
   /// TypeError and InvalidArgumentError.
   const kafka::Record& Parse(PyObject* item);
@@ -26,8 +24,6 @@ class RecordInput {
   std::optional<std::string_view> Bytes(PyObject* object, const char* what);
   void ParseHeaders(PyObject* headers);
 
-  nb::object new_record_type_;
-  nb::object record_type_;
   kafka::Record record_;
   std::vector<nb::object> copies_;  ///< what `record_` points into, besides the item
 };

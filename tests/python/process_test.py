@@ -63,6 +63,27 @@ class Interpreter(PackageTestCase):
                 stream.append("x")
             """)
 
+    def test_calls_from_a_finalizer_at_exit(self):
+        output = self.python("""
+            import lakestream
+            class Application:
+                def __init__(self):
+                    self.lake = lakestream.open("data")
+                    self.stream = self.lake.create_stream("t")
+                    self.stream.append("x")
+                    self.reader = self.stream.read()
+                def __del__(self):
+                    for call in (lambda: self.stream.append("y"), self.stream.read, self.reader.poll):
+                        try:
+                            call()
+                        except lakestream.PreconditionFailedError:
+                            print("refused")
+                    self.lake.close()
+                    print("closed")
+            application = Application()
+        """)
+        self.assertEqual(output, "refused\n" * 3 + "closed\n")
+
     def test_interrupting_a_cursor_anywhere_skips_no_record(self):
         self.open().create_stream("t").append_many(numbered(100_000))
         output = self.python("""
