@@ -4,6 +4,8 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "pending.h"
@@ -15,6 +17,7 @@ namespace {
 
 constexpr std::size_t kBatchBytes = 1'000'000;                // below Kafka's default max.message.bytes
 constexpr std::size_t kMaxOpenBytes = std::size_t{32} << 20;  // of the unfinished batches of all partitions
+constexpr std::size_t kRawBlockBytes = std::size_t{48} << 10;
 
 /// One call of `append` or `append_many`. Each partition gets its own lane, so a failure leaves no gap in it.
 /// No method blocks. Used by one thread at a time.
@@ -42,7 +45,7 @@ class AppendCall {
       const int partition = PartitionOf(record);
       bytes += size;
       if (raw()) {
-        encoded_.push_back(Encoded{partition, Buffer::CopyOf(*record.value), std::nullopt});
+        AddRaw(partition, *record.value);
         continue;
       }
       OpenBatch& batch = open_.try_emplace(partition, compression_).first->second;
@@ -60,6 +63,7 @@ class AppendCall {
       batch.bytes += size;
       open_bytes_ += size;
     }
+    SealRaw();
     if (raw()) sticky_.reset();
     return index;
   }
@@ -150,6 +154,29 @@ class AppendCall {
     return *sticky_;
   }
 
+  /// Small values share one allocation, since allocating and freeing each costs more than copying it twice.
+  void AddRaw(int partition, std::string_view value) {
+    if (raw_values_.size() + value.size() > kRawBlockBytes) SealRaw();
+    if (value.size() > kRawBlockBytes) {
+      encoded_.push_back(Encoded{partition, Buffer::CopyOf(value), std::nullopt});
+      return;
+    }
+    raw_values_.append(value);
+    raw_records_.emplace_back(partition, value.size());
+  }
+
+  void SealRaw() {
+    if (raw_records_.empty()) return;
+    const Buffer block = Buffer::CopyOf(raw_values_);
+    std::size_t start = 0;
+    for (const auto& [partition, size] : raw_records_) {
+      encoded_.push_back(Encoded{partition, block.Slice(start, size), std::nullopt});
+      start += size;
+    }
+    raw_values_.clear();
+    raw_records_.clear();
+  }
+
   void Seal(int partition, OpenBatch& batch) {
     std::optional<kafka::RecordBatch> sealed;
     const auto finish = [&] { sealed = Checked(batch.builder.Finish()); };
@@ -182,6 +209,8 @@ class AppendCall {
   std::optional<int> sticky_;
   std::map<int, OpenBatch> open_;
   std::size_t open_bytes_ = 0;
+  std::string raw_values_;
+  std::vector<std::pair<int, std::size_t>> raw_records_;  // the partition and size of each in `raw_values_`
   std::deque<Encoded> encoded_;
   std::map<int, Log> lanes_;
   std::deque<std::pair<int, SharedAppend>> in_flight_;

@@ -121,6 +121,10 @@ class Records(PackageTestCase):
         stream = self.open().create_stream("t", raw=True)
         self.assertEqual(stream.append_many(["a", b"", b"\xff"]), [Span(0, 0, 3)])
         self.assertEqual(values(stream.read(1)), [b"", b"\xff"])
+        rng = random.Random(1)
+        mixed = [rng.randbytes(rng.choice([0, 1, 1000, 20_000, 49_152, 49_153])) for _ in range(200)]
+        stream.append_many(mixed)
+        self.assertTrue(values(stream.read(3)) == mixed)
         for record in (NewRecord("v", "key"), NewRecord(None), NewRecord("v", headers={"a": "b"})):
             self.assertRaises(lakestream.InvalidArgumentError, stream.append_many, [record])
 
