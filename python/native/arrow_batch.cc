@@ -1,6 +1,10 @@
 #include "arrow_batch.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <limits>
+#include <memory>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -84,6 +88,18 @@ ArrowArray Array(std::int64_t length, std::int64_t nulls, std::vector<ArrowArray
 }
 
 }  // namespace
+
+ArrowBatch::ArrowBatch(std::size_t value_bytes) {
+  values_.bytes.reserve(value_bytes + value_bytes / 16);
+#ifdef MADV_POPULATE_WRITE
+  // A consumer that keeps its batches needs new pages for each, and one call is cheaper than a fault for every page.
+  // Kernels before 5.14 refuse it, which is harmless.
+  const auto page = static_cast<std::size_t>(getpagesize());
+  void* start = values_.bytes.data();
+  std::size_t length = value_bytes;
+  if (std::align(page, page, start, length) != nullptr) madvise(start, length - length % page, MADV_POPULATE_WRITE);
+#endif
+}
 
 void ArrowBatch::Validity::Add(bool valid) {
   if (length % 8 == 0) bits.push_back('\0');

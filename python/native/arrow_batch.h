@@ -17,7 +17,7 @@ namespace lakestream::python {
 class ArrowBatch {
  public:
   /// `value_bytes` is the expected size of all values.
-  explicit ArrowBatch(std::size_t value_bytes) { values_.bytes.reserve(value_bytes); }
+  explicit ArrowBatch(std::size_t value_bytes);
 
   static void ExportSchema(ArrowSchema* out);
 

@@ -68,7 +68,7 @@ class ArrowSource {
 
   void Next(ArrowArray* out) {
     Scan& scan = *scan_;
-    ArrowBatch batch(value_bytes_ + value_bytes_ / 16);
+    ArrowBatch batch(value_bytes_);
     const Scan::Visitor add = [&batch](int partition, const kafka::Record& record) { batch.Add(partition, record); };
     while (batch.rows() == 0) {
       if (scan.done()) {
