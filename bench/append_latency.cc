@@ -192,7 +192,7 @@ Status RunAppendLatency(const BenchOptions& options, BenchReport* report) {
   LS_TRY(OnNull(options, report, threads.runtime(), appends));
   LS_TRY(OnMemory(options, report, threads.runtime(), appends));
   LS_TRY(OnLocal(options, report, threads.runtime(), appends));
-  report->Note("50 appends of 1 KiB a second, one at a time, and the peer between two of them; local: LMDB and files, "
+  report->Note("50 appends of 1 KiB per second, one at a time, and the peer between two of them; local: LMDB and files, "
                "null and memory: metadata in memory");
   return OkStatus();
 }

@@ -161,7 +161,7 @@ Status Durable(const BenchOptions& options, BenchReport* report) {
 Status RunAppendThroughput(const BenchOptions& options, BenchReport* report) {
   LS_TRY(OnOneCore(options, report));
   LS_TRY(Durable(options, report));
-  report->Note("entries of 1 KiB to 10 logs, 8 192 under way on one core and 32 768 on the disk; the client is part of what is "
+  report->Note("entries of 1 KiB to 10 logs, 8,192 in flight on one core and 32,768 on the disk; the client is part of what is "
                "measured");
   return OkStatus();
 }

@@ -172,7 +172,7 @@ Status RunCollection(const BenchOptions& options, BenchReport* report) {
   report->Add("objects", static_cast<double>(shape.objects), "");
   report->Add("index records", static_cast<double>(shape.records()), "");
   report->Add("a pass that finds what nothing names, a tenth of the objects", finds.seconds, "s");
-  report->Add("  index records a second of it", static_cast<double>(shape.records()) / finds.seconds, "1/s");
+  report->Add("  index records per second", static_cast<double>(shape.records()) / finds.seconds, "1/s");
   report->Add("  calls of the metadata store", static_cast<double>(finds.metadata_calls), "");
   report->Add("  calls of the object store", static_cast<double>(finds.object_calls), "");
   report->Add("the next one, which deletes them, as fast as it can", deletes.seconds, "s");

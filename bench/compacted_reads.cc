@@ -303,7 +303,7 @@ Status RunCompactedReads(const BenchOptions& options, BenchReport* report) {
   add("time among " + std::to_string(rows) + " entries, nothing known", seek_cold);
   LS_ASSIGN(const std::vector<double> seek_warm, reads.SeekTimes(rows, draws, false));
   add("time among " + std::to_string(rows) + " entries, warm", seek_warm);
-  report->Note(std::to_string(entries) + " entries of 1 KiB, half of which can be compressed; files of 32 768 rows in a "
+  report->Note(std::to_string(entries) + " entries of 1 KiB, half of which can be compressed; files of 32,768 rows in a "
                "directory, in the page cache; metadata in memory");
   return OkStatus();
 }

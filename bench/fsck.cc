@@ -107,13 +107,13 @@ Status RunFsckBench(const BenchOptions& options, BenchReport* report) {
                         totals.sections == totals.index_records && totals.damage + totals.notes == 0;
   if (!complete) return Corrupt("the check of a deployment that is right found something").With("first", first);
   report->Checked(objects * kCheckedLogs);
-  report->Add("index records checked a second, against 1 000 sections in each object",
+  report->Add("index records checked per second, against 1,000 sections in each object",
               static_cast<double>(totals.index_records) / seconds, "1/s");
-  report->Add("  objects a second", static_cast<double>(objects) / seconds, "1/s");
+  report->Add("  objects per second", static_cast<double>(objects) / seconds, "1/s");
   report->Add("  of that processor time for a record", busy * 1e6 / static_cast<double>(totals.index_records), "us");
   report->AtMost("memory of its own that it took", static_cast<double>(watched.most_kib() - before_kib) / 1024, 64,
                  "MiB");
-  report->Note("1 000 objects with a section for each of 1 000 logs, from the page cache; the check of LMDB itself, "
+  report->Note("1,000 objects with a section for each of 1,000 logs, from the page cache; the check of LMDB itself, "
                "which the command does before, is not in it");
   return Wait(meta->Stop(OpContext()));
 }

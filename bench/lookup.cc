@@ -109,7 +109,7 @@ Status RunLookup(const BenchOptions& options, BenchReport* report) {
   LS_ASSIGN(const Compared compared, Compare(options, in_cache, in_lmdb));
   report->AtMost("record in the cache; the trim marker is read from LMDB", compared.ours, 5, "us");
   report->AtMost("record and trim marker from LMDB", compared.peer, 50, "us");
-  report->Note("mean of scattered lookups, one at a time, over 10 records of each of 1 000 logs (cached) and 10 000");
+  report->Note("mean of scattered lookups, one at a time, over 10 records of each of 1,000 logs (cached) and 10,000");
   return Wait(meta->Stop(OpContext()));
 }
 

@@ -58,7 +58,7 @@ Status RunMemory(const BenchOptions& options, BenchReport* report) {
   report->Checked(one + many);
   report->AtMost("embedded deployment, open and idle: resident", idle.all, 30, "MiB");
   report->Add("  of it memory of its own (the rest are files)", idle.anonymous, "MiB");
-  report->AtMost("with 100 000 open logs, each appended to and read", opened.all, 1024, "MiB");
+  report->AtMost("with 100,000 open logs, each appended to and read", opened.all, 1024, "MiB");
   report->Add("  of it memory of its own (the rest are files)", opened.anonymous, "MiB");
   report->Add("  of its own for an open log", (opened.anonymous - idle.anonymous) * 1024 / static_cast<double>(logs),
               "KiB");

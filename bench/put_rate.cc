@@ -89,14 +89,14 @@ Status RunPutRate(const BenchOptions& options, BenchReport* report) {
   LS_ASSIGN(const std::int64_t checked, CheckLedger(meta, objects, {&one, &some, &all}));
   report->Checked(checked);
   const double budget = writer_options.put_budget_per_second;
-  const std::vector<std::string> names = {"1 active log", "100 active logs", "10 000 active logs"};
+  const std::vector<std::string> names = {"1 active log", "100 active logs", "10,000 active logs"};
   for (std::size_t i = 0; i < loads.size(); ++i) {
     const double rate = MedianOf(rates[i]);
     report->AtMost(names[i], rate, budget * kTolerance, "PUTs/s");
     report->AtLeast("  share of the budget: enough work to show it", rate / budget, kSaturated, "");
   }
   report->Note("a writer with a budget of " + ShortNumber(budget) + " PUTs/s, kept busy with entries of 128 bytes, " +
-               std::to_string(kUnderWay) + " under way, logs in turn; null objects, memory metadata");
+               std::to_string(kUnderWay) + " in flight, logs in turn; null objects, memory metadata");
   return OkStatus();
 }
 

@@ -184,10 +184,10 @@ Status ManyLogs(const BenchOptions& options, const std::string& directory, Bench
   double seconds = 0;
   for (const double time : times) seconds += time;
   const auto made = static_cast<double>(logs * calls);
-  report->Add("10 000 logs, a put to each in one call", made / seconds / 1000, "k puts/s");
+  report->Add("10,000 logs, a put to each in one call", made / seconds / 1000, "k puts/s");
   report->Add("  bytes written for a put", static_cast<double>(all.bytes) / made, "bytes");
-  report->Add("  a call of 10 000 puts, p50", MedianOf(times) * 1000, "ms");
-  report->AtMost("  a call of 10 000 puts, p99", QuantileOf(times, 0.99) * 1000, 150, "ms");
+  report->Add("  a call of 10,000 puts, p50", MedianOf(times) * 1000, "ms");
+  report->AtMost("  a call of 10,000 puts, p99", QuantileOf(times, 0.99) * 1000, 150, "ms");
   report->Add("  the disk alone: the writes of such a call, p50", MedianOf(disk) * 1000, "ms");
   return OkStatus();
 }
@@ -207,7 +207,7 @@ Status RunSequencedPuts(const BenchOptions& options, BenchReport* report) {
     LS_TRY(Wait(meta->Delete(OpContext(), Partition::OfLog(log), lost.Encode(), WriteGuard())));
   }
   LS_TRY(puts.Check(report));
-  report->Note("each call is one transaction with its fsync; 10 000 logs: measured after 100 records for each");
+  report->Note("each call is one transaction with its fsync; 10,000 logs: measured after 100 records for each");
   return Wait(meta->Stop(OpContext()));
 }
 
