@@ -31,9 +31,18 @@ SETTINGS = [
 
 
 def build_wheel(folder):
+    """From a git URL, which is `pip install .` in a fresh clone. The commit includes uncommitted changes."""
+    repository = folder / "repository"
+    run("git", "init", "--bare", repository)
+    git = ["git", f"--git-dir={repository}", f"--work-tree={ROOT}", "-c", "user.name=test", "-c", "user.email=test"]
+    run(*git, "add", "--all", cwd=ROOT)
+    run(*git, "commit", "--no-gpg-sign", "--no-verify", "--message=Snapshot", cwd=ROOT)
     run("/usr/bin/python3", "-m", "venv", folder / "venv")
     settings = [f"--config-settings={setting}" for setting in SETTINGS]
-    subprocess.run([folder / "venv/bin/pip", "wheel", ROOT, "-w", folder / "dist", *settings], check=True)
+    # pip clones into TMPDIR. Relative to the build folder, ccache then sees the paths that it saw in build/release.
+    env = os.environ | {"TMPDIR": str(folder), "CCACHE_BASEDIR": str(folder), "CCACHE_NOHASHDIR": "1"}
+    pip = [folder / "venv/bin/pip", "wheel", f"git+file://{repository}", "-w", folder / "dist", *settings]
+    subprocess.run(pip, env=env, check=True)
     return next((folder / "dist").glob("lakestream-*.whl"))
 
 
