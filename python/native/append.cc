@@ -46,6 +46,11 @@ class AppendCall {
       bytes += size;
       if (raw()) {
         AddRaw(partition, *record.value);
+        raw_sticky_bytes_ += size;
+        if (raw_sticky_bytes_ >= kBatchBytes) {
+          raw_sticky_bytes_ = 0;
+          sticky_.reset();
+        }
         continue;
       }
       OpenBatch& batch = open_.try_emplace(partition, compression_).first->second;
@@ -64,7 +69,6 @@ class AppendCall {
       open_bytes_ += size;
     }
     SealRaw();
-    if (raw()) sticky_.reset();
     return index;
   }
 
@@ -207,6 +211,7 @@ class AppendCall {
   std::size_t max_record_bytes_ = 0;
   RecordInput input_;
   std::optional<int> sticky_;
+  std::size_t raw_sticky_bytes_ = 0;
   std::map<int, OpenBatch> open_;
   std::size_t open_bytes_ = 0;
   std::string raw_values_;

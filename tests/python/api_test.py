@@ -113,9 +113,11 @@ class Records(PackageTestCase):
         self.assertEqual(list(stream.read(datetime.now() + timedelta(hours=1))), [])
 
     def test_records_without_a_key_use_all_partitions(self):
-        stream = self.open().create_stream("t", 3)
-        self.assertEqual({stream.append("x").partition for _ in range(3)}, {0, 1, 2})
-        self.assertEqual({span.partition for span in stream.append_many(numbered(3000, 1024))}, {0, 1, 2})
+        lake = self.open()
+        for stream in (lake.create_stream("topic", 3), lake.create_stream("raw", 3, raw=True)):
+            self.assertEqual({stream.append("x").partition for _ in range(3)}, {0, 1, 2})
+            self.assertEqual({span.partition for span in stream.append_many(numbered(3000, 1024))}, {0, 1, 2})
+            self.assertEqual(len(stream.append_many(iter(numbered(500)))), 1)
 
     def test_a_raw_stream(self):
         stream = self.open().create_stream("t", raw=True)
