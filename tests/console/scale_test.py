@@ -44,6 +44,11 @@ class ScaleDeep(BrowserTestCase):
         self.show(gateway, "partitions", "3,060\nin 1,000 partitions", "951–1,000 of 1,000", topic="t", offset=950)
         self.assertEqual(len(Api(gateway)("partitions", topic="t", limit=10**6, storage=True)["partitions"]), 200)
 
+        # Already the first repetition of the overview's scan waits in proportion to the partitions.
+        self.browser.run("window.pauses = []; window.setTimeout = (_, ms) => pauses.push(ms)")
+        self.show(gateway, "overview", "Largest topics")
+        self.browser.until(lambda: 10_000 in self.browser.run("pauses"))
+
     def test_large_records_and_batches(self):
         gateway, browser = self.gateway(), self.browser
         client = self.connect(gateway)

@@ -103,14 +103,14 @@ function largestCard(topics) {
 export function overviewPage(page) {
   /** @type {Responses["topics"] | undefined} */
   let topics;
-  // Measuring every topic is the expensive part, so it takes at most 1/200 of the time.
+  // Measuring every partition is the expensive part, so it takes at most about 1/200 of the time.
   const largest = page.watch(() => view("topics", { sort: "bytes", descending: true, limit: 5 }, page.signal),
     (data) => {
       topics = data;
       fill(start, data.total === 0 && welcome(page));
       live.reload();
       return largestCard(data.topics);
-    }, 5000, 200);
+    }, (data) => 5000 + 5 * data.partitions, 200);
   const start = h("div", "slot");
   const gateways = h("div", "stack");
   const status = h("span", { role: "status" });

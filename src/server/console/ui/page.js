@@ -81,7 +81,7 @@ export class Page {
    * @template T
    * @param {() => Promise<T>} load
    * @param {(data: T) => Child} render
-   * @param {number} interval in ms, or 0 to load once. Slow loads are repeated less often.
+   * @param {number | ((data: T) => number)} interval in ms, or 0 to load once. Slow loads are repeated less often.
    * @param {number} slowdown the pause is at least this many times as long as the load
    */
   watch(load, render, interval = 0, slowdown = 20) {
@@ -97,8 +97,9 @@ export class Page {
         try {
           const data = await load();
           if (run !== latest) return;
+          pause = typeof interval === "number" ? interval : interval(data);
           // The first load competes with that of the page, so its duration says little.
-          pause = Math.max(interval, repeated ? slowdown * (performance.now() - started) : 0);
+          if (repeated) pause = Math.max(pause, slowdown * (performance.now() - started));
           // An update would take away the text that the user is copying.
           const selection = getSelection();
           const selecting = repeated && selection?.type === "Range" && content.contains(selection.anchorNode);
