@@ -165,6 +165,22 @@ class Routes(ConsoleTestCase):
         # Decoding all of them would write 20 GiB.
         self.assertIn(Api(gateway).records("t", end=5000, text="absent")["to"], range(1, 5000))
 
+    def test_a_brief_view_of_a_group_measures_only_its_page(self):
+        gateway = self.gateway()
+        api, client = Api(gateway), self.connect(gateway)
+        client.create("t", 3)
+        client.produce("t", [b"a", b"b", b"c"], range(3))
+        wait_until(lambda: commit(client, "g", {("t", p): p for p in range(3)}) == [0] * 3)
+
+        def lags(**query):
+            group = api("group", group="g", **query)
+            return group["lag"], [row["lag"] for row in group["partitions"]]
+
+        self.assertEqual(lags(offset=1, limit=1), (6, [2]))
+        self.assertEqual(lags(offset=1, limit=1, brief=True), (-1, [2]))
+        self.assertEqual(lags(limit=3, brief=True), (6, [3, 2, 1]))
+        self.assertEqual(lags(offset=9, limit=3), (6, []))
+
     def test_an_open_overview_lists_no_objects_and_starts_no_survey(self):
         gateway = self.gateway(arguments=["--no-maintenance"])
         self.fill(self.connect(gateway))

@@ -5,6 +5,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from console_case import Api, BrowserTestCase, ConsoleTestCase, create_topics
+from group_members import commit
+from harness import wait_until
 from s3_proxy import S3Proxy
 from s3_server import Minio
 
@@ -43,6 +45,8 @@ class ScaleDeep(BrowserTestCase):
         self.show(gateway, "records", "1 found in 3,060 of 3,060 records", topic="t", text="<7>")
         self.show(gateway, "partitions", "3,060\nin 1,000 partitions", "951–1,000 of 1,000", topic="t", offset=950)
         self.assertEqual(len(Api(gateway)("partitions", topic="t", limit=10**6, storage=True)["partitions"]), 200)
+        wait_until(lambda: not any(commit(client, "g", {("t", p): 1 for p in range(1000)})))
+        self.show(gateway, "group", "1–50 of 1,000", "Lag\n2,060", group="g")
 
         # Already the first repetition of the overview's scan waits in proportion to the partitions.
         self.browser.run("window.pauses = []; window.setTimeout = (_, ms) => pauses.push(ms)")

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <utility>
@@ -251,28 +252,31 @@ Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call) {
   if (!group.exists()) co_return NotFound("There is no such group.");
   GroupPositions positions = CommittedPositions(call, group);
   JsonValue members = DescribeMembers(call, group, positions);
+  const Page page = call.PageOf(positions.size(), 200);
+  const GroupPositions shown(std::next(positions.begin(), static_cast<std::ptrdiff_t>(page.begin)),
+                             std::next(positions.begin(), static_cast<std::ptrdiff_t>(page.end)));
+  // The total lag takes a lookup of every partition, which a first view does not wait for.
+  const bool total_lag = !call.arguments.Flag("brief") || shown.size() == positions.size();
   KnownRanges known;
   std::vector<TopicLog> wanted;
-  WantRanges(positions, known, wanted);
+  WantRanges(shown, known, wanted);
+  if (total_lag) WantRanges(positions, known, wanted);
   co_await LearnRanges(call, wanted, known);
 
-  const Page page = call.PageOf(positions.size(), 200);
   JsonValue topics = JsonValue::Array();
-  JsonValue partitions = JsonValue::Array();
-  std::size_t index = 0;
   for (const auto& entry : positions) {
     const std::string& topic = entry.first.first;
     if (topics.items.empty() || topics.items.back().text != topic) topics.Append(JsonValue::String(topic));
-    if (index >= page.begin && index < page.end) partitions.Append(DescribePosition(entry, known));
-    ++index;
   }
+  JsonValue partitions = JsonValue::Array();
+  for (const auto& entry : shown) partitions.Append(DescribePosition(entry, known));
   const std::shared_ptr<const ClusterView> view = call.state.gateway.membership.view();
   const Node* const coordinator = view->CoordinatorOf(key.slot);
   JsonValue json = JsonValue::Object();
   json.Add("type", JsonValue::String(group.TypeName()))
       .Add("state", JsonValue::String(group.StateName()))
       .Add("coordinator", JsonValue::Int(coordinator != nullptr ? coordinator->id : -1))
-      .Add("lag", JsonValue::Int(TotalLag(positions, known)))
+      .Add("lag", JsonValue::Int(total_lag ? TotalLag(positions, known) : -1))
       .Add("member_count", Count(group.size()))
       .Add("members", std::move(members))
       .Add("topics", std::move(topics))

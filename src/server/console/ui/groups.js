@@ -64,7 +64,11 @@ export function groupPage(page) {
   /** @type {string[]} */
   let topics = [];
   const load = async () => {
-    const group = await view("group", { group: id, offset: page.number("offset"), limit: PAGE_ROWS }, page.signal);
+    // The first response leaves out the total lag if that takes more partitions than the page has.
+    const brief = points.length === 0;
+    const query = { group: id, offset: page.number("offset"), limit: PAGE_ROWS, brief };
+    const group = await view("group", query, page.signal);
+    if (brief && group.lag < 0) setTimeout(() => content.reload());
     const now = Date.now();
     points = [...points.filter((point) => point.time >= now - CHART_SPAN), { time: now, lag: group.lag }];
     topics = group.topics;
