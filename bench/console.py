@@ -24,6 +24,8 @@ LONG_TASKS = """window.longest = 0; new PerformanceObserver((list) => {
     for (const task of list.getEntries()) window.longest = Math.max(window.longest, task.duration);
 }).observe({ type: "longtask", buffered: true })"""
 LARGEST_RESPONSE = "Math.max(...performance.getEntriesByType('resource').map((entry) => entry.encodedBodySize))"
+ASSET_BYTES = """performance.getEntries().filter((entry) => entry.initiatorType !== "fetch")
+    .reduce((total, entry) => total + (entry.decodedBodySize ?? 0), 0)"""
 
 
 def cpu_seconds(pid: int, with_children: bool = False) -> float:
@@ -41,7 +43,8 @@ def first_view(browser: Any, gateway: Any, page: str, text: str) -> None:
     browser.open(f"{gateway.http_url}/ui/#/{page}")
     browser.expect(text)
     seconds = time.monotonic() - started
-    print(f"first view of {page:42} {seconds:5.2f} s, largest response {browser.run(LARGEST_RESPONSE) >> 10} KiB")
+    largest = browser.run(LARGEST_RESPONSE) >> 10
+    print(f"first view of {page:31} until {text!r:22} {seconds:5.2f} s, largest response {largest} KiB")
 
 
 def measure_overview(browser: Any, gateway: Any, seconds: int) -> None:
@@ -94,6 +97,7 @@ def main() -> None:
         browser = Browser()
         try:
             first_view(browser, gateway, "schemas", "No schemas")  # warms the browser up
+            print(f"all assets: {browser.run(ASSET_BYTES) / 1024:.0f} KiB")
             for page, text in [
                 ("overview", "Largest topics"),
                 ("topics", "topic-00001"),
@@ -103,6 +107,7 @@ def main() -> None:
                 ("groups", "g1"),
                 ("groups?sort=lag&order=down", "g0"),
                 ("group?group=g0", f"1–50 of {size:,}"),
+                ("group?group=g0", f"Lag\n{size:,}"),
                 ("transactions", "No open transactions"),
                 ("tables", "No tables"),
                 ("configs?topic=wide", "retention.ms"),
