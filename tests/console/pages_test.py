@@ -111,6 +111,22 @@ class Pages(BrowserTestCase):
         browser.expect("1,000 new records. 900 were left out")
         self.assertEqual(self.column(VALUE)[0], "999")
 
+    def test_the_bill(self):
+        self.show(self.gateway(), "topics", "Produce your first record")
+
+        def bill(counted, retained):
+            metrics = f"""lakestream_process_age_seconds {730 * 3600}
+lakestream_job_last_success_age_seconds{{name="collection"}} 1
+lakestream_job_passes_total{{name="collection",outcome="done"}} 9
+lakestream_collection_bytes{{root="wal",state="named"}} {counted << 30}
+lakestream_objects_calls_total{{root="wal",op="put",code="ok"}} 7"""
+            cluster = {"gateways": [0, 1, 2], "prices": {"put": 1e9, "storage": 2e9}}
+            return self.browser.run(f"""Promise.all([import("/ui/bill.js"), import("/ui/metrics.js")]).then(([b, m]) =>
+                b.estimateBill({json.dumps(cluster)}, new m.Metrics(`{metrics}`), {retained << 30}).total)""")
+
+        self.assertEqual(bill(counted=100, retained=300), 3 * 7 + 2 * 100)
+        self.assertEqual(bill(counted=0, retained=300), 3 * 7 + 2 * 300, "another process collects")
+
     def test_markup_stays_text(self):
         gateway, browser = self.gateway({"broker.rack": MARKUP.replace(" ", "/")}), self.browser
         client, registry = self.connect(gateway), Registry(gateway)

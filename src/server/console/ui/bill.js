@@ -1,7 +1,7 @@
 // What is stored, and what it would cost for a month.
 
 import { h } from "./dom.js";
-import { ago, bytes, dollars, duration, plural, sum } from "./format.js";
+import { bytes, dollars, duration, plural, sum } from "./format.js";
 import { Metrics } from "./metrics.js";
 import { maintenanceJobs } from "./problems.js";
 import { card, facts, meter } from "./widgets.js";
@@ -14,27 +14,34 @@ const WARM_UP = 3600;
 let baseline = new Metrics("");
 
 /**
- * Garbage collection counts the objects, so the console need not list them. Null if this gateway runs none.
+ * Garbage collection counts the objects, so the console need not list them. Null if this gateway has no count.
  * @param {Metrics} metrics
+ * @param {number} [retained] the size of all topics
  */
-export function storedBytes(metrics) {
+function storedBytes(metrics, retained = Infinity) {
   const collection = maintenanceJobs(metrics).find((job) => job.name === "collection");
   if (!collection?.done) return null;
+  // A pass that is left to another process is also done, but counts nothing. Its age is thus not that of the count.
+  const counted = metrics.sum("collection_bytes", /state="(?!foreign)/) > 0;
   // The first pass runs at the start, so everything that was written since then is missing from it.
-  const first = collection.done === 1;
+  const first = collection.done === 1 || !counted;
   const [wal, parquet] = ["wal", "compacted"].map((root) => {
     const written = metrics.sum("objects_bytes_total", new RegExp(`root="${root}",op="(put|append)"`));
     return metrics.sum("collection_bytes", new RegExp(`root="${root}",state="(?!foreign)`)) + (first ? written : 0);
   });
-  const note = `Counted by garbage collection ${ago(collection.age)}${first ? ", plus this gateway's writes" : ""}.`;
+  if (!counted && wal + parquet < retained) return null;
+  const note = counted
+    ? `As of this gateway's last garbage collection${first ? ", plus its writes since" : ""}.`
+    : "Written by this gateway since its start.";
   return { wal, parquet, total: wal + parquet, note };
 }
 
 /**
  * @param {Cluster} cluster
  * @param {Metrics} metrics
+ * @param {number} [retained] the size of all topics
  */
-export function estimateBill(cluster, metrics) {
+export function estimateBill(cluster, metrics, retained) {
   const prices = cluster.prices ?? {};
   if (metrics.age >= WARM_UP) baseline = new Metrics("");
   else if (baseline.age === 0 || baseline.age > metrics.age) baseline = metrics;
@@ -45,20 +52,21 @@ export function estimateBill(cluster, metrics) {
     (metrics.increase(baseline, "objects_calls_total", answered(op)) * prices[op]) / 1e9);
   const requests = seconds < 1 ? NaN : (spent / seconds) * SECONDS_PER_MONTH;
   const others = requests * Math.max(cluster.gateways.length - 1, 0);
-  const stored = storedBytes(metrics);
-  const storage = ((stored?.total ?? 0) / 2 ** 30) * (prices.storage / 1e9);
-  return { seconds, requests, others, storage, storageKnown: stored !== null, total: requests + others + storage };
+  const stored = storedBytes(metrics, retained);
+  const storage = ((stored?.total ?? retained ?? NaN) / 2 ** 30) * (prices.storage / 1e9);
+  return { seconds, requests, others, storage, counted: stored !== null, total: requests + others + storage };
 }
 
 /**
  * @param {Cluster} cluster
  * @param {Metrics} metrics
+ * @param {number} [retained] the size of all topics
  */
-export function billCard(cluster, metrics) {
-  const bill = estimateBill(cluster, metrics);
+export function billCard(cluster, metrics, retained) {
+  const bill = estimateBill(cluster, metrics, retained);
   /** @type {[Child, Child][]} */
   const lines = [
-    ["Storage", bill.storageKnown ? dollars(bill.storage) : "not included"],
+    [bill.counted ? "Storage" : "Storage of retained records", dollars(bill.storage)],
     [`Requests of gateway ${cluster.node_id}`, dollars(bill.requests)],
   ];
   const others = cluster.gateways.length - 1;
@@ -72,9 +80,10 @@ export function billCard(cluster, metrics) {
 /**
  * @param {Cluster} cluster
  * @param {Metrics} metrics
+ * @param {number} [retained] the size of all topics
  */
-export function storageCard(cluster, metrics) {
-  const stored = storedBytes(metrics);
+export function storageCard(cluster, metrics, retained) {
+  const stored = storedBytes(metrics, retained);
   const objects = stored && [
     meter([[stored.wal / stored.total, "series0"], [stored.parquet / stored.total, "series1"]]),
     facts([

@@ -146,14 +146,17 @@ export function overviewPage(page) {
     const verdict = serious.length === 0 ? "No problems" : plural(serious.length, "problem");
     const text = `${verdict} on ${scope}`;
     if (status.textContent !== text) fill(status, badge(text, serious[0]?.tone ?? "good"));
+    const retained = topics?.bytes;
+    const bill = estimateBill(cluster, metrics, retained);
     figures.push(
       ["Records per second", count(points[points.length - 1]?.records ?? -1), `produced to ${scope}`],
-      ["Estimated bill", dollars(estimateBill(cluster, metrics).total), `a month${cluster.in_bucket ? "" : " on S3"}`]);
+      ["Estimated bill", dollars(bill.total), `a month${cluster.in_bucket ? "" : " on S3"}`]);
     return [
       problems.map(({ tone, title, remedy, detail }) => notice(tone, title, remedy, detail)),
       tiles(figures),
       charts(scope),
-      h("div", "columns", storageCard(cluster, metrics), billCard(cluster, metrics), maintenanceCard(metrics, scope)),
+      h("div", "columns", storageCard(cluster, metrics, retained), billCard(cluster, metrics, retained),
+        maintenanceCard(metrics, scope)),
     ];
   }, INTERVAL, 1);
 
