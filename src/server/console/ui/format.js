@@ -7,7 +7,7 @@ const rounded = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
 const currency = new Intl.NumberFormat("en-US", { style: "currency", currency: "USD" });
 
 /** @param {number} value */
-export const count = (value) => (value < 0 ? UNKNOWN : whole.format(value));
+export const count = (value) => (value >= 0 ? whole.format(value) : UNKNOWN);
 
 /** @param {number} value */
 export const roughly = (value) => (value < 1000 ? rounded : whole).format(value);

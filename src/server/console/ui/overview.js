@@ -45,7 +45,8 @@ function measure(earlier, now) {
 function record(now) {
   // A lower age means that the gateway was restarted.
   recent = recent.filter((earlier) => earlier.age < now.age && earlier.age > now.age - 30);
-  if (recent.length > 0) points.push(measure(recent[recent.length - 1], now));
+  // Without an earlier sample the point has no values, and keeps an old one from being shown as current.
+  points.push(measure(recent[recent.length - 1] ?? now, now));
   points = points.filter((point) => point.time >= Date.now() - CHART_SPAN);
   recent.push(now);
 }
