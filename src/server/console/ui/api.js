@@ -1,5 +1,7 @@
 // Requests to the gateway.
 
+const REMEDY = "Run “lakestream doctor”, and see the gateway's log.";
+
 /** An error whose message is for the user. */
 export class Failure extends Error {
   /**
@@ -31,8 +33,7 @@ async function request(path, options) {
   if (response.ok) return body;
   const message = body.message ?? body.error?.message ?? "";
   if (response.status < 500) throw new Failure(message, response.status);
-  const remedy = "Run “lakestream doctor”, and see the gateway's log.";
-  throw new Failure(`The gateway is overloaded or cannot use its stores. ${remedy}`, response.status, message);
+  throw new Failure(`The gateway is overloaded or cannot use its stores. ${REMEDY}`, response.status, message);
 }
 
 /**
@@ -63,6 +64,8 @@ export const get = (path, signal) => request(path, { signal });
 
 const IN_DOUBT = /TIMED_OUT|STORAGE_ERROR|COORDINATOR|LEADER|SERVER_ERROR/;
 
+const NOT_READY = `The gateway is busy or cannot use the metadata store. ${REMEDY}`;
+
 /** @type {Record<string, string>} */
 const KAFKA_ERRORS = {
   TOPIC_AUTHORIZATION_FAILED: "Your ACLs do not allow this on the topic.",
@@ -70,8 +73,13 @@ const KAFKA_ERRORS = {
   CLUSTER_AUTHORIZATION_FAILED: "Your ACLs do not allow this on the cluster.",
   UNKNOWN_TOPIC_OR_PARTITION: "There is no such topic or partition.",
   UNKNOWN_MEMBER_ID: "The group has members. Stop its consumers first.",
-  REQUEST_TIMED_OUT: "A store did not respond in time.",
-  KAFKA_STORAGE_ERROR: "A store failed. Run “lakestream doctor”, and see the gateway's log.",
+  REQUEST_TIMED_OUT: `A store did not respond in time. ${REMEDY}`,
+  KAFKA_STORAGE_ERROR: `A store failed. ${REMEDY}`,
+  COORDINATOR_LOAD_IN_PROGRESS: NOT_READY,
+  COORDINATOR_NOT_AVAILABLE: NOT_READY,
+  NOT_COORDINATOR: NOT_READY,
+  LEADER_NOT_AVAILABLE: NOT_READY,
+  NOT_LEADER_OR_FOLLOWER: NOT_READY,
 };
 
 /** @param {string} code */

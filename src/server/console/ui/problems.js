@@ -30,7 +30,7 @@ const CONDITIONS = [
   ["writer_backlogged_appends", "warn", () => "Producers send more than the stores accept.",
     "Add gateways, or look for a slow store with “lakestream doctor”."],
   ["compaction_failing_logs", "warn", (n) => `${plural(n, "partition")} cannot be compacted, so WAL objects pile up.`,
-    LOG],
+    `${DOCTOR} ${LOG}`],
   ["gateway_failing_tables", "warn", (n) => `${plural(n, "table")} cannot be updated.`, LOG],
   ["collection_holds", "info", () => "A hold keeps space from being freed.",
     "That is normal during a backup. Otherwise see “lakestream hold”."],
