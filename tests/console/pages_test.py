@@ -13,6 +13,7 @@ from registry_client import Registry, record
 from transacting import Producer
 
 MARKUP = "<img src=x onerror=alert(1)><script>alert(2)</script>\"'&amp;"
+OVERFLOW = "[...document.querySelectorAll('.scroll')].map((e) => e.scrollWidth - e.clientWidth)"
 VALUE = 5  # the column of a record's value
 
 
@@ -219,6 +220,8 @@ class PagesDeep(BrowserTestCase):
         browser.expect("Your ACLs do not allow this on the topic")
         browser.press("Escape")
         browser.until(lambda: not browser.texts("dialog"))
+        self.show(gateway, "partitions", "End offset", topic="t51")
+        self.assertEqual(browser.run(OVERFLOW), [0])
         self.show(gateway, "topics", "51–52 of 52", offset=50)
         browser.fill(search="SECRET")
         browser.expect("Nothing matches")

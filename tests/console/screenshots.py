@@ -123,7 +123,7 @@ class Scenes(BrowserTestCase):
             for name, (page, parameters) in pages.items():
                 self.shoot(f"{style}-{name}", gateway, page, **parameters)
             self.shoot(f"{style}-expanded", gateway, "records", topic="departures", key="N838UA", text="gate")
-            browser.until(lambda: browser.run("document.querySelector('.opener')?.click() === undefined"))
+            browser.until(lambda: browser.run("[...document.querySelectorAll('.opener')].map((e) => e.click()).length"))
             self.shoot(f"{style}-expanded")
             browser.click("Produce record")
             self.shoot(f"{style}-dialog")

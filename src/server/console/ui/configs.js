@@ -57,7 +57,7 @@ export function configsPage(page) {
   /** @type {Column<Config>[]} */
   const columns = [
     { title: "Config", kind: "name", cell: (config) => [
-      h("strong", {}, config.name),
+      h("strong", {}, config.name.split(".").map((word, i) => [i > 0 && [".", h("wbr")], word])),
       config.config_source === TOPIC_SOURCE && badge("set on this topic", "info"),
       h("p", "muted", describe(config)),
     ] },

@@ -81,6 +81,7 @@ export function partitionsPage(page) {
   /** @type {(title: string, value: (row: PartitionRow) => number, format: typeof count) => Column<PartitionRow>} */
   const figure = (title, value, format) =>
     ({ title, kind: "number", cell: (row) => format(row.error ? -1 : value(row)) });
+  const minor = { kind: "number minor" };
   /** @type {Column<PartitionRow>[]} */
   const columns = [
     { title: "Partition", kind: "name", cell: (row) => [
@@ -88,14 +89,14 @@ export function partitionsPage(page) {
       row.error && badge(row.error, "bad"),
       row.stable < row.end && badge(`open transaction from ${count(row.stable)}`, "warn"),
     ] },
-    { title: "Leader", kind: "number", cell: (row) => count(row.leader) },
+    { title: "Leader", kind: "number minor", cell: (row) => count(row.leader) },
     figure("Start offset", (row) => row.start, count),
     figure("End offset", (row) => row.end, count),
     figure("Size", (row) => row.bytes, bytes),
-    figure("In WAL objects", (row) => row.wal_bytes ?? -1, bytes),
-    figure("In Parquet", (row) => row.parquet_bytes ?? -1, bytes),
+    { ...figure("In WAL objects", (row) => row.wal_bytes ?? -1, bytes), ...minor },
+    { ...figure("In Parquet", (row) => row.parquet_bytes ?? -1, bytes), ...minor },
   ];
-  const tableLag = figure("Not yet in the table", (row) => row.table_lag ?? -1, count);
+  const tableLag = { ...figure("Not yet in the table", (row) => row.table_lag ?? -1, count), ...minor };
   const load = () =>
     view("partitions", { topic, offset: page.number("offset"), limit: PAGE_ROWS, storage: true }, page.signal);
   /** @type {HTMLElement & { reload: () => void }} */

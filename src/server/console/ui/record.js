@@ -103,7 +103,7 @@ export function recordPage(page) {
       ["Partition", count(partition)],
       ["Offset", count(offset)],
       ["Size", bytes((record.key?.size ?? 0) + (record.value?.size ?? 0)),
-        `and ${plural(record.header_count, "header")}`],
+        ["of key and value", record.header_count > 0 && `, plus ${plural(record.header_count, "header")}`]],
       ["Time", time(record.timestamp).slice(11), time(record.timestamp).slice(0, 10)],
     ])),
   ];

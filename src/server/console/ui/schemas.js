@@ -27,7 +27,7 @@ export function schemasPage(page) {
     { title: "Subject", kind: "name", cell: ({ subject }) => link(subject, "schema", { subject }) },
     { title: "Language", cell: (row) => badge(language(row)) },
     { title: "Latest version", kind: "number", cell: (row) => row.version },
-    { title: "Schema ID", kind: "number", cell: (row) => row.id },
+    { title: "Schema ID", kind: "number minor", cell: (row) => row.id },
   ];
   return [heading("Schemas"), listing(page, {
     search: "Subjects that start with",

@@ -34,7 +34,7 @@ export function tablesPage(page) {
     { title: "Values as", kind: "minor", cell: (row) => badge(row.table) },
     { title: "Records", sort: "records", kind: "number", cell: (row) =>
       count(row.unreadable ? -1 : row.records) },
-    { title: "Not yet in it", kind: "number", cell: (row) =>
+    { title: "Not yet in the table", kind: "number", cell: (row) =>
       (row.unreadable || row.table_lag ? count(row.unreadable ? -1 : row.table_lag) : badge("up to date", "good")) },
   ];
   const list = listing(page, {

@@ -12,7 +12,7 @@ export function transactionsPage(page) {
   /** @type {Column<Transaction & { age: number }>[]} */
   const columns = [
     { title: "Transactional ID", kind: "name", cell: (row) => row.transactional_id },
-    { title: "State", cell: (row) => badge(row.transaction_state, "info") },
+    { title: "State", kind: "minor", cell: (row) => badge(row.transaction_state, "info") },
     { title: "Started", kind: "line", cell: (row) => (row.transaction_start_time_ms < 0 ? UNKNOWN : ago(row.age)) },
     { title: "Timeout", kind: "number minor", cell: (row) => duration(row.transaction_timeout_ms / 1000) },
     { title: "Producer", kind: "number minor", cell: (row) => `${row.producer_id}, epoch ${row.producer_epoch}` },
