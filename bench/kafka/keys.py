@@ -247,7 +247,7 @@ def idle(options: argparse.Namespace) -> None:
         seconds = 66  # includes a retention pass
         time.sleep(seconds)
         reads, puts = (now - then for now, then in zip(counts(gateway), before, strict=True))
-    print(f"idle: {reads / seconds:.0f} metadata reads a second and {puts:.0f} PUTs, with {partitions:,} partitions")
+    print(f"idle: {reads / seconds:.0f} metadata reads per second and {puts:.0f} PUTs, with {partitions:,} partitions")
 
 
 def main() -> None:
