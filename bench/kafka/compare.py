@@ -20,6 +20,7 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
+from unittest import mock
 
 import footprint
 import load
@@ -108,7 +109,10 @@ class Comparison:
         if not self.brokers:
             gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=self.options.deployment)
             self.brokers = [Broker("gateway", self.stack.enter_context(gateway))]
-            if not self.options.gateway_only:
+            if self.options.baseline:
+                with mock.patch.object(harness, "LAKESTREAM", self.options.baseline):
+                    self.brokers.append(Broker("baseline", self.stack.enter_context(harness.Gateway(GATEWAY_SETTINGS))))
+            elif not self.options.gateway_only:
                 kafka = self.stack.enter_context(apache_kafka.ApacheKafka(KAFKA_SETTINGS, jvm=BROKER_JVM))
                 self.brokers += [Broker("Kafka", kafka), Broker("Kafka, fsync", kafka, {"flush.messages": "1"})]
             for broker in self.brokers[:2]:
@@ -375,6 +379,7 @@ def main() -> None:
     parser.add_argument("--deployment", help="for the gateway, in place of a temporary embedded one")
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a gateway setting")
     parser.add_argument("--gateway-only", action="store_true", help="leave Apache Kafka out")
+    parser.add_argument("--baseline", metavar="COMMAND", help="another build, to run in place of Apache Kafka")
     parser.add_argument("--profile", type=Path, metavar="DIR", help="write the gateway's perf data of each step here")
     parser.add_argument("--json", type=Path, help="also write every measurement to this file")
     options = parser.parse_args()
