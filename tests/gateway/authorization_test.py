@@ -68,7 +68,7 @@ def transaction_rows():
         Row("AddPartitionsToTxn", partitions, [write, "Write Topic:orders"], {TRANSACTION}, unknown),
         Row("AddOffsetsToTxn", group, [write, read], {TRANSACTION}, unknown),
         Row("TxnOffsetCommit", offsets, [write, read, "Read Topic:orders"], {TRANSACTION}, unknown),
-        Row("Produce", produce, [write, "Write Topic:orders"], {TOPIC}, unknown, range(13)),
+        Row("Produce", produce, [write, "Write Topic:orders"], {TRANSACTION}, unknown, range(13)),
         Row("EndTxn", producer, [write], {TRANSACTION}, unknown),
         Row("DescribeTransactions", {"transactional_ids": ["transfer"]}, [describe], {TRANSACTION}),
         Row("ListTransactions", {}, [describe], set(), reveals="transfer"),

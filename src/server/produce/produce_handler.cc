@@ -209,7 +209,10 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
     const Result<TopicPtr> topic = co_await FindTopic(call, data);
     KafkaError refusal;
     if (topic.status().code() == StatusCode::kPermissionDenied) {
-      refusal.code = ErrorCode::kTopicAuthorizationFailed;
+      // Kafka checks the transactional ID first.
+      const std::optional<std::string>& id = request.transactional_id;
+      const bool id_denied = id && !request_context.Allowed(AclOperation::kWrite, ResourceType::kTransactionalId, *id);
+      refusal.code = id_denied ? ErrorCode::kTransactionalIdAuthorizationFailed : ErrorCode::kTopicAuthorizationFailed;
     } else if (!topic.ok()) {
       refusal = ProduceError(topic.status());
     } else if (*topic == nullptr) {
