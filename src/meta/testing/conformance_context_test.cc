@@ -190,13 +190,19 @@ Task<Status> CancelLater(Runtime& runtime, std::stop_source source) {
 }
 
 TEST_P(MetadataStoreConformance, AwaitChangeCanBeCancelled) {
-  const std::uint64_t seen = store().ChangeHint(kLog7);
-  std::stop_source source;
-  const OpContext context = OpContext().WithCancel(source.get_token());
-  std::vector<Task<Status>> tasks;
-  tasks.push_back(AwaitFrom(store(), context, seen));
-  tasks.push_back(CancelLater(runtime(), source));
-  EXPECT_EQ(RunAll(std::move(tasks)).front().code(), StatusCode::kCancelled);
+  std::uint64_t seen = 0;
+  Status waited;
+  // A hint may change without cause, as when a store has just connected.
+  for (int attempt = 0; attempt < 5 && waited.ok(); ++attempt) {
+    seen = store().ChangeHint(kLog7);
+    std::stop_source source;
+    const OpContext context = OpContext().WithCancel(source.get_token());
+    std::vector<Task<Status>> tasks;
+    tasks.push_back(AwaitFrom(store(), context, seen));
+    tasks.push_back(CancelLater(runtime(), source));
+    waited = RunAll(std::move(tasks)).front();
+  }
+  EXPECT_EQ(waited.code(), StatusCode::kCancelled);
   EXPECT_EQ(Run(store().AwaitChange(CancelledContext(), kLog7, seen)).code(), StatusCode::kCancelled);
 }
 

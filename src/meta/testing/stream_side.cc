@@ -271,7 +271,10 @@ std::string StreamSide::SequencedPut(const StreamCall& call, StreamTruth& truth)
     const bool as_often = answer.ok() ? (*asked)[i] == 1 : (*asked)[i] <= 1;
     if (!as_often) text += "was admitted " + std::to_string((*asked)[i]) + " times ";
     if (!answer.ok()) {
-      text += CodeText(answer.status());
+      // A store may call `admit` before or after it looks at the greatest key.
+      const StatusCode code = answer.status().code();
+      const bool either = call.parts[i].refused && (code == StatusCode::kInvalidArgument || code == StatusCode::kCorrupt);
+      text += CodeText(either ? PreconditionFailed("refused by the stream") : answer.status());
       continue;
     }
     const WriteAnswer write{answer->version, answer->created_ms};
