@@ -242,12 +242,12 @@ def idle(options: argparse.Namespace) -> None:
         gateway.stop()
         gateway.arguments = []
         gateway.start()
-        time.sleep(max(15.0, 40 * options.scale))  # each job first visits every partition
-        before = counts(gateway)
-        seconds = 66  # includes a retention pass
-        time.sleep(seconds)
-        reads, puts = (now - then for now, then in zip(counts(gateway), before, strict=True))
-    print(f"idle: {reads / seconds:.0f} metadata reads per second and {puts:.0f} PUTs, with {partitions:,} partitions")
+        # Each job first visits every partition, so the first minutes are not idle.
+        for minute in range(1, 5):
+            before = counts(gateway)
+            time.sleep(60)
+            reads, puts = (now - then for now, then in zip(counts(gateway), before, strict=True))
+            print(f"idle, minute {minute}: {reads / 60:.0f} metadata reads per second and {puts:.0f} PUTs", flush=True)
 
 
 def main() -> None:
