@@ -130,6 +130,15 @@ class Browser:
     def expect(self, *texts):
         self.until(lambda: (shown := self.text()) and all(text in shown for text in texts), texts)
 
+    def expect_no_problems(self):
+        """Apart from little free space, which depends on the machine that runs the test."""
+
+        def healthy():
+            shown = self.text()
+            return ("1 problem on" if "of the disk is free" in shown else "No problems") in shown
+
+        self.until(healthy, "an overview without problems")
+
     def click(self, text):
         """Clicks the last button or link with this text or label, which is that of a dialog if one is open."""
         script = f"""[...document.querySelectorAll("a, button")]

@@ -22,7 +22,8 @@ class Pages(BrowserTestCase):
         gateway, browser = self.gateway(), self.browser
         client = self.connect(gateway)
         browser.open(gateway.http_url)
-        browser.expect("Produce your first record", f"kcat -b {gateway.address} -P", "No problems", "Monthly bill")
+        browser.expect("Produce your first record", f"kcat -b {gateway.address} -P", "Monthly bill")
+        browser.expect_no_problems()
         browser.click("Create a topic here")
         browser.fill(name="bad name", partitions=5, configs="retention.ms=7200000\nlakestream.table=json")
         browser.click("Create")
