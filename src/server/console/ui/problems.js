@@ -34,7 +34,7 @@ const CONDITIONS = [
   ["gateway_failing_tables", "warn", (n) => `${plural(n, "table")} cannot be updated.`, LOG],
   ["gateway_table_missing_records_total", "info",
     (n) => `Since this gateway started, tables have missed up to ${plural(n, "record")}.`,
-    "“lakestream table list” shows each table's gap. To make deletion wait longer, raise lakestream.table.max.wait.ms."],
+    "“lakestream table list” shows each table's gap. A higher lakestream.table.max.wait.ms helps."],
   ["collection_holds", "info", () => "A hold keeps space from being freed.",
     "That is normal during a backup. Otherwise see “lakestream hold”."],
 ];
