@@ -201,6 +201,7 @@ TEST_P(MetadataStoreConformance, AwaitChangeCanBeCancelled) {
     tasks.push_back(AwaitFrom(store(), context, seen));
     tasks.push_back(CancelLater(runtime(), source));
     waited = RunAll(std::move(tasks)).front();
+    ASSERT_FALSE(waited.ok() && store().ChangeHint(kLog7) == seen) << "it woke although the hint is the same";
   }
   EXPECT_EQ(waited.code(), StatusCode::kCancelled);
   EXPECT_EQ(Run(store().AwaitChange(CancelledContext(), kLog7, seen)).code(), StatusCode::kCancelled);

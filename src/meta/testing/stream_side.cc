@@ -240,6 +240,7 @@ int StreamSide::BatchPartition(const StreamCall& call, std::size_t i) const {
 
 std::string StreamSide::SequencedPut(const StreamCall& call, StreamTruth& truth) {
   if (!oracle_) truth.not_done.clear();
+  if (!oracle_) truth.refused_early.clear();
   std::vector<SequencedPutRequest> requests;
   std::vector<std::size_t> places;
   const auto asked = std::make_shared<std::vector<int>>(call.parts.size());
@@ -271,10 +272,13 @@ std::string StreamSide::SequencedPut(const StreamCall& call, StreamTruth& truth)
     const bool as_often = answer.ok() ? (*asked)[i] == 1 : (*asked)[i] <= 1;
     if (!as_often) text += "was admitted " + std::to_string((*asked)[i]) + " times ";
     if (!answer.ok()) {
-      // A store may call `admit` before or after it looks at the greatest key.
       const StatusCode code = answer.status().code();
-      const bool either = call.parts[i].refused && (code == StatusCode::kInvalidArgument || code == StatusCode::kCorrupt);
-      text += CodeText(either ? PreconditionFailed("refused by the stream") : answer.status());
+      if (!oracle_ && code == StatusCode::kPreconditionFailed && !client(call.client).capabilities().embedded) {
+        truth.refused_early.insert(i);
+      }
+      const bool bad_key = code == StatusCode::kInvalidArgument || code == StatusCode::kCorrupt;
+      const bool refused_first = oracle_ && bad_key && call.parts[i].refused && truth.refused_early.contains(i);
+      text += CodeText(refused_first ? PreconditionFailed("refused by the stream") : answer.status());
       continue;
     }
     const WriteAnswer write{answer->version, answer->created_ms};

@@ -22,6 +22,8 @@ struct StreamTruth {
   /// Places in the last batch of sequenced puts that the other store answered with unavailable: they were not done, and
   /// the oracle leaves them out. Any other call that is unavailable is a difference.
   std::set<std::size_t> not_done;
+  /// Places in that batch that `admit` refused in a store with a server, which calls it before it sees the greatest key.
+  std::set<std::size_t> refused_early;
 };
 
 /// One store that does the calls of a stream and tells its answers as text, in which versions, creation times and
