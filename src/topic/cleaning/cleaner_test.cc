@@ -191,6 +191,18 @@ class CleanerTest : public testing::Test {
     EXPECT_TRUE(runtime_.Now() - began < limit);
     return done;
   }
+  /// Makes `log_` a topic that is due for a pass, and loads it into `streams`. Returns its end.
+  Offset FillDueTopic(StreamCache& streams) {
+    const std::map<std::string, std::string> on = {{"lakestream.binding", "kafka"},
+                                                   {"cleanup.policy", "compact"},
+                                                   {"lakestream.cleaning", "true"},
+                                                   {"segment.ms", "1"}};
+    log_ = Must(deployment_->catalog().CreateStream(OpContext(), {"default", "topic"}, 1, on)).logs.at(0);
+    const Offset end = Append(20, 40);
+    EXPECT_TRUE(sim_.RunFor(minutes(1)).ok());
+    EXPECT_TRUE(sim_.Run(streams.RefreshIfDue(OpContext(), minutes(1), [](const Status&) {})).ok());
+    return end;
+  }
   CleaningState State() { return Must(ReadCleaningState(meta_, OpContext(), log_)); }
 
   /// Returns the trim marker.
@@ -284,15 +296,8 @@ TEST_F(CleanerTest, APassThatMakesProgressHasNoTimeLimit) {
 }
 
 TEST_F(CleanerTest, APassThatHungIsRepeatedAfterHalfAnHour) {
-  const std::map<std::string, std::string> on = {{"lakestream.binding", "kafka"},
-                                                 {"cleanup.policy", "compact"},
-                                                 {"lakestream.cleaning", "true"},
-                                                 {"segment.ms", "1"}};
-  log_ = Must(deployment_->catalog().CreateStream(OpContext(), {"default", "topic"}, 1, on)).logs.at(0);
-  const Offset end = Append(20, 40);
-  ASSERT_TRUE(sim_.RunFor(minutes(1)).ok());
   StreamCache streams(runtime_, deployment_->metadata(), deployment_->catalog());
-  ASSERT_TRUE(sim_.Run(streams.RefreshIfDue(OpContext(), minutes(1), [](const Status&) {})).ok());
+  const Offset end = FillDueTopic(streams);
   CleaningJob job(runtime_, deployment_->metadata(), streams, MakeKeyCleaner(runtime_, *deployment_), minutes(1));
 
   hanging_->uploads_hang = true;
@@ -393,15 +398,8 @@ TEST_F(CleanerTest, APassIsDiscardedIfTheTopicNowKeepsMore) {
 }
 
 TEST_F(CleanerTest, AFailedPassDoesNotBlockTheLogAfterItLeavesTheShare) {
-  const std::map<std::string, std::string> on = {{"lakestream.binding", "kafka"},
-                                                 {"cleanup.policy", "compact"},
-                                                 {"lakestream.cleaning", "true"},
-                                                 {"segment.ms", "1"}};
-  log_ = Must(deployment_->catalog().CreateStream(OpContext(), {"default", "topic"}, 1, on)).logs.at(0);
-  const Offset end = Append(20, 40);
-  ASSERT_TRUE(sim_.RunFor(minutes(1)).ok());
   StreamCache streams(runtime_, deployment_->metadata(), deployment_->catalog());
-  ASSERT_TRUE(sim_.Run(streams.RefreshIfDue(OpContext(), minutes(1), [](const Status&) {})).ok());
+  const Offset end = FillDueTopic(streams);
   CleaningJob job(runtime_, deployment_->metadata(), streams, MakeKeyCleaner(runtime_, *deployment_), minutes(1));
 
   dying_->writes_left = 0;
