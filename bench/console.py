@@ -4,7 +4,6 @@ the cost of an open overview. $LAKESTREAM names the command."""
 
 import argparse
 import json
-import os
 import subprocess
 import sys
 import time
@@ -29,8 +28,7 @@ ASSET_BYTES = """performance.getEntries().filter((entry) => entry.initiatorType 
 
 
 def cpu_seconds(pid: int, with_children: bool = False) -> float:
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    own = (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    own = float(harness.cpu_seconds(pid))
     if not with_children:
         return own
     children = subprocess.run(["ps", "-o", "pid=", "--ppid", str(pid)], capture_output=True, text=True, check=False)

@@ -10,7 +10,6 @@ commits   commit time, metadata size and file count over 10,000 commits; TMPDIR=
 
 import argparse
 import json
-import os
 import random
 import resource
 import shutil
@@ -171,11 +170,6 @@ def measure_memory(folder: Path, scale: float) -> None:
     print(f"{peaks[1]:.0f} MiB at the peak, {extra:.0f} more than without tables; target 256: {verdict(extra <= 256)}")
 
 
-def cpu_seconds(pid: int) -> float:
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def measure_commits(folder: Path, scale: float) -> None:
     chance, step, samples = random.Random(1), max(int(1000 * scale), 1), []
     lakestream(folder, "stream", "create", "s")
@@ -191,13 +185,13 @@ def measure_commits(folder: Path, scale: float) -> None:
         assert exporter.stdout
         exporter.stdout.readline()
         for done in range(step, 10 * step + 1, step):
-            began, cpu_before = time.monotonic(), cpu_seconds(exporter.pid)
+            began, cpu_before = time.monotonic(), harness.cpu_seconds(exporter.pid)
             for _ in range(step):
                 appender.stdin.write(json_record(chance) + b"\n")
                 appender.stdin.flush()
                 if not exporter.stdout.readline():
                     sys.exit("the exporter failed")
-            elapsed, cpu = time.monotonic() - began, cpu_seconds(exporter.pid) - cpu_before
+            elapsed, cpu = time.monotonic() - began, harness.cpu_seconds(exporter.pid) - cpu_before
             files = [path.name for path in folder.glob("table/*/*")]
             newest = max(int(name[1:].split(".")[0]) for name in files if name.endswith(".json"))
             size = (folder / f"table/metadata/v{newest}.metadata.json").stat().st_size

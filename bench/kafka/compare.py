@@ -11,6 +11,7 @@ import json
 import os
 import re
 import resource
+import shutil
 import signal
 import statistics
 import subprocess
@@ -110,8 +111,9 @@ class Comparison:
             gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=self.options.deployment)
             self.brokers = [Broker("gateway", self.stack.enter_context(gateway))]
             if self.options.baseline:
+                baseline = harness.Gateway(GATEWAY_SETTINGS | self.options.set)
                 with mock.patch.object(harness, "LAKESTREAM", self.options.baseline):
-                    self.brokers.append(Broker("baseline", self.stack.enter_context(harness.Gateway(GATEWAY_SETTINGS))))
+                    self.brokers.append(Broker("baseline", self.stack.enter_context(baseline)))
             elif not self.options.gateway_only:
                 kafka = self.stack.enter_context(apache_kafka.ApacheKafka(KAFKA_SETTINGS, jvm=BROKER_JVM))
                 self.brokers += [Broker("Kafka", kafka), Broker("Kafka, fsync", kafka, {"flush.messages": "1"})]
@@ -385,6 +387,10 @@ def main() -> None:
     options = parser.parse_args()
     if unknown := set(options.parts) - set(PARTS):
         parser.error(f"unknown parts: {', '.join(sorted(unknown))}")
+    if options.baseline and not shutil.which(options.baseline):
+        parser.error(f"--baseline is not a program: {options.baseline}")
+    if options.waiting_rate is not None and not options.waiting_rate > 0:
+        parser.error("--waiting-rate must be positive")
     options.set = dict(setting.partition("=")[::2] for setting in options.set)
     # So that `timeout` or a supervisor does not leave the brokers running.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))

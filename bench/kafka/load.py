@@ -4,7 +4,6 @@ import base64
 import contextlib
 import functools
 import itertools
-import os
 import random
 import re
 import selectors
@@ -21,6 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[1:1] = [str(ROOT / "tests" / folder) for folder in ("gateway", "compat", "servers")]
 import apache_kafka  # noqa: E402
 import producing  # noqa: E402
+import harness  # noqa: E402
 import wire  # noqa: E402
 
 RECORD_BYTES = 1024
@@ -43,7 +43,7 @@ class Broker:
         return str(self.server.address)
 
     def cpu_seconds(self) -> float:
-        return cpu_seconds(self.server.process.pid)
+        return float(harness.cpu_seconds(self.server.process.pid))
 
     def memory_mib(self, kind: str = "VmRSS") -> float:
         status = Path(f"/proc/{self.server.process.pid}/status").read_text()
@@ -76,11 +76,6 @@ class Broker:
     def delete_topic(self, name: str) -> None:
         with wire.Connection(self.address, timeout=300) as connection:
             connection.call("DeleteTopics", 5, topic_names=[name], timeout_ms=300_000)
-
-
-def cpu_seconds(pid: int) -> float:
-    fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def number(pattern: str, text: str) -> float:

@@ -22,6 +22,11 @@ os.environ["LAKESTREAM_HTTP_ADDRESS"] = "127.0.0.1:0"
 _HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
+def cpu_seconds(pid):
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def wait_until(condition, timeout=30, message=None):
     """Returns the first true value of `condition()`."""
     deadline = time.monotonic() + timeout
