@@ -39,7 +39,7 @@ def build_wheel(folder):
     run(*git, "commit", "--no-gpg-sign", "--no-verify", "--message=Snapshot", cwd=ROOT)
     run("/usr/bin/python3", "-m", "venv", folder / "venv")
     settings = [f"--config-settings={setting}" for setting in SETTINGS]
-    # pip clones into TMPDIR. Relative to the build folder, ccache then sees the paths that it saw in build/release.
+    # pip clones into TMPDIR. With that as its base, ccache reuses some of the objects of build/release.
     env = os.environ | {"TMPDIR": str(folder), "CCACHE_BASEDIR": str(folder), "CCACHE_NOHASHDIR": "1"}
     pip = [folder / "venv/bin/pip", "wheel", f"git+file://{repository}", "-w", folder / "dist", *settings]
     subprocess.run(pip, env=env, check=True)
