@@ -64,7 +64,7 @@ class Examples(harness.GatewayTest):
     def test_getting_started(self):
         for _, code in blocks("docs/getting-started.md", "sh"):
             self.run_shell(code)
-        self.assertCountEqual(self.values("orders"), ["book", "lamp", "pen"])
+        self.assertCountEqual(self.values("copy"), ["book", "lamp", "pen"])
 
 
 if __name__ == "__main__":
