@@ -299,10 +299,10 @@ class Comparison:
                 _, topic, stored = self.lasting_topics[store, count]
                 with self.measured(label, broker, records):
                     puts, began = wal_puts(broker), time.monotonic()
-                    cpu = load.cpu_seconds(self.driver.process.pid)
+                    cpu = harness.cpu_seconds(self.driver.process.pid)
                     output = self.driver.run(self.driver.produce(broker, topic, records, client))
                     self.record(f"PUT/s, {label}", broker, (wal_puts(broker) - puts) / (time.monotonic() - began))
-                    cpu = load.cpu_seconds(self.driver.process.pid) - cpu
+                    cpu = harness.cpu_seconds(self.driver.process.pid) - cpu
                 self.record(f"produce MiB/s, {label}", broker, load.produced_mib_per_second(output))
                 self.record(f"client CPU s/GiB, {label}", broker, cpu * RECORDS_PER_GIB / records)
                 if store == "disk":
