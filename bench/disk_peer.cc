@@ -29,8 +29,8 @@ Status DiskPeer::WriteObject(std::size_t bytes) {
   if (::linkat(AT_FDCWD, self.c_str(), directory_.get(), name.c_str(), AT_SYMLINK_FOLLOW) != 0) {
     return ErrnoStatus(errno, "the peer cannot link", name);
   }
-  if (::fsync(directory_.get()) != 0) return ErrnoStatus(errno, "the peer cannot sync its directory", name);
   if (::fsync(file.get()) != 0) return ErrnoStatus(errno, "the peer cannot sync the link count", name);
+  if (::fsync(directory_.get()) != 0) return ErrnoStatus(errno, "the peer cannot sync its directory", name);
   return OkStatus();
 }
 

@@ -191,8 +191,9 @@ Status LocalFiles::Publish(Draft& draft, const std::string& key, const StillWant
   if (MeansNoHardLinks(error) && !draft.file.named()) return PublishNamedCopy(draft, key, wanted);
   if (error != 0) return LinkFailed(error, draft, key);
   // An unnamed file was synced with a link count of 0. Without a journal, syncing the directory does not write the new
-  // count, and e2fsck would delete the object. With a journal, the last sync finds nothing left to commit.
-  if (::fsync(directory) == 0 && (draft.file.named() || ::fsync(draft.file.fd()) == 0)) return OkStatus();
+  // count, and e2fsck would delete the object. On ext4 the file's sync writes the name too, so in this order the
+  // directory's finds nothing left to write.
+  if ((draft.file.named() || ::fsync(draft.file.fd()) == 0) && ::fsync(directory) == 0) return OkStatus();
   const int sync_error = errno;
   // Without its name, nobody takes the object for a durable one; whether a crash brings it back is open.
   ::unlinkat(directory, name.c_str(), 0);

@@ -120,8 +120,8 @@ TEST(LocalSync, PutSyncsFileThenDirectoryBeforeItAnswers) {
   const TempDirectory directory;
   const Traced traced = RunTraced(directory.path(), "put:a/warm:10 put:a/k:1000");
   EXPECT_EQ(StepsOf(traced, "put:a/k:1000", directory.path()),
-            (Steps{"create ./a", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k", "fsync ./a",
-                   "fsync FILE"}));
+            (Steps{"create ./a", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k", "fsync FILE",
+                   "fsync ./a"}));
 }
 
 TEST(LocalSync, NewDirectoriesAreSyncedFromBottomToTop) {
@@ -129,11 +129,11 @@ TEST(LocalSync, NewDirectoriesAreSyncedFromBottomToTop) {
   const Traced traced = RunTraced(directory.path(), "put:a/b/c/k:1000 put:a/b/d/k:10");
   EXPECT_EQ(StepsOf(traced, "put:a/b/c/k:1000", directory.path()),
             (Steps{"mkdirat .", "mkdirat ./a", "mkdirat ./a/b", "fsync ./a/b", "fsync ./a", "fsync .",
-                   "create ./a/b/c", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k", "fsync ./a/b/c",
-                   "fsync FILE"}));
+                   "create ./a/b/c", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k", "fsync FILE",
+                   "fsync ./a/b/c"}));
   EXPECT_EQ(StepsOf(traced, "put:a/b/d/k:10", directory.path()),
             (Steps{"mkdirat ./a/b", "fsync ./a/b", "create ./a/b/d", "pwritev FILE", "fsetxattr FILE", "fsync FILE",
-                   "linkat k", "fsync ./a/b/d", "fsync FILE"}));
+                   "linkat k", "fsync FILE", "fsync ./a/b/d"}));
 }
 
 TEST(LocalSync, DirectoriesOfOthersAreSyncedOnce) {
@@ -143,10 +143,10 @@ TEST(LocalSync, DirectoriesOfOthersAreSyncedOnce) {
   // mkdirat fails, so it is not shown.
   EXPECT_EQ(StepsOf(traced, "put:a/b/1:10", directory.path()),
             (Steps{"fsync ./a", "fsync .", "create ./a/b", "pwritev FILE", "fsetxattr FILE", "fsync FILE",
-                   "linkat 1", "fsync ./a/b", "fsync FILE"}));
+                   "linkat 1", "fsync FILE", "fsync ./a/b"}));
   EXPECT_EQ(StepsOf(traced, "put:a/b/2:10", directory.path()),
-            (Steps{"create ./a/b", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat 2", "fsync ./a/b",
-                   "fsync FILE"}));
+            (Steps{"create ./a/b", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat 2", "fsync FILE",
+                   "fsync ./a/b"}));
 }
 
 TEST(LocalSync, UploadsDoTheSame) {
@@ -154,7 +154,7 @@ TEST(LocalSync, UploadsDoTheSame) {
   const Traced traced = RunTraced(directory.path(), "put:a/warm:10 upload:a/k:1000");
   EXPECT_EQ(StepsOf(traced, "upload:a/k:1000", directory.path()),
             (Steps{"create ./a", "pwritev FILE", "pwritev FILE", "fsetxattr FILE", "fsync FILE", "linkat k",
-                   "fsync ./a", "fsync FILE"}));
+                   "fsync FILE", "fsync ./a"}));
 }
 
 TEST(LocalSync, NamedTempFilesDoTheSame) {
@@ -182,7 +182,7 @@ TEST(LocalSync, SideFilesAreDurableBeforeTheObject) {
   EXPECT_EQ(StepsOf(traced, "put:a/k:1000", directory.path()),
             (Steps{"create ./a", "pwritev FILE", "create ./a", "create ./a",
                    "write ./a/k.crc32c", "fsync ./a/k.crc32c",
-                   "fsync ./a", "fsync FILE", "linkat k", "fsync ./a", "fsync FILE"}));
+                   "fsync ./a", "fsync FILE", "linkat k", "fsync FILE", "fsync ./a"}));
   EXPECT_NE(traced.output.find("ack get:a/k ok"), std::string::npos) << traced.output;
   EXPECT_TRUE(std::filesystem::exists(directory.path() + "/a/warm.crc32c"));
   EXPECT_FALSE(std::filesystem::exists(directory.path() + "/a/k.crc32c"));
@@ -197,7 +197,7 @@ std::string AnswerTo(const Traced& traced, const std::string& call) {
 }
 
 // In each of these the driver's first Put has opened the directory, and cost four syncs: of the store's
-// directory, of the file, of the directory "a", and of the file again.
+// directory, of the file, of the file again, and of the directory "a".
 
 TEST(LocalSync, AFailedSyncOfTheFileIsDefinite) {
   const TempDirectory directory;
@@ -220,7 +220,7 @@ TEST(LocalSync, AFullDiskAtSyncIsNamed) {
 TEST(LocalSync, AFailedSyncOfTheDirectoryIsIndeterminate) {
   const TempDirectory directory;
   const Traced traced =
-      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=6");
+      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=7");
   EXPECT_EQ(AnswerTo(traced, "put:a/k:10"), "indeterminate");
   // Nobody may find by a look that it is there: it could be gone after a crash.
   EXPECT_EQ(AnswerTo(traced, "get:a/k"), "not_found");
@@ -229,7 +229,7 @@ TEST(LocalSync, AFailedSyncOfTheDirectoryIsIndeterminate) {
 TEST(LocalSync, AFailedSyncOfTheLinkCountIsIndeterminate) {
   const TempDirectory directory;
   const Traced traced =
-      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=7");
+      RunTraced(directory.path(), "put:a/warm:10 put:a/k:10 get:a/k", "-e inject=fsync:error=EIO:when=6");
   EXPECT_EQ(AnswerTo(traced, "put:a/k:10"), "indeterminate");
   EXPECT_EQ(AnswerTo(traced, "get:a/k"), "not_found");
 }
