@@ -62,6 +62,29 @@ TEST_F(FreeObjectsTest, AppendsBehindAPutShareTheNextObject) {
   EXPECT_EQ(s3_.max_puts_in_flight, 1);
 }
 
+TEST_F(FreeObjectsTest, WaitingCallersShareOneObject) {
+  OpenWithFreeBytes(1);
+  std::vector<SubmittedPtr> latest(16);
+  int appends = 0;
+  // One after the other, they send again within 1.6 ms of their responses.
+  for (int step = 0; step < 100'000 && appends < 160; ++step) {
+    SubmittedPtr& append = latest[step % latest.size()];
+    if (append == nullptr || append->result) append = Submit(appends++ % 16, Bytes(200));
+    RunFor(100us);
+  }
+  RunFor(1s);
+  ASSERT_EQ(appends, 160);
+  for (const SubmittedPtr& append : latest) EXPECT_EQ(append->code(), StatusCode::kOk);
+  EXPECT_LE(s3_.writes, 13) << "the first append goes alone, and later objects wait for at least 14 of the 16";
+}
+
+TEST_F(FreeObjectsTest, AFewCallersAreNotGathered) {
+  OpenWithFreeBytes(1);
+  for (int i = 0; i < 3; ++i) Submit(0, Bytes(200));
+  Drain(0);
+  EXPECT_LT(SlowestInTurn(Bytes(200)), kPut + 1ms);
+}
+
 TEST_F(FreeObjectsTest, AnAppendAfterAPauseDoesNotWaitForAnEarlierWindow) {
   OpenWithFreeBytes(1);
   for (int i = 0; i < 5; ++i) Submit(0, Bytes(64 << 10));

@@ -11,7 +11,7 @@ namespace lakestream {
 
 /// Keeps a client's window of appends together in one object. Such a client sends more as soon as it gets responses. If
 /// a flush starts with the first of those appends, the window breaks into several small objects, each with its own
-/// syncs. Guarded by the writer's mutex.
+/// syncs. Several callers that each wait for one append form a window too. Guarded by the writer's mutex.
 class WindowGatherer {
  public:
   /// `open_bytes`: of all appends that are queued or in flight.
@@ -35,7 +35,8 @@ class WindowGatherer {
 
   /// Until when to hold back a flush of a non-empty queue, if at all. `busy`: the previous flush is in flight.
   std::optional<MonotonicTime> HoldUntil(std::int64_t queued_appends, bool busy, Duration put_time, MonotonicTime now) {
-    if (window_bytes_ < kMinWindowBytes || window_bytes_ > kMaxWindowBytes || HasWindow(queued_appends)) return {};
+    const bool small = window_bytes_ < kMinWindowBytes && window_appends_ < kMinWindowAppends;
+    if (small || window_bytes_ > kMaxWindowBytes || HasWindow(queued_appends)) return {};
     if (busy) return MonotonicTime::max();
     if (!waiting_since_) waiting_since_ = now;
     const MonotonicTime until = *waiting_since_ + std::min(put_time, kMaxWait);
@@ -43,8 +44,9 @@ class WindowGatherer {
   }
 
  private:
-  /// Below this, the client wants low latency. Above the maximum, overlapping the transfers gains more than saving
-  /// syncs.
+  /// Below both minimums, the client wants low latency. Above the maximum, overlapping the transfers gains more than
+  /// saving syncs.
+  static constexpr std::int64_t kMinWindowAppends = 4;
   static constexpr std::int64_t kMinWindowBytes = 64 << 10;
   static constexpr std::int64_t kMaxWindowBytes = 1 << 20;
   static constexpr Duration kMaxWait = std::chrono::milliseconds(2);
