@@ -54,11 +54,11 @@ std::uint32_t Checksum(std::string_view key, std::string_view front, std::string
   return Crc32c(Bytes(back), Crc32c(Bytes(front), Crc32c(Bytes(key))));
 }
 
-std::string Sealed(std::string_view key, std::string_view front, std::string_view back = std::string_view()) {
-  std::string bytes;
-  Append(bytes, Checksum(key, front, back));
-  bytes += front;
-  return bytes;
+std::string Sealed(std::string_view key, std::string front, std::string_view back = std::string_view()) {
+  std::string checksum;
+  Append(checksum, Checksum(key, front, back));
+  front.insert(0, checksum);
+  return front;
 }
 
 /// What stands behind the checksum.
@@ -118,7 +118,7 @@ std::string EncodeRecordHeader(std::string_view stored_key, const StoredRecord& 
   Append(header, record.version);
   Append(header, record.created_ms);
   if (record.session != 0) Append(header, record.session);
-  return Sealed(stored_key, header, record.value);
+  return Sealed(stored_key, std::move(header), record.value);
 }
 
 Result<StoredRecord> DecodeRecord(std::string_view stored_key, std::string_view bytes) {
@@ -181,13 +181,13 @@ Result<StoreHeader> DecodeStoreHeader(std::string_view bytes) {
 
 std::string EncodeCounters(const StoreCounters& counters) {
   std::string bytes;
-  bytes.reserve(sizeof counters);
+  bytes.reserve(sizeof counters + sizeof(std::uint32_t));
   Append(bytes, counters.next_version);
   Append(bytes, counters.last_created_ms);
   Append(bytes, counters.transaction);
   Append(bytes, counters.digest.records);
   Append(bytes, counters.digest.sum);
-  return Sealed(CountersKey(), bytes);
+  return Sealed(CountersKey(), std::move(bytes));
 }
 
 Result<StoreCounters> DecodeCounters(std::string_view bytes) {
@@ -226,7 +226,7 @@ Result<SessionOwner> DecodeSessionOwner(SessionNumber session, std::string_view 
 }
 
 std::string EncodeEphemeralEntry(std::string_view entry_key, std::string_view stored_key) {
-  return Sealed(entry_key, stored_key);
+  return Sealed(entry_key, std::string(stored_key));
 }
 
 Result<std::string_view> DecodeEphemeralEntry(std::string_view entry_key, std::string_view bytes) {
