@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "base/mutex.h"
@@ -87,8 +88,8 @@ class SharedPool {
   struct Waiter;
   struct User {
     std::int64_t held = 0;
-    std::map<std::uint64_t, std::int64_t> connections;  ///< what each holds; never 0
-    std::list<Waiter*> waiters;                         ///< oldest first
+    std::unordered_map<std::uint64_t, std::int64_t> connections;  ///< what each holds; never 0
+    std::list<Waiter*> waiters;                                   ///< oldest first
     std::uint64_t last_turn = 0;
   };
 
