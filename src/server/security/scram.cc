@@ -3,7 +3,7 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <openssl/rand.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -87,7 +87,8 @@ std::string Sha256(std::string_view data) { return ScramHash(ScramMechanism::kSh
 
 std::string SecureRandomBytes(std::size_t size) {
   std::string bytes(size, '\0');
-  LS_INVARIANT(RAND_bytes(Writable(bytes), static_cast<int>(size)) == 1, "OpenSSL has no source of randomness");
+  // Not RAND_bytes, which would make a gateway without TLS or SASL initialize OpenSSL.
+  LS_INVARIANT(::getentropy(bytes.data(), size) == 0, "the kernel provides up to 256 random bytes");
   return bytes;
 }
 
