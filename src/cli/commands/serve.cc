@@ -33,8 +33,8 @@ constexpr int kDefaultStatusPort = 9464;
 constexpr const char* kDefaultHttpAddress = "127.0.0.1:9465";
 /// After the drain no client waits for an append, and a session that cannot be ended expires.
 constexpr Duration kStoreCloseTimeout = std::chrono::seconds(5);
-/// Half of the usual size, because a miss on a local disk costs little.
-constexpr std::int64_t kEmbeddedCacheBytes = 64 << 20;
+/// Less than the usual size, because a miss on a local disk costs little.
+constexpr std::int64_t kEmbeddedCacheBytes = 48 << 20;
 
 class GatewaySamples final : public server::MetricSink {
  public:
