@@ -84,6 +84,7 @@ class Comparison:
         self.figures: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
         self.series: dict[str, dict[str, list[float]]] = {}  # over time, so a median means nothing
         self.warm = True
+        self.order = 1  # of the brokers; reversed in every other round, because a step leaves work for the disk
         self.brokers: list[Broker] = []
         self.lasting_topics: dict[tuple[str, int], tuple[Broker, str, int]] = {}  # with their record counts
 
@@ -119,7 +120,8 @@ class Comparison:
                 self.brokers += [Broker("Kafka", kafka), Broker("Kafka, fsync", kafka, {"flush.messages": "1"})]
             for broker in self.brokers[:2]:
                 self.figures["resident MiB, idle"][broker.name].append(broker.memory_mib())
-        return self.brokers if fsync else self.brokers[:2]
+                self.figures["resident MiB without files, idle"][broker.name].append(broker.memory_mib("RssAnon"))
+        return (self.brokers if fsync else self.brokers[:2])[:: self.order]
 
     @functools.cached_property
     def on_s3(self) -> tuple[Broker, s3_proxy.S3Proxy]:
@@ -225,7 +227,9 @@ class Comparison:
 
     def compact(self, label: str, broker: Broker, records: int) -> None:
         before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + broker.cpu_seconds()
-        broker.server.run("compact", "--now")
+        command = self.options.baseline if broker.name == "baseline" else harness.LAKESTREAM
+        with mock.patch.object(harness, "LAKESTREAM", command):
+            broker.server.run("compact", "--now")
         cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + broker.cpu_seconds() - before
         self.record(f"CPU s/GiB, {label}", broker, cpu * RECORDS_PER_GIB / records)
 
@@ -237,7 +241,7 @@ class Comparison:
                 output = self.driver.run(produce, self.driver.consume(broker, topic, records))
             self.record("consume MiB/s, tail", broker, load.consumed_mib_per_second(output))
             self.catch_up("catch-up", broker, topic, records)
-            if broker.name == "gateway":
+            if broker.name != "Kafka":
                 self.compact("compaction", broker, records)
                 with reading_parquet(broker):
                     self.catch_up("catch-up from Parquet", broker, topic, records)
@@ -288,7 +292,8 @@ class Comparison:
     def partitions(self) -> None:
         # With either count, a request has up to 100 batches of 16 KiB.
         client = "batch.size=16384 linger.ms=100 buffer.memory=67108864 max.request.size=1638400"
-        for store, broker, mib in (("disk", self.local_brokers()[0], 384), ("S3", self.on_s3[0], 192)):
+        (gateway,) = (broker for broker in self.local_brokers() if broker.name == "gateway")
+        for store, broker, mib in (("disk", gateway, 384), ("S3", self.on_s3[0], 192)):
             for count in (100, 10_000):
                 label, records = f"{store}, {count:,} partitions", self.records(mib)
                 if (store, count) not in self.lasting_topics:
@@ -348,6 +353,7 @@ class Comparison:
             rounds = range(1) if part in SINGLE_ROUND_PARTS else range(-self.options.warm_up, self.options.rounds)
             for round_number in rounds:
                 self.warm = round_number >= 0
+                self.order = -1 if round_number > 0 and round_number % 2 else 1
                 getattr(self, part.replace("-", "_"))()
             while self.lasting_topics:
                 _, (broker, topic, records) = self.lasting_topics.popitem()
