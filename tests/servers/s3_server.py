@@ -239,7 +239,14 @@ class Minio(S3Server):
         policy = json.dumps({"Version": "2012-10-17", "Statement": statements})
         form = {"Action": "AssumeRole", "Version": "2011-06-15", "DurationSeconds": "3600", "Policy": policy}
         headers = {"content-type": "application/x-www-form-urlencoded"}
-        response = self.request("POST", "/", body=urllib.parse.urlencode(form).encode(), headers=headers, service="sts")
+        body = urllib.parse.urlencode(form).encode()
+        deadline = time.monotonic() + _START_TIMEOUT_SECONDS
+        while True:
+            response = self.request("POST", "/", body=body, headers=headers, service="sts")
+            # MinIO serves buckets before it has loaded its users.
+            if b"Server not initialized" not in response.body or time.monotonic() > deadline:
+                break
+            time.sleep(0.05)
         if response.status != 200:
             raise RuntimeError(f"AssumeRole failed: {response.body!r}")
         result = ElementTree.fromstring(response.body)
