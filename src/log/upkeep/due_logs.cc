@@ -22,19 +22,21 @@ std::uint64_t DigestOf(std::initializer_list<std::int64_t> values) {
 
 }  // namespace
 
-DueLogs::Chosen DueLogs::Choose(const std::vector<StreamCache::StreamPtr>& streams, const LogShare& share) {
+DueLogs::Chosen DueLogs::Choose(const std::vector<StreamCache::StreamPtr>& streams, const LogShare& share,
+                                const std::set<LogId>& extra) {
+  Chosen chosen;
   std::vector<model::VisitSchedule::Candidate> candidates;
   std::vector<std::pair<const StreamCache::StreamPtr*, int>> places;
   for (const StreamCache::StreamPtr& stream : streams) {
     for (std::size_t i = 0; i < stream->logs.size(); ++i) {
       const LogId log = stream->logs[i];
-      if (!share.Contains(log)) continue;
+      const bool owned = share.Contains(log);
+      if (!owned && !extra.contains(log)) continue;
+      chosen.owned += owned ? 1 : 0;
       candidates.push_back({log, meta_.ChangeHint(Partition::OfLog(log)), stream->revision.value_or(0)});
       places.emplace_back(&stream, static_cast<int>(i));
     }
   }
-  Chosen chosen;
-  chosen.owned = static_cast<std::int64_t>(candidates.size());
   const MutexLock lock(mutex_);
   for (const std::size_t i : schedule_.Choose(candidates, runtime_.Now())) {
     chosen.logs.push_back(NamedLog{*places[i].first, places[i].second});

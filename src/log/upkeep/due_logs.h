@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "base/mutex.h"
@@ -26,8 +27,10 @@ class DueLogs {
   DueLogs(Runtime& runtime, MetadataStore& meta, Duration every, int max_doublings)
       : runtime_(runtime), meta_(meta), every_(every), schedule_(every, max_doublings) {}
 
-  /// Makes no store calls. A chosen log stays due until its outcome is noted.
-  Chosen Choose(const std::vector<StreamCache::StreamPtr>& streams, const LogShare& share);
+  /// Chooses among the logs of `share` and `extra`. Makes no store calls. A chosen log stays due until its outcome is
+  /// noted.
+  Chosen Choose(const std::vector<StreamCache::StreamPtr>& streams, const LogShare& share,
+                const std::set<LogId>& extra = {});
   /// Returns true if the log has changed since its previous outcome.
   bool Note(const CompactionOutcome& outcome);
   void Note(const RetentionOutcome& outcome);

@@ -156,6 +156,9 @@ struct Maintenance::Impl {
   const StoreDirectories directories;
   std::optional<WalSurvey> survey;  ///< set if the deployment may have a short grace period
   MonotonicTime next_survey = MonotonicTime::min();
+  /// Found by the last survey. They are compacted whatever their share, as a process of an earlier release has a share
+  /// but makes no survey.
+  std::set<LogId> expedited;
   std::atomic<Duration> short_grace{Duration::zero()};  ///< 0 while there is none
   std::vector<std::unique_ptr<JobLoop>> jobs;           ///< collection is the last
   std::set<std::pair<LogId, Offset>> quarantines_reported;
@@ -205,12 +208,18 @@ void Maintenance::Impl::Report(const NamedLog& log, const CompactionOutcome& out
 
 Task<Status> Maintenance::Impl::ExpediteIfDue(OpContext context) {
   const MonotonicTime started = runtime.Now();
-  if (!survey || short_grace.load() == Duration::zero() || started < next_survey) co_return OkStatus();
+  const bool surveys = survey && short_grace.load() != Duration::zero();
+  if (surveys && started < next_survey) co_return OkStatus();
+  expedited.clear();
+  if (!surveys) co_return OkStatus();
   const bool tight = co_await IsDiskTight(runtime, meta, directories, context);
   auto due = co_await survey->Run(std::move(context), ToMillis(runtime.clock.Wall()), tight);
   next_survey = started + std::clamp((runtime.Now() - started) * kPausePerScan, kSurveyInterval, 2 * kSurveyInterval);
   LS_CO_TRY(due.status());
-  for (const auto& entry : *due) to_compact.MakeDue(entry.first);
+  for (const auto& entry : *due) {
+    expedited.insert(entry.first);
+    to_compact.MakeDue(entry.first);
+  }
   compactor->Expedite(*std::move(due));
   co_return OkStatus();
 }
@@ -226,7 +235,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const
   Task<Status> refresh = streams.RefreshIfDue(context, to_compact.every(), WarnOfDamage(job));
   const Status listed = co_await refresh;
   const Status surveyed = co_await ExpediteIfDue(context);
-  const DueLogs::Chosen due = to_compact.Choose(streams.streams(), members.CompactionShare());
+  const DueLogs::Chosen due = to_compact.Choose(streams.streams(), members.CompactionShare(), expedited);
   CompactionRound round;
   Status passed;
   for (std::size_t from = 0; from < due.logs.size() && passed.ok(); from += LogGroups::kMost) {

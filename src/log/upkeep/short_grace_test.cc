@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <stop_token>
 
@@ -10,6 +11,7 @@
 #include "log/deployment/record_store.h"
 #include "log/deployment/short_grace.h"
 #include "log/upkeep/maintenance.h"
+#include "log/upkeep/membership.h"
 #include "log/upkeep/wal_survey.h"
 #include "log/writer/testing/append.h"
 #include "meta/memory/memory_metadata_store.h"
@@ -63,6 +65,7 @@ class ShortGraceTest : public testing::Test {
     node.Spawn(Run());
   }
   Task<void> Run() { EXPECT_TRUE((co_await jobs->Run(OpContext())).ok()); }
+  Task<void> RunPeer() { EXPECT_TRUE((co_await peer.Run(OpContext())).ok()); }
 
   std::vector<LogId> Create(const std::string& name, int partitions,
                             const std::map<std::string, std::string>& properties = {}) {
@@ -113,6 +116,7 @@ class ShortGraceTest : public testing::Test {
   LeaseKeeper leases{runtime, meta, WriterOptions()};
   std::unique_ptr<LogWriter> writer = std::move(*LogWriter::Open(runtime, meta, wal, leases, WriterOptions()));
   std::optional<Maintenance> jobs;
+  Membership peer{runtime, meta, meta, UpkeepOptions().compact_every, UpkeepOptions().retain_every};
 };
 
 TEST_F(ShortGraceTest, DeletedStreamIsFreedFromObjectsThatItShares) {
@@ -129,6 +133,21 @@ TEST_F(ShortGraceTest, DeletedStreamIsFreedFromObjectsThatItShares) {
   EXPECT_EQ(UsageOf(wal).objects, 0U);
   EXPECT_LT(StoredBytes(), kBulkBytes);
   EXPECT_GT(UsageOf(compacted).objects, 0U);
+}
+
+TEST_F(ShortGraceTest, SpaceIsFreedInTheShareOfAMemberThatMakesNoSurvey) {
+  node.Spawn(RunPeer());
+  Start();
+  const std::vector<LogId> stay = Create("stay", 16);
+  Append(stay, Create("bulk", 1).front());
+  Wait(1min);
+  const LogShare of_peer = peer.CompactionShare();
+  const auto in_its_share = std::ranges::count_if(stay, [&](LogId log) { return of_peer.Contains(log); });
+  ASSERT_GT(in_its_share, 0);
+  ASSERT_LT(in_its_share, 16);
+  Drop("bulk");
+  Wait(3min);
+  EXPECT_EQ(UsageOf(wal).objects, 0U);
 }
 
 TEST_F(ShortGraceTest, StorageLevelsOffAtTheRetentionPlusFiveMinutes) {
