@@ -73,6 +73,8 @@ class Migration(PostgresTestCase):
 
     def kill_at(self, call):
         strace = ["strace", "-f", "-o", os.devnull, "-e", f"inject={call}:signal=KILL:when=1"]
+        if call == "unlinkat":  # TSan makes this call too, when it starts
+            strace += [f"--trace-path={path}" for marker in self.markers() for path in (marker, marker.parent)]
         command = [*strace, LAKESTREAM, "migrate", self.data, "--to", self.lake]
         self.assertEqual(subprocess.run(command, env=self.temporary, timeout=120).returncode, -9)
 
