@@ -5,6 +5,7 @@ find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 # deep tier.
 function(lakestream_python_tests prefix)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "ARGUMENTS;ENVIRONMENT")
+  math(EXPR timeout "300 * ${LAKESTREAM_SLOWDOWN}")
   file(GLOB files CONFIGURE_DEPENDS *_test.py)
   foreach(file IN LISTS files)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
@@ -15,7 +16,7 @@ function(lakestream_python_tests prefix)
         continue()
       endif()
       add_test(NAME ${prefix}.${part} COMMAND Python3::Interpreter ${file} ${arg_ARGUMENTS} ${part})
-      set_tests_properties(${prefix}.${part} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
+      set_tests_properties(${prefix}.${part} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77
         ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;${arg_ENVIRONMENT}")
       if(part MATCHES "Deep$")
         set_tests_properties(${prefix}.${part} PROPERTIES TIMEOUT 3600 LABELS deep)

@@ -126,7 +126,8 @@ def ctest(preset: str, folder: str, *selection: str) -> None:
     sanitizer_reports = ROOT / "build" / preset / "sanitizer-reports"
     shutil.rmtree(sanitizer_reports, ignore_errors=True)
     sanitizer_reports.mkdir()
-    options = ["-j", JOBS, "--output-on-failure", "--timeout", "300", "--no-tests=error"]
+    timeout = "300" if preset == "release" else "1500"
+    options = ["-j", JOBS, "--output-on-failure", "--timeout", timeout, "--no-tests=error"]
     options += ["--output-junit", str(report), "--test-output-size-passed", "1000000"]
     prefix = launcher(preset, sanitizer_reports)
     try:
