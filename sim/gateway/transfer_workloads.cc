@@ -74,7 +74,9 @@ class Teller {
   Task<bool> Start();
   Task<bool> Transact(Ending ending);
   Task<bool> Post(std::int32_t partition, bool patient);
+  wire::ProduceRequest ProduceRequestFor(std::int32_t partition, const Buffer& batch) const;
   Task<Verdict> Send(std::vector<Posting>& postings);
+  Task<void> DeliverDelayedCopies(std::int32_t partition, Buffer batch);
   Task<bool> CommitOffset();
   Task<bool> End(bool commit);
 
@@ -87,10 +89,12 @@ class Teller {
   std::int64_t producer_id_ = -1;
   std::int16_t epoch_ = -1;
   std::map<std::int32_t, std::int32_t> sequences_;
-  bool repeated_ = false;  ///< the last Ask sent its request more than once
+  std::map<std::int32_t, Buffer> committed_batches_;  ///< each partition's first in the last committed transaction
+  bool repeated_ = false;                             ///< the last Ask sent its request more than once
 
   Transfer transfer_;
   std::vector<KafkaRecord> acknowledged_;
+  std::map<std::int32_t, Buffer> first_batches_;
 };
 
 Teller::Verdict Teller::Judge(std::string_view what, ErrorCode error) const {
@@ -150,8 +154,31 @@ Task<bool> Teller::Start() {
   producer_id_ = response.producer_id;
   epoch_ = response.producer_epoch;
   sequences_.clear();
+  committed_batches_.clear();
   co_await FetchResumePoint(client_, teller_);
   co_return true;
+}
+
+wire::ProduceRequest Teller::ProduceRequestFor(std::int32_t partition, const Buffer& batch) const {
+  wire::ProduceRequest request;
+  request.transactional_id = id_;
+  request.acks = -1;
+  request.timeout_ms = 10'000;
+  request.topic_data.emplace_back().name = kKafkaTopic;
+  request.topic_data.front().partition_data.push_back({partition, batch});
+  return request;
+}
+
+// Each copy arrives on its own connection, which the client abandoned before it committed the batch.
+Task<void> Teller::DeliverDelayedCopies(std::int32_t partition, Buffer batch) {
+  const wire::ProduceRequest request = ProduceRequestFor(partition, batch);
+  const std::string leader = co_await client_.FindLeader(partition);
+  for (int copy = 0; copy < 2; ++copy) {
+    client_.Disconnect(leader);
+    wire::ProduceResponse response;
+    (void)co_await client_.Call(leader, request, 11, response);
+  }
+  client_.Disconnect(leader);
 }
 
 Task<Teller::Verdict> Teller::Send(std::vector<Posting>& postings) {
@@ -159,13 +186,7 @@ Task<Teller::Verdict> Teller::Send(std::vector<Posting>& postings) {
   const std::string leader = co_await client_.FindLeader(partition);
   std::vector<KafkaClient::Exchange> sent;
   for (const Posting& posting : postings) {
-    wire::ProduceRequest request;
-    request.transactional_id = id_;
-    request.acks = -1;
-    request.timeout_ms = 10'000;
-    request.topic_data.emplace_back().name = kKafkaTopic;
-    request.topic_data.front().partition_data.push_back({partition, posting.batch});
-    sent.push_back(client_.Send(leader, request, kip890_ ? 12 : 11));
+    sent.push_back(client_.Send(leader, ProduceRequestFor(partition, posting.batch), kip890_ ? 12 : 11));
   }
   for (const KafkaClient::Exchange& exchange : sent) {
     wire::ProduceResponse response;
@@ -190,6 +211,8 @@ Task<bool> Teller::Post(std::int32_t partition, bool patient) {
     wire::AddPartitionsToTxnResponse response;
     const bool added = co_await Ask("AddPartitionsToTxn", kTransactionCoordinator, request, 3, response);
     if (!added) co_return false;
+    const auto earlier = committed_batches_.extract(partition);
+    if (earlier && OneIn(2)) co_await DeliverDelayedCopies(partition, earlier.mapped());
   }
   std::vector<Posting> postings;
   for (std::uint64_t left = 1 + client_.random().Below(2); left > 0; --left) {
@@ -198,6 +221,7 @@ Task<bool> Teller::Post(std::int32_t partition, bool patient) {
     LS_INVARIANT(builder.Append(-1, std::to_string(teller_), std::to_string(record.number)).ok(), "it fits");
     postings.push_back({record, MadeTransactional(*builder.Finish())});
   }
+  first_batches_.try_emplace(partition, postings.front().batch);
   while (true) {
     const Verdict verdict = co_await Send(postings);
     if (verdict != Verdict::kRetry) co_return verdict == Verdict::kDone;
@@ -242,6 +266,7 @@ Task<bool> Teller::End(bool commit) {
 Task<bool> Teller::Transact(Ending ending) {
   transfer_ = Transfer{teller_, transfer_.number + 1};
   acknowledged_.clear();
+  first_batches_.clear();
   bool alive = true;
   for (int posts = 0; posts < 3 && alive; ++posts) {
     const auto partition = static_cast<std::int32_t>((transfer_.number + posts) % client_.world().plan().logs);
@@ -268,6 +293,7 @@ Task<bool> Teller::Transact(Ending ending) {
   history.transfers.push_back(transfer_);
   if (transfer_.outcome == Transfer::Outcome::kCommitted) {
     history.acknowledged.insert(history.acknowledged.end(), acknowledged_.begin(), acknowledged_.end());
+    committed_batches_ = first_batches_;
     // Before the coordinator has copied the offset by itself.
     if (transfer_.has_offset && OneIn(2)) co_await FetchResumePoint(client_, teller_);
   }

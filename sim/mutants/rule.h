@@ -124,6 +124,8 @@ enum class Rule : std::uint8_t {
   kClaimCuts,
   kClaimCutsItsZone,
   kOldEndTxnIsVouchedFor,
+  kReplayLeavesDoubt,
+  kRepeatKeepsItsConnection,
   kEntriesCloseFirst,
   kPendingOffsetsAreSettled,
   // Retention.
