@@ -18,8 +18,10 @@ JOBS = os.environ.get("LAKESTREAM_JOBS", "2")
 FUZZ_SECONDS = 10  # per target
 SIMULATOR_MINUTES = 5
 SANITIZER_OPTIONS = {
+    # intercept_tls_get_addr: the leak check can crash on the thread-local data of a library loaded with dlopen, such
+    # as gRPC (github.com/google/sanitizers/issues/1322).
     "ASAN_OPTIONS": "detect_leaks=1:detect_stack_use_after_return=1:check_initialization_order=1"
-    ":strict_string_checks=1",
+    ":strict_string_checks=1:intercept_tls_get_addr=0",
     "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
     # Kill tests start threads in a forked child.
     "TSAN_OPTIONS": f"halt_on_error=1:second_deadlock_stack=1:die_after_fork=0:suppressions={ROOT}/tools/tsan.supp",
