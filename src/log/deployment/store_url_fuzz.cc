@@ -12,6 +12,7 @@ void FuzzOne(ByteSpan input) {
     LS_INVARIANT(url->path.empty(), "memory has no path");
     return;
   }
+  if (url->kind == StoreUrl::Kind::kPostgres) return;  // its path is a libpq URL, which is never used as a file name
   const std::string& path = url->path;
   LS_INVARIANT(path.size() > 1 && path.front() == '/' && path.back() != '/', "the path is absolute");
   for (const char* part : {"/../", "/./", "//"}) LS_INVARIANT((path + "/").find(part) == std::string::npos, "and plain");

@@ -121,10 +121,11 @@ Status UnpackRecords(ByteSpan batches, ScanBudget& budget, RecordWindow& window)
         for (const kafka::RecordHeader& one : record.headers) {
           budget.unpacked_bytes -= 2 + std::ssize(one.key) + std::ssize(one.value.value_or(""));
         }
-        if (budget.records_and_headers <= 0) window.to = std::clamp(record.offset, window.from, window.to);
-        if (record.offset < window.from || record.offset >= window.to) continue;
+        if (budget.records_and_headers <= 0) window.to = std::clamp(record.offset, next, window.to);
+        if (record.offset < next || record.offset >= window.to) continue;
         budget.records_and_headers -= 1 + std::ssize(record.headers);
         window.records.push_back(record);
+        next = record.offset + 1;
       }
     }
     next = std::max(next, header.base_offset + header.last_offset_delta + 1);
