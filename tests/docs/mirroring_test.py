@@ -11,7 +11,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
 import harness
 from apache_kafka import ApacheKafka, java_command
 from brokers import background
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from examples import blocks
 from s3_server import make_certificate
@@ -38,11 +38,13 @@ def produce(client, numbers, transaction=None):
 def consume(client, group):
     """Reads from the group's offsets to the end, commits, and returns each partition's records."""
     consumer = Consumer(client | {"group.id": group, "auto.offset.reset": "earliest", "enable.partition.eof": True})
-    consumer.assign([TopicPartition("orders", partition) for partition in PARTITIONS])
+    # With assign, librdkafka gives up if a new broker's group coordinator is not ready yet.
+    consumer.subscribe(["orders"])
     found, ends = {partition: [] for partition in PARTITIONS}, 0
     while ends < len(PARTITIONS):
         record = consumer.poll(120)
         if record.error():
+            assert record.error().code() == KafkaError._PARTITION_EOF, record.error()
             ends += 1
         else:
             found[record.partition()].append((int(record.value()), record.key(), record.timestamp(), record.headers()))
