@@ -16,10 +16,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "servers"))
-from oxia_server import FakeOxia, Oxia, OxiaCluster
+from oxia_server import COORDINATOR, FakeOxia, Oxia, OxiaCluster
 from s3_server import make_certificate
 
 DRIVER = ""
+READ_LEASE_SECONDS = 0.02
 
 
 class Client:
@@ -346,6 +347,29 @@ class Faults(Case):
             self.assertEqual(reader("get 1 new"), "ok v")
             cluster.heal()
             self.assertEqual([writer("barrier 1"), writer("get 1 doubtful")], ["ok", "ok none"])
+
+    def test_a_read_needs_a_quorum_once_the_lease_has_ended(self):
+        """Oxia can replace a silent leader at any moment, not only after its health check has timed out."""
+        with OxiaCluster(shards=1, partitionable=True) as cluster:
+            client = self.connect(cluster.url)
+            self.assertEqual([client("put 1 k"), client("get 1 k")], ["ok", "ok v"])
+            leader = cluster.wait_for_leader()
+            cluster.kill(COORDINATOR)
+            self.assertEqual(client("put 1 last"), "ok")
+            cluster.cut_off(leader)
+            time.sleep(READ_LEASE_SECONDS)
+            self.assertRegex(client("get 1 k 500"), "^deadline_exceeded")
+            cluster.heal()
+            self.eventually(client, "get 1 k", "ok v")
+
+    def test_a_new_stream_waits_until_the_leases_on_any_earlier_leader_have_ended(self):
+        with Oxia(shards=4) as server:
+            for command in ("put", "get"):
+                client = self.connect(server.url)
+                for partition in ("foo", "bar", "b", "my-key"):  # one on each shard
+                    started = time.monotonic()
+                    self.assertRegex(client(f"{command} {partition} k"), "^ok")
+                    self.assertGreater(time.monotonic() - started, READ_LEASE_SECONDS)
 
 
 if __name__ == "__main__":

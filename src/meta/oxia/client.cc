@@ -8,10 +8,6 @@ namespace lakestream::oxia {
 namespace {
 
 constexpr Backoff kQueryBackoff{std::chrono::milliseconds(10), std::chrono::milliseconds(200)};
-// Oxia serves reads without checking that it still leads, so they go only to a server that has committed a write this
-// recently. The coordinator needs at least 2 s to give up on a leader that it cannot reach.
-constexpr Duration kReadLease = std::chrono::milliseconds(1500);
-constexpr Duration kReadLeaseRenewal = std::chrono::milliseconds(1200);
 // How often a waiting query checks that its server is still the leader.
 constexpr Duration kLeaderCheckInterval = std::chrono::milliseconds(250);
 // Failures further apart than this belong to different outages.
@@ -204,11 +200,7 @@ bool Client::RetrySync(ShardId id, const Status& status) {
 Result<bool> Client::StartAttempt(ShardId id, const Query& query, BootTime called_at, Attempt& attempt) {
   const MutexLock lock(mutex_);
   LS_ASSIGN(Shard* const shard, Find(id));
-  const std::optional<BootTime> confirmed_at = shard->writer.confirmed_at();
-  if (!confirmed_at || called_at - *confirmed_at > kReadLease) return false;
-  if (called_at - *confirmed_at > kReadLeaseRenewal && std::exchange(shard->renewed, *confirmed_at) != *confirmed_at) {
-    shard->writer.Ping();
-  }
+  if (!shard->writer.HasReadLease(called_at)) return false;
   attempt.server = shard->writer.leader();
   CallSpec spec;
   spec.address = attempt.server;

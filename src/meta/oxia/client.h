@@ -77,7 +77,6 @@ class Client {
     /// The current run of queries that failed or stalled.
     std::optional<MonotonicTime> failing_since;
     MonotonicTime failed_at;
-    BootTime renewed;  ///< the confirmation whose renewal was last requested
   };
   struct Attempt;
 

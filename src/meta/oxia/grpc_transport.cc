@@ -290,6 +290,8 @@ class CoreTransport final : public GrpcTransport {
     return Call(state);
   }
 
+  void TickWithin(Duration delay) override { next_tick_ = std::min(next_tick_, clock_.Monotonic() + delay); }
+
   void Stop() override {
     std::call_once(stopped_, [this] {
       if (queue_ == nullptr) return;
@@ -312,14 +314,14 @@ class CoreTransport final : public GrpcTransport {
 
  private:
   void Poll() {
-    MonotonicTime next_tick = clock_.Monotonic() + kTickInterval;
+    next_tick_ = clock_.Monotonic() + kTickInterval;
     for (unsigned ticks = 0;;) {
       const grpc_event event =
-          Grpc().grpc_completion_queue_next(queue_, TimespecOf(next_tick - clock_.Monotonic()), nullptr);
+          Grpc().grpc_completion_queue_next(queue_, TimespecOf(next_tick_ - clock_.Monotonic()), nullptr);
       if (event.type == GRPC_QUEUE_SHUTDOWN) return;
       if (event.type == GRPC_OP_COMPLETE) Dispatch(static_cast<CallState::Tag*>(event.tag), event.success != 0);
-      if (clock_.Monotonic() < next_tick) continue;
-      next_tick = clock_.Monotonic() + kTickInterval;
+      if (clock_.Monotonic() < next_tick_) continue;
+      next_tick_ = clock_.Monotonic() + kTickInterval;
       if (!options_.token_file.empty() && ++ticks % 20 == 0) RereadToken();
       const MutexLock lock(mutex_);
       if (!stopping_) tick_();
@@ -396,6 +398,7 @@ class CoreTransport final : public GrpcTransport {
   std::string ca_, certificate_, key_;
   grpc_completion_queue* queue_ = nullptr;
   std::thread thread_;
+  MonotonicTime next_tick_;  ///< used by thread_ alone
   std::once_flag stopped_;
 
   bool stopping_ LS_GUARDED_BY(mutex_) = false;

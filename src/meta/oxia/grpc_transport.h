@@ -64,6 +64,8 @@ class GrpcTransport {
 
   /// Requires: the mutex is held. After Stop, the result is empty and no callback runs.
   virtual Call Start(CallSpec spec) = 0;
+  /// Makes the next tick come within `delay`. Requires: called on the network thread.
+  virtual void TickWithin(Duration delay) = 0;
   /// Ends every call through its on_end, and joins the thread. Requires: the mutex is not held.
   virtual void Stop() = 0;
 };

@@ -14,6 +14,11 @@ constexpr std::size_t kMaxBatchesInFlight = 4;
 // Fewer writes wait for the response in flight. That batches them, and leaves fewer in doubt if the stream fails.
 constexpr std::size_t kMinPipelinedWrites = 32;
 
+// Oxia serves reads without checking that it still leads, and can elect a successor at any moment. So a commit allows
+// reads for this long, and a new stream stays idle for longer, with a margin for clock rates.
+constexpr Duration kReadLease = std::chrono::milliseconds(20);
+constexpr Duration kNewStreamDelay = kReadLease + kReadLease / 20;
+
 // After this long without a response, the stream is dropped if the directory has another leader.
 constexpr Duration kStallTime = std::chrono::seconds(1);
 // An admitted write must not wait in gRPC's buffers for longer. With TCP_USER_TIMEOUT, it arrives within 5 s or never.
@@ -50,7 +55,10 @@ ShardWriter::ShardWriter(Runtime& runtime, GrpcTransport& transport, ShardDirect
       last_error_(Unavailable("Oxia shard has no leader").With("shard", shard)) {}
 
 void ShardWriter::Submit(const std::shared_ptr<WriteGroup>& group) {
-  for (std::size_t i = 0; i < group->ops.size(); ++i) queue_.push_back(Entry{group, i});
+  for (std::size_t i = 0; i < group->ops.size(); ++i) {
+    queue_.push_back(Entry{group, i});
+    if (group->ops[i].kind != WriteKind::kNoop) ++queued_writes_;
+  }
   Ping();
 }
 
@@ -98,7 +106,8 @@ void ShardWriter::MarkSent(Batch batch) {
 
 void ShardWriter::Pump() {
   if (!confirmed_at_ || sending_ || in_flight_.size() >= kMaxBatchesInFlight) return;
-  if (in_flight_.empty() ? queue_.empty() && !ping_ : queue_.size() < kMinPipelinedWrites) return;
+  if (in_flight_.empty() ? queue_.empty() && !ping_ : queued_writes_ < kMinPipelinedWrites) return;
+  if (runtime_.clock.Boot() < usable_at_) return;
   std::string request = EncodeShard(shard_);
   MarkSent(TakeBatch(request));
   stream_.Send(request);
@@ -107,10 +116,10 @@ void ShardWriter::Pump() {
 // Oxia applies a request's puts before its deletes. That reorders only writes of concurrent calls.
 ShardWriter::Batch ShardWriter::TakeBatch(std::string& request) {
   Batch batch;
-  for (; !queue_.empty() && batch.entries.size() < kMaxBatchWrites && request.size() < kMaxBatchBytes;
-       queue_.pop_front()) {
+  for (; !queue_.empty() && batch.writes < kMaxBatchWrites && request.size() < kMaxBatchBytes; queue_.pop_front()) {
     Entry& entry = queue_.front();
     WriteOp& op = entry.op();
+    if (op.kind != WriteKind::kNoop) --queued_writes_;
     if (op.result) continue;
     if (Status admitted = op.admit != nullptr && *op.admit ? (*op.admit)() : OkStatus(); !admitted.ok()) {
       entry.group->Complete(entry.index, std::move(admitted));
@@ -118,7 +127,7 @@ ShardWriter::Batch ShardWriter::TakeBatch(std::string& request) {
     }
     AppendWrite(request, op.kind, op.encoded);
     op.sent = true;
-    batch.has_writes = batch.has_writes || op.kind != WriteKind::kNoop;
+    if (op.kind != WriteKind::kNoop) ++batch.writes;
     batch.entries.push_back(std::move(entry));
   }
   return batch;
@@ -141,6 +150,8 @@ void ShardWriter::OnResponse(std::string_view message) {
       LogMessage(LogLevel::kInfo, "Oxia shard has a new leader shard=" + std::to_string(shard_) + " leader=" + server_);
     }
     confirmed_leader_ = server_;
+    usable_at_ = runtime_.clock.Boot() + kNewStreamDelay;
+    transport_.TickWithin(kNewStreamDelay);
     failures_ = 0;
     SettleDoubtsOfOtherServers();
     for (auto& [server, until] : doubts_) until = std::min(until, runtime_.Now() + kDoubtTime);
@@ -181,8 +192,8 @@ void ShardWriter::DropStream(const Status& why, bool head_consumed) {
   bool lost_writes = false;
   for (const Batch& batch : std::exchange(in_flight_, {})) {
     const bool consumed = std::exchange(head_consumed, false);
-    if (batch.has_writes && !consumed) doubts_[server_] = MonotonicTime::max();
-    lost_writes = lost_writes || batch.has_writes;
+    if (batch.writes > 0 && !consumed) doubts_[server_] = MonotonicTime::max();
+    lost_writes = lost_writes || batch.writes > 0;
     for (const Entry& entry : batch.entries) entry.group->Complete(entry.index, UnknownOutcome(last_error_));
   }
   // The rest of a group must not overtake its lost writes.
@@ -190,6 +201,7 @@ void ShardWriter::DropStream(const Status& why, bool head_consumed) {
 }
 
 void ShardWriter::FailQueued(const Status& why) {
+  queued_writes_ = 0;
   for (const Entry& entry : std::exchange(queue_, {})) entry.group->Complete(entry.index, why);
 }
 
@@ -197,7 +209,11 @@ void ShardWriter::Tick() {
   const MonotonicTime now = runtime_.Now();
   std::erase_if(doubts_, [now](const auto& doubt) { return now > doubt.second; });
   if (!active_) return;
-  if (confirmed_at_) SettleDoubtsOfOtherServers();
+  if (confirmed_at_) {
+    SettleDoubtsOfOtherServers();
+    if (const Duration wait = usable_at_ - runtime_.clock.Boot(); wait > Duration::zero()) transport_.TickWithin(wait);
+    Pump();
+  }
   if (stream_) Supervise(now);
   if (!stream_) Connect();
   if (IsDown()) FailQueued(last_error_);
@@ -213,7 +229,7 @@ void ShardWriter::Supervise(MonotonicTime now) {
       Unavailable("Oxia leader does not commit writes; it may have lost its quorum").With("server", server_);
   last_error_ = silent.With("shard", shard_);
   directory_.Suspect();
-  const bool send_blocked = sending_ && in_flight_.back().has_writes && now - in_flight_.back().sent_at > kMaxSendTime;
+  const bool send_blocked = sending_ && in_flight_.back().writes > 0 && now - in_flight_.back().sent_at > kMaxSendTime;
   if (challenged || send_blocked || waited > options_.request_timeout) DropStream(silent, false);
 }
 
@@ -226,6 +242,10 @@ void ShardWriter::Close(const Status& why) {
 void ShardWriter::InheritDoubts(const ShardWriter& parent) {
   // No change of this shard's leader settles them, hence the empty name.
   if (parent.HasDoubts()) doubts_[""] = runtime_.Now() + kDoubtTime;
+}
+
+bool ShardWriter::HasReadLease(BootTime called_at) const {
+  return confirmed_at_ && *confirmed_at_ >= usable_at_ && called_at - *confirmed_at_ <= kReadLease;
 }
 
 bool ShardWriter::IsDown() const {

@@ -62,6 +62,8 @@ class ShardWriter {
   const std::string& leader() const { return confirmed_at_ ? server_ : directory_.Leader(shard_); }
   /// When the latest committed write of the open stream was sent. leader() was the leader at or after that time.
   std::optional<BootTime> confirmed_at() const { return confirmed_at_; }
+  /// Whether leader() holds everything that a client could have written or read before `called_at`.
+  bool HasReadLease(BootTime called_at) const;
   /// Whether nothing has committed for failover_timeout, despite attempts. Queued writes then fail without waiting.
   bool IsDown() const;
   /// Whether a write on an earlier stream could still be applied after a write that commits now.
@@ -77,7 +79,7 @@ class ShardWriter {
   };
   struct Batch {
     std::vector<Entry> entries;
-    bool has_writes = false;  ///< other than no-ops
+    std::size_t writes = 0;  ///< other than no-ops
     MonotonicTime sent_at;
     BootTime sent_at_boot;
   };
@@ -102,6 +104,7 @@ class ShardWriter {
   const ShardId shard_;
 
   std::deque<Entry> queue_;
+  std::size_t queued_writes_ = 0;  ///< other than no-ops, which every read adds and which take no room in a request
   bool active_ = false;
   bool ping_ = false;
 
@@ -110,6 +113,7 @@ class ShardWriter {
   std::deque<Batch> in_flight_;
   bool sending_ = false;
   std::optional<BootTime> confirmed_at_;  ///< set while the stream is confirmed
+  BootTime usable_at_;                    ///< when no client has a read lease on an earlier leader any more
   std::string confirmed_leader_;          ///< the last one, for the log
 
   MonotonicTime down_since_;
