@@ -1,6 +1,7 @@
 #include "meta/checks.h"
 
 #include "base/try.h"
+#include "meta/staged_record.h"
 
 namespace lakestream {
 
@@ -54,7 +55,11 @@ Status CheckSequencedPut(const SequencedPutRequest& request) {
   if (request.second_delta < 0) {
     return InvalidArgument("a sequenced put's second delta is negative").With("second_delta", request.second_delta);
   }
-  return OkStatus();
+  if (request.staged == nullptr) return OkStatus();
+  if (!request.staged->key.starts_with(kStagedKeyPrefix)) {
+    return InvalidArgument("a staged record's key lacks its prefix").With("key", request.staged->key);
+  }
+  return CheckMetadataWrite(request.staged->key, request.staged->value);
 }
 
 Status CheckReads(const std::vector<ReadRequest>& requests) {

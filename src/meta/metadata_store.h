@@ -19,6 +19,7 @@
 namespace lakestream {
 
 class MetadataAdmin;
+struct StagedRecord;
 
 /// A unit of atomicity, named by a string (specification, "Metadata store model"). A call with the wrong
 /// partition finds nothing, or another partition's records.
@@ -131,6 +132,10 @@ struct SequencedPutRequest {
   std::function<Status()> admit;
   /// A second session that is treated like `guard.session`. `admit` must check it too.
   std::shared_ptr<MetadataSession> owner = nullptr;
+  /// Created, unless it exists, in the commit that does this request, and never by a request that fails. The requests of
+  /// one call all have the same one, or none. Needs the capability `staging`. The request fails with resource_exhausted
+  /// while the store has no room for staged records.
+  std::shared_ptr<const StagedRecord> staged = nullptr;
 };
 
 struct SequencedPutAnswer {
@@ -170,6 +175,8 @@ struct MetadataCapabilities {
   bool embedded = false;
   /// How far a record's creation time may be behind that of an earlier record, as after a leader change.
   Duration max_clock_skew = Duration::zero();
+  /// Sequenced puts can carry a staged record, and the store's layout keeps out releases that cannot read one.
+  bool staging = false;
 };
 
 /// The linearizable key-value store of the specification, "Metadata store model", with its primitives by

@@ -55,6 +55,7 @@ struct DeploymentOptions {
   std::string scratch_directory;
   bool create = false;          ///< create the deployment if there is none; any number of processes may race
   bool read_only = false;       ///< refuse every change to objects and records; overrides `create`
+  bool no_sync = false;         ///< for a new deployment only: it survives a crash, but not a power cut
   bool check_metadata = true;   ///< false opens even damaged metadata, for inspection; nothing may be written then
   DeploymentTimes times;        ///< for a new deployment only
   bool explicit_grace = false;  ///< the configuration sets times.grace, which rules out a short grace period

@@ -9,6 +9,7 @@
 #include "meta/lmdb/lmdb_session.h"
 #include "meta/lmdb/snapshot_reads.h"
 #include "meta/shard.h"
+#include "meta/staged_record.h"
 
 namespace lakestream {
 namespace {
@@ -267,6 +268,8 @@ Task<std::vector<Result<SequencedPutAnswer>>> LmdbMetadataStore::SequencedPut(
     op.second_delta = request.second_delta;
     op.guard = GuardOf(request.guard);
     op.admit = std::move(request.admit);
+    op.staged = std::move(request.staged);
+    if (op.staged != nullptr) op.staged_shard = static_cast<int>(ShardIdOf(StagedPartition()));
     batch->ops.push_back(std::move(op));
   }
   Status whole = Enter(context);

@@ -5,6 +5,7 @@
 
 #include "meta/lmdb/process_identity.h"
 #include "meta/sequence.h"
+#include "meta/staged_record.h"
 
 namespace lakestream {
 
@@ -204,8 +205,21 @@ int WriteTxn::SequencedPut(WriteOp& op) {
     return 0;
   }
   if (!Admit(op)) return 0;
+  if (op.staged != nullptr) {
+    if (const int staged = Stage(op); staged != 0) return staged;
+  }
   op.made_key = *std::move(key);
   return Store(op, StoredKey(op.shard, op.made_key), std::nullopt);
+}
+
+int WriteTxn::Stage(const WriteOp& put) {
+  const std::string stored_key = StoredKey(put.staged_shard, put.staged->key);
+  std::string_view existing;
+  if (const int rc = txn_.Get(stored_key, &existing); rc != MDB_NOTFOUND) return rc;
+  WriteOp create;
+  create.slot = put.slot;
+  create.value = put.staged->value;
+  return Store(create, stored_key, std::nullopt);
 }
 
 int WriteTxn::OpenSession(WriteOp& op) {

@@ -39,6 +39,8 @@ struct WriteOp {
   bool only_if_dead = false;           ///< kEndSession
   std::int64_t first_delta = 0;        ///< kRaiseVersions: how many are skipped
   std::int64_t second_delta = 0;
+  std::shared_ptr<const StagedRecord> staged;  ///< kSequencedPut
+  int staged_shard = 0;
   std::function<Status()> admit;
   std::optional<Status> admitted;  ///< what `admit` said, kept where the batch is computed again
 
@@ -84,6 +86,7 @@ class WriteTxn {
   int Delete(WriteOp& op);
   int DeleteRange(WriteOp& op);
   int SequencedPut(WriteOp& op);
+  int Stage(const WriteOp& put);
   int OpenSession(WriteOp& op);
   int EndSession(WriteOp& op);
   int RaiseVersions(WriteOp& op);

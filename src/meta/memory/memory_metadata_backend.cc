@@ -8,6 +8,7 @@
 #include "meta/page_cursor.h"
 #include "meta/sequence.h"
 #include "meta/shard.h"
+#include "meta/staged_record.h"
 
 namespace lakestream {
 
@@ -202,6 +203,9 @@ Result<SequencedPutAnswer> MemoryMetadataBackend::SequencedPut(std::int64_t now_
   LS_ASSIGN(std::string key,
             NextSequencedKey(request.prefix, greatest, request.first_delta, request.second_delta));
   if (request.admit) LS_TRY(request.admit());
+  if (const Partition staging = StagedPartition(); request.staged && !ShardFor(staging).contains(request.staged->key)) {
+    Store(step, now_ms, Write{staging, request.staged->key, request.staged->value});
+  }
   const Write write{request.partition, key, request.value};
   const WriteAnswer answer = Store(step, now_ms, write);
   return SequencedPutAnswer{std::move(key), answer.version, answer.created_ms};

@@ -199,6 +199,7 @@ MetadataCapabilities MemoryMetadataStore::capabilities() const {
   capabilities.guarded_writes = true;
   capabilities.definite_answers = true;
   capabilities.embedded = true;
+  capabilities.staging = true;
   return capabilities;
 }
 

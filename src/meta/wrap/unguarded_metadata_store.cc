@@ -45,6 +45,7 @@ MetadataCapabilities UnguardedMetadataStore::capabilities() const {
   MetadataCapabilities capabilities = ForwardingMetadataStore::capabilities();
   capabilities.guarded_writes = false;
   capabilities.embedded = false;
+  capabilities.staging = false;
   return capabilities;
 }
 
