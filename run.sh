@@ -6,7 +6,7 @@
 #   ./run.sh --s3                     on a temporary MinIO server on loopback
 #   ./run.sh --postgres               on PostgreSQL and MinIO on loopback, after killing one of three gateways under load
 #   ./run.sh --cluster                on three Oxia replicas and MinIO on loopback, after killing the leader under load
-#   ./run.sh --deployment FILE.toml   on your own deployment, for example in a bucket (docs/s3.md)
+#   ./run.sh --deployment FILE.toml   on your own deployment, for example in a bucket (docs/reference/s3.md)
 #   ./run.sh serve [ARGS]             only builds the command, then runs "lakestream serve ARGS": the Kafka gateway
 # By default streams are kept in ./data of the project; every run makes new ones, so runs never disturb each other.
 # Environment: LAKESTREAM_DATA=DIR        another folder for the deployment
@@ -393,7 +393,7 @@ echo "
 All of it is right. In the WAL root: $(stored wal) (before this run: $objects_before)
 In the compacted root: $(stored compacted)"
 if [ -n "$on_minio" ]; then
-  echo 'The server and its data are removed now. To use a bucket of your own, see docs/s3.md.'
+  echo 'The server and its data are removed now. To use a bucket of your own, see docs/reference/s3.md.'
   exit 0
 fi
 [ -z "${LAKESTREAM_CLUSTER_SETTLE_SECONDS:-}" ] || exit 0

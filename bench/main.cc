@@ -111,7 +111,7 @@ Status Run(int argc, char** argv) {
   return RunBenchmarks(options);
 }
 
-/// The exit statuses of the command, as listed in docs/command.md.
+/// The exit statuses of the command, as listed in docs/reference/command.md.
 int ExitStatus(StatusCode code) {
   switch (code) {
     case StatusCode::kOk: return 0;

@@ -1,5 +1,5 @@
 # The tree that `cmake --install` writes. It refers to itself only by relative paths, so it can be moved.
-# docs/install.md describes it.
+# docs/guides/install.md describes it.
 
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)

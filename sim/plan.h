@@ -161,13 +161,13 @@ void DrawCompaction(Plan& plan, Random& random);
 
 /// For scenarios that collect: deadlines and a grace that are short enough for many graces in one run, and long enough for
 /// what a store may hold back where it asks for no session when it applies a write. Such a record names an object that is
-/// gone, and no answer tells of it (docs/gc.md).
+/// gone, and no answer tells of it (docs/internals/gc.md).
 void DrawCollection(Plan& plan, Random& random);
 
 /// For scenarios that go on for a day of virtual time, in which entries are appended, let go after ten hours, compacted
 /// and collected, with few faults. The times of compaction and the writer's deadlines are those of a deployment by default,
 /// and the grace is half an hour. Bytes are a 256th, and a small range may pin a 256th of what it may on a disk, so that
-/// ranges close when they would close there. docs/gc.md has the figures.
+/// ranges close when they would close there. docs/internals/gc.md has the figures.
 void DrawDay(Plan& plan, Random& random);
 
 /// The plan of a seed: the scenario's, with a random subset of troubles and rates of their own (swarm), nasty options

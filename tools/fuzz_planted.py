@@ -3,7 +3,7 @@
 
 tools/fuzz_planted.py [TARGET...] [--seconds N]. Works in a copy of the tree, build/planted, one plant at a time, and
 prints after how many inputs each was found. Fails when one is not found in time, or when its place has changed so
-that it has to be planted anew here. Run by hand after a change to a decoder; docs/testing.md has the last results.
+that it has to be planted anew here. Run by hand after a change to a decoder; docs/internals/testing.md has the last results.
 """
 
 import argparse

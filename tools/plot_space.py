@@ -3,7 +3,7 @@
 
 Each FILE is what `lakestream-sim --scenario NAME --seed N --space FILE` has written, and becomes a column named after it:
 above, bytes stored and live; below, stored over live. What was written after a log had been isolated, where one was, gets
-lines of its own. docs/gc.md shows the drawing.
+lines of its own. docs/internals/gc.md shows the drawing.
 """
 
 import csv

@@ -124,7 +124,7 @@ def main(binary: str, file: str, *main_job: str) -> int:
         os.environ.update(environment, LAKESTREAM_CLUSTER_SETTLE_SECONDS=str(SETTLE_SECONDS))
         fail_over(config, file)
         status = subprocess.run([*main_job, "--deployment", str(config)], check=False).returncode
-    print("The servers and their data are removed. To use a cluster of your own, see docs/postgres.md.")
+    print("The servers and their data are removed. To use a cluster of your own, see docs/reference/postgres.md.")
     return status
 
 

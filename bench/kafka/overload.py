@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Two users overload a gateway with default settings in every way at once, while a third is timed.
 
-The kernel limits the gateway's data to the figure in docs/gateway-limits.md. Exits with status 1 if the gateway dies,
-or if the third user gets an error or waits for more than a second. $LAKESTREAM names the command.
+The kernel limits the gateway's data to the figure in docs/reference/gateway-limits.md. Exits with status 1 if the
+gateway dies, or if the third user gets an error or waits for more than a second. $LAKESTREAM names the command.
 """
 
 import argparse

@@ -1,4 +1,5 @@
-# Alert rules for Lakestream (docs/metrics.md). Add this file to rule_files, and adjust the thresholds to your load.
+# Alert rules for Lakestream (docs/reference/metrics.md). Add this file to rule_files, and adjust the thresholds to your
+# load.
 groups:
   - name: lakestream
     rules:

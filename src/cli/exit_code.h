@@ -4,7 +4,7 @@
 
 namespace lakestream {
 
-/// What the process tells its caller. Part of the command's contract: docs/command.md lists them.
+/// What the process tells its caller. Part of the command's contract: docs/reference/command.md lists them.
 enum ExitCode : int {
   kExitOk = 0,
   kExitFailed = 1,           ///< nothing was changed

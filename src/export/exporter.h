@@ -58,8 +58,8 @@ struct ExportTotals {
   std::optional<TableSchema> grown_schema;    ///< Set if columns were added.
 };
 
-/// Copies a stream into Parquet files with one row per record, exactly once (docs/export.md). Any number of exporters
-/// may work on one destination. Blocks; not thread-safe; not for threads of the runtime.
+/// Copies a stream into Parquet files with one row per record, exactly once (docs/reference/export.md). Any number of
+/// exporters may work on one destination. Blocks; not thread-safe; not for threads of the runtime.
 class Exporter {
  public:
   /// `runtime` and `target` outlive the exporter.

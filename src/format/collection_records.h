@@ -11,9 +11,9 @@
 
 namespace lakestream {
 
-// What passes of the garbage collector leave for later ones (specification, "Reclaiming WAL objects"; docs/gc.md). Each
-// record is written once and never changed, but for the marks. Creation times, by the metadata store, are when a pass
-// started and when it ended.
+// What passes of the garbage collector leave for later ones (specification, "Reclaiming WAL objects";
+// docs/internals/gc.md). Each record is written once and never changed, but for the marks. Creation times, by the
+// metadata store, are when a pass started and when it ended.
 
 /// Where all of these records live, but for the marks.
 inline constexpr std::string_view kCollectionPartition = "/lakestream/gc";

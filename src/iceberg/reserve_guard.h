@@ -9,7 +9,7 @@
 
 namespace lakestream::iceberg {
 
-/// Keeps tables out of the disk reserve that appends leave free (docs/gc.md). Thread-safe.
+/// Keeps tables out of the disk reserve that appends leave free (docs/internals/gc.md). Thread-safe.
 class ReserveGuard {
  public:
   ReserveGuard(Runtime& runtime, MetadataStore& meta, const DeploymentOptions& deployment);

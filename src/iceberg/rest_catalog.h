@@ -22,8 +22,8 @@ struct CatalogAddress {
 /// Errors: invalid_argument, with a message that starts with "must".
 Status CheckCatalogUri(std::string_view uri);
 
-/// The connection to a REST catalog. It authenticates as the variables LAKESTREAM_CATALOG_* say (docs/tables.md).
-/// Thread-safe.
+/// The connection to a REST catalog. It authenticates as the variables LAKESTREAM_CATALOG_* say
+/// (docs/reference/tables.md). Thread-safe.
 class RestClient {
  public:
   /// Makes no request.

@@ -5,7 +5,8 @@
 #include "log/upkeep/upkeep.h"
 #include "metrics/family_list.h"
 
-// The names and help texts of all that is exposed. docs/metrics.md has the same names, and a test compares the two.
+// The names and help texts of all that is exposed. docs/reference/metrics.md has the same names, and a test compares
+// the two.
 
 namespace lakestream {
 

@@ -9,7 +9,7 @@
 
 #include "format/cleaning_record.h"
 
-// When a log is compacted by key, and when its tombstones expire (docs/key-compaction.md).
+// When a log is compacted by key, and when its tombstones expire (docs/reference/key-compaction.md).
 
 namespace lakestream::model {
 

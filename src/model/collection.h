@@ -8,8 +8,8 @@
 
 // What the garbage collector may make of an object (specification, "Reclaiming WAL objects"). The specification says that
 // an object stays while an index record names it and for a grace period after; these decisions are what keeps that true
-// although writers, compactors and collectors stand still anywhere. docs/gc.md tells why each rule is as it is, and
-// tests/models runs them in every order of events. Every wait is longer than the grace, never just as long.
+// although writers, compactors and collectors stand still anywhere. docs/internals/gc.md tells why each rule is as it
+// is, and tests/models runs them in every order of events. Every wait is longer than the grace, never just as long.
 
 namespace lakestream::model {
 

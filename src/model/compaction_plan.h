@@ -15,7 +15,8 @@
 #include "model/compaction_state.h"
 #include "model/file_split.h"
 
-// Which range of a log to compact next, if any (specification, "Compaction", C1). docs/compaction.md tells why.
+// Which range of a log to compact next, if any (specification, "Compaction", C1). docs/internals/repacking.md tells
+// why.
 
 namespace lakestream::model {
 

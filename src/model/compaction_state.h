@@ -12,8 +12,8 @@
 //   idle{next} -> working{owner, range, files} -> installing{owner, range, key, value} -> idle{next = end}
 //
 // C1 is checked before `working` and again before `installing`; C2 lies between them; C3 and C4 are done in
-// `installing`, under a write lease; C5 is the step back to `idle`. docs/compaction.md tells why each rule is as it
-// is, and tests/models runs these tables in every order of events.
+// `installing`, under a write lease; C5 is the step back to `idle`. docs/internals/repacking.md tells why each rule is
+// as it is, and tests/models runs these tables in every order of events.
 
 namespace lakestream::model {
 

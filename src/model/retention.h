@@ -12,7 +12,7 @@
 #include "lakestream/types.h"
 #include "model/read_plan.h"
 
-// What retention takes away from a log's beginning. docs/retention.md has the rules.
+// What retention takes away from a log's beginning. docs/reference/retention.md has the rules.
 
 namespace lakestream::model {
 

@@ -20,7 +20,7 @@ import harness
 
 DOCS = os.path.join(os.path.dirname(__file__), "..", "..", "docs")
 DASHBOARD = os.path.join(DOCS, "grafana", "lakestream.json")
-PAGE = os.path.join(DOCS, "metrics.md")
+PAGE = os.path.join(DOCS, "reference", "metrics.md")
 DATASOURCE = {"type": "prometheus", "uid": "${datasource}"}
 # What Grafana has for it: four scrapes at least.
 RATE_INTERVAL = "10s"

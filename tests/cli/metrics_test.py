@@ -1,4 +1,4 @@
-"""--metrics: what live processes serve, against docs/metrics.md, and that the numbers are those of what was done."""
+"""--metrics: what live processes serve, against docs/reference/metrics.md, and that the numbers are those of what was done."""
 
 import os
 import re
@@ -12,7 +12,7 @@ import urllib.request
 
 import harness
 
-DOCS = os.path.join(os.path.dirname(__file__), "..", "..", "docs", "metrics.md")
+DOCS = os.path.join(os.path.dirname(__file__), "..", "..", "docs", "reference", "metrics.md")
 ROW = re.compile(r"^\| `(\w+)` \| (counter|gauge|histogram|summary) \| ([^|]*)\|", re.M)
 SAMPLE = re.compile(r'^(\w+)(?:\{(.*)\})? (\S+)$')
 

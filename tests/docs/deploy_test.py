@@ -1,4 +1,4 @@
-"""Follows docs/deploy.md on MinIO and PostgreSQL, with this machine's paths and addresses."""
+"""Follows docs/guides/deploy.md on MinIO and PostgreSQL, with this machine's paths and addresses."""
 
 import json
 import shutil
@@ -37,7 +37,7 @@ def localized(page, replacements, *languages):
 class Deploy(harness.GatewayTest):
     def test_from_nothing_to_a_backup(self):
         minio = self.enterContext(Minio())
-        (policy,) = localized("docs/s3.md", {"my-bucket": minio.bucket}, "json")
+        (policy,) = localized("docs/reference/s3.md", {"my-bucket": minio.bucket}, "json")
         keys = minio.credentials_with_policy(json.loads(policy)["Statement"])
         database = self.enterContext(Postgres(tls=True))
         database.sql("create role guarded login password 'Xy7$Qr(9k' in role lake")
@@ -62,10 +62,10 @@ class Deploy(harness.GatewayTest):
             "0.0.0.0:9464": metrics,
             "127.0.0.1:9464": metrics,
         }
-        files = localized("docs/deploy.md", replacements, "toml", "properties")
+        files = localized("docs/guides/deploy.md", replacements, "toml", "properties")
         for name, text in zip(["lakestream.toml", "credentials", "default"], files, strict=True):
             (self.tmp / name).write_text(text)
-        start, *steps = localized("docs/deploy.md", replacements, "sh")
+        start, *steps = localized("docs/guides/deploy.md", replacements, "sh")
         load = SYSTEMD_RUN + start.splitlines(keepends=True)[0]
         variables = {"PASSWORD": "admin-password", "SSL_CERT_FILE": str(certificate), "no_proxy": "*"}
         variables["CURL_CA_BUNDLE"] = str(certificate)

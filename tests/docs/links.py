@@ -8,6 +8,8 @@ from pathlib import Path
 
 # What `cmake --install` copies. The manual names anything else in backticks, because a link would break there.
 INSTALLED = ("README.md", "CONTRIBUTING.md", "LICENSE", "docs", "examples")
+# The README lists every page of these folders.
+INDEXED = ("docs", "docs/guides", "docs/reference", "docs/internals")
 
 
 def prose(page):
@@ -54,7 +56,8 @@ def check(root):
             elif anchor and anchor not in anchors(target):
                 found.append(f"{where} has no such heading; there are: {', '.join(sorted(anchors(target)))}")
     listed = {target for _, _, target, _ in links(readme)}
-    found += [f"README.md does not link docs/{page.name}" for page in root.glob("docs/*.md") if page not in listed]
+    pages = [page for folder in INDEXED for page in sorted((root / folder).glob("*.md"))]
+    found += [f"README.md does not link {page.relative_to(root)}" for page in pages if page not in listed]
     return found
 
 

@@ -23,12 +23,12 @@ class SupportedApis(harness.GatewayTest):
         for api in apis:
             versions = api.min_version if api.min_version == api.max_version else f"{api.min_version}-{api.max_version}"
             served.add(f"{wire.api_names()[api.api_key]} {versions}")
-        section = (ROOT / "docs/kafka.md").read_text().split("## Supported APIs\n")[1].split("\n## ")[0]
+        section = (ROOT / "docs/reference/kafka.md").read_text().split("## Supported APIs\n")[1].split("\n## ")[0]
         rows = re.findall(r"^\|.*\| (.*) \|$", section, re.M)[2:]
         listed = {entry for row in rows for entry in row.split(", ")}
         if listed != served:
             self.fail(
-                'in the table "Supported APIs" of docs/kafka.md,\n'
+                'in the table "Supported APIs" of docs/reference/kafka.md,\n'
                 f"  add:    {', '.join(sorted(served - listed))}\n  remove: {', '.join(sorted(listed - served))}"
             )
 
@@ -62,7 +62,7 @@ class Examples(harness.GatewayTest):
             self.assertEqual(len(list(self.tmp.glob("table/*.parquet"))), runs)
 
     def test_getting_started(self):
-        for _, code in blocks("docs/getting-started.md", "sh"):
+        for _, code in blocks("docs/guides/tour.md", "sh"):
             self.run_shell(code)
         self.assertCountEqual(self.values("copy"), ["book", "lamp", "pen"])
         self.assertEqual([value for value in self.values("copy") if value != "lamp"], ["book", "pen"])

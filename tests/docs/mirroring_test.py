@@ -1,4 +1,4 @@
-"""Follows docs/mirroring.md, from Apache Kafka to a gateway."""
+"""Follows docs/guides/moving-from-kafka.md, from Apache Kafka to a gateway."""
 
 import json
 import sys
@@ -80,7 +80,7 @@ class MirroringDeep(harness.GatewayTest):
         lake |= {"sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "mirror", "sasl.password": PASSWORD}
         self.fill(kafka)
 
-        ((_, text),) = blocks("docs/mirroring.md", "properties")
+        ((_, text),) = blocks("docs/guides/moving-from-kafka.md", "properties")
         text = text.replace("kafka.example:9092", broker.address).replace("gateway.example:9093", gateway.address)
         text += f"lake.ssl.truststore.type = PEM\nlake.ssl.truststore.location = {certificate}\n"
         (self.tmp / "mirror.properties").write_text(text.replace("PASSWORD", PASSWORD))

@@ -4,7 +4,7 @@
 docs/format: each example is a block after a comment that names where its bytes are stated,
 `<!-- bytes: FILE [first N] -->` before hexadecimal lines or `<!-- text: FILE -->` before text, of which ends of lines
 and indents do not count. Every error that a page tells of is one that the code has.
-docs/testing.md, docs/limits.md, tests/REQUIREMENTS.md: every test that it names is there. All pages: so is every file."""
+docs/internals/testing.md, docs/reference/limits.md, tests/REQUIREMENTS.md: every test that it names is there. All pages: so is every file."""
 
 import argparse
 import glob
@@ -161,7 +161,7 @@ def check_tree(root):
             count += 1
             index = texts.get(f'{PAGES}/README.md', '')
             checks.append(check_format_page(root, name, text, index, codes, sentences))
-        if path in ('docs/testing.md', 'docs/limits.md', 'tests/REQUIREMENTS.md'):
+        if path in ('docs/internals/testing.md', 'docs/reference/limits.md', 'tests/REQUIREMENTS.md'):
             checks.append(check_tests(root, text))
         for check in checks:
             found += [(path, line, message) for line, message in check]

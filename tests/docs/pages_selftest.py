@@ -114,10 +114,10 @@ class Pages(unittest.TestCase):
     def test_tests_that_the_guide_names(self):
         self.write('tests/crash/CMakeLists.txt', 'add_test(NAME crash.loop COMMAND x)')
         self.write('src/a_test.cc', TEST + 'TEST_F(Log, Reads) {}\nTEST(Cells, All) {}\nScenario s[] = {{"Late", Late}};')
-        self.write('docs/testing.md', '`Log.Reads`, `Cells.Late`, `crash.loop`, `house.py`, `src/a.cc`')
+        self.write('docs/internals/testing.md', '`Log.Reads`, `Cells.Late`, `crash.loop`, `house.py`, `src/a.cc`')
         self.assertEqual(self.messages(PAGE), [])
         for name in ['Log.Writes', 'Other.Reads', 'Other.Late', 'crash.other']:
-            self.write('docs/testing.md', f'`{name}`')
+            self.write('docs/internals/testing.md', f'`{name}`')
             self.assertEqual(self.messages(PAGE), [f'there is no test {name}'])
 
     def test_files_that_any_page_names(self):

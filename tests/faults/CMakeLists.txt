@@ -1,4 +1,4 @@
-# What goes wrong outside the process, done for real; docs/limits.md is the table.
+# What goes wrong outside the process, done for real; docs/reference/limits.md is the table.
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 lakestream_runs(lakestream)

@@ -253,7 +253,7 @@ class AlertRules(unittest.TestCase):
         for arguments in (["check", "rules", "alerts.yml"], ["test", "rules", "alerts_test.yml"]):
             done = subprocess.run(["promtool", *arguments], cwd=folder, capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        rules, page = (folder / "alerts.yml").read_text(), (ROOT / "docs/metrics.md").read_text()
+        rules, page = (folder / "alerts.yml").read_text(), (ROOT / "docs/reference/metrics.md").read_text()
         alerts = set(re.findall(r"alert: (\w+)", rules))
         self.assertEqual(alerts, set(re.findall(r'alertname="(\w+)"', (folder / "alerts_test.yml").read_text())))
         documented = set(re.findall(r"^\| `(\w+)`", page, re.MULTILINE))

@@ -121,7 +121,7 @@ class Tls(TlsTestCase):
             wait_until(lambda: group_members.commit(connection, "g", {("t", 0): 0}) == [0])
         wait_until(lambda: "group_lag_records" in gateway.get("/metrics"))
         served = gateway.get("/metrics")
-        page = (ROOT / "docs/metrics.md").read_text()
+        page = (ROOT / "docs/reference/metrics.md").read_text()
         self.assertEqual(
             sorted(re.findall(r"^# TYPE (lakestream_gateway_\w+) (\w+)$", served, re.MULTILINE)),
             sorted(re.findall(r"^\| `(lakestream_gateway_\w+)` \| (\w+) \|", page, re.MULTILINE)),

@@ -129,8 +129,8 @@ class FaultLoop(history_loop.Loop):
         self.restart_deposed(leader)
 
     def restart_deposed(self, leader):
-        """Oxia 0.15 deadlocks a leader that is deposed while a session expires (docs/operations.md), so the next fault
-        would cost the quorum. Clients first run beside the returned server for a while."""
+        """Oxia 0.15 deadlocks a leader that is deposed while a session expires (docs/reference/operations.md), so
+        the next fault would cost the quorum. Clients first run beside the returned server for a while."""
         self.await_progress()
         time.sleep(1)
         self.cluster.restart(leader)

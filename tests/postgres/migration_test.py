@@ -118,7 +118,7 @@ class Migration(PostgresTestCase):
             text = re.sub(r'postgres://[^"]*', self.url, text.replace("/srv/data", str(self.data)))
             return re.sub(r"s3://lake/([\w/]+)", lambda match: minio.url(match[1]), text)
 
-        page = (ROOT / "docs/postgres.md").read_text()
+        page = (ROOT / "docs/reference/postgres.md").read_text()
         for name, block in zip(("lake.toml", "s3.toml"), re.findall(r"```toml\n(.*?)```", page, re.S), strict=True):
             (self.tmp / name).write_text(here(block))
         (commands,) = re.findall(r"```sh\n(.*?)```", page, re.S)

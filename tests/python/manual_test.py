@@ -20,7 +20,7 @@ def example(page):
 class Manual(PackageTestCase):
     def test_the_page_runs_twice(self):
         for rows in (1001, 2102):
-            lines = self.python(example("docs/python.md")).splitlines()
+            lines = self.python(example("docs/reference/python.md")).splitlines()
             self.assertEqual(lines[0], """b'ada' b'{"item": "pen"}' (('source', b'web'),)""")
             self.assertIn("[(1001,)]", lines)
             self.assertEqual(lines[-2], str(rows))
@@ -39,7 +39,7 @@ class Types(PackageTestCase):
             "async def wrong() -> str: return (await orders.append_async('v')).offset",
         ]
         # The packages of other projects are not under test.
-        code = example("docs/python.md").replace(
+        code = example("docs/reference/python.md").replace(
             "import duckdb, polars, pyarrow", "import duckdb, polars, pyarrow # type: ignore"
         )
         (self.tmp / "user.py").write_text(code + "\n".join(mistakes))

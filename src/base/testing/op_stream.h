@@ -13,7 +13,7 @@
 #include <vector>
 
 // What streams of calls that follow from a seed have in common: drawing, the range of seeds, and making a stream that
-// fails shorter. See "Streams of calls" in docs/testing.md.
+// fails shorter. See "Streams of calls" in docs/internals/testing.md.
 
 #include "base/testing/sanitized.h"
 

@@ -33,8 +33,8 @@ void DefineServe(Command& root) {
   command.Details(
       "Creates the deployment if needed, and runs maintenance. Gateways on the same deployment form one cluster. "
       "SIGTERM or SIGINT hands partitions and groups to the other gateways and stops this one. Metrics and health are "
-      "at http://127.0.0.1:9464/metrics, /health and /ready unless --metrics is given. docs/configuration.md lists the "
-      "settings.");
+      "at http://127.0.0.1:9464/metrics, /health and /ready unless --metrics is given. The settings are listed in "
+      "docs/reference/configuration.md.");
   command.Examples(
       "  lakestream serve\n"
       "  lakestream serve --listen 127.0.0.1:19092 --set num.partitions=4\n"

@@ -30,8 +30,8 @@ struct StreamSample {
   bool evolves = false;
 };
 
-/// Chooses the columns for CSV or JSON values; docs/export.md gives the rules. Returns nothing if the sample has no
-/// data yet: no values, or only a CSV header line.
+/// Chooses the columns for CSV or JSON values; docs/reference/export.md gives the rules. Returns nothing if the sample
+/// has no data yet: no values, or only a CSV header line.
 /// Errors: invalid_argument, if no value has the format, a requested column does not exist or fits none of its values,
 /// or there are too many columns. Requires: request.format is kCsv or kJson.
 Result<std::optional<TableSchema>> InferTableSchema(const SchemaRequest& request, const StreamSample& sample);

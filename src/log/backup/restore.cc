@@ -157,7 +157,7 @@ class Restore {
       if (url->kind == StoreUrl::Kind::kMemory) return InvalidArgument("a deployment in memory cannot be restored");
     }
     if (urls_.metadata.adoptable()) {
-      return Unimplemented("a backup cannot be restored to Oxia; see docs/backup.md");
+      return Unimplemented("a backup cannot be restored to Oxia; see docs/reference/backup.md");
     }
     if (target_.read_only) return InvalidArgument("cannot restore to a read-only configuration");
     const std::string copy = backup_ + "/" + std::string(kBackupMetadataFile);

@@ -139,9 +139,9 @@ struct CompactionCells {
 /// Called once for each log that a pass took, as soon as it is done with it, one call at a time.
 using CompactionObserver = std::function<void(const CompactionOutcome&)>;
 
-/// Turns RAW records into PARQUET records (specification, "Compaction"). docs/compaction.md has the rules, model/ the
-/// decisions; any number of compactors in any number of processes may be at the same logs. Its session is opened by the
-/// first pass, and again when it was lost. Thread safety: any thread; passes run one after the other.
+/// Turns RAW records into PARQUET records (specification, "Compaction"). docs/internals/repacking.md has the rules,
+/// model/ the decisions; any number of compactors in any number of processes may be at the same logs. Its session is
+/// opened by the first pass, and again when it was lost. Thread safety: any thread; passes run one after the other.
 class Compactor {
  public:
   Compactor(CompactorParts parts, CompactorOptions options);

@@ -247,7 +247,7 @@ Task<Status> Deployment::CopyMetadata(OpContext context, std::string file) {
   if (distributed()) {
     co_return Unimplemented(
         "metadata in Oxia cannot be copied through its API, which would lose record timestamps and log IDs; add a "
-        "hold and snapshot the Oxia servers' data instead, as docs/backup.md describes");
+        "hold and snapshot the Oxia servers' data instead, as docs/reference/backup.md describes");
   }
   co_return Unimplemented("this metadata store cannot be copied");
 }

@@ -10,7 +10,7 @@
 
 namespace lakestream {
 
-/// What fsck finds. docs/fsck.md says of each what it means and what to do.
+/// What fsck finds. docs/reference/fsck.md says of each what it means and what to do.
 enum class FindingKind : std::uint8_t {
   // Damage.
   kMetadataStore,

@@ -637,7 +637,7 @@ TEST(FsckTest, EachKindOfDamageIsNamed) {
 }
 
 TEST(FsckTest, EachKindHasATestAndALineInTheDocumentation) {
-  std::ifstream file(std::string(LAKESTREAM_SOURCE_DIR) + "/docs/fsck.md");
+  std::ifstream file(std::string(LAKESTREAM_SOURCE_DIR) + "/docs/reference/fsck.md");
   std::stringstream page;
   page << file.rdbuf();
   std::set<FindingKind> made = kMadeElsewhere;

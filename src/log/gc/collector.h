@@ -134,9 +134,9 @@ struct ObjectOutlook {
 };
 
 /// Deletes objects that nothing names any more, and nothing can name again (specification, "Reclaiming WAL objects";
-/// docs/gc.md). Any number of collectors in any number of processes may be at it; each object takes two passes. Holds 8
-/// bytes and two bits for each object, twice that while it lists, and a page of records. Thread safety: any thread; passes
-/// of one collector run one after the other.
+/// docs/internals/gc.md). Any number of collectors in any number of processes may be at it; each object takes two
+/// passes. Holds 8 bytes and two bits for each object, twice that while it lists, and a page of records. Thread safety:
+/// any thread; passes of one collector run one after the other.
 class Collector {
  public:
   Collector(CollectorParts parts, CollectorOptions options) : parts_(parts), options_(std::move(options)) {}

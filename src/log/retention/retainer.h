@@ -91,8 +91,9 @@ std::string_view RetentionOutcomeName(RetentionOutcome::Kind kind);
 using RetentionObserver = std::function<void(const RetentionOutcome&)>;
 
 /// Lets go what the logs of a deployment need not keep: moves trim markers by what the rules say (model/retention.h),
-/// then removes what lies below them, compacted files before the index records that name them. docs/retention.md has
-/// the rules. Any number of retainers in any number of processes may be at the same logs. Thread safety: any thread.
+/// then removes what lies below them, compacted files before the index records that name them.
+/// docs/reference/retention.md has the rules. Any number of retainers in any number of processes may be at the same
+/// logs. Thread safety: any thread.
 class Retainer {
  public:
   Retainer(RetainerParts parts, RetainerOptions options);

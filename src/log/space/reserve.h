@@ -7,7 +7,7 @@
 #include "meta/metadata_store.h"
 #include "runtime/runtime.h"
 
-// How much of a volume appends must leave free (docs/gc.md).
+// How much of a volume appends must leave free (docs/internals/gc.md).
 
 namespace lakestream {
 

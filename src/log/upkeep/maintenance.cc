@@ -33,7 +33,7 @@ constexpr Duration kMinCollectionDeadline = std::chrono::hours(6);
 constexpr Duration kShardTimeout = std::chrono::seconds(5);
 constexpr int kCollectedRecordsPerSecond = 20;
 
-// With a short grace period, these intervals add up to the time until space is free (docs/gc.md).
+// With a short grace period, these intervals add up to the time until space is free (docs/internals/gc.md).
 constexpr Duration kGracePoll = std::chrono::seconds(10);
 constexpr Duration kMaxCatalogAge = std::chrono::seconds(30);
 constexpr Duration kSurveyInterval = std::chrono::seconds(45);

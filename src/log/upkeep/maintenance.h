@@ -29,7 +29,7 @@ CompactorOptions ForMaintenance(CompactorOptions options);
 CollectorOptions ForMaintenance(CollectorOptions options, const UpkeepOptions& upkeep);
 
 /// The jobs behind Upkeep, independent of Deployment. Each pass visits only the logs of this process's share that
-/// changed or are due (docs/compaction.md). Thread safety: any thread; call Run once.
+/// changed or are due (docs/internals/repacking.md). Thread safety: any thread; call Run once.
 class Maintenance {
  public:
   Maintenance(MaintenanceParts parts, const UpkeepOptions& options);

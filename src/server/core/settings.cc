@@ -27,7 +27,7 @@ std::string ListenerKey(std::string_view listener, std::string_view name) {
 }
 
 Status UnknownSetting(std::string_view name) {
-  return InvalidArgument("unknown gateway setting; docs/configuration.md lists them").With("name", name);
+  return InvalidArgument("unknown gateway setting; docs/reference/configuration.md lists them").With("name", name);
 }
 
 Status BadSetting(std::string_view name, std::string_view reason) {

@@ -108,7 +108,7 @@ Status CheckCatalogUrl(std::string_view url) {
   return InvalidArgument("must be an http:// or https:// URL without a user, a query or a fragment");
 }
 
-// After a change, server_core_test writes the new docs/configuration.md and says where.
+// After a change, server_core_test writes the new docs/reference/configuration.md and says where.
 // clang-format off
 constexpr auto kRows = std::to_array<Row>({
     Section("Addresses"),

@@ -11,7 +11,7 @@
 
 namespace lakestream::server {
 
-/// A row of the table of gateway settings, which drives parsing, DescribeConfigs and docs/configuration.md.
+/// A row of the table of gateway settings, which drives parsing, DescribeConfigs and docs/reference/configuration.md.
 struct SettingDefinition {
   std::string_view name;  ///< Kafka's, where Kafka has the setting
   model::ConfigSyntax syntax;

@@ -10,8 +10,8 @@ namespace lakestream::server {
 
 class TopicsService;
 
-/// The schema registry, with Confluent's REST API at the root of the HTTP address (docs/schema-registry.md). It keeps
-/// no state of its own: every request starts from the metadata store's current one.
+/// The schema registry, with Confluent's REST API at the root of the HTTP address (docs/reference/schema-registry.md).
+/// It keeps no state of its own: every request starts from the metadata store's current one.
 class RegistryService final : public Service {
  public:
   /// Without `topic_exists`, only a subject's name says whether it belongs to a topic.

@@ -9,7 +9,7 @@ namespace lakestream::server {
 class Connections;
 struct ClientSession;
 
-/// SASL authentication, ACLs, and the APIs that manage users and ACLs (docs/security.md).
+/// SASL authentication, ACLs, and the APIs that manage users and ACLs (docs/reference/security.md).
 class SecurityService final : public Service {
  public:
   SecurityService(GatewayContext& gateway, Connections& connections);

@@ -19,7 +19,7 @@ struct TableBackends {
 };
 
 /// Maintains the Iceberg tables of the topics that fall to this gateway, and serves all tables as a REST catalog
-/// (docs/tables.md). It works on `table.threads` tables at a time, which bounds its memory.
+/// (docs/reference/tables.md). It works on `table.threads` tables at a time, which bounds its memory.
 class TablesService final : public Service {
  public:
   /// `backends` may be null.

@@ -1,4 +1,4 @@
-// The gateway's metrics (docs/metrics.md), read from Prometheus's text format.
+// The gateway's metrics (docs/reference/metrics.md), read from Prometheus's text format.
 
 export class Metrics {
   /** @param {string} text */
