@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "meta/lmdb/lmdb_snapshot.h"
 #include "meta/lmdb/testing/lmdb_test_util.h"
 
 namespace lakestream {
@@ -41,6 +42,21 @@ TEST_F(LmdbCopyTest, HoldsTheSnapshotAndNothingLater) {
   ASSERT_TRUE(copy.Put("b", "3").ok());
   EXPECT_EQ(client_.Get("a"), "2");
   EXPECT_EQ(client_.Get("b"), "none");
+}
+
+TEST_F(LmdbCopyTest, KeepsTheLayoutOfItsSource) {
+  EXPECT_TRUE(client_.store().capabilities().staging);
+  const RecordSource empty = [](const RecordSink&) -> Result<std::int64_t> { return 1; };
+  for (const bool staging : {false, true}) {
+    const std::string name = staging ? "staging" : "plain";
+    ASSERT_TRUE(WriteLmdbCopy(copies_.path() + "/" + name, empty, [staging] { return staging; }).ok());
+    LmdbClient copy(StoreOf(name));
+    EXPECT_EQ(copy.store().capabilities().staging, staging);
+    ASSERT_TRUE(copy.Put("a", "1").ok());
+    const std::string second = copies_.path() + "/second-" + name;
+    ASSERT_TRUE(Wait(copy.store().CopyTo(OpContext(), second)).ok());
+    EXPECT_EQ(LmdbCopyAllowsStaging(second).value(), staging);
+  }
 }
 
 TEST_F(LmdbCopyTest, OldBytesStayBehind) {

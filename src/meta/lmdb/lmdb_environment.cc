@@ -261,7 +261,10 @@ Status LmdbEnvironment::LoadHeader() {
   if (rc != 0 && rc != MDB_NOTFOUND) return LmdbError(rc, "the metadata store's header cannot be read");
   if (rc == 0) {
     const Result<StoreHeader> header = DecodeStoreHeader(bytes);
-    if (header.ok()) shards_ = header->shards;
+    if (header.ok()) {
+      shards_ = header->shards;
+      staging_ = header->layout == kLmdbLayout;
+    }
     if (header.ok() || HasStoreMagic(bytes) || header.status().code() == StatusCode::kCorrupt) return header.status();
   }
   // Without a header, a record with this project's checksum shows that the file is damaged and not foreign.

@@ -39,6 +39,7 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
   SessionLocks& locks() { return *locks_; }
   ChangeHub& hub() { return hub_; }
   int shards() const { return shards_; }
+  bool staging() const { return staging_; }
   LmdbStats stats() const;
 
   /// unavailable in a child of the process that opened it.
@@ -75,7 +76,7 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
 
   LmdbEnvironment(Runtime& runtime, const LmdbOptions& options, std::unique_ptr<LmdbMap> map,
                   std::unique_ptr<SessionLocks> locks, std::shared_ptr<ChangePage> page);
-  /// Sets shards_; not_found where there is no header yet.
+  /// Sets shards_ and staging_; not_found where there is no header yet.
   Status LoadHeader();
   /// Blocks. False where the map has to be followed first.
   Result<bool> CopySnapshot(const std::string& file);
@@ -94,6 +95,7 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
   const std::shared_ptr<ChangePage> page_;
   std::shared_ptr<LmdbWriter> writer_;
   std::atomic<int> shards_{0};
+  std::atomic<bool> staging_{false};
   std::atomic<bool> verified_{false};
   std::atomic<bool> following_{false};
   bool registered_ = false;

@@ -345,6 +345,7 @@ MetadataCapabilities LmdbMetadataStore::capabilities() const {
   capabilities.guarded_writes = true;
   capabilities.definite_answers = true;
   capabilities.embedded = true;
+  capabilities.staging = environment_->staging();
   return capabilities;
 }
 

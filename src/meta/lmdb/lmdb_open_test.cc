@@ -60,10 +60,10 @@ TEST(LmdbOpenTest, AnotherProgramsFileIsRefused) {
 
 TEST(LmdbOpenTest, ANewerLayoutIsRefused) {
   TempDirectory directory;
-  MakeForeign(directory.path(), "\xffh", std::string("lakemeta\0\0\0\x03\0\0\0\x01", 16));
+  MakeForeign(directory.path(), "\xffh", std::string("lakemeta\0\0\0\x04\0\0\0\x01", 16));
   const std::string error = OpenError(Options(directory.path(), true));
   EXPECT_TRUE(error.starts_with("invalid_argument: unsupported metadata store layout; use a newer release")) << error;
-  EXPECT_NE(error.find("layout=3"), std::string::npos);
+  EXPECT_NE(error.find("layout=4"), std::string::npos);
 }
 
 TEST(LmdbOpenTest, OptionsHaveLimits) {

@@ -52,9 +52,17 @@ class RawStore {
   MDB_txn* txn_ = nullptr;
 };
 
+Result<StoreHeader> LoadHeader(const LmdbTxn& txn) {
+  std::string_view bytes;
+  const int rc = txn.Get(StoreHeaderKey(), &bytes);
+  if (rc == MDB_NOTFOUND) return Corrupt("the metadata store has lost its header");
+  LS_TRY(CheckLmdb(rc));
+  return DecodeStoreHeader(bytes);
+}
+
 }  // namespace
 
-Status WriteLmdbCopy(const std::string& file, const RecordSource& source) {
+Status WriteLmdbCopy(const std::string& file, const RecordSource& source, const std::function<bool()>& staging) {
   RawStore copy;
   LS_TRY(copy.Open(file, MDB_NOSUBDIR | MDB_NOLOCK | MDB_NOSYNC));
   std::size_t written = 0;
@@ -81,10 +89,20 @@ Status WriteLmdbCopy(const std::string& file, const RecordSource& source) {
   };
   LS_ASSIGN(counters.next_version, source(sink));
   counters.transaction = mdb_txn_id(copy.txn().raw());
-  LS_TRY(CheckLmdb(copy.txn().Put(StoreHeaderKey(), EncodeStoreHeader(StoreHeader()))));
+  StoreHeader header;
+  header.layout = staging && staging() ? kLmdbLayout : kLmdbLayoutWithoutStaging;
+  LS_TRY(CheckLmdb(copy.txn().Put(StoreHeaderKey(), EncodeStoreHeader(header))));
   LS_TRY(CheckLmdb(copy.txn().Put(CountersKey(), EncodeCounters(counters))));
   LS_TRY(copy.Commit());
   return CheckLmdb(mdb_env_sync(copy.env(), 1));
+}
+
+Result<bool> LmdbCopyAllowsStaging(const std::string& file) {
+  RawStore copy;
+  LS_TRY(copy.Open(file, MDB_RDONLY | MDB_NOSUBDIR | MDB_NOLOCK));
+  LS_TRY(copy.Begin(MDB_RDONLY));
+  LS_ASSIGN(const StoreHeader header, LoadHeader(copy.txn()));
+  return header.layout == kLmdbLayout;
 }
 
 Result<std::int64_t> ReadLmdbCopy(const std::string& file, const RecordSink& sink) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "meta/snapshot_record.h"
@@ -8,8 +9,12 @@ namespace lakestream {
 
 // Records on their way between LMDB and another store. All calls block.
 
-/// Writes a new file like those of LmdbMetadataStore::CopyTo, synced.
-Status WriteLmdbCopy(const std::string& file, const RecordSource& source);
+/// Writes a new file like those of LmdbMetadataStore::CopyTo, synced. `staging` is called once `source` has returned,
+/// and tells whether the source's layout allows staged records. Null means that it does not.
+Status WriteLmdbCopy(const std::string& file, const RecordSource& source, const std::function<bool()>& staging = nullptr);
+
+/// Whether the layout of such a file allows staged records.
+Result<bool> LmdbCopyAllowsStaging(const std::string& file);
 
 /// A RecordSource for such a file. Errors: corrupt; unimplemented if the store has several shards.
 Result<std::int64_t> ReadLmdbCopy(const std::string& file, const RecordSink& sink);

@@ -152,9 +152,10 @@ bool IsSealed(std::string_view stored_key, std::string_view bytes) { return Unse
 
 Result<StoreHeader> DecodeStoreHeader(std::string_view bytes) {
   // The checksum tells this release's header with a damaged magic or layout from a foreign or newer one.
-  std::string front(kMagic);
-  Append(front, kLmdbLayout);
-  if (bytes.size() == front.size() + 8 && !bytes.starts_with(front)) {
+  for (const std::uint32_t layout : {kLmdbLayoutWithoutStaging, kLmdbLayout}) {
+    std::string front(kMagic);
+    Append(front, layout);
+    if (bytes.size() != front.size() + 8 || bytes.starts_with(front)) continue;
     Taker checksum(bytes.substr(front.size() + 4));
     if (checksum.Take(4) == Checksum(StoreHeaderKey(), front, bytes.substr(front.size(), 4))) {
       return Corrupt("the metadata store's header is malformed");
@@ -165,7 +166,7 @@ Result<StoreHeader> DecodeStoreHeader(std::string_view bytes) {
   StoreHeader header;
   header.layout = static_cast<std::uint32_t>(taker.Take(4));
   header.shards = static_cast<int>(taker.Take(4));
-  if (taker.ok() && header.layout != kLmdbLayout) {
+  if (taker.ok() && header.layout != kLmdbLayout && header.layout != kLmdbLayoutWithoutStaging) {
     return InvalidArgument("unsupported metadata store layout; use a newer release")
         .With("layout", header.layout)
         .With("known", kLmdbLayout);

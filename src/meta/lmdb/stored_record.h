@@ -25,7 +25,10 @@ namespace lakestream {
 using SessionNumber = std::uint64_t;
 
 inline constexpr int kMaxLmdbShards = 255;
-inline constexpr std::uint32_t kLmdbLayout = 2;
+/// The layout of new stores, which may hold staged records.
+inline constexpr std::uint32_t kLmdbLayout = 3;
+/// The same bytes without staged records, so releases that cannot read those may open it.
+inline constexpr std::uint32_t kLmdbLayoutWithoutStaging = 2;
 
 std::string StoredKey(int shard, std::string_view key);
 /// The key as callers know it. Requires: made by StoredKey.
@@ -56,7 +59,7 @@ struct StoreHeader {
   int shards = 1;
 };
 std::string EncodeStoreHeader(const StoreHeader& header);
-/// Errors: corrupt; invalid_argument where it is another program's or has another layout.
+/// Errors: corrupt; invalid_argument where it is another program's or has an unknown layout.
 Result<StoreHeader> DecodeStoreHeader(std::string_view bytes);
 bool HasStoreMagic(std::string_view header);
 /// Whether the value starts with the checksum that this project gives it under this key.

@@ -82,6 +82,7 @@ TEST(StoredRecordTest, DamageIsSeen) {
 
 TEST(StoredRecordTest, OwnRecords) {
   StoreHeader header;
+  header.layout = kLmdbLayoutWithoutStaging;
   header.shards = 4;
   const std::string header_bytes = "lakemeta\0\0\0\x02\0\0\0\x04\xfb\x87\x04\xbf"s;
   EXPECT_EQ(EncodeStoreHeader(header), header_bytes);
@@ -89,13 +90,14 @@ TEST(StoredRecordTest, OwnRecords) {
   EXPECT_EQ(DecodeStoreHeader("lakemeta\0\0\0\x02\0\0\0\0\x3c\x1d\x93\xa0"s).status().code(), StatusCode::kCorrupt);
   EXPECT_EQ(DecodeStoreHeader(header_bytes + "x").status().code(), StatusCode::kCorrupt);
   for (std::size_t at = 0; at < header_bytes.size(); ++at) {
-    std::string damaged = header_bytes;
-    damaged[at] ^= 1;
-    EXPECT_EQ(DecodeStoreHeader(damaged).status().code(), StatusCode::kCorrupt) << at;
+    for (std::string damaged : {header_bytes, EncodeStoreHeader(StoreHeader())}) {
+      damaged[at] ^= 1;
+      EXPECT_EQ(DecodeStoreHeader(damaged).status().code(), StatusCode::kCorrupt) << at;
+    }
   }
   EXPECT_EQ(DecodeStoreHeader("lakematr\0\0\0\x02\0\0\0\x04\x01\x02\x03\x04"s).status().code(),
             StatusCode::kInvalidArgument);
-  for (const char other : {'\x01', '\x03'}) {
+  for (const char other : {'\x01', '\x04'}) {
     const std::string bytes = "lakemeta\0\0\0"s + other + "\0\0\0\x04"s;
     EXPECT_EQ(DecodeStoreHeader(bytes).status().code(), StatusCode::kInvalidArgument) << "whatever follows it";
   }
