@@ -32,7 +32,7 @@ constexpr auto kRows = std::to_array<TopicConfigDefinition>({
     {"follower.replication.throttled.replicas", "", "", {kList}},
     {"index.interval.bytes", "log.index.interval.bytes", "4096", {kInt}},
     {"lakestream.cleaning", "", "false", {kBool}, kGateway,
-     "Whether cleanup.policy=compact removes records. True by default if the policy was set through Kafka's API by this release or a later one."},
+     "Whether cleanup.policy=compact removes records. Setting that policy through Kafka's API turns it on."},
     {"lakestream.retention.records", "", "-1", {kLong, -1}, kRetention,
      "Records to retain per partition; -1 for no limit."},
     {"lakestream.table", "", "none", {.choices = "none,binary,text,json,schema"}, kGateway,

@@ -273,9 +273,9 @@ int RunCompact(Environment& environment, const CompactCommandOptions& options) {
 }
 
 void DefineCompact(Command& root) {
-  Command& command = root.Subcommand("compact", "Rewrite old entries into compacted files");
+  Command& command = root.Subcommand("compact", "Repack old records as Parquet, or compact topics by key");
   command.Details(
-      "Compacts the ranges that are large or old enough. Any number of processes may compact at once. This changes how "
+      "Repacks the ranges that are large or old enough. Any number of processes may do so at once. This changes how "
       "records are stored, not which are kept: for Kafka's compaction by key, add --keys. To query records with "
       "SQL, use \"export\".");
   command.Examples("  lakestream compact --watch\n  lakestream compact --stream flights --now\n");

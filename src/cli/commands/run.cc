@@ -38,7 +38,7 @@ int RunUpkeep(Environment& environment, const RunCommandOptions& options) {
 }
 
 void DefineRun(Command& root) {
-  Command& command = root.Subcommand("run", "Run compaction, retention and garbage collection");
+  Command& command = root.Subcommand("run", "Run repacking, retention and garbage collection");
   command.Details(
       "Runs until SIGINT or SIGTERM. Any number of processes may run it at once. Logs each pass that did work, and "
       "each failure.");

@@ -58,7 +58,7 @@ void DefineServe(Command& root) {
   command.Flag("--allow-unauthenticated", &flags->allow_unauthenticated,
                "Allow a listener without authentication beyond loopback");
   command.Flag("--no-maintenance", &flags->no_maintenance,
-               "Leave compaction, retention and garbage collection to other processes");
+               "Leave repacking, retention and garbage collection to other processes");
   command.DeploymentFlag();
   command.MetricsFlag();
   command.LoggingFlags(LogLevel::kInfo);

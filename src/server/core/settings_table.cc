@@ -141,7 +141,7 @@ constexpr auto kRows = std::to_array<Row>({
         "Decoded requests and the responses being built; a waiting fetch takes 512 bytes per partition."),
     Int("wal.direct.io.bytes", 256 * kKiB, 0, kMaxInt,
         "Local WAL objects of this size bypass the page cache. Set 0 if the disk is slow and consumers often lag."),
-    Bool("maintenance.enable", true, "Run compaction, retention and garbage collection. Flag: `--no-maintenance`."),
+    Bool("maintenance.enable", true, "Run repacking, retention and garbage collection. Flag: `--no-maintenance`."),
     Millis("compaction.check.interval.ms", 10 * kSecond, 1, "Time between compaction passes."),
     Millis("log.retention.check.interval.ms", kMinute, 1, "Time between retention passes."),
 

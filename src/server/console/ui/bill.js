@@ -89,7 +89,7 @@ export function storageCard(cluster, metrics, retained) {
     meter([[stored.wal / stored.total, "series0"], [stored.parquet / stored.total, "series1"]]),
     facts([
       [h("span", "key series0", "WAL objects"), bytes(stored.wal)],
-      [h("span", "key series1", "Compacted files"), bytes(stored.parquet)],
+      [h("span", "key series1", "Parquet files"), bytes(stored.parquet)],
     ]),
   ];
   const sizes = metrics.select("disk_size_bytes");

@@ -91,7 +91,7 @@ function maintenanceCard(metrics, scope) {
   const compacted = bytes(metrics.sum("compaction_payload_bytes_total"));
   const freed = bytes(metrics.sum("collection_deleted_bytes_total"));
   return card("Maintenance", scope, lines,
-    h("p", "footnote", `Since its start, the gateway has compacted ${compacted} and freed ${freed}.`));
+    h("p", "footnote", `Since its start, the gateway has repacked ${compacted} and freed ${freed}.`));
 }
 
 /** @param {Cluster} cluster */

@@ -41,7 +41,7 @@ const CONDITIONS = [
     "Give all gateways the same listeners."],
   ["writer_backlogged_appends", "warn", () => "Producers send more than the stores accept.",
     "Add gateways, or look for a slow store with “lakestream doctor”."],
-  ["compaction_failing_logs", "warn", (n) => `${plural(n, "partition")} cannot be compacted, so WAL objects pile up.`,
+  ["compaction_failing_logs", "warn", (n) => `${plural(n, "partition")} cannot be repacked, so WAL objects pile up.`,
     DOCTOR],
   ["gateway_failing_tables", "warn", (n) => `${plural(n, "table")} cannot be updated.`, "The gateway keeps trying."],
   ["gateway_table_parse_errors_total", "warn",
@@ -115,7 +115,7 @@ export function findProblems(cluster, now, earlier) {
 /** @param {import("./metrics.js").Metrics} metrics */
 export function maintenanceJobs(metrics) {
   const titles = {
-    compaction: "Compaction to Parquet",
+    compaction: "Repacking as Parquet",
     key_compaction: "Compaction by key",
     retention: "Retention",
     collection: "Garbage collection",
