@@ -221,7 +221,7 @@ int RunServe(Environment& outer, const ServeOptions& given) {
   ServeOptions options = given;
   options.common.metrics = loaded->metrics;
   RaiseOpenFileLimit();
-  settings.SetDefault("num.network.threads", std::to_string(DefaultNetworkThreads()));
+  settings.SetDefaultInt("num.network.threads", DefaultNetworkThreads());
   AsioRuntime asio(static_cast<int>(settings.Int("num.network.threads")));
   Environment environment(asio.runtime(), outer.out(), options.common);
   const int code = Ended(OpenAndServe(asio, environment, settings, options));

@@ -49,9 +49,9 @@ void RefuseApiVersions(Encoder& out) {
 Task<ApiVersionsResponse> Ready(ApiVersionsResponse response) { co_return response; }
 
 std::shared_ptr<SharedPool> AddHandlerMemory(Settings& settings, Limits& limits) {
-  const char* const setting = "handler.memory.bytes";
-  const std::int64_t bytes = settings.Int(setting);
-  return limits.AddPool("handlers", setting, {.limit = bytes, .reserve = bytes / 4, .overshoot = true});
+  constexpr const char* kSetting = "handler.memory.bytes";
+  const std::int64_t bytes = settings.Int(kSetting);
+  return limits.AddPool("handlers", kSetting, {.limit = bytes, .reserve = bytes / 4, .overshoot = true});
 }
 
 }  // namespace

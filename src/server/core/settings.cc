@@ -1,6 +1,7 @@
 #include "server/core/settings.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -18,7 +19,7 @@ constexpr std::string_view kListenerPrefix = "listener.name.";
 
 const SettingDefinition& SettingNamed(std::string_view name) {
   const SettingDefinition* const setting = FindSetting(name);
-  if (setting == nullptr) DieInvariant("the setting is in settings_table.cc", name);
+  if (setting == nullptr) DieInvariant("the setting is in setting_rows.h", name);
   return *setting;
 }
 
@@ -41,10 +42,12 @@ std::string IgnoredSetting(std::string_view name, std::string_view reason) {
 /// Without an issuer and an audience, a token that the provider made for any other service would be accepted.
 Status CheckTokenSettings(const Settings& settings, const Endpoint& listener) {
   if (!AcceptsTokens(settings, listener)) return OkStatus();
-  for (const char* name : {"sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.expected.issuer",
-                           "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.sub.claim.name"}) {
+  constexpr std::array<TextSetting, 4> kRequired = {
+      "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience",
+      "sasl.oauthbearer.sub.claim.name"};
+  for (const TextSetting name : kRequired) {
     if (settings.Text(name, listener.Name()).find_first_not_of(", ") != std::string::npos) continue;
-    return BadSetting(name, "is required with OAUTHBEARER").With("listener", listener.Name());
+    return BadSetting(name.text(), "is required with OAUTHBEARER").With("listener", listener.Name());
   }
   for (const auto& [name, value] : settings.given()) {
     if (!name.ends_with("sasl.oauthbearer.jwt.validator.class") || value.empty()) continue;
@@ -239,16 +242,16 @@ std::vector<ConfigValue> Settings::Resolve(const SettingDefinition& setting) con
   return values;
 }
 
-std::string Settings::Text(std::string_view name, std::string_view listener) const {
+std::string Settings::Value(std::string_view name, std::string_view listener) const {
   const auto own = listener.empty() ? values_.end() : values_.find(ListenerKey(listener, name));
   return own != values_.end() ? own->second : Resolve(SettingNamed(name)).front().value;
 }
 
-std::int64_t Settings::Int(std::string_view name, std::string_view listener) const {
-  return model::ConfigInteger(Text(name, listener));
+std::int64_t Settings::Int(IntSetting name, std::string_view listener) const {
+  return model::ConfigInteger(Value(name.text(), listener));
 }
 
-Duration Settings::Millis(std::string_view name, std::string_view listener) const {
+Duration Settings::Millis(IntSetting name, std::string_view listener) const {
   return std::chrono::milliseconds(Int(name, listener));
 }
 
@@ -263,6 +266,14 @@ std::string Settings::ClientAuth(const Endpoint& listener) const {
 
 bool Settings::Authenticates(const Endpoint& listener) const {
   return UsesSasl(listener.protocol) || ClientAuth(listener) == "required";
+}
+
+void Settings::SetDefaultInt(IntSetting name, std::int64_t value) {
+  defaults_[std::string(name.text())] = std::to_string(value);
+}
+
+void Settings::SetDefaultBool(BoolSetting name, bool value) {
+  defaults_[std::string(name.text())] = value ? "true" : "false";
 }
 
 void Settings::SetDynamic(const Values& own, const Values& cluster) {

@@ -10,10 +10,9 @@
 #include "base/time.h"
 #include "lakestream/status.h"
 #include "server/core/listeners.h"
+#include "server/core/setting_name.h"
 
 namespace lakestream::server {
-
-struct SettingDefinition;
 
 /// Kafka's config sources, with their wire values.
 enum class ConfigSource : std::int8_t {
@@ -30,8 +29,8 @@ struct ConfigValue {
   ConfigSource source;
 };
 
-/// The values of the gateway's settings. Every name that is read must be a row of settings_table.cc.
-/// Thread safety: any thread, except for SetDefault.
+/// The values of the gateway's settings.
+/// Thread safety: any thread, except for SetDefaultInt and SetDefaultBool.
 class Settings {
  public:
   using Values = std::map<std::string, std::string>;
@@ -46,10 +45,10 @@ class Settings {
   const std::vector<ListenerConfig>& listeners() const { return listeners_; }
 
   // With the name of a listener, these return its own value if it has one.
-  std::string Text(std::string_view name, std::string_view listener = {}) const;
-  std::int64_t Int(std::string_view name, std::string_view listener = {}) const;
-  Duration Millis(std::string_view name, std::string_view listener = {}) const;
-  bool Bool(std::string_view name) const { return Text(name) == "true"; }
+  std::string Text(TextSetting name, std::string_view listener = {}) const { return Value(name.text(), listener); }
+  std::int64_t Int(IntSetting name, std::string_view listener = {}) const;
+  Duration Millis(IntSetting name, std::string_view listener = {}) const;
+  bool Bool(BoolSetting name, std::string_view listener = {}) const { return Value(name.text(), listener) == "true"; }
   /// "none", "requested" or "required".
   std::string ClientAuth(const Endpoint& listener) const;
   /// Whether no anonymous client can use the listener.
@@ -60,12 +59,14 @@ class Settings {
   /// What the operator gave, by the name that was used.
   const Values& given() const { return given_; }
 
-  /// Supplies a computed default. Call it before the gateway starts.
-  void SetDefault(const std::string& name, std::string value) { defaults_[name] = std::move(value); }
+  /// These supply a computed default. Call them before the gateway starts.
+  void SetDefaultInt(IntSetting name, std::int64_t value);
+  void SetDefaultBool(BoolSetting name, bool value);
   /// Replaces the values that were set at run time, for this gateway and for all. Invalid ones are ignored.
   void SetDynamic(const Values& own, const Values& cluster);
 
  private:
+  std::string Value(std::string_view name, std::string_view listener) const;
   void Accept(const std::string& name, const std::string& value);
   void AcceptForListener(const std::string& name, const std::string& value);
   void AcceptForeign(const std::string& name, std::string_view kafka_name, const std::string& value);

@@ -19,7 +19,7 @@ struct SettingDefinition {
   std::string_view default_text = {};  ///< of the other types
   std::string_view description = {};   ///< empty if the setting has no effect
   std::string_view section = {};       ///< its heading in the manual
-  /// Describes a default that its reader computes and passes to Settings::SetDefault.
+  /// Describes a default that its reader computes and passes to Settings.
   std::string_view computed_default = {};
   bool dynamic = false;       ///< AlterConfigs can change it, so it must be read anew for each use
   bool per_listener = false;  ///< `listener.name.LISTENER.NAME` overrides it

@@ -10,6 +10,10 @@
 namespace lakestream::server {
 namespace {
 
+std::int64_t RetentionMs(const Settings& settings) {
+  return model::ConfigInteger(settings.Resolve(*FindSetting("log.retention.ms")).front().value);
+}
+
 std::string ErrorOf(const Settings::Values& given) { return std::string(Settings(given).Check().message()); }
 
 std::string ListenersOf(const Settings::Values& given) {
@@ -63,13 +67,13 @@ TEST(GatewaySettings, OAuthBearerNeedsKeysAnIssuerAndAnAudience) {
 
 TEST(GatewaySettings, TheFinerUnitWins) {
   Settings::Values given = {{"log.retention.hours", "2"}};
-  EXPECT_EQ(Settings(given).Int("log.retention.ms"), 7'200'000);
+  EXPECT_EQ(RetentionMs(Settings(given)), 7'200'000);
   given["log.retention.minutes"] = "10";
-  EXPECT_EQ(Settings(given).Int("log.retention.ms"), 600'000);
+  EXPECT_EQ(RetentionMs(Settings(given)), 600'000);
   given["log.retention.ms"] = "5";
-  EXPECT_EQ(Settings(given).Int("log.retention.ms"), 5);
+  EXPECT_EQ(RetentionMs(Settings(given)), 5);
   EXPECT_EQ(Settings(given).notes().size(), 2U);
-  EXPECT_EQ(Settings(Settings::Values{{"log.retention.hours", "-1"}}).Int("log.retention.ms"), -1);
+  EXPECT_EQ(RetentionMs(Settings(Settings::Values{{"log.retention.hours", "-1"}})), -1);
   EXPECT_NE(ErrorOf({{"log.retention.hours", "9223372036854775"}}), "");
 }
 

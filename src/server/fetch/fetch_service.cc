@@ -12,9 +12,9 @@ constexpr std::int64_t kSearchesAtOnce = 16;
 constexpr const char* kSessionsSetting = "max.incremental.fetch.session.cache.slots";
 
 std::shared_ptr<SharedPool> AddLargeBatches(GatewayContext& gateway) {
-  const char* const setting = "fetch.large.batch.memory.bytes";
-  const std::int64_t bytes = gateway.settings.Int(setting);
-  return gateway.limits.AddPool("fetch_large_batches", setting, {.limit = bytes, .reserve = bytes / 4});
+  constexpr const char* kSetting = "fetch.large.batch.memory.bytes";
+  const std::int64_t bytes = gateway.settings.Int(kSetting);
+  return gateway.limits.AddPool("fetch_large_batches", kSetting, {.limit = bytes, .reserve = bytes / 4});
 }
 
 }  // namespace
@@ -28,12 +28,12 @@ FetchState::FetchState(GatewayContext& gateway_context, TopicsService& topics_se
                static_cast<std::size_t>(gateway.settings.Int(kSessionsSetting))),
       searches(gateway.limits.AddPool("time_searches", nullptr, {.limit = kSearchesAtOnce})),
       large_batches(AddLargeBatches(gateway)) {
-  const char* const setting = "fetch.memory.bytes";
-  const std::int64_t half = gateway.settings.Int(setting) / 2;
+  constexpr const char* kSetting = "fetch.memory.bytes";
+  const std::int64_t half = gateway.settings.Int(kSetting) / 2;
   const SharedPool::Options options{.limit = half, .reserve = half / 4, .overshoot = true};
-  tail_memory = std::make_shared<FetchMemory>(gateway.runtime, gateway.limits.AddPool("fetch_tail", setting, options));
+  tail_memory = std::make_shared<FetchMemory>(gateway.runtime, gateway.limits.AddPool("fetch_tail", kSetting, options));
   catch_up_memory =
-      std::make_shared<FetchMemory>(gateway.runtime, gateway.limits.AddPool("fetch_catch_up", setting, options));
+      std::make_shared<FetchMemory>(gateway.runtime, gateway.limits.AddPool("fetch_catch_up", kSetting, options));
 }
 
 void FetchState::ReportFailure(const Status& status) {

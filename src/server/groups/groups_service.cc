@@ -13,7 +13,7 @@ namespace {
 
 groups::GroupConfig ReadGroupConfig(const Settings& settings) {
   groups::GroupConfig config;
-  const auto count = [&](const char* name) { return static_cast<std::size_t>(settings.Int(name)); };
+  const auto count = [&](IntSetting name) { return static_cast<std::size_t>(settings.Int(name)); };
   config.initial_rebalance_delay = settings.Millis("group.initial.rebalance.delay.ms");
   config.min_session_timeout = settings.Millis("group.min.session.timeout.ms");
   config.max_session_timeout = settings.Millis("group.max.session.timeout.ms");

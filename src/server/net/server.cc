@@ -37,7 +37,7 @@ std::int64_t DefaultMaxConnections() {
 }
 
 ConnectionLimits ReadConnectionLimits(Settings& settings) {
-  const auto bytes = [&](const char* name) { return static_cast<std::size_t>(settings.Int(name)); };
+  const auto bytes = [&](IntSetting name) { return static_cast<std::size_t>(settings.Int(name)); };
   return {.request_bytes = bytes("socket.request.max.bytes"),
           .unauthenticated_request_bytes = bytes("sasl.server.max.receive.size"),
           .authentication_timeout = settings.Millis("connections.authentication.timeout.ms"),
@@ -47,15 +47,15 @@ ConnectionLimits ReadConnectionLimits(Settings& settings) {
 }
 
 std::shared_ptr<SharedPool> AddRequestPool(Settings& settings, Limits& limits) {
-  const char* const setting = "queued.max.request.bytes";
-  const std::int64_t bytes = settings.Int(setting);
+  constexpr const char* kSetting = "queued.max.request.bytes";
+  const std::int64_t bytes = settings.Int(kSetting);
   const std::int64_t reserve = std::max<std::int64_t>(bytes / 4, 1 << 20);
-  return limits.AddPool("requests", setting, {.limit = bytes, .reserve = reserve, .overshoot = true});
+  return limits.AddPool("requests", kSetting, {.limit = bytes, .reserve = reserve, .overshoot = true});
 }
 
 std::shared_ptr<SharedPool> AddResponsePool(Settings& settings, Limits& limits) {
-  const char* const setting = "queued.max.response.bytes";
-  return limits.AddPool("responses", setting, {.limit = settings.Int(setting)});
+  constexpr const char* kSetting = "queued.max.response.bytes";
+  return limits.AddPool("responses", kSetting, {.limit = settings.Int(kSetting)});
 }
 
 }  // namespace
@@ -78,7 +78,7 @@ class Server::Impl {
                      RequestBudget(AddRequestPool(settings, limits)),
                      AddResponsePool(settings, limits)},
         all_closed_(runtime.executor) {
-    settings.SetDefault("max.connections", std::to_string(DefaultMaxConnections()));
+    settings.SetDefaultInt("max.connections", DefaultMaxConnections());
     for (const auto& listener : listeners_) {
       if (UsesTls(listener->endpoint().protocol)) tls_.try_emplace(listener.get(), settings, listener->endpoint());
     }

@@ -133,14 +133,14 @@ std::shared_ptr<SharedPool> AddWriteBuffer(GatewayContext& gateway) {
 }
 
 std::shared_ptr<SharedPool> AddValidators(GatewayContext& gateway) {
-  const char* const setting = "num.validation.threads";
-  return gateway.limits.AddPool("validators", setting, {.limit = gateway.settings.Int(setting)});
+  constexpr const char* kSetting = "num.validation.threads";
+  return gateway.limits.AddPool("validators", kSetting, {.limit = gateway.settings.Int(kSetting)});
 }
 
 std::shared_ptr<SharedPool> AddTurns(GatewayContext& gateway) {
-  const char* const setting = "max.paced.batches";
-  const std::int64_t batches = gateway.settings.Int(setting);
-  return gateway.limits.AddPool("paced_batches", setting, {.limit = batches, .reserve = batches / 4});
+  constexpr const char* kSetting = "max.paced.batches";
+  const std::int64_t batches = gateway.settings.Int(kSetting);
+  return gateway.limits.AddPool("paced_batches", kSetting, {.limit = batches, .reserve = batches / 4});
 }
 
 }  // namespace

@@ -293,7 +293,7 @@ Task<Status> Authenticator::AcceptToken(OpContext op, Login& login, std::string 
   login.user = login.token->subject;
   // Whoever can choose a name at the provider must not inherit the rights of these.
   if (login.user == "ANONYMOUS") co_return PermissionDenied("a token cannot name the principal ANONYMOUS");
-  if (settings_.Text("sasl.oauthbearer.allow.stored.users", login.listener) == "true") co_return OkStatus();
+  if (settings_.Bool("sasl.oauthbearer.allow.stored.users", login.listener)) co_return OkStatus();
   const Result<User> stored = co_await users_.Get(op, login.user);
   login.unchecked = !stored.ok();
   LS_CO_TRY(stored.status());

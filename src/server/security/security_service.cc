@@ -22,7 +22,7 @@ bool EnforcesAcls(GatewayContext& gateway) {
   const bool authenticates = std::ranges::any_of(gateway.listeners, [&gateway](const Endpoint& listener) {
     return UsesSasl(listener.protocol) || gateway.settings.ClientAuth(listener) != "none";
   });
-  gateway.settings.SetDefault("authorizer.enable", authenticates ? "true" : "false");
+  gateway.settings.SetDefaultBool("authorizer.enable", authenticates);
   return gateway.settings.Bool("authorizer.enable");
 }
 

@@ -23,9 +23,9 @@ SequencerConfig ReadSequencerConfig(Settings& settings, const LogWriter& writer)
 }
 
 std::shared_ptr<SharedPool> AddProducerMemory(GatewayContext& gateway) {
-  const char* const setting = "producer.state.memory.bytes";
-  const std::int64_t bytes = gateway.settings.Int(setting);
-  return gateway.limits.AddPool("producers", setting, {.limit = bytes, .reserve = bytes / 4, .overshoot = true});
+  constexpr const char* kSetting = "producer.state.memory.bytes";
+  const std::int64_t bytes = gateway.settings.Int(kSetting);
+  return gateway.limits.AddPool("producers", kSetting, {.limit = bytes, .reserve = bytes / 4, .overshoot = true});
 }
 
 }  // namespace

@@ -90,7 +90,7 @@ AdminResult ApplyBrokerChange(const Settings& settings, const ConfigChange& chan
   }
   const auto normalize = [setting](std::string_view value) { return setting->Normalize(value); };
   const auto own = properties.find(change.name);
-  const std::string current = own != properties.end() ? own->second : settings.Text(change.name);
+  const std::string current = own != properties.end() ? own->second : settings.Resolve(*setting).front().value;
   return ApplyConfigChange(setting->syntax.type, normalize, current, change, properties);
 }
 

@@ -1,27 +1,25 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
 #include "server/core/settings_table.h"
 
-#include <algorithm>
-#include <array>
-#include <cctype>
+// Every setting of the gateway, declared once. The compiler checks each read against these rows; see setting_name.h.
 
-#include "base/bucket_service.h"
-#include "base/try.h"
-#include "model/topic_config_table.h"
-
-namespace lakestream::server {
-namespace {
-namespace table {
+namespace lakestream::server::setting_rows {
 
 using enum model::ConfigType;
 
-constexpr std::int64_t kKiB = 1024;
-constexpr std::int64_t kMiB = 1024 * kKiB;
-constexpr std::int64_t kTiB = kMiB * kMiB;
-constexpr std::int64_t kSecond = 1000;
-constexpr std::int64_t kMinute = 60 * kSecond;
-constexpr std::int64_t kHour = 60 * kMinute;
-constexpr std::int64_t kDay = 24 * kHour;
-constexpr std::int64_t kMaxInt = INT32_MAX;
+inline constexpr std::int64_t kKiB = 1024;
+inline constexpr std::int64_t kMiB = 1024 * kKiB;
+inline constexpr std::int64_t kTiB = kMiB * kMiB;
+inline constexpr std::int64_t kSecond = 1000;
+inline constexpr std::int64_t kMinute = 60 * kSecond;
+inline constexpr std::int64_t kHour = 60 * kMinute;
+inline constexpr std::int64_t kDay = 24 * kHour;
+inline constexpr std::int64_t kMaxInt = INT32_MAX;
 
 struct Row : SettingDefinition {
   template <class T>
@@ -70,47 +68,15 @@ constexpr Row Unused(std::string_view name, model::ConfigType type, std::int64_t
   return Row{{name, {type}, number, text}}.Dynamic();
 }
 
-Status CheckZone(std::string_view zone) {
-  const auto visible = [](unsigned char c) { return std::isgraph(c) != 0; };
-  if (zone.size() <= 255 && std::ranges::all_of(zone, visible)) return OkStatus();
-  return InvalidArgument("must be at most 255 visible ASCII characters");
-}
-
-Status CheckPrincipals(std::string_view list) {
-  for (const std::string& user : model::SplitList(list, ';')) {
-    if (!user.empty() && !user.starts_with("User:")) return InvalidArgument("must have the form User:NAME;User:NAME");
-  }
-  return OkStatus();
-}
-
-Status CheckMechanisms(std::string_view list) {
-  std::string words(list);
-  std::ranges::replace(words, ' ', ',');
-  std::vector<std::string> names = model::SplitList(words);
-  std::erase(names, "");
-  const auto known = [](const std::string& name) {
-    return name == "PLAIN" || name == "SCRAM-SHA-256" || name == "SCRAM-SHA-512" || name == "OAUTHBEARER";
-  };
-  if (!names.empty() && std::ranges::all_of(names, known)) return OkStatus();
-  return InvalidArgument("must list one or more of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER");
-}
-
-Status CheckTableRoot(std::string_view root) {
-  if (root.empty() || root.starts_with('/') || root.starts_with("file:///") || IsBucketUrl(root)) {
-    return OkStatus();
-  }
-  return InvalidArgument("must be an absolute path or an s3://, az:// or gs:// URL");
-}
-
-Status CheckCatalogUrl(std::string_view url) {
-  const bool http = url.starts_with("http://") || url.starts_with("https://");
-  if (url.empty() || (http && url.find_first_of("@?#") == std::string_view::npos)) return OkStatus();
-  return InvalidArgument("must be an http:// or https:// URL without a user, a query or a fragment");
-}
+Status CheckZone(std::string_view zone);
+Status CheckPrincipals(std::string_view list);
+Status CheckMechanisms(std::string_view list);
+Status CheckTableRoot(std::string_view root);
+Status CheckCatalogUrl(std::string_view url);
 
 // After a change, server_core_test writes the new docs/reference/configuration.md and says where.
 // clang-format off
-constexpr auto kRows = std::to_array<Row>({
+inline constexpr auto kRows = std::to_array<Row>({
     Section("Addresses"),
     List("listeners", "PLAINTEXT://127.0.0.1:9092", "Where to listen, as `NAME://HOST:PORT`. Flag: `--listen`."),
     List("advertised.listeners", "", "The addresses that clients are told to use. Flag: `--advertise`.")
@@ -319,7 +285,7 @@ constexpr auto kRows = std::to_array<Row>({
     Unused("transaction.partition.verification.enable", kBool, 0, "true"),
 });
 
-constexpr auto kAliases = std::to_array<SettingAlias>({
+inline constexpr auto kAliases = std::to_array<SettingAlias>({
     {"broker.id", "node.id"},
     {"log.flush.scheduler.interval.ms", "log.flush.interval.ms"},
     {"log.retention.minutes", "log.retention.ms", kMinute},
@@ -329,56 +295,4 @@ constexpr auto kAliases = std::to_array<SettingAlias>({
 });
 // clang-format on
 
-std::vector<SettingDefinition> Collect() {
-  std::vector<SettingDefinition> settings;
-  std::string_view section;
-  for (const Row& row : kRows) {
-    if (row.name.empty()) {
-      section = row.section;
-    } else {
-      settings.emplace_back(row).section = section;
-    }
-  }
-  for (const model::TopicConfigDefinition& config : model::AllTopicConfigs()) {
-    if (config.broker_name.empty()) continue;
-    settings.push_back({.name = config.broker_name,
-                        .syntax = config.syntax,
-                        .default_number = model::ConfigInteger(config.default_value),
-                        .default_text = config.default_value,
-                        .description = config.description,
-                        .dynamic = true});
-  }
-  return settings;
-}
-
-}  // namespace table
-}  // namespace
-
-std::string SettingDefinition::DefaultValue() const {
-  return syntax.integer() ? std::to_string(default_number) : std::string(default_text);
-}
-
-Result<std::string> SettingDefinition::Normalize(std::string_view value) const {
-  LS_ASSIGN(std::string normal, model::NormalizeConfig(syntax, value));
-  if (check != nullptr) LS_TRY(check(normal));
-  return normal;
-}
-
-const std::vector<SettingDefinition>& AllSettings() {
-  static const std::vector<SettingDefinition> settings = table::Collect();
-  return settings;
-}
-
-std::span<const SettingAlias> AllSettingAliases() { return table::kAliases; }
-
-const SettingDefinition* FindSetting(std::string_view name) {
-  const auto found = std::ranges::find(AllSettings(), name, &SettingDefinition::name);
-  return found == AllSettings().end() ? nullptr : &*found;
-}
-
-const SettingAlias* FindSettingAlias(std::string_view name) {
-  const auto* const found = std::ranges::find(table::kAliases, name, &SettingAlias::name);
-  return found == table::kAliases.end() ? nullptr : found;
-}
-
-}  // namespace lakestream::server
+}  // namespace lakestream::server::setting_rows
