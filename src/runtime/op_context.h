@@ -11,6 +11,8 @@
 
 namespace lakestream {
 
+class Event;
+
 /// How many retries one operation may still make, shared by everything done for it. Thread safety: any thread.
 class RetryBudget {
  public:
@@ -34,6 +36,8 @@ struct OpContext {
   std::stop_token cancel;
   std::shared_ptr<RetryBudget> retry_budget;  ///< none: no limit beyond the deadline
   std::uint64_t trace_id = 0;
+  /// May be null. Set when a call of an object store starts a backoff, for others who wait for the same call.
+  std::shared_ptr<Event> on_backoff;
 
   OpContext WithDeadline(MonotonicTime at) const {
     OpContext child = *this;

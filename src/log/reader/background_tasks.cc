@@ -58,17 +58,32 @@ Task<void> BackgroundTasks::Timed(Task<Status> fetch) {
 }
 
 SharedFetch::SharedFetch(Runtime& runtime, const BackgroundTasks* background, const OpContext& caller)
-    : done(runtime.executor), started(runtime.Now()), deadline(FetchDeadline(background, caller)) {}
+    : done(runtime.executor),
+      done_or_backing_off(std::make_shared<Event>(runtime.executor)),
+      started(runtime.Now()),
+      deadline(FetchDeadline(background, caller)) {}
 
 Task<Result<bool>> SharedFetch::Await(Runtime& runtime, const BackgroundTasks* background, OpContext waiter) {
+  Event* awaited = &done;
   OpContext waiting = waiter;
   if (!done.IsSet() && background != nullptr && deadline > FetchDeadline(background, waiter)) {
+    awaited = done_or_backing_off.get();
     waiting = waiter.WithDeadline(std::min(started + background->patience(), runtime.Now() + kMaxWaitForStuckFetch));
   }
-  const Status waited = co_await done.WaitFor(waiting);
-  if (waited.ok()) co_return true;
+  (void)co_await awaited->WaitFor(waiting);
+  if (done.IsSet()) co_return true;
   LS_CO_TRY(waiter.Check(runtime.Now()));
   co_return false;
+}
+
+OpContext SharedFetch::Observe(OpContext context) const {
+  context.on_backoff = done_or_backing_off;
+  return context;
+}
+
+void SharedFetch::Finish() {
+  done.Set();
+  done_or_backing_off->Set();
 }
 
 FetchLauncher::FetchLauncher(Runtime& runtime, BackgroundTasks* background, const OpContext& caller)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 #include <stop_token>
 #include <vector>
 
@@ -46,11 +47,15 @@ struct SharedFetch {
   /// `background` may be null.
   SharedFetch(Runtime& runtime, const BackgroundTasks* background, const OpContext& caller);
 
-  /// Returns true when the fetch is done. Returns false if it is stuck and has a later deadline than one for `waiter`
-  /// would have: it may be in a backoff that `waiter` cannot afford, who should start another. Errors: `waiter`'s.
+  /// Returns true when the fetch is done. If it has a later deadline than one for `waiter` would have, returns false
+  /// as soon as it backs off, or once it is stuck: `waiter` should then start another. Errors: `waiter`'s.
   Task<Result<bool>> Await(Runtime& runtime, const BackgroundTasks* background, OpContext waiter);
+  /// The context to run this fetch with.
+  OpContext Observe(OpContext context) const;
+  void Finish();
 
   Event done;
+  const std::shared_ptr<Event> done_or_backing_off;
   const MonotonicTime started;
   const MonotonicTime deadline;
 };

@@ -157,7 +157,7 @@ void ExtentCache::Complete(const std::string& object, const NodePtr& node, Resul
       UnlinkLocked(object, begin);
     }
   }
-  node->done.Set();
+  node->Finish();
 }
 
 Task<Status> ExtentCache::Load(std::unique_ptr<PendingLoad> pending, Task<Result<std::vector<Buffer>>> work) {
@@ -175,7 +175,7 @@ Task<Result<std::vector<ExtentCache::ExtentPtr>>> ExtentCache::Get(OpContext con
       FetchLauncher launcher(runtime_, background_, context);
       for (const NodePtr& node : created) {
         auto pending = std::make_unique<PendingLoad>(*this, object, node);
-        launcher.Add(Load(std::move(pending), request.load(launcher.context(), node->range)));
+        launcher.Add(Load(std::move(pending), request.load(node->Observe(launcher.context()), node->range)));
       }
       co_await launcher.Run();
     }

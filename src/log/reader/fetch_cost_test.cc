@@ -6,6 +6,8 @@
 
 #include "log/reader/testing/compacted_world.h"
 #include "log/reader/testing/slow_store.h"
+#include "objstore/throttle.h"
+#include "objstore/wrap/retry_object_store.h"
 #include "runtime/when_all.h"
 
 namespace lakestream::fetch_cost_test {
@@ -20,6 +22,21 @@ std::string Payload(int log, int entry, std::int64_t size) {
   payload.resize(static_cast<std::size_t>(size), static_cast<char>('a' + (log + entry) % 26));
   return payload;
 }
+
+/// Responds to the next `throttled_gets` requests with a Retry-After of a minute, after the usual delay.
+class ThrottlingStore final : public ForwardingObjectStore {
+ public:
+  explicit ThrottlingStore(ObjectStore& inner) : ForwardingObjectStore(inner) {}
+
+  int throttled_gets = 0;
+
+  Task<Result<Buffer>> Get(OpContext context, std::string key, ByteRange range) override {
+    const bool throttled = throttled_gets-- > 0;
+    Result<Buffer> got = co_await inner().Get(std::move(context), std::move(key), range);
+    if (throttled) co_return Throttled(std::chrono::seconds(60));
+    co_return got;
+  }
+};
 
 class FetchCost : public testing::Test {
  protected:
@@ -330,7 +347,32 @@ TEST_F(FetchCost, PrefetchMakesTheReadFree) {
   EXPECT_EQ(wal_.gets, gets);
 }
 
-TEST_F(FetchCost, AReadWithADeadlineDoesNotShareTheBackoffOfBackgroundWork) {
+TEST_F(FetchCost, AReadLeavesBackgroundWorkAsSoonAsThatBacksOff) {
+  using std::chrono::milliseconds;
+  Write(1, 4, 8, 64 * kKiB);
+  ThrottlingStore throttling(wal_);
+  RetryObjectStore retrying(world_.sim.runtime(), throttling, RetryOptions());
+  // The backoff is in the object's directory or in a range of it, and starts after or before the read does.
+  for (int round = 0; round < 4; ++round) {
+    LogReader reader(world_.sim.runtime(), world_.meta, retrying, compacted_, world_.homes, options_);
+    reader.Start();
+    if (round % 2 == 1) {
+      EXPECT_TRUE(world_.sim.Run(ReadLogOnce(reader, OpContext(), LogId(0), Offset(0), ReadBounds())).ok());
+    }
+    throttling.throttled_gets = 1;
+    reader.Prefetch(LogId(2), "o0", 2 * kMiB);
+    EXPECT_TRUE(world_.sim.RunFor(milliseconds(round < 2 ? 10 : 100)).ok());
+    EXPECT_EQ(throttling.throttled_gets, 0);
+    // Enough for the rest of the throttled request and two of its own.
+    const OpContext request = OpContext().WithDeadline(world_.sim.Now() + milliseconds(110));
+    const auto read = world_.sim.Run(ReadLogOnce(reader, request, LogId(2), Offset(0), ReadBounds()));
+    EXPECT_EQ(read.status().ToString(), "ok") << round;
+    EXPECT_EQ(read.ok() ? Verify(2, *read) : 0, log_bytes_);
+    ASSERT_TRUE(world_.sim.Run(reader.Stop()).ok());
+  }
+}
+
+TEST_F(FetchCost, AReadWithADeadlineDoesNotWaitForBackgroundWorkThatHangs) {
   Write(1, 4, 8, 64 * kKiB);
   // First the object's directory is stuck, and then a range of it.
   for (const bool has_directory : {false, true}) {

@@ -199,7 +199,7 @@ Task<Status> SegmentReader::ReadSegments(OpContext context, ReadTarget target, R
       const bool sequential = background_ != nullptr && (++blocks > 2 || Find(key, false) != nullptr);
       for (auto next = block + 1; sequential && next != footer->end() && next - block <= ahead; ++next) {
         if (next->first >= until || Find(SegmentBlockKey(segment->name, *next), false) != nullptr) continue;
-        background_->Spawn(Prefetch(background_->ContextFor(context), target.log, segment->name, *next));
+        background_->Spawn(Prefetch(background_->ContextFor(OpContext()), target.log, segment->name, *next));
       }
       LS_CO_ASSIGN(const BlockPtr entries, co_await Block(context, target.log, segment->name, *block));
       if (!TakeSegmentEntries(*entries, *block, allowance, read)) break;

@@ -36,7 +36,7 @@ class SingleFlight {
       const bool leads = Join(context, key, &flight);
       if (leads) {
         FetchLauncher launcher(runtime_, background_, context);
-        launcher.Add(Lead(std::make_unique<Landing>(*this, key, flight), make(launcher.context())));
+        launcher.Add(Lead(std::make_unique<Landing>(*this, key, flight), make(flight->Observe(launcher.context()))));
         co_await launcher.Run();
       }
       const Result<bool> done = co_await flight->Await(runtime_, background_, context);
@@ -63,7 +63,7 @@ class SingleFlight {
     Landing& operator=(const Landing&) = delete;
     ~Landing() {
       owner.Remove(key, flight);
-      flight->done.Set();
+      flight->Finish();
     }
 
     SingleFlight& owner;

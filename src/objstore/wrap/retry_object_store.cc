@@ -10,6 +10,7 @@
 #include "objstore/lost_upload.h"
 #include "objstore/throttle.h"
 #include "objstore/wrap/call_status.h"
+#include "runtime/event.h"
 
 namespace lakestream {
 namespace {
@@ -39,6 +40,7 @@ class RetryObjectStore::Attempts {
     if (context.retry_budget && !context.retry_budget->TryTake()) co_return false;
     const std::optional<MonotonicTime> turn = store_.ReserveRetry(std::min(context.deadline, now + options_.max_wait));
     if (!turn) co_return false;
+    if (context.on_backoff) context.on_backoff->Set();
     const Status slept = co_await SleepUntil(runtime_, std::move(context), std::max(until, *turn));
     ++made_;
     co_return slept.ok();
