@@ -1,8 +1,8 @@
-set(parts core cluster net http oauth security topics transactions sequencer partition produce fetch groups quotas monitor registry tables)
-list(APPEND parts console)
+set(parts core cluster net http oauth security group_state topics transactions sequencer partition produce fetch groups
+  transaction_apis quotas monitor registry tables console)
 foreach(part IN LISTS parts)
   add_subdirectory(${part})
 endforeach()
 
 list(TRANSFORM parts PREPEND server_)
-lakestream_library(server SOURCES gateway.cc DEPS api codec log_deployment server_transaction_apis ${parts})
+lakestream_library(server SOURCES gateway.cc DEPS api codec log_deployment ${parts})

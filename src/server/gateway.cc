@@ -27,7 +27,7 @@
 #include "server/security/security_service.h"
 #include "server/tables/tables_service.h"
 #include "server/topics/topics_service.h"
-#include "server/transactions/transaction_apis.h"
+#include "server/transaction_apis/transaction_apis.h"
 #include "server/transactions/transactions.h"
 
 namespace lakestream::server {

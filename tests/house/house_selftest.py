@@ -62,6 +62,18 @@ class Includes(Tree):
             self.assertIn('may see', message)
             os.remove(os.path.join(self.root, f'src/{own}/x.cc'))
 
+    def test_the_folders_of_the_server_have_an_order(self) -> None:
+        for folder in ('core', 'topics', 'http', 'groups'):
+            self.write(f'src/server/{folder}/x.h', '#pragma once\n')
+        self.write('src/server/gateway.h', '#pragma once\n#include "server/groups/x.h"\n')
+        self.write('src/server/topics/use.cc', '#include "server/core/x.h"\n#include "server/topics/x.h"\n')
+        self.assertEqual(self.findings(), [])
+        for above_or_beside in ('groups/x.h', 'http/x.h', 'gateway.h'):
+            self.write('src/server/topics/use.cc', f'\n#include "server/{above_or_beside}"\n')
+            self.expect('src/server/topics/use.cc', 2, 'layer', above_or_beside)
+        self.write('src/server/unlisted/x.h', '#pragma once\n')
+        self.expect('src/server/unlisted/x.h', 1, 'layer', 'SERVER_LAYERS')
+
     def test_bench_is_apart_from_log_and_cli(self):
         self.write('bench/report.h', '#pragma once\n')
         self.write('src/log/x.h', '#pragma once\n')

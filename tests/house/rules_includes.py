@@ -2,6 +2,7 @@
 
 import posixpath
 import re
+from collections.abc import Iterator
 
 _BELOW_LOG = {'base', 'codec', 'format', 'parquet', 'model', 'runtime', 'objstore', 'meta'}
 _BELOW_SERVER = _BELOW_LOG | {'log', 'bindings', 'kafka', 'topic'}
@@ -30,6 +31,18 @@ LAYERS = {
     'bench': _BELOW_SERVER | {'api', 'schema', 'export'},
     'cli': _BELOW_SERVER | {'api', 'schema', 'export', 'iceberg', 'server', 'runtime/asio', 'metrics'},
 }
+
+# The folders of src/server, from the bottom up. Each may include only those of earlier rows.
+SERVER_LAYERS = [
+    {'core'},
+    {'cluster', 'net', 'oauth', 'group_state'},
+    {'http', 'topics'},
+    {'security', 'transactions'},
+    {'sequencer', 'groups', 'quotas', 'registry'},
+    {'partition', 'tables'},
+    {'produce', 'fetch', 'monitor'},
+    {'transaction_apis', 'console'},
+]
 
 # Each back end's headers and where they may be seen.
 BACK_ENDS = [
@@ -108,6 +121,7 @@ def check(files):
     for path in sorted(files):
         targets = reached(path, files, graph)
         yield from _check_layers(path, targets)
+        yield from _check_server_layers(path, graph[path])
         yield from _check_third_party(path, targets)
 
 
@@ -141,6 +155,27 @@ def _check_layers(path, targets):
             known = ', '.join(sorted(LAYERS[own])) or 'nothing'
             yield path, line, 'layer', f'{own} includes {target}{_via(chain)}, which is {other}; {own} may see ' \
                 f'{known}: move the code, or pass in what it needs'
+
+
+def _server_folder(path: str) -> str | None:
+    parts = path.split('/')
+    return parts[2] if parts[:2] == ['src', 'server'] and len(parts) > 3 else None
+
+
+def _check_server_layers(path: str, includes: list[tuple[str, int]]) -> Iterator[tuple[str, int, str, str]]:
+    """The files directly in src/server assemble the gateway, so they are above every folder."""
+    own = _server_folder(path)
+    if own is None:
+        return
+    row = next((i for i, folders in enumerate(SERVER_LAYERS) if own in folders), None)
+    if row is None:
+        yield path, 1, 'layer', f'the folder server/{own} is in no layer: add it to SERVER_LAYERS'
+        return
+    below = set().union(*SERVER_LAYERS[:row])
+    for target, line in includes:
+        if target.startswith('src/server/') and _server_folder(target) not in below | {own}:
+            yield path, line, 'layer', f'server/{own} includes {target}; in server/ it may see ' \
+                f'{", ".join(sorted(below)) or "nothing"}: move the code, or pass in what it needs'
 
 
 def _check_third_party(path, targets):

@@ -1,4 +1,4 @@
-#include "server/groups/group.h"
+#include "server/group_state/group.h"
 
 #include <algorithm>
 #include <map>
@@ -16,8 +16,8 @@
 #include "format/topic_record.h"
 #include "lakestream/log_storage.h"
 #include "runtime/wait.h"
-#include "server/groups/group_deletion.h"
-#include "server/groups/group_store.h"
+#include "server/group_state/group_deletion.h"
+#include "server/group_state/group_store.h"
 
 namespace lakestream {
 namespace {

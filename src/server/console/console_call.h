@@ -12,7 +12,7 @@
 #include "server/console/view_queue.h"
 #include "server/core/router.h"
 #include "server/core/service.h"
-#include "server/groups/group_store.h"
+#include "server/group_state/group_store.h"
 #include "server/topics/topic_cache.h"
 #include "topic/topic_reader.h"
 

@@ -11,7 +11,7 @@
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
 #include "server/console/console_call.h"
-#include "server/groups/consumer_protocol.h"
+#include "server/group_state/consumer_protocol.h"
 
 namespace lakestream::server::console {
 namespace {

@@ -11,7 +11,7 @@
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
 #include "server/core/admin_log.h"
-#include "server/groups/group_bytes.h"
+#include "server/group_state/group_bytes.h"
 #include "server/groups/handlers.h"
 #include "server/topics/topic_cache.h"
 

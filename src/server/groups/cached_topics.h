@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/core/request_context.h"
-#include "server/groups/step.h"
+#include "server/group_state/step.h"
 #include "server/topics/topic_cache.h"
 
 namespace lakestream::server::groups {

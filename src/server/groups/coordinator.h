@@ -9,7 +9,7 @@
 #include "runtime/gate.h"
 #include "server/core/request_context.h"
 #include "server/core/service.h"
-#include "server/groups/group_deletion.h"
+#include "server/group_state/group_deletion.h"
 #include "server/groups/group_slot.h"
 
 namespace lakestream::server::groups {

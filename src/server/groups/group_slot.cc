@@ -8,8 +8,8 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "server/core/kafka_errors.h"
-#include "server/groups/group_bytes.h"
-#include "server/groups/heap_bytes.h"
+#include "server/group_state/group_bytes.h"
+#include "server/group_state/heap_bytes.h"
 #include "server/topics/topic_cache.h"
 
 namespace lakestream::server::groups {

@@ -11,8 +11,8 @@
 
 #include "base/mutex.h"
 #include "runtime/gate.h"
-#include "server/groups/group_memory.h"
-#include "server/groups/group_store.h"
+#include "server/group_state/group_memory.h"
+#include "server/group_state/group_store.h"
 #include "server/groups/offsets_topic.h"
 #include "server/groups/pending_offsets.h"
 #include "server/transactions/transactions.h"

@@ -5,9 +5,9 @@
 #include "kafka/protocol/messages/heartbeat.h"
 #include "kafka/protocol/messages/leave_group.h"
 #include "server/cluster/membership.h"
-#include "server/groups/assignors.h"
+#include "server/group_state/assignors.h"
+#include "server/group_state/group_bytes.h"
 #include "server/groups/cached_topics.h"
-#include "server/groups/group_bytes.h"
 #include "server/groups/handlers.h"
 
 namespace lakestream::server::groups {

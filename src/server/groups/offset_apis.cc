@@ -9,7 +9,7 @@
 #include "kafka/protocol/messages/offset_fetch.h"
 #include "kafka/protocol/messages/txn_offset_commit.h"
 #include "server/core/admin_log.h"
-#include "server/groups/group_bytes.h"
+#include "server/group_state/group_bytes.h"
 #include "server/groups/handlers.h"
 #include "server/topics/topic_cache.h"
 #include "server/transactions/keys.h"

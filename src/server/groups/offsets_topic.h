@@ -13,7 +13,7 @@
 #include "runtime/gate.h"
 #include "server/core/limits.h"
 #include "server/core/service.h"
-#include "server/groups/offset_table.h"
+#include "server/group_state/offset_table.h"
 #include "server/topics/topic_cache.h"
 
 namespace lakestream::server::groups {

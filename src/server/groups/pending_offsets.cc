@@ -6,7 +6,7 @@
 
 #include "base/try.h"
 #include "runtime/when_all.h"
-#include "server/groups/group_bytes.h"
+#include "server/group_state/group_bytes.h"
 #include "server/groups/group_slot.h"
 #include "server/transactions/keys.h"
 

@@ -10,7 +10,7 @@
 #include "base/mutex.h"
 #include "runtime/semaphore.h"
 #include "server/core/limits.h"
-#include "server/groups/group_store.h"
+#include "server/group_state/group_store.h"
 #include "server/transactions/transaction_store.h"
 
 namespace lakestream::server::groups {

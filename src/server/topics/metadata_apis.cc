@@ -14,7 +14,7 @@
 #include "server/cluster/membership.h"
 #include "server/core/admin_log.h"
 #include "server/core/router.h"
-#include "server/groups/stored_offsets.h"
+#include "server/group_state/stored_offsets.h"
 #include "server/topics/replicas.h"
 #include "server/topics/topic_admin.h"
 #include "topic/topic_properties.h"

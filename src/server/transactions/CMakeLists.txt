@@ -7,10 +7,6 @@ lakestream_library(server_transactions
     server_topics
   PRIVATE_DEPS codec OpenSSL::Crypto)
 
-lakestream_library(server_transaction_apis
-  SOURCES end_guard.cc listing_apis.cc transaction_apis.cc
-  DEPS server_groups server_produce server_transactions)
-
 lakestream_test(server_transactions
   SOURCES records_test.cc rules_test.cc
   DEPS server_transactions)

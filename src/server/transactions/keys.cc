@@ -8,7 +8,7 @@
 
 #include "codec/hex.h"
 #include "format/transaction_records.h"
-#include "server/groups/group_store.h"
+#include "server/group_state/group_store.h"
 
 namespace lakestream::server::txn {
 namespace {

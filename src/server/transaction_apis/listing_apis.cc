@@ -1,4 +1,4 @@
-#include "server/transactions/listing_apis.h"
+#include "server/transaction_apis/listing_apis.h"
 
 #include <algorithm>
 #include <functional>

@@ -13,8 +13,8 @@
 #include "meta/metadata_store.h"
 #include "runtime/runtime.h"
 #include "server/core/fair_queue.h"
-#include "server/groups/group.h"
-#include "server/groups/group_records.h"
+#include "server/group_state/group.h"
+#include "server/group_state/group_records.h"
 
 namespace lakestream::server::groups {
 

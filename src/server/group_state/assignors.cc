@@ -1,4 +1,4 @@
-#include "server/groups/assignors.h"
+#include "server/group_state/assignors.h"
 
 #include <algorithm>
 #include <functional>

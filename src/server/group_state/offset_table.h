@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/groups/heap_bytes.h"
-#include "server/groups/step.h"
+#include "server/group_state/heap_bytes.h"
+#include "server/group_state/step.h"
 
 namespace lakestream::server::groups {
 

@@ -1,4 +1,4 @@
-#include "server/groups/group_memory.h"
+#include "server/group_state/group_memory.h"
 
 #include <algorithm>
 #include <utility>

@@ -10,10 +10,10 @@
 #include <variant>
 #include <vector>
 
-#include "server/groups/classic_group.h"
-#include "server/groups/consumer_group.h"
-#include "server/groups/offset_table.h"
-#include "server/groups/step.h"
+#include "server/group_state/classic_group.h"
+#include "server/group_state/consumer_group.h"
+#include "server/group_state/offset_table.h"
+#include "server/group_state/step.h"
 
 namespace lakestream::server::groups {
 

@@ -3,7 +3,7 @@
 #include <bitset>
 #include <string>
 
-#include "server/groups/group_store.h"
+#include "server/group_state/group_store.h"
 
 // Deleting a group from outside the gateways. A coordinator trusts its memory, so the deleting process asks it to
 // release the group's slot, and holds the slot's claim itself meanwhile.

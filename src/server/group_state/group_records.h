@@ -8,7 +8,7 @@
 
 #include "lakestream/buffer.h"
 #include "lakestream/status.h"
-#include "server/groups/group.h"
+#include "server/group_state/group.h"
 
 // The stored form of groups and offsets (docs/format/groups.md). A record's body is encoded under the group's lock,
 // and sealed, which may compress it, outside.

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/groups/step.h"
+#include "server/group_state/step.h"
 
 namespace lakestream::server::groups {
 

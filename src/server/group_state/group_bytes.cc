@@ -1,8 +1,8 @@
-#include "server/groups/group_bytes.h"
+#include "server/group_state/group_bytes.h"
 
 #include <algorithm>
 
-#include "server/groups/heap_bytes.h"
+#include "server/group_state/heap_bytes.h"
 
 namespace lakestream::server::groups {
 namespace {

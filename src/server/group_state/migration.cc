@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/groups/consumer_group.h"
+#include "server/group_state/consumer_group.h"
 
 namespace lakestream::server::groups {
 namespace {

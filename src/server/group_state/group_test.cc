@@ -1,4 +1,4 @@
-#include "server/groups/group.h"
+#include "server/group_state/group.h"
 
 #include <gtest/gtest.h>
 
@@ -6,8 +6,8 @@
 #include <map>
 #include <set>
 
-#include "server/groups/assignors.h"
-#include "server/groups/group_records.h"
+#include "server/group_state/assignors.h"
+#include "server/group_state/group_records.h"
 
 namespace lakestream::server::groups {
 namespace {

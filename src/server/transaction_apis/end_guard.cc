@@ -1,4 +1,4 @@
-#include "server/transactions/end_guard.h"
+#include "server/transaction_apis/end_guard.h"
 
 #include <cstddef>
 

@@ -2,7 +2,7 @@
 
 #include <cstddef>
 
-#include "server/groups/group.h"
+#include "server/group_state/group.h"
 
 namespace lakestream::server::groups {
 

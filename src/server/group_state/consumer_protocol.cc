@@ -1,4 +1,4 @@
-#include "server/groups/consumer_protocol.h"
+#include "server/group_state/consumer_protocol.h"
 
 #include <algorithm>
 #include <utility>

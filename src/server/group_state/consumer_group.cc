@@ -1,10 +1,10 @@
-#include "server/groups/consumer_group.h"
+#include "server/group_state/consumer_group.h"
 
 #include <algorithm>
 #include <tuple>
 #include <utility>
 
-#include "server/groups/assignors.h"
+#include "server/group_state/assignors.h"
 
 namespace lakestream::server::groups {
 namespace {

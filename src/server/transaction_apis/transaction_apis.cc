@@ -1,6 +1,6 @@
 // InitProducerId with a transactional ID, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
 
-#include "server/transactions/transaction_apis.h"
+#include "server/transaction_apis/transaction_apis.h"
 
 #include <utility>
 
@@ -14,13 +14,13 @@
 #include "server/core/admin_log.h"
 #include "server/core/router.h"
 #include "server/core/settings.h"
-#include "server/groups/group_store.h"
+#include "server/group_state/group_store.h"
 #include "server/produce/producer_ids.h"
 #include "server/topics/topic_cache.h"
 #include "server/topics/topics_service.h"
-#include "server/transactions/end_guard.h"
+#include "server/transaction_apis/end_guard.h"
+#include "server/transaction_apis/listing_apis.h"
 #include "server/transactions/keys.h"
-#include "server/transactions/listing_apis.h"
 #include "server/transactions/sweeper.h"
 #include "server/transactions/transactions.h"
 

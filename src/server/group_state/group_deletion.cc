@@ -1,4 +1,4 @@
-#include "server/groups/group_deletion.h"
+#include "server/group_state/group_deletion.h"
 
 #include "base/try.h"
 

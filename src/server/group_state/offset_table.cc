@@ -1,4 +1,4 @@
-#include "server/groups/offset_table.h"
+#include "server/group_state/offset_table.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "server/groups/group_store.h"
+#include "server/group_state/group_store.h"
 
 #include <openssl/sha.h>
 
@@ -14,7 +14,7 @@
 #include "codec/hex.h"
 #include "format/transaction_records.h"
 #include "runtime/when_all.h"
-#include "server/groups/stored_offsets.h"
+#include "server/group_state/stored_offsets.h"
 
 namespace lakestream::server::groups {
 namespace {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "kafka/protocol/messages/consumer_group_heartbeat.h"
-#include "server/groups/classic_group.h"
-#include "server/groups/consumer_protocol.h"
-#include "server/groups/step.h"
+#include "server/group_state/classic_group.h"
+#include "server/group_state/consumer_protocol.h"
+#include "server/group_state/step.h"
 
 namespace lakestream::server::groups {
 

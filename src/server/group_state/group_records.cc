@@ -1,4 +1,4 @@
-#include "server/groups/group_records.h"
+#include "server/group_state/group_records.h"
 
 #include <algorithm>
 #include <concepts>
@@ -8,7 +8,7 @@
 #include "base/try.h"
 #include "codec/compression/compression.h"
 #include "codec/varint.h"
-#include "server/groups/heap_bytes.h"
+#include "server/group_state/heap_bytes.h"
 
 namespace lakestream::server::groups {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/groups/step.h"
+#include "server/group_state/step.h"
 
 // The messages that classic consumers embed in JoinGroup metadata and SyncGroup assignments. Parsing ignores what
 // later versions append, and returns nothing for malformed bytes.

@@ -1,4 +1,4 @@
-#include "server/groups/group.h"
+#include "server/group_state/group.h"
 
 #include <algorithm>
 

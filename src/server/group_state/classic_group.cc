@@ -1,9 +1,9 @@
-#include "server/groups/classic_group.h"
+#include "server/group_state/classic_group.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "server/groups/consumer_protocol.h"
+#include "server/group_state/consumer_protocol.h"
 
 namespace lakestream::server::groups {
 namespace {
