@@ -119,7 +119,10 @@ class CompactRun {
 
   Result<int> Run() {
     CompactorOptions compactor = deployment_.DefaultCompactorOptions();
-    compactor.compression = options_.compression;
+    if (options_.compression) {
+      compactor.compression = *options_.compression;
+      compactor.min_compression_saving = 0;
+    }
     if (options_.now) compactor.plan.small_range_cost = 0;
     LS_ASSIGN(compactor_, deployment_.MakeCompactor(compactor));
     LS_ASSIGN(only_, environment_.FindStreams(deployment_, options_.streams));
@@ -283,7 +286,8 @@ void DefineCompact(Command& root) {
   command.Text("--stream", &options.streams, "Only this stream; may be repeated").Value("NAME");
   command
       .Choice("--compression", &options.compression, CompressionChoices(),
-              "Codec of the files: zstd (default), gzip, snappy, lz4 or none")
+              "Codec of the files: zstd, gzip, snappy, lz4 or none (default: zstd, but on a disk none where "
+              "zstd saves less than a third)")
       .Value("CODEC");
   command.Flag("--keys", &options.keys, "Remove the superseded records of compacted topics instead");
   command.Flag("--now", &options.now, "Compact everything, regardless of size and age");

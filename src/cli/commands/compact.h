@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,7 +11,7 @@ namespace lakestream {
 
 struct CompactCommandOptions {
   std::vector<std::string> streams;  ///< none: all of the deployment
-  Compression compression = Compression::kZstd;  ///< of the files
+  std::optional<Compression> compression;  ///< of the files; by default the deployment chooses
   bool now = false;      ///< also what is small and young
   bool watch = false;    ///< go on until a signal comes
   bool dry_run = false;  ///< say what would be done, and why

@@ -1,5 +1,6 @@
 #include "log/compactor/compacted_file_writer.h"
 
+#include <optional>
 #include <utility>
 
 #include "base/try.h"
@@ -9,18 +10,70 @@
 
 namespace lakestream {
 
+namespace {
+
+constexpr std::size_t kCodecSampleBytes = std::size_t{256} << 10;
+
+/// Compresses the sample page by page, as the file would be.
+Result<bool> IsWorthCompressing(std::string_view sample, const ParquetWriterOptions& options, double min_saving) {
+  const auto page_bytes = static_cast<std::size_t>(options.page_bytes);
+  std::string compressed;
+  for (std::size_t at = 0; at < sample.size(); at += page_bytes) {
+    LS_TRY(Compress(options.compression, AsBytes(sample.substr(at, page_bytes)), &compressed));
+  }
+  return static_cast<double>(compressed.size()) <= static_cast<double>(sample.size()) * (1 - min_saving);
+}
+
+}  // namespace
+
 struct CompactedFileWriter::Rows {
+  /// The first rows, which wait until the codec is chosen.
+  struct Sample {
+    ParquetWriterOptions options;
+    double min_saving = 0;
+    std::string payloads;
+    std::vector<std::size_t> sizes;
+  };
+
   std::unique_ptr<ParquetWriter> file;
   CompanionWriter companion;
+  std::optional<Sample> sample;
+
+  Status AddPayload(ByteSpan payload) {
+    if (!sample) return file->Add(payload);
+    const std::size_t room = kCodecSampleBytes - sample->payloads.size();
+    sample->payloads += AsText(payload).substr(0, room);
+    if (payload.size() < room && sample->sizes.size() < kCodecSampleBytes) {
+      sample->sizes.push_back(payload.size());
+      return OkStatus();
+    }
+    LS_TRY(ChooseCodec());
+    return file->Add(payload);
+  }
+  Status ChooseCodec() {
+    Sample first = *std::exchange(sample, std::nullopt);
+    LS_ASSIGN(const bool compress, IsWorthCompressing(first.payloads, first.options, first.min_saving));
+    if (!compress) {
+      first.options.compression = Compression::kNone;
+      LS_ASSIGN(file, ParquetWriter::Open(first.options));
+    }
+    ByteSpan rest = AsBytes(first.payloads);
+    for (const std::size_t size : first.sizes) {
+      LS_TRY(file->Add(rest.first(size)));
+      rest = rest.subspan(size);
+    }
+    return OkStatus();
+  }
 
   Status Add(const std::vector<LogEntry>& entries) {
     for (const LogEntry& entry : entries) {
       LS_TRY(companion.Add(entry.header));
-      LS_TRY(file->Add(entry.payload.span()));
+      LS_TRY(AddPayload(entry.payload.span()));
     }
     return OkStatus();
   }
   Status Finish() {
+    if (sample) LS_TRY(ChooseCodec());
     LS_TRY(file->Finish());
     return companion.Finish();
   }
@@ -51,6 +104,7 @@ Result<std::unique_ptr<CompactedFileWriter>> CompactedFileWriter::Open(Runtime& 
   parquet.zstd_level = options.zstd_level;
   auto rows = std::make_shared<Rows>();
   LS_ASSIGN(rows->file, ParquetWriter::Open(parquet));
+  if (options.min_compression_saving > 0) rows->sample = Rows::Sample{parquet, options.min_compression_saving, {}, {}};
   return std::unique_ptr<CompactedFileWriter>(
       new CompactedFileWriter(runtime, uploads, options, home, std::move(name), std::move(rows)));
 }
@@ -60,7 +114,7 @@ Task<Status> CompactedFileWriter::Add(OpContext context, std::vector<LogEntry> e
   auto add = [rows = rows_, entries = std::move(entries)]() -> Status { return rows->Add(entries); };
   Task<Status> adding = RunBlocking(runtime_, std::move(add));
   LS_CO_TRY(co_await adding);
-  if (std::cmp_less(rows_->file->output_bytes(), options_.part_bytes)) co_return OkStatus();
+  if (rows_->sample || std::cmp_less(rows_->file->output_bytes(), options_.part_bytes)) co_return OkStatus();
   Buffer part = rows_->file->TakeOutput();
   bytes_ += static_cast<std::int64_t>(part.size());
   co_return co_await uploads_.SendPart(std::move(context), file_, std::move(part));

@@ -25,6 +25,7 @@ class CompactedFileWriter {
     std::int64_t part_bytes = std::int64_t{8} << 20;
     Compression compression = Compression::kZstd;
     int zstd_level = 1;
+    double min_compression_saving = 0;  ///< see CompactorOptions
   };
 
   /// `name`: of the file, below `home`. `uploads` outlives the writer. Errors: invalid_argument (a home that no file

@@ -44,6 +44,8 @@ struct CompactorOptions {
   std::int64_t group_records = 100'000;
   Compression compression = Compression::kZstd;  ///< of the Parquet files
   int zstd_level = 1;
+  /// A file stays uncompressed unless `compression` saves this share of its first payloads. 0: it is always compressed.
+  double min_compression_saving = 0;
 
   /// After this without any change the work of another one that lives is given up (CompactionStand::kWorkingLate).
   /// More than writing the files of the largest range takes.

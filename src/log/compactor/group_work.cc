@@ -27,6 +27,7 @@ CompactedFileWriter::Options FileOptions(const CompactorOptions& options) {
   file.part_bytes = options.part_bytes;
   file.compression = options.compression;
   file.zstd_level = options.zstd_level;
+  file.min_compression_saving = options.min_compression_saving;
   return file;
 }
 

@@ -170,6 +170,8 @@ CompactorOptions Deployment::DefaultCompactorOptions() const {
   options.plan.settle_time = definite ? Duration::zero() : parts_->options.writer.settle_time;
   options.session_timeout = parts_->options.writer.session_timeout;
   if (parts_->stores->urls().wal.kind == StoreUrl::Kind::kFile) options.plan.small_range_cost = model::kSmallRangeCostOnDisk;
+  // Disk space is cheap beside the CPU time that each reader spends on decompression.
+  if (parts_->stores->urls().compacted.kind == StoreUrl::Kind::kFile) options.min_compression_saving = 1.0 / 3;
   for (const Volume& volume : ReadVolumes(StoreDirectories{"", parts_->stores->urls().compacted.directory(), ""})) {
     options.plan.target_bytes = std::min(options.plan.target_bytes, StepBytesOf(volume));
   }
