@@ -179,7 +179,7 @@ Task<Status> DeploymentStores::Load() {
   if (!foreign_) LS_CO_TRY(co_await CheckCatalogOwner());
   // A missing root is not created again: an empty one in its place would turn a mounting mistake into data loss.
   if (!roots_[0]) {
-    LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, urls_, options_.s3, false, options_.wal_direct_io_bytes));
+    LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, urls_, options_.s3, false, options_.wal_direct_io_bytes, true));
   }
 
   if (urls_.metadata.kind == StoreUrl::Kind::kPostgres) {
@@ -319,7 +319,7 @@ Task<Status> DeploymentStores::Create() {
   MarkTopicRules(wanted);
   LS_CO_TRY(co_await OpenMetadata(true));
   if (!roots_[0]) {
-    LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, urls_, options_.s3, true, options_.wal_direct_io_bytes));
+    LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, urls_, options_.s3, true, options_.wal_direct_io_bytes, true));
   }
   LS_CO_ASSIGN(record_,
                co_await CreateDeployment(runtime_, *meta_, roots_, OpContext(), wanted, options_.metadata_url));

@@ -14,6 +14,9 @@ namespace lakestream {
 Task<Result<std::unique_ptr<MetadataStore>>> OpenMetadataStore(Runtime& runtime, std::string url,
                                                                const DeploymentOptions& options, IfAbsent if_absent) {
   LS_CO_ASSIGN(const StoreUrl parsed, StoreUrl::Parse(url));
+  if (options.no_sync && parsed.kind != StoreUrl::Kind::kLmdb) {
+    co_return InvalidArgument("--no-sync needs metadata in a local folder");
+  }
   std::unique_ptr<MetadataStore> store;
   if (parsed.kind == StoreUrl::Kind::kMemory) {
     MemoryMetadataOptions memory;
@@ -23,6 +26,7 @@ Task<Result<std::unique_ptr<MetadataStore>>> OpenMetadataStore(Runtime& runtime,
     LmdbOptions lmdb;
     lmdb.directory = parsed.path;
     lmdb.create = if_absent == IfAbsent::kCreate;
+    lmdb.no_sync = options.no_sync;
     if (!options.check_metadata) lmdb.max_checked_records = 0;
     LS_CO_ASSIGN(store, co_await LmdbMetadataStore::Open(runtime, OpContext(), lmdb));
   } else if (parsed.kind == StoreUrl::Kind::kOxia) {

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "log/writer/wal_name.h"
+#include "meta/lmdb/no_sync_mark.h"
 #include "objstore/cloud/open_bucket.h"
 #include "objstore/local/local_object_store.h"
 #include "objstore/memory/memory_object_store.h"
@@ -20,7 +21,8 @@ constexpr std::uint64_t kMaxMarkerBytes = 16 << 10;
 
 /// Blocks.
 Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUrl& url, bool create,
-                                                 std::int64_t direct_io_bytes, const RemoteOptions& options) {
+                                                 std::int64_t direct_io_bytes, std::uint64_t no_sync_device,
+                                                 const RemoteOptions& options) {
   if (url.kind == StoreUrl::Kind::kMemory) {
     return std::unique_ptr<ObjectStore>(std::make_unique<MemoryObjectStore>(runtime));
   }
@@ -35,6 +37,7 @@ Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUr
   LocalObjectStoreOptions local;
   local.directory = url.path;
   local.create = create;
+  local.no_sync_device = no_sync_device;
   local.is_in_series = IsWalObjectName;
   local.direct_io_bytes = static_cast<std::uint64_t>(direct_io_bytes);
   LS_ASSIGN(std::unique_ptr<LocalObjectStore> store, LocalObjectStore::Open(runtime, local));
@@ -81,9 +84,9 @@ RetryStack::RetryStack(Runtime& runtime, ObjectStore& inner, const StoreUrl& url
 }
 
 Task<Result<std::unique_ptr<Root>>> Root::Open(Runtime& runtime, StoreUrl url, RemoteOptions options, bool create,
-                                               std::int64_t direct_io_bytes) {
-  auto open = [&runtime, url, create, direct_io_bytes, options] {
-    return OpenBackend(runtime, url, create, direct_io_bytes, options);
+                                               std::int64_t direct_io_bytes, std::uint64_t no_sync_device) {
+  auto open = [&runtime, url, create, direct_io_bytes, no_sync_device, options] {
+    return OpenBackend(runtime, url, create, direct_io_bytes, no_sync_device, options);
   };
   Task<Result<std::unique_ptr<ObjectStore>>> opening = RunBlocking(runtime, std::move(open));
   LS_CO_ASSIGN(std::unique_ptr<ObjectStore> backend, co_await opening);
@@ -166,12 +169,13 @@ Task<Status> Root::Blame(OpContext context, Status error, std::string marker_key
 }
 
 Task<Result<Roots>> OpenRoots(Runtime& runtime, DeploymentUrls urls, RemoteOptions options, bool create,
-                              std::int64_t wal_direct_io_bytes) {
+                              std::int64_t wal_direct_io_bytes, bool follow_no_sync) {
+  const std::uint64_t no_sync_device = follow_no_sync ? NoSyncDevice(urls.metadata.directory()) : 0;
   Roots roots;
   for (std::size_t i = 0; i < roots.size(); ++i) {
     const StoreUrl& url = i == 0 ? urls.wal : urls.compacted;
     const std::int64_t direct_io_bytes = i == 0 ? wal_direct_io_bytes : 0;
-    Result<std::unique_ptr<Root>> root = co_await Root::Open(runtime, url, options, create, direct_io_bytes);
+    Result<std::unique_ptr<Root>> root = co_await Root::Open(runtime, url, options, create, direct_io_bytes, no_sync_device);
     if (root.status().code() == StatusCode::kNotFound) {
       co_return Unavailable("the deployment's objects are not there; mount their file system or copy them back")
           .With("path", url.path);

@@ -36,7 +36,7 @@ class Root {
  public:
   /// Errors: not_found if a directory does not exist and `create` is false.
   static Task<Result<std::unique_ptr<Root>>> Open(Runtime& runtime, StoreUrl url, RemoteOptions options, bool create,
-                                                  std::int64_t direct_io_bytes = 0);
+                                                  std::int64_t direct_io_bytes = 0, std::uint64_t no_sync_device = 0);
 
   Root(Runtime& runtime, StoreUrl url, std::unique_ptr<ObjectStore> backend, const RemoteOptions& options);
 
@@ -77,8 +77,9 @@ Task<Status> CheckDirectoryNotNested(Runtime& runtime, StoreUrl url, std::string
 /// The WAL root, then the compacted root.
 using Roots = std::array<std::unique_ptr<Root>, 2>;
 
+/// `follow_no_sync`: if the metadata store does not sync, neither do the roots on its file system. Requires: it is open.
 /// Errors: unavailable if a directory does not exist and `create` is false.
 Task<Result<Roots>> OpenRoots(Runtime& runtime, DeploymentUrls urls, RemoteOptions options, bool create,
-                              std::int64_t wal_direct_io_bytes = 0);
+                              std::int64_t wal_direct_io_bytes = 0, bool follow_no_sync = false);
 
 }  // namespace lakestream

@@ -24,8 +24,8 @@ namespace lakestream {
 namespace {
 
 /// What may lie in a directory that becomes a store: whoever made it before may have died on the way.
-constexpr std::array<std::string_view, 7> kOwnNames = {
-    ".", "..", "data.mdb", "lock.mdb", "sessions", "changes", "lost+found"};
+constexpr std::array<std::string_view, 8> kOwnNames = {
+    ".", "..", "data.mdb", "lock.mdb", "sessions", "changes", "lost+found", kNoSyncFile};
 constexpr Duration kCloseLook = std::chrono::milliseconds(5);
 constexpr int kMaxReopens = 300;
 constexpr int kMaxMapRounds = 100;
@@ -74,6 +74,26 @@ Status CheckContents(const LmdbOptions& options) {
   }
   closedir(listing);
   return foreign;
+}
+
+Status CheckSyncMode(const LmdbOptions& options, const NoSyncMark* mark) {
+  if (!options.no_sync || mark != nullptr) return OkStatus();
+  return PreconditionFailed("--no-sync cannot be applied to a durable deployment; omit it, or choose a new folder")
+      .With("metadata", options.directory);
+}
+
+/// Creates the data file if needed. Returns the mark of a store that is not synced, or null.
+Result<std::unique_ptr<NoSyncMark>> PrepareFiles(const LmdbOptions& options) {
+  const Status contents = CheckContents(options);
+  if (contents.ok() && options.create) LS_TRY(NoSyncMark::CreateStore(options.directory, options.no_sync));
+  std::unique_ptr<NoSyncMark> mark;
+  // Also for an empty data file, which a power cut may have left.
+  if (Exists(options.directory + "/data.mdb")) {
+    LS_ASSIGN(mark, NoSyncMark::Acquire(options.directory));
+  }
+  LS_TRY(contents);
+  LS_TRY(CheckSyncMode(options, mark.get()));
+  return mark;
 }
 
 Status CheckOptions(const LmdbOptions& options) {
@@ -126,6 +146,14 @@ LmdbEnvironment::~LmdbEnvironment() {
   std::erase_if(registry.entries, [this](const auto& entry) { return entry.second.address == this; });
 }
 
+bool LmdbEnvironment::IsOpen(const std::string& directory) {
+  struct stat info;
+  if (stat(directory.c_str(), &info) != 0) return false;
+  Registry& registry = TheRegistry();
+  const std::lock_guard lock(registry.mutex);
+  return registry.entries.contains(Registry::Key{info.st_dev, info.st_ino, ForkGeneration()});
+}
+
 bool LmdbEnvironment::Detach() {
   Registry& registry = TheRegistry();
   const std::lock_guard lock(registry.mutex);
@@ -159,22 +187,25 @@ Result<LmdbEnvironment::Opened> LmdbEnvironment::OpenOrShare(Runtime& runtime, c
       return InvalidArgument("the metadata store is open in this process with another runtime")
           .With("directory", options.directory);
     }
+    LS_TRY(CheckSyncMode(options, shared->no_sync_.get()));
     ++found->second.stores;
     return Opened{shared};
   }
-  LS_TRY(CheckContents(options));
-  LS_ASSIGN(shared, OpenNew(runtime, options));
+  LS_ASSIGN(std::unique_ptr<NoSyncMark> mark, PrepareFiles(options));
+  LS_ASSIGN(shared, OpenNew(runtime, options, mark != nullptr));
   if (!shared) return Opened{};
+  shared->no_sync_ = std::move(mark);
   registry.entries[key] = Registry::Entry{shared, shared.get(), 1};
   shared->registered_ = true;
   return Opened{shared};
 }
 
-Result<std::shared_ptr<LmdbEnvironment>> LmdbEnvironment::OpenNew(Runtime& runtime, const LmdbOptions& options) {
+Result<std::shared_ptr<LmdbEnvironment>> LmdbEnvironment::OpenNew(Runtime& runtime, const LmdbOptions& options,
+                                                                  bool no_sync) {
   // First, because LMDB itself fails obscurely if processes of two PID namespaces have the same id.
   auto locks = std::make_unique<SessionLocks>(options.directory + "/sessions");
   LS_TRY(locks->Prepare());
-  LS_ASSIGN(std::unique_ptr<LmdbMap> map, LmdbMap::Open(options.directory, options.map_size));
+  LS_ASSIGN(std::unique_ptr<LmdbMap> map, LmdbMap::Open(options.directory, options.map_size, no_sync));
   if (!map) return std::shared_ptr<LmdbEnvironment>();
   LS_ASSIGN(std::shared_ptr<ChangePage> page, ChangePage::Open(options.directory));
   std::shared_ptr<LmdbEnvironment> made(
@@ -387,6 +418,8 @@ Result<bool> LmdbEnvironment::CopySnapshot(const std::string& file) {
   if (rc == MDB_MAP_RESIZED) return false;
   if (rc != 0) return LmdbError(rc, "the metadata cannot be copied").With("file", file);
   if (fsync(target.get()) != 0) return ErrnoStatus(errno, "the copy cannot be synced", file);
+  // The objects that the copy references must be as durable as the copy.
+  if (no_sync_) LS_TRY(no_sync_->SyncFileSystem());
   // Looked at last: a store that was moved away meanwhile lacks what others write to the one in its place.
   LS_TRY(map_->CheckFile());
   return true;

@@ -13,6 +13,7 @@
 #include "meta/lmdb/lmdb_map.h"
 #include "meta/lmdb/lmdb_options.h"
 #include "meta/lmdb/lmdb_writer.h"
+#include "meta/lmdb/no_sync_mark.h"
 #include "meta/lmdb/session_locks.h"
 #include "runtime/runtime.h"
 
@@ -29,6 +30,9 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
   ~LmdbEnvironment();
   LmdbEnvironment(const LmdbEnvironment&) = delete;
   LmdbEnvironment& operator=(const LmdbEnvironment&) = delete;
+
+  /// Whether this process has the directory open, or is still closing it.
+  static bool IsOpen(const std::string& directory);
 
   /// One store less. True for the last: the environment takes no new ones, and goes when nobody holds it.
   bool Detach();
@@ -71,7 +75,7 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
   };
   /// Blocks.
   static Result<Opened> OpenOrShare(Runtime& runtime, const LmdbOptions& options);
-  static Result<std::shared_ptr<LmdbEnvironment>> OpenNew(Runtime& runtime, const LmdbOptions& options);
+  static Result<std::shared_ptr<LmdbEnvironment>> OpenNew(Runtime& runtime, const LmdbOptions& options, bool no_sync);
   static Task<Status> MakeReady(std::shared_ptr<LmdbEnvironment> environment, OpContext context, LmdbOptions options);
 
   LmdbEnvironment(Runtime& runtime, const LmdbOptions& options, std::unique_ptr<LmdbMap> map,
@@ -89,6 +93,7 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
   Runtime& runtime_;
   const std::string directory_;
   const std::uint64_t generation_;
+  std::unique_ptr<NoSyncMark> no_sync_;  ///< null in a durable store
   std::unique_ptr<LmdbMap> map_;
   const std::unique_ptr<SessionLocks> locks_;
   ChangeHub hub_;

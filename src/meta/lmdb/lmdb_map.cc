@@ -34,7 +34,7 @@ bool HasAddressSpace(std::uint64_t bytes) {
 
 }  // namespace
 
-Result<std::unique_ptr<LmdbMap>> LmdbMap::Open(const std::string& directory, std::uint64_t map_size) {
+Result<std::unique_ptr<LmdbMap>> LmdbMap::Open(const std::string& directory, std::uint64_t map_size, bool no_sync) {
   MDB_env* env = nullptr;
   int rc = mdb_env_create(&env);
   if (rc != 0) return LmdbError(rc, "the metadata store cannot be opened");
@@ -46,7 +46,7 @@ Result<std::unique_ptr<LmdbMap>> LmdbMap::Open(const std::string& directory, std
   const UniqueFd parent = OpenParent(directory);
   for (const char* name : {"lock.mdb", "data.mdb"}) CreateSharedFile(parent.get(), name, kLmdbFileMode);
   // Read transactions belong to no thread, so that they can be kept and used again by any.
-  if (rc == 0) rc = mdb_env_open(env, directory.c_str(), MDB_NOTLS, kLmdbFileMode);
+  if (rc == 0) rc = mdb_env_open(env, directory.c_str(), MDB_NOTLS | (no_sync ? MDB_NOSYNC : 0), kLmdbFileMode);
   if (rc != 0) return LmdbError(rc, "the metadata store cannot be opened").With("directory", directory);
   rc = map->OpenMainDatabase();
   if (rc == EINVAL) return std::unique_ptr<LmdbMap>();

@@ -17,13 +17,13 @@
 
 namespace lakestream {
 
-/// One open LMDB environment: its map, its read transactions, its size. Only in the durable mode of LMDB.
+/// One open LMDB environment: its map, its read transactions, its size.
 /// Thread safety: reads from any thread; what is marked so from the one thread that writes.
 class LmdbMap {
  public:
   /// Blocks. Takes no write lock. Returns null if the caller should try again shortly: since 0.9.26, LMDB destroys its
   /// mutexes when the last process closes, even if another one is opening at that moment.
-  static Result<std::unique_ptr<LmdbMap>> Open(const std::string& directory, std::uint64_t map_size);
+  static Result<std::unique_ptr<LmdbMap>> Open(const std::string& directory, std::uint64_t map_size, bool no_sync = false);
   ~LmdbMap();
   LmdbMap(const LmdbMap&) = delete;
   LmdbMap& operator=(const LmdbMap&) = delete;

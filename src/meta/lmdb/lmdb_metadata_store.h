@@ -23,7 +23,7 @@ class LmdbEnvironment;
 /// Durable: a write is answered after the commit that holds it, with an fsync; writes that wait together share
 /// one. Every answer is definite, save that of a commit which failed with an I/O error: that one is
 /// indeterminate, and every later call is unavailable until the last store of the directory in this process is
-/// gone and it is opened again.
+/// gone and it is opened again. A store created with `no_sync` omits the fsync; see NoSyncMark.
 ///
 /// Sessions live as long as their process, whatever `timeout` says: only the kernel, which drops the lock of a
 /// process that is gone, lets others end one. Whoever meets a record of a dead session ends that session first.

@@ -10,6 +10,8 @@ namespace lakestream {
 struct LmdbOptions {
   std::string directory;
   bool create = false;  ///< make the store where there is none
+  /// A new store's commits are not synced; see NoSyncMark. An existing store keeps its mode, and is refused if durable.
+  bool no_sync = false;
   int shards = 1;       ///< 1 to 255, of a new store; an existing store keeps its own
   /// Address space set aside, not disk: 1 MiB or more. Doubled when the store outgrows it.
   std::uint64_t map_size = std::uint64_t{256} << 20;

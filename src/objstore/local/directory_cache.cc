@@ -44,8 +44,8 @@ Result<UniqueFd> MakeAndOpen(int root, int parent, const std::string& path) {
 
 }  // namespace
 
-DirectoryCache::DirectoryCache(UniqueFd root, std::size_t capacity)
-    : root_(std::make_shared<const UniqueFd>(std::move(root))), capacity_(capacity) {
+DirectoryCache::DirectoryCache(UniqueFd root, std::size_t capacity, bool sync)
+    : root_(std::make_shared<const UniqueFd>(std::move(root))), capacity_(capacity), sync_(sync) {
   LS_INVARIANT(capacity >= 1, "a cache holds something");
 }
 
@@ -92,7 +92,7 @@ Result<DirectoryCache::Directory> DirectoryCache::Ensure(const std::string& path
   }
   // Bottom to top: a name is durable only below durable names.
   for (std::size_t i = chain.size(); i-- > 1;) {
-    if (::fsync(chain[i - 1].second->get()) != 0) {
+    if (sync_ && ::fsync(chain[i - 1].second->get()) != 0) {
       return ErrnoStatus(errno, "the directory could not be synced", chain[i - 1].first);
     }
   }

@@ -17,8 +17,8 @@ class DirectoryCache {
  public:
   using Directory = std::shared_ptr<const UniqueFd>;
 
-  /// Requires: capacity >= 1.
-  DirectoryCache(UniqueFd root, std::size_t capacity);
+  /// Requires: capacity >= 1. Without `sync`, no name is made durable.
+  DirectoryCache(UniqueFd root, std::size_t capacity, bool sync);
 
   int root() const { return root_->get(); }
 
@@ -42,6 +42,7 @@ class DirectoryCache {
 
   const Directory root_;
   const std::size_t capacity_;
+  const bool sync_;
   std::mutex mutex_;
   std::list<Entry> by_use_;  // the latest first
   std::map<std::string, std::list<Entry>::iterator, std::less<>> by_path_;

@@ -39,12 +39,13 @@ bool MeansMissing(int error) { return error == ENOENT || error == ENOTDIR || err
 
 }  // namespace
 
-LocalFiles::LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root)
+LocalFiles::LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root, bool syncs)
     : path_(options.directory),
+      syncs_(syncs),
       checksum_side_files_(options.checksum_side_files),
-      direct_io_bytes_(options.direct_io_bytes),
+      direct_io_bytes_(syncs ? options.direct_io_bytes : 0),
       is_in_series_(options.is_in_series),
-      directories_(std::move(root), kMaxDirectories),
+      directories_(std::move(root), kMaxDirectories, syncs),
       named_temp_files_(options.named_temp_files) {}
 
 Result<std::shared_ptr<LocalFiles>> LocalFiles::Open(const LocalObjectStoreOptions& options, WallTime now) {
@@ -56,7 +57,10 @@ Result<std::shared_ptr<LocalFiles>> LocalFiles::Open(const LocalObjectStoreOptio
     if (errno == ENOTDIR) return InvalidArgument("the path is not a directory").With("path", options.directory);
     return ErrnoStatus(errno, "the directory could not be opened", options.directory);
   }
-  const std::shared_ptr<LocalFiles> files(new LocalFiles(options, std::move(root)));
+  struct stat about;
+  const bool syncs =
+      options.no_sync_device == 0 || ::fstat(root.get(), &about) != 0 || about.st_dev != options.no_sync_device;
+  const std::shared_ptr<LocalFiles> files(new LocalFiles(options, std::move(root), syncs));
   // An unnamed file gets its name through /proc.
   if (::access("/proc/self/fd", X_OK) != 0) files->named_temp_files_ = true;
   const Result<ObjectLeftovers> removed = files->RemoveLeftovers(now - kTempFileAge);
@@ -174,7 +178,7 @@ Status LocalFiles::StoreChecksum(const Draft& draft, const std::string& key) {
   LS_ASSIGN(const bool done, SetChecksumAttribute(draft.file.fd(), draft.file.checksum(), key));
   if (done || !checksum_side_files_) return OkStatus();
   LS_ASSIGN(const ino_t inode, draft.file.inode());
-  LS_TRY(AppendSideFile(directories_.root(), draft.directory->get(), NameOf(key), draft.file.checksum(), inode));
+  LS_TRY(AppendSideFile(directories_.root(), draft.directory->get(), NameOf(key), draft.file.checksum(), inode, syncs_));
   ++side_files_;
   return OkStatus();
 }
@@ -183,13 +187,14 @@ Status LocalFiles::Publish(Draft& draft, const std::string& key, const StillWant
   const int directory = draft.directory->get();
   // The checksum is durable with the bytes, and both before the object can be seen.
   Status ready = StoreChecksum(draft, key);
-  if (ready.ok()) ready = draft.file.Sync();
+  if (ready.ok() && syncs_) ready = draft.file.Sync();
   if (!ready.ok()) return Explain(ready);
   LS_TRY(wanted());
   const std::string name = NameOf(key);
   const int error = draft.file.Link(directory, name);
   if (MeansNoHardLinks(error) && !draft.file.named()) return PublishNamedCopy(draft, key, wanted);
   if (error != 0) return LinkFailed(error, draft, key);
+  if (!syncs_) return OkStatus();
   // An unnamed file was synced with a link count of 0. Without a journal, syncing the directory does not write the new
   // count, and e2fsck would delete the object. On ext4 the file's sync writes the name too, so in this order the
   // directory's finds nothing left to write.
@@ -311,7 +316,7 @@ Status LocalFiles::Delete(const std::vector<std::string>& keys) {
   }
   // Also where nothing was there: an earlier call may have failed to sync what it removed.
   for (const auto& [folder, fd] : folders) {
-    if (::fsync(fd.get()) == 0 || (errno == EROFS && !failed.ok())) continue;
+    if (!syncs_ || ::fsync(fd.get()) == 0 || (errno == EROFS && !failed.ok())) continue;
     const Status unsynced = ErrnoStatus(errno, "the directory could not be synced", folder);
     return Explain(unsynced.As(StatusCode::kIndeterminate));
   }

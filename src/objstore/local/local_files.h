@@ -23,6 +23,8 @@ struct LocalObjectStoreOptions {
   bool checksum_side_files = true;  ///< false: store no checksum if the file system has no extended attributes
   /// Objects of at least this size are written and read without the page cache, where that is possible. 0: none.
   std::uint64_t direct_io_bytes = 0;
+  /// Nothing is synced, or written without the page cache, if the directory is on this device. 0: no device.
+  std::uint64_t no_sync_device = 0;
   /// True for keys that come in a series in one directory. The Put of such a key prepares the file of the next one.
   bool (*is_in_series)(std::string_view key) = nullptr;
 };
@@ -52,7 +54,9 @@ class LocalFiles {
   /// `temp_name` is a name that nobody else uses; it is needed where files cannot be unnamed.
   Result<Draft> Begin(const std::string& key, const std::string& temp_name);
   /// Whether PrepareNext is worth calling after Begin.
-  bool ExpectsNext(const std::string& key) const { return is_in_series_ && !named_temp_files_ && is_in_series_(key); }
+  bool ExpectsNext(const std::string& key) const {
+    return is_in_series_ && syncs_ && !named_temp_files_ && is_in_series_(key);
+  }
   /// Creates the unnamed file for the next Begin in this directory. Allocating an inode can take as long as a sync,
   /// above all soon after many deletions. At most one such file is kept. Best effort.
   void PrepareNext(DirectoryCache::Directory directory);
@@ -69,6 +73,7 @@ class LocalFiles {
   /// Removes temporary files that were last written before.
   Result<ObjectLeftovers> RemoveLeftovers(WallTime before);
 
+  bool syncs() const { return syncs_; }
   int root() const { return directories_.root(); }
   LocalObjectStoreCounters counters() const;
 
@@ -83,7 +88,7 @@ class LocalFiles {
     WallTime modified{};
   };
 
-  LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root);
+  LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root, bool syncs);
   Result<OpenObject> OpenForRead(const std::string& key);
   Result<Draft> TryBegin(const std::string& key, const std::string& temp_name);
   std::optional<Draft> TakePrepared();
@@ -96,6 +101,7 @@ class LocalFiles {
   bool UsesDirectIo(std::uint64_t bytes) const { return direct_io_bytes_ > 0 && bytes >= direct_io_bytes_; }
 
   const std::string path_;
+  const bool syncs_;
   const bool checksum_side_files_;
   const std::uint64_t direct_io_bytes_;
   bool (*const is_in_series_)(std::string_view key);

@@ -78,7 +78,7 @@ class LocalObjectStore::Upload final : public ObjectUpload {
       if (!shared->draft) return shared->Ended();
       const Status appended = shared->files->Append(*shared->draft, bytes);
       // Starts write-back, so that the sync in Complete has little left to do. That sync reports any error.
-      (void)::sync_file_range(shared->draft->file.fd(), 0, 0, SYNC_FILE_RANGE_WRITE);
+      if (shared->files->syncs()) (void)::sync_file_range(shared->draft->file.fd(), 0, 0, SYNC_FILE_RANGE_WRITE);
       return appended;
     };
     return Blocking<Status>(runtime_, std::move(context), std::move(work));

@@ -71,7 +71,8 @@ Result<bool> SetChecksumAttribute(int fd, ObjectChecksum checksum, const std::st
   }
 }
 
-Status AppendSideFile(int root, int directory, const std::string& name, const ObjectChecksum& checksum, ino_t inode) {
+Status AppendSideFile(int root, int directory, const std::string& name, const ObjectChecksum& checksum, ino_t inode,
+                      bool sync) {
   const std::string side = name + std::string(kSideFileSuffix);
   CreateSharedFile(directory, side, 0666, root);
   const UniqueFd fd = OpenAt(directory, side, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, 0666);
@@ -83,7 +84,7 @@ Status AppendSideFile(int root, int directory, const std::string& name, const Ob
   if (written != static_cast<ssize_t>(line.size())) {
     return ErrnoStatus(ENOSPC, "the checksum file could not be written", side);
   }
-  if (::fsync(fd.get()) != 0 || ::fsync(directory) != 0) {
+  if (sync && (::fsync(fd.get()) != 0 || ::fsync(directory) != 0)) {
     return ErrnoStatus(errno, "the checksum file could not be synced", side);
   }
   return OkStatus();

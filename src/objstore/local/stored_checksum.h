@@ -22,8 +22,9 @@ inline constexpr std::string_view kSideFileSuffix = ".crc32c";
 /// the file system has no attributes. Errors: as ErrnoStatus.
 Result<bool> SetChecksumAttribute(int fd, ObjectChecksum checksum, const std::string& key);
 
-/// Adds a line to the side file; on ok the line and the side file's name are durable. Errors: as ErrnoStatus.
-Status AppendSideFile(int root, int directory, const std::string& name, const ObjectChecksum& checksum, ino_t inode);
+/// Adds a line to the side file; on ok and with `sync`, the line and the side file's name are durable. Errors: as ErrnoStatus.
+Status AppendSideFile(int root, int directory, const std::string& name, const ObjectChecksum& checksum, ino_t inode,
+                      bool sync);
 
 /// What a side file says of the object in the file `inode`: the last line of this inode; where there is none (a
 /// copied tree has other inodes), a single line is enough. Pure.
