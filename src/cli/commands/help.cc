@@ -48,7 +48,8 @@ std::string Overview(const Command& root) {
       {"Streams and records",
        {"serve", "group", "stream", "append", "read", "export", "table", "registry", "trim", "user"}},
       {"Maintenance",
-       {"run", "compact", "retain", "gc", "grace", "backup", "restore", "move", "migrate", "hold", "pin", "adopt"}},
+       {"run", "compact", "retain", "gc", "grace", "backup", "restore", "move", "migrate", "upgrade", "hold", "pin",
+        "adopt"}},
       {"Diagnostics and help", {"doctor", "fsck", "inspect", "cost", "bench", "completion", "version", "help"}}};
   std::vector<const Command*> left;
   for (const Command& command : root.subcommands()) left.push_back(&command);
@@ -67,8 +68,7 @@ std::string Overview(const Command& root) {
          "Examples:\n"
          "  lakestream stream create greetings\n"
          "  echo hello | lakestream append greetings && lakestream read greetings\n"
-         "Data is in ./data unless --deployment or $LAKESTREAM_DEPLOYMENT is set.\n"
-         "Exit codes and options: see \"lakestream help COMMAND\".\n";
+         "Exit codes and options: \"lakestream help COMMAND\". Data is in ./data by default.\n";
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "cli/exit_code.h"
 #include "cli/stop_signals.h"
 #include "log/deployment/deployment_config.h"
+#include "log/deployment/upgradable.h"
 #include "runtime/asio/asio_runtime.h"
 #include "runtime/wait.h"
 #include "server/core/metric_sink.h"
@@ -188,11 +189,16 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   };
   const std::int64_t direct_io_bytes = settings.Int("wal.direct.io.bytes");
   const bool unconfigured = !environment.ConfigFile() && ConfigVariable("reader.cache_bytes").empty();
-  environment.AdjustOptions([direct_io_bytes, unconfigured](DeploymentOptions& adjusted) {
+  environment.AdjustOptions([direct_io_bytes, unconfigured, no_sync = options.no_sync](DeploymentOptions& adjusted) {
     if (unconfigured && adjusted.compacted_url.starts_with("file:")) adjusted.reader.cache_bytes = kEmbeddedCacheBytes;
     adjusted.wal_direct_io_bytes = direct_io_bytes;
+    adjusted.no_sync = no_sync;
   });
   LS_ASSIGN(Deployment * deployment, environment.Open(true));
+  LS_ASSIGN(const StoreUrl metadata, StoreUrl::Parse(deployment->options().metadata_url));
+  if (AwaitsUpgrade(metadata, deployment->record(), deployment->metadata())) {
+    LogMessage(LogLevel::kInfo, std::string(kUpgradeFinding) + "; " + std::string(kUpgradeRemedy));
+  }
   open.read_only = deployment->options().read_only;
   open.maintenance.enabled =
       settings.Bool("maintenance.enable") && !open.read_only && deployment->CheckMaintenanceAllowed().ok();

@@ -10,6 +10,7 @@ class Environment;
 struct ServeOptions {
   CommonOptions common;
   SettingSources settings;
+  bool no_sync = false;
 };
 
 /// Runs the Kafka gateway until SIGINT or SIGTERM.

@@ -59,6 +59,9 @@ void DefineServe(Command& root) {
                "Allow a listener without authentication beyond loopback");
   command.Flag("--no-maintenance", &flags->no_maintenance,
                "Leave repacking, retention and garbage collection to other processes");
+  command.Flag("--no-sync", &options.no_sync,
+               "Create a deployment for development and CI that does not wait for the disk. It survives kill -9, but "
+               "a power cut destroys it");
   command.DeploymentFlag();
   command.MetricsFlag();
   command.LoggingFlags(LogLevel::kInfo);

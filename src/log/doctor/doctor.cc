@@ -18,11 +18,13 @@
 #include "log/deployment/oxia_connection.h"
 #include "log/deployment/root_claim.h"
 #include "log/deployment/short_grace.h"
+#include "log/deployment/upgradable.h"
 #include "log/doctor/disk_check.h"
 #include "log/doctor/oxia_checks.h"
 #include "log/doctor/postgres_checks.h"
 #include "log/doctor/probes.h"
 #include "log/holds/holds.h"
+#include "meta/lmdb/no_sync_mark.h"
 #include "objstore/s3/s3_probe.h"
 #include "runtime/when_all.h"
 
@@ -231,6 +233,13 @@ class Doctor {
     if (const std::optional<std::string> advice = ShortGraceAdvice(options_, record)) {
       const std::string period = FormatDuration(std::chrono::milliseconds(record.grace_ms));
       deployment_.Add("grace", Health::kWarning, "deleted data stays on disk for at least " + period, *advice);
+    }
+    if (AwaitsUpgrade(urls_.metadata, record, stores_->metadata())) {
+      deployment_.Add("layout", Health::kWarning, std::string(kUpgradeFinding), std::string(kUpgradeRemedy));
+    }
+    if (NoSyncDevice(urls_.metadata.directory()) != 0) {
+      deployment_.Add("durability", Health::kWarning, "created with --no-sync, so a power cut destroys it",
+                      "keep only disposable data in it");
     }
     co_await CheckDiskSpace(runtime_, stores_->metadata(), urls_, Context(), deployment_);
     for (std::size_t i = 0; i < roots_.size(); ++i) {

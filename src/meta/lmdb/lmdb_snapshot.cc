@@ -5,11 +5,14 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 #include "base/try.h"
+#include "meta/lmdb/lmdb_environment.h"
 #include "meta/lmdb/lmdb_txn.h"
 #include "meta/lmdb/store_check.h"
+#include "runtime/posix/directories.h"
 #include "runtime/posix/posix.h"
 
 namespace lakestream {
@@ -58,6 +61,60 @@ Result<StoreHeader> LoadHeader(const LmdbTxn& txn) {
   if (rc == MDB_NOTFOUND) return Corrupt("the metadata store has lost its header");
   LS_TRY(CheckLmdb(rc));
   return DecodeStoreHeader(bytes);
+}
+
+/// Overwrites the header in place, and returns false if there was no need. A transaction would advance the file beyond
+/// the transaction number in the lock file, by which LMDB chooses its root page.
+Result<bool> RaiseLayout(const std::string& file) {
+  RawStore copy;
+  LS_TRY(copy.Open(file, MDB_NOSUBDIR | MDB_NOLOCK | MDB_WRITEMAP));
+  LS_TRY(copy.Begin(MDB_RDONLY));
+  std::string_view stored;
+  LS_TRY(CheckLmdb(copy.txn().Get(StoreHeaderKey(), &stored)));
+  LS_ASSIGN(StoreHeader header, DecodeStoreHeader(stored));
+  if (header.layout == kLmdbLayout) return false;
+  header.layout = kLmdbLayout;
+  EncodeStoreHeader(header).copy(const_cast<char*>(stored.data()), stored.size());
+  LS_TRY(CheckLmdb(mdb_env_sync(copy.env(), 1)));
+  return true;
+}
+
+/// Changes a copy of the data file, and returns whether the copy is to replace it.
+using CopyEditor = std::function<Result<bool>(const std::string& copy)>;
+
+Status CopyAndReplace(const std::string& data, const std::string& copy, const CopyEditor& edit) {
+  std::error_code error;
+  std::filesystem::copy_file(data, copy, error);
+  if (error) return ErrnoStatus(error.value(), "the metadata cannot be copied", copy);
+  LS_ASSIGN(const bool replace, edit(copy));
+  if (!replace) return OkStatus();
+  const UniqueFd file = OpenAt(AT_FDCWD, copy, O_RDONLY);
+  struct stat original {};
+  // Only root may keep the owner; for others the copy is their own, with the same mode.
+  const bool ready = file.valid() && stat(data.c_str(), &original) == 0 &&
+                     (fchown(file.get(), original.st_uid, original.st_gid) == 0 || errno == EPERM);
+  if (!ready || fsync(file.get()) != 0 || rename(copy.c_str(), data.c_str()) != 0) {
+    return ErrnoStatus(errno, "the metadata file cannot be replaced", data);
+  }
+  const Status synced = SyncDirectory(std::filesystem::path(data).parent_path().string());
+  return synced.ok() ? synced : synced.As(StatusCode::kIndeterminate);
+}
+
+Status ReplaceDataFile(const std::string& directory, const CopyEditor& edit) {
+  // LMDB forbids opening a store twice in one process, and a stopped store's writing thread may not have closed it yet.
+  constexpr int kMaxCloseWaitMs = 5000;
+  for (int waited_ms = 0; LmdbEnvironment::IsOpen(directory); ++waited_ms) {
+    if (waited_ms == kMaxCloseWaitMs) return Unavailable("the metadata store is still open in this process");
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  RawStore store;
+  LS_TRY(store.Open(directory, MDB_NOTLS));
+  LS_TRY(store.Begin(0));  // holds the write lock
+  const std::string copy = directory + "/data.mdb.partial";
+  unlink(copy.c_str());
+  Status replaced = CopyAndReplace(directory + "/data.mdb", copy, edit);
+  unlink(copy.c_str());
+  return replaced;
 }
 
 }  // namespace
@@ -125,23 +182,9 @@ Result<std::int64_t> ReadLmdbCopy(const std::string& file, const RecordSink& sin
 }
 
 Status FenceLmdbClients(const std::string& directory) {
-  RawStore store;
-  LS_TRY(store.Open(directory, MDB_NOTLS));
-  LS_TRY(store.Begin(0));  // holds the write lock
-  const std::string data = directory + "/data.mdb";
-  const std::string copy = data + ".partial";
-  std::error_code error;
-  std::filesystem::copy_file(data, copy, std::filesystem::copy_options::overwrite_existing, error);
-  if (error) return ErrnoStatus(error.value(), "the metadata cannot be copied", copy);
-  const UniqueFd file = OpenAt(AT_FDCWD, copy, O_RDONLY);
-  struct stat original {};
-  // Only root may keep the owner; for others the copy is their own, with the same mode.
-  const bool ready = file.valid() && stat(data.c_str(), &original) == 0 &&
-                     (fchown(file.get(), original.st_uid, original.st_gid) == 0 || errno == EPERM);
-  if (!ready || fsync(file.get()) != 0 || rename(copy.c_str(), data.c_str()) != 0) {
-    return ErrnoStatus(errno, "the metadata file cannot be replaced", data);
-  }
-  return OkStatus();
+  return ReplaceDataFile(directory, [](const std::string& /*copy*/) -> Result<bool> { return true; });
 }
+
+Status UpgradeLmdbLayout(const std::string& directory) { return ReplaceDataFile(directory, RaiseLayout); }
 
 }  // namespace lakestream

@@ -1,0 +1,52 @@
+#include "log/backup/upgrade.h"
+
+#include "base/try.h"
+#include "cli/command.h"
+#include "cli/environment.h"
+#include "cli/exit_code.h"
+#include "format/json.h"
+#include "runtime/wait.h"
+
+namespace lakestream {
+namespace {
+
+struct UpgradeOptions {
+  bool json = false;
+};
+
+Status UpgradeLayout(Environment& environment, const UpgradeOptions& options) {
+  LS_ASSIGN(const DeploymentOptions located, environment.Locate());
+  LS_ASSIGN(const bool upgraded, Wait(UpgradeDeployment(environment.runtime(), OpContext(), located)));
+  if (upgraded) environment.NoteChanged("the deployment was upgraded");
+  if (options.json) {
+    JsonValue json = JsonValue::Object();
+    json.Add("upgraded", JsonValue::Bool(upgraded));
+    environment.out().Write(DumpJson(json) + "\n");
+  } else {
+    environment.out().Write(upgraded ? "upgraded; earlier releases can no longer open the deployment\n"
+                                     : "already upgraded\n");
+  }
+  if (upgraded && !environment.quiet()) PrintNote("restart any process that still has it open, including readers");
+  return OkStatus();
+}
+
+int RunUpgrade(Environment& environment, const UpgradeOptions& options) {
+  return Ended(UpgradeLayout(environment, options));
+}
+
+}  // namespace
+
+void DefineUpgrade(Command& root) {
+  Command& command = root.Subcommand("upgrade", "Enable low-latency writes in an older deployment");
+  command.Details(
+      "Raises the layout of the metadata in LMDB or PostgreSQL, so that small writes can be staged there. Earlier "
+      "releases cannot open the deployment afterwards. Stop all its processes and take a backup first. It is safe to "
+      "interrupt and to repeat. See docs/guides/upgrading.md.");
+  command.Examples("  lakestream upgrade\n  lakestream upgrade --deployment lake.toml\n");
+  UpgradeOptions& options = command.Runs(RunUpgrade);
+  command.Flag("--json", &options.json, "Print one JSON object");
+  command.DeploymentFlag();
+  command.LoggingFlags();
+}
+
+}  // namespace lakestream
