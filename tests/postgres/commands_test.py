@@ -69,7 +69,7 @@ class Commands(PostgresTestCase):
         self.assertEqual(self.pg.sql(f"select to_regnamespace('{self.schema}')"), "")
         self.create(lake)
         self.assertIn("only with LMDB", self.on(lake, "grace", "30s", status=1))
-        self.pg.sql(f"update {self.schema}.store set layout = 2")
+        self.pg.sql(f"update {self.schema}.store set layout = 3")
         self.assertIn("use a newer release", self.on(lake, "stream", "list", status=1))
 
     def test_processes_race_to_create_the_schema(self):

@@ -102,7 +102,7 @@ class Rollback(FaultTestCase):
             path.rename(path.with_name("-".join([*fields[:3], str(int(fields[3]) - 3601_000_000), *fields[4:]])))
         subprocess.run(["cp", "-a", witnesses, self.tmp / "old"], check=True)
         self.on(self.lake, "append", "t", input="b\n")
-        self.assertEqual(self.primary.sql("select count(*) from lakestream.writers"), "1")
+        self.assertEqual(self.primary.sql("select count(*) from lakestream.writers"), "2")  # of one writer
         subprocess.run(["cp", "-aT", self.tmp / "old", witnesses], check=True)
         self.assertIn(writer, self.witnesses())
         self.primary.restart()

@@ -187,8 +187,9 @@ class Migration {
         return sink(record);
       });
     };
-    const std::function<Status()> import_all = [&] {
-      return ImportPostgres(postgres_, runtime_.clock, ImportMode::kIntoEmpty, source);
+    const std::function<Status()> import_all = [&]() -> Status {
+      LS_ASSIGN(const bool staging, LmdbCopyAllowsStaging(file));
+      return ImportPostgres(postgres_, runtime_.clock, ImportMode::kIntoEmpty, source, staging);
     };
     co_return co_await RunBlocking(runtime_, import_all);
   }

@@ -204,7 +204,8 @@ class Restore {
       if (survey_) return OkStatus();
       LS_ASSIGN(const PostgresOptions postgres, PostgresOptionsOf(target_));
       const std::string file = folder_->partial() + "/" + std::string(kDataFile);
-      return ImportPostgres(postgres, runtime_.clock, mode_, std::bind_front(ReadLmdbCopy, file));
+      LS_ASSIGN(const bool staging, LmdbCopyAllowsStaging(file));
+      return ImportPostgres(postgres, runtime_.clock, mode_, std::bind_front(ReadLmdbCopy, file), staging);
     }
     Status ended = done;
     if (ended.ok()) ended = into_volume_ ? LinkIntoVolume(folder_->partial(), urls_.metadata.path) : folder_->Finish();
@@ -424,14 +425,12 @@ Status ExportForRecovery(const DeploymentOptions& target, const Clock& clock, co
   LS_ASSIGN(const std::unique_ptr<NewFolder> backup, NewFolder::Begin(folder));
   BackupManifest manifest;
   manifest.grace_ms = ToMillis(target.times.grace);
-  const RecordSource source = [&](const RecordSink& sink) {
-    return ExportPostgres(postgres, clock, [&](const SnapshotRecord& record) {
-      ++manifest.records;
-      manifest.made_ms = std::max(manifest.made_ms, record.created_ms);
-      return sink(record);
-    });
+  const RecordSink count = [&manifest](const SnapshotRecord& record) {
+    ++manifest.records;
+    manifest.made_ms = std::max(manifest.made_ms, record.created_ms);
+    return OkStatus();
   };
-  LS_TRY(WriteLmdbCopy(backup->partial() + "/" + std::string(kBackupMetadataFile), source));
+  LS_TRY(ExportPostgres(postgres, clock, backup->partial() + "/" + std::string(kBackupMetadataFile), count));
   LS_TRY(backup->WriteFile(kBackupManifestFile, EncodeBackupManifest(manifest)));
   return backup->Finish();
 }

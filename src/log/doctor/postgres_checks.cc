@@ -64,7 +64,7 @@ void CheckPostgres(const PostgresReport& server, const PostgresOptions& options,
     list.Add("notifications", Health::kWarning,
              "a connection pooler is in use, so changes are polled every 100 ms and each one wakes all readers, "
              "and a planned switchover counts as a crash",
-             "connect directly; a process uses at most four connections");
+             "connect directly; a process uses at most six connections");
   }
   CheckPromotion(server, options, list);
 }

@@ -2,7 +2,7 @@ find_path(LIBPQ_INCLUDE_DIR libpq-fe.h PATH_SUFFIXES postgresql REQUIRED)
 
 lakestream_library(meta_postgres
   SOURCES call.cc client.cc connection.cc continuity.cc hints.cc postgres_admin.cc postgres_metadata_store.cc
-    postgres_options.cc routines.cc schema.cc session_keeper.cc witness.cc
+    postgres_options.cc routines.cc schema.cc session_keeper.cc vacuum.cc witness.cc
   DEPS meta
   PRIVATE_DEPS fmt::fmt meta_lmdb runtime_posix -ldl)
 target_include_directories(lakestream_meta_postgres SYSTEM PRIVATE ${LIBPQ_INCLUDE_DIR})
@@ -15,7 +15,7 @@ endif()
 find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 add_executable(meta_postgres_server_test postgres_conformance_test.cc)
 lakestream_precompiled(meta_postgres_server_test test)
-lakestream_link(meta_postgres_server_test PRIVATE meta_postgres meta_conformance GTest::gtest_main)
+lakestream_link(meta_postgres_server_test PRIVATE meta_postgres meta_lmdb meta_conformance GTest::gtest_main)
 
 set(with_postgres Python3::Interpreter -B ${CMAKE_SOURCE_DIR}/tests/servers/with_postgres.py)
 set(need_two_shards

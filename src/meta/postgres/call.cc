@@ -39,6 +39,9 @@ Status RefusalOf(std::int64_t code, std::string_view key) {
     case kOtherVersion: return PreconditionFailed("the record is absent or has another version").With("key", key);
     case kMalformedSequence: return Corrupt("the greatest key of a sequence is malformed").With("prefix", key);
     case kSequenceOverflow: return InvalidArgument("a sequenced put's sums leave their range").With("prefix", key);
+    case kStagedTableFull:
+      return ResourceExhausted(
+          "the PostgreSQL table of staged records is full; an old snapshot may be blocking vacuum");
     default: return OkStatus();
   }
 }
@@ -48,6 +51,7 @@ Status RefusalOf(std::int64_t code, std::string_view key) {
 Write::Write(WriteKind k, const Partition& partition, std::string_view record_key)
     : kind(k),
       stripe(ShardOf(partition, kLockStripes)),
+      lock(kFirstPartitionLock + ShardOf(partition, kPartitionLocks)),
       slots(Hints::SlotsOf(partition, record_key)),
       key(RowKey(record_key)) {}
 
@@ -88,7 +92,8 @@ Status RunLookups(Connection& connection, const Batch& batch, const std::functio
 }
 
 Result<std::int64_t> RunWrites(Connection& connection, const WriteFence& fence, std::string_view sender_tag,
-                               const std::vector<Write*>& writes, const std::function<bool()>& unwanted) {
+                               const std::vector<Write*>& writes, const StagedRecord* staged,
+                               const std::function<bool()>& unwanted) {
   const auto column = [&writes](auto field) {
     std::vector<decltype(field(*writes.front()))> values;
     values.reserve(writes.size());
@@ -97,24 +102,34 @@ Result<std::int64_t> RunWrites(Connection& connection, const WriteFence& fence, 
   };
   std::vector<std::int64_t> stripes = column([](const Write& w) { return w.stripe; });
   SortUnique(stripes);
+  std::vector<std::int64_t> locks = column([](const Write& w) { return w.lock; });
+  SortUnique(locks);
+  if (locks.size() > kMaxPartitionLocks) locks.clear();
   std::vector<std::string_view> extras;
   if (writes.front()->kind != WriteKind::kSequencedPut) {
-    extras =
-        column([](const Write& w) { return std::string_view(w.kind == WriteKind::kDeleteRange ? w.to : w.slots); });
+    extras = column([](const Write& w) { return std::string_view(w.to.empty() ? w.slots : w.to); });
   }
   Parameters parameters;
-  parameters.Int(fence.generation).Int(fence.position.server).Int(fence.position.writer).Int(fence.position.turn);
-  parameters.Int(fence.witnessed ? 1 : 0).Int(fence.coordination_only ? 1 : 0).Ints(fence.held).Ints(stripes);
+  const WriterPosition& at = fence.position;
+  parameters.Int(fence.generation).Int(at.server).Int(at.writer);
+  parameters.Int(staged != nullptr ? at.staged_turn : at.turn).Int(staged != nullptr ? at.turn : at.staged_turn);
+  parameters.Int(fence.witnessed ? 1 : 0)
+      .Int(fence.coordination_only ? 1 : 0)
+      .Ints(fence.held)
+      .Ints(stripes)
+      .Ints(locks);
   parameters.Ints(column([](const Write& w) { return static_cast<std::int64_t>(w.kind); }));
   parameters.ByteStrings(column([](const Write& w) { return std::string_view(w.key); }));
   parameters.ByteStrings(column([](const Write& w) { return w.value.text(); }));
   parameters.Ints(column([](const Write& w) { return w.first; })).Ints(column([](const Write& w) { return w.second; }));
   parameters.Ints(column([](const Write& w) { return w.guard; })).Ints(column([](const Write& w) { return w.owner; }));
-  parameters.ByteStrings(extras).Bytes(NotificationOf(sender_tag, writes));
-  LS_ASSIGN(
-      const Rows rows,
-      connection.Run("call @.write($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, null)",
-                     parameters, unwanted));
+  parameters.ByteStrings(extras).Bytes(staged != nullptr ? RowKey(staged->key) : "");
+  parameters.Bytes(std::string(staged != nullptr ? staged->value.text() : ""))
+      .Bytes(NotificationOf(sender_tag, writes));
+  LS_ASSIGN(const Rows rows,
+            connection.Run("call @.write($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, "
+                           "$17, $18, $19, $20, $21, null)",
+                           parameters, unwanted));
   if (rows.Bytes(0, 0).size() != (1 + writes.size() * kFieldsPerResult) * 8) {
     return Corrupt("PostgreSQL returned the wrong number of results");
   }

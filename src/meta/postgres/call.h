@@ -7,6 +7,7 @@
 
 #include "meta/metadata_store.h"
 #include "meta/postgres/schema.h"
+#include "meta/staged_record.h"
 #include "runtime/event.h"
 
 namespace lakestream::postgres {
@@ -26,10 +27,11 @@ struct Write {
 
   WriteKind kind;
   std::int64_t stripe;
+  std::int64_t lock;  ///< of the partition
   std::string slots;  ///< of the hints
   std::string key;    ///< a row key, or the prefix of one
   Buffer value;
-  std::string to;           ///< kDeleteRange
+  std::string to;           ///< kDeleteRange and kDeleteStaged
   std::int64_t first = 0;   ///< the expected version, the first delta or a session's timeout; then the first sum
   std::int64_t second = 0;  ///< whether a deletion is conditional, the second delta or a process; then the second sum
   std::int64_t guard = 0;   ///< a session, or 0
@@ -52,6 +54,8 @@ struct Call {
   std::vector<Lookup> lookups;
   std::vector<Write> writes;           ///< with distinct keys
   std::vector<std::int64_t> sessions;  ///< to end; if empty, the expired ones
+  /// Of sequenced puts. Such a call shares no statement.
+  std::shared_ptr<const StagedRecord> staged;
 
   // The client's mutex guards these.
   State state = State::kQueued;
@@ -79,9 +83,10 @@ struct WriteFence {
 
 inline constexpr std::size_t kSenderTagBytes = 8;
 
-/// Performs the writes in one transaction, gives each its result, and returns the writer's commit count. The
-/// notification starts with `sender_tag`.
+/// Performs the writes in one transaction and gives each its result. Returns the writer's count of commits with a
+/// staged record if there is one, and otherwise of those without. The notification starts with `sender_tag`.
 Result<std::int64_t> RunWrites(Connection& connection, const WriteFence& fence, std::string_view sender_tag,
-                               const std::vector<Write*>& writes, const std::function<bool()>& unwanted);
+                               const std::vector<Write*>& writes, const StagedRecord* staged,
+                               const std::function<bool()>& unwanted);
 
 }  // namespace lakestream::postgres

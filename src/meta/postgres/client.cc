@@ -15,16 +15,20 @@ constexpr int kReaders = 2;
 
 Status Stopped() { return Unavailable("the metadata store has stopped"); }
 
+bool EndsSessions(const std::deque<std::shared_ptr<Call>>& queue) {
+  return !queue.empty() && queue.front()->kind == Call::Kind::kEndSessions;
+}
+
 bool IsCoordination(const Write& write, const std::vector<std::string>& prefixes) {
   if (write.kind == WriteKind::kOpenSession) return true;
   const std::string_view key = std::string_view(write.key).substr(1);
-  return write.kind != WriteKind::kDeleteRange &&
+  return write.to.empty() &&
          std::ranges::any_of(prefixes, [key](const std::string& prefix) { return key.starts_with(prefix); });
 }
 
 }  // namespace
 
-Client::Client(Runtime& runtime, const PostgresOptions& options, std::int64_t generation, UniqueFd stop,
+Client::Client(Runtime& runtime, const PostgresOptions& options, const OpenedSchema& schema, UniqueFd stop,
                std::unique_ptr<Connection> writer)
     : runtime_(runtime),
       options_(options),
@@ -32,10 +36,11 @@ Client::Client(Runtime& runtime, const PostgresOptions& options, std::int64_t ge
       sender_tag_(runtime.random.Uuid().substr(0, kSenderTagBytes)),
       hints_(runtime.executor),
       keeper_(runtime.clock, hints_,
-              {options, generation, sender_tag_, stop_.get(), [this] { Schedule(Call::Kind::kEndSessions); },
+              {options, schema.generation, sender_tag_, stop_.get(), [this] { Schedule(Call::Kind::kEndSessions); },
                [this] { return continuity_.position(); },
                [this](const Observation& observation) { return continuity_.Observe(observation); }}),
-      continuity_(runtime, options, generation, keeper_, [this] { Schedule(Call::Kind::kResume); }) {
+      continuity_(runtime, options, schema.generation, keeper_, [this] { Schedule(Call::Kind::kResume); }),
+      vacuum_(options, runtime.clock, stop_.get()) {
   keeper_.OnShutdown([this] { continuity_.NoteShutdown(); });
   connections_.push_back(std::move(writer));
   for (int i = 0; i < kReaders; ++i) {
@@ -53,6 +58,10 @@ Client::Client(Runtime& runtime, const PostgresOptions& options, std::int64_t ge
     }
   });
   threads_.emplace_back([this] { continuity_.Tend(); });
+  if (!schema.staging) return;
+  connections_.push_back(std::make_unique<Connection>(options, runtime.clock, stop_.get()));
+  threads_.emplace_back([this, &used = *connections_.back()] { Serve(Role::kStager, used); });
+  threads_.emplace_back([this] { vacuum_.Run(); });
 }
 
 Client::~Client() { Stop(); }
@@ -61,17 +70,14 @@ void Client::Stop() {
   {
     const MutexLock lock(mutex_);
     stopped_ = true;
-    for (Queue* queue : {&reads_, &writes_}) {
-      Finish(Batch(queue->begin(), queue->end()), Stopped());
-      queue->clear();
-    }
+    for (const Role role : {Role::kReader, Role::kWriter, Role::kStager}) FailQueued(role, Stopped());
   }
   const MutexLock lock(join_mutex_);
   if (threads_.empty()) return;
   eventfd_write(stop_.get(), 1);
-  reads_queued_.notify_all();
-  writes_queued_.notify_all();
+  for (std::condition_variable& wakeup : wakeups_) wakeup.notify_all();
   continuity_.Interrupt();
+  vacuum_.Interrupt();
   for (std::thread& thread : threads_) thread.join();
   threads_.clear();
   eventfd_t signals = 0;
@@ -83,22 +89,22 @@ void Client::Stop() {
 
 Task<Status> Client::Execute(OpContext context, std::shared_ptr<Call> call) {
   LS_CO_TRY(context.Check(runtime_.Now()));
-  const Role role = call->kind == Call::Kind::kRead ? Role::kReader : Role::kWriter;
+  const Role role = call->kind == Call::Kind::kRead ? Role::kReader : call->staged ? Role::kStager : Role::kWriter;
   {
     const MutexLock lock(mutex_);
     if (stopped_) co_return Stopped();
-    if (role == Role::kReader && call->lookups.empty() && !in_doubt_) co_return OkStatus();
+    if (role == Role::kReader && call->lookups.empty() && !InDoubt()) co_return OkStatus();
     QueueOf(role).push_back(call);
-    if (role == Role::kReader && in_doubt_) ScheduleLocked(Call::Kind::kResume);
+    if (role == Role::kReader && InDoubt()) ScheduleLocked(Call::Kind::kResume);
   }
-  (role == Role::kReader ? reads_queued_ : writes_queued_).notify_one();
+  WakeupOf(role).notify_one();
   const Status waited = co_await call->done.WaitFor(std::move(context));
   const MutexLock lock(mutex_);
   if (call->state == Call::State::kDone) co_return call->status;
   const Call::State state = std::exchange(call->state, Call::State::kAbandoned);
   if (state == Call::State::kQueued) std::erase(QueueOf(role), call);
   if (!call->admitted) co_return waited;
-  in_doubt_ = true;
+  LaneOf(role).in_doubt = true;
   co_return Indeterminate("PostgreSQL has not responded to a write").With("why", waited.message());
 }
 
@@ -109,31 +115,51 @@ void Client::Schedule(Call::Kind kind) {
 
 void Client::ScheduleLocked(Call::Kind kind) {
   const auto is_this = [kind](const auto& call) { return call->kind == kind && call->sessions.empty(); };
-  if (stopped_ || std::ranges::any_of(writes_, is_this)) return;
-  writes_.push_back(std::make_shared<Call>(runtime_.executor, kind));
-  writes_queued_.notify_one();
+  if (stopped_ || std::ranges::any_of(QueueOf(Role::kWriter), is_this)) return;
+  QueueOf(Role::kWriter).push_back(std::make_shared<Call>(runtime_.executor, kind));
+  WakeupOf(Role::kWriter).notify_one();
 }
 
-bool Client::HasWork(Role role) { return !QueueOf(role).empty() && (role == Role::kWriter || !in_doubt_); }
+bool Client::HasWork(Role role) {
+  if (QueueOf(role).empty()) return false;
+  // The response may still settle an abandoned staged put.
+  if (role == Role::kWriter) return !(stager_sending_ && LaneOf(Role::kStager).in_doubt);
+  return !InDoubt() && (role == Role::kReader || (!stager_held_ && !continuity_.Due()));
+}
+
+void Client::Wake() {
+  for (const Role role : {Role::kReader, Role::kWriter, Role::kStager}) {
+    if (!QueueOf(role).empty()) WakeupOf(role).notify_all();
+  }
+}
+
+void Client::FailQueued(Role role, const Status& status) {
+  Finish(Batch(QueueOf(role).begin(), QueueOf(role).end()), status);
+  QueueOf(role).clear();
+}
 
 void Client::Serve(Role role, Connection& connection) {
   while (true) {
     {
       MutexLock lock(mutex_);
-      while (!stopped_ && !HasWork(role)) (role == Role::kReader ? reads_queued_ : writes_queued_).wait(lock.native());
+      if (role == Role::kWriter && !QueueOf(Role::kStager).empty()) WakeupOf(Role::kStager).notify_one();
+      while (!stopped_ && !HasWork(role)) {
+        if (role == Role::kStager && !QueueOf(role).empty()) ScheduleLocked(Call::Kind::kResume);
+        WakeupOf(role).wait(lock.native());
+      }
       if (stopped_) return;
     }
     if (const Status prepared = Prepare(role, connection); !prepared.ok()) {
       const MutexLock lock(mutex_);
-      for (Queue* queue : {&reads_, &writes_}) {
-        if (queue != &QueueOf(role) && (role == Role::kReader || !in_doubt_)) continue;
-        Finish(Batch(queue->begin(), queue->end()), prepared);
-        queue->clear();
-      }
+      FailQueued(role, prepared);
+      // These wait for the writer to resume.
+      if (role == Role::kWriter && InDoubt()) FailQueued(Role::kReader, prepared);
+      if (role == Role::kWriter && !HasWork(Role::kStager)) FailQueued(Role::kStager, prepared);
     } else if (role == Role::kReader) {
       Read(connection);
     } else {
-      SendWrites(connection);
+      if (role == Role::kWriter) EndSessions(connection);
+      SendWrites(role, connection);
     }
   }
 }
@@ -141,20 +167,32 @@ void Client::Serve(Role role, Connection& connection) {
 Status Client::Prepare(Role role, Connection& connection) {
   // Credentials that worked at first may be rotated, or rejected by a server that is starting.
   if (const Status opened = connection.Open(); !opened.ok()) return opened.As(StatusCode::kUnavailable);
-  if (role == Role::kReader) return OkStatus();
+  if (role != Role::kWriter) return OkStatus();
   MutexLock lock(mutex_);
   // Ending others' sessions does not make this process a writer.
-  const auto ends_sessions = [](const auto& call) { return call->kind == Call::Kind::kEndSessions; };
-  if (!in_doubt_ && (writes_.empty() || ends_sessions(writes_.front()))) return OkStatus();
+  if (!InDoubt() && (QueueOf(role).empty() || EndsSessions(QueueOf(role)))) return OkStatus();
   lock.unlock();
-  return continuity_.Due() ? continuity_.Resume(connection, [this] { Settled(); }) : OkStatus();
+  if (!continuity_.Due()) return OkStatus();
+  return WithoutStager([&] { return continuity_.Resume(connection, [this] { Settled(); }); });
+}
+
+Status Client::WithoutStager(const std::function<Status()>& work) {
+  MutexLock lock(mutex_);
+  stager_held_ = true;
+  while (stager_sending_) WakeupOf(Role::kWriter).wait(lock.native());
+  lock.unlock();
+  Status status = work();
+  lock.lock();
+  stager_held_ = false;
+  return status;
 }
 
 void Client::Settled() {
   const MutexLock lock(mutex_);
-  if (!std::exchange(in_doubt_, false)) return;
+  if (!InDoubt()) return;
+  for (Lane& lane : lanes_) lane.in_doubt = false;
   hints_.ChangeAll();
-  reads_queued_.notify_all();
+  Wake();
 }
 
 Batch Client::Take(Queue& queue) {
@@ -166,7 +204,8 @@ Batch Client::Take(Queue& queue) {
   while (!queue.empty() && items < kMaxStatementItems && bytes < kMaxStatementBytes) {
     std::shared_ptr<Call> call = std::move(queue.front());
     queue.pop_front();
-    bool fits = batch.empty() || (call->kind == batch.front()->kind && call->kind != Call::Kind::kEndSessions);
+    bool fits =
+        batch.empty() || (call->kind == batch.front()->kind && call->kind != Call::Kind::kEndSessions && !call->staged);
     if (fits && call->kind == Call::Kind::kSequencedPut && !(batch.empty() && queue.empty())) {
       for (const Write& write : call->writes) fits = prefixes.insert(write.key).second && fits;
     }
@@ -195,8 +234,8 @@ void Client::Finish(const Batch& batch, const Status& status) {
 
 void Client::Read(Connection& connection) {
   MutexLock lock(mutex_);
-  if (in_doubt_) return;
-  const Batch batch = Take(reads_);
+  if (InDoubt()) return;
+  const Batch batch = Take(QueueOf(Role::kReader));
   lock.unlock();
   const Status status = RunLookups(connection, batch, [this, &batch] {
     const MutexLock held(mutex_);
@@ -223,32 +262,40 @@ std::vector<Write*> Client::Admit(const Batch& batch) const {
   return admitted;
 }
 
-void Client::SendWrites(Connection& connection) {
+void Client::EndSessions(Connection& connection) {
   MutexLock lock(mutex_);
-  if (writes_.empty()) return;
-  if (writes_.front()->kind == Call::Kind::kEndSessions) {
-    const Batch batch = Take(writes_);
-    lock.unlock();
-    const Status ended = connection.Run("call @.end_sessions($1)", Parameters().Ints(batch.front()->sessions)).status();
-    lock.lock();
-    return Finish(batch, ended);
-  }
-  if (continuity_.Due()) return;
-  const Batch batch = Take(writes_);
+  if (!EndsSessions(QueueOf(Role::kWriter)) || InDoubt()) return;
+  const Batch batch = Take(QueueOf(Role::kWriter));
+  lock.unlock();
+  const std::vector<std::int64_t>& sessions = batch.front()->sessions;
+  const auto end = [&] { return connection.Run("call @.end_sessions($1)", Parameters().Ints(sessions)).status(); };
+  // A staged put in flight would fail if a session of this process ended first.
+  const Status ended = sessions.empty() ? end() : WithoutStager(end);
+  lock.lock();
+  Finish(batch, ended);
+}
+
+void Client::SendWrites(Role role, Connection& connection) {
+  const bool staging = role == Role::kStager;
+  MutexLock lock(mutex_);
+  if (!HasWork(role) || EndsSessions(QueueOf(role)) || !connection.is_open() || InDoubt() || continuity_.Due()) return;
+  const Batch batch = Take(QueueOf(role));
   // The statement fails unless all these sessions still exist. So what `admit` concludes from ProvablyAlive holds at
   // the commit, however late that is.
   WriteFence fence = continuity_.Fence();
   for (const std::shared_ptr<SessionState>& session : keeper_.Alive()) fence.held.push_back(session->id());
   const std::vector<Write*> admitted = Admit(batch);
   if (admitted.empty()) return Finish(batch, OkStatus());
+  if (staging) stager_sending_ = true;
   lock.unlock();
 
   // Reads wait while a write is in doubt, so one abandoned call is reason enough to stop waiting for the statement.
-  const Result<std::int64_t> commits = RunWrites(connection, fence, sender_tag_, admitted, [this] {
-    const MutexLock held(mutex_);
-    return in_doubt_;
-  });
-  continuity_.Wrote(commits);
+  const Result<std::int64_t> commits =
+      RunWrites(connection, fence, sender_tag_, admitted, batch.front()->staged.get(), [this] {
+        const MutexLock held(mutex_);
+        return InDoubt();
+      });
+  continuity_.Wrote(commits, staging);
   if (connection.missing_session() > 0) keeper_.Lose(connection.missing_session());
   std::string slots;
   for (const Write* write : admitted) slots += write->slots;
@@ -256,7 +303,9 @@ void Client::SendWrites(Connection& connection) {
 
   lock.lock();
   const bool unknown = !commits.ok() && !connection.rolled_back();
-  if (std::exchange(in_doubt_, unknown) && !unknown) reads_queued_.notify_all();
+  if (staging) stager_sending_ = false;
+  if (staging && stager_held_) WakeupOf(Role::kWriter).notify_one();
+  if (std::exchange(LaneOf(role).in_doubt, unknown)) Wake();
   if (unknown) ScheduleLocked(Call::Kind::kResume);
   Finish(batch, unknown ? commits.status().As(StatusCode::kIndeterminate) : commits.status());
 }

@@ -93,7 +93,7 @@ Status CheckUrl(const std::string& url) {
 
 Status StatusOfSqlState(std::string_view state) {
   if (state == "LS001") return Unavailable("PostgreSQL has restarted, or a session of this process has expired");
-  if (state == "LS002") return Fenced("the metadata was restored; start this process again");
+  if (state == "LS002") return Fenced("the metadata was restored or upgraded; start this process again");
   if (state == "25006") return Unavailable("PostgreSQL is read-only");
   if (state == "3F000" || state == "42P01" || state == "42883") return Fenced("the PostgreSQL schema has been dropped");
   if (state == "42501") return PermissionDenied("the PostgreSQL role lacks a privilege");

@@ -61,15 +61,17 @@ Status Continuity::refusal() const {
 
 WriteFence Continuity::Fence() const {
   const MutexLock lock(mutex_);
-  return {generation_, {server_, id_, turn_}, witnessed_, !refusal_.ok(), {}};
+  return {generation_, {server_, id_, turn_, staged_turn_}, witnessed_, !refusal_.ok(), {}};
 }
 
-void Continuity::Wrote(const Result<std::int64_t>& commits) {
+void Continuity::Wrote(const Result<std::int64_t>& commits, bool staged) {
   const MutexLock lock(mutex_);
-  highest_turn_sent_ = turn_ + 1;
+  std::int64_t& turn = staged ? staged_turn_ : turn_;
+  std::int64_t& count = staged ? staged_commits_ : commits_;
+  highest_turn_sent_ = std::max(highest_turn_sent_, turn + 1);
   if (commits.ok()) {
-    ++turn_;
-    commits_ = std::max(commits_, *commits);
+    ++turn;
+    count = std::max(count, *commits);
   } else {
     due_ = true;
   }
@@ -103,13 +105,13 @@ Status Continuity::Compare(Connection& connection, const Testimony& testimony, b
   MutexLock lock(mutex_);
   // Others delete the witness of a writer whose session has ended, and a lost response could hide that it had.
   if (!session_ || !session_->ProvablyAlive()) registered_ = false;
-  std::vector<std::int64_t> writers = {id_};
-  std::vector<std::int64_t> commits = {commits_};
-  std::vector<std::int64_t> stamps = {stamp_};
+  std::vector<std::int64_t> writers = {id_, -id_};
+  std::vector<std::int64_t> commits = {commits_, staged_commits_};
+  std::vector<std::int64_t> stamps = {stamp_, stamp_};
   for (const Witness& witness : testimony.all) {
-    writers.push_back(witness.writer);
-    commits.push_back(witness.commits);
-    stamps.push_back(witness.stamp);
+    writers.insert(writers.end(), {witness.writer, -witness.writer});
+    commits.insert(commits.end(), {witness.commits, witness.staged_commits});
+    stamps.insert(stamps.end(), {witness.stamp, witness.stamp});
   }
   Parameters parameters;
   parameters.Int(generation_).Int(++highest_turn_sent_).Int(witnessed_ ? 1 : 0).Int(accept ? server_ : 0);
@@ -142,7 +144,7 @@ void Continuity::NoteReply(const Rows& reply, const Testimony& testimony, std::u
   } else {
     session_->Renewed(requested);
   }
-  turn_ = highest_turn_sent_;
+  turn_ = staged_turn_ = highest_turn_sent_;
   const Standing before = std::exchange(standing_, static_cast<Standing>(reply.Int(0, 1)));
   if (before != standing_) reviewed_ = false;
   if (reply.Int(0, 5) > 0) sighted_ = true;
@@ -215,7 +217,7 @@ void Continuity::Conclude(Evidence evidence) {
 
 WriterPosition Continuity::position() const {
   const MutexLock lock(mutex_);
-  return {server_, id_, turn_};
+  return {server_, id_, turn_, staged_turn_};
 }
 
 bool Continuity::Observe(const Observation& observation) {
@@ -256,7 +258,7 @@ Task<Status> Continuity::Publish(OpContext context, Purpose purpose) {
   std::shared_ptr<WitnessStore> store;
   {
     const MutexLock lock(mutex_);
-    witness = {id_, ++serial_, commits_, stamp_, server_, sighting_};
+    witness = {id_, ++serial_, commits_, stamp_, server_, sighting_, staged_commits_};
     if (purpose == Purpose::kClose) {
       witness.server = 0;
       witness.sighting = sighted_ ? Witness::Sighting::kSome : Witness::Sighting::kUnknown;
@@ -273,7 +275,7 @@ Task<Status> Continuity::Publish(OpContext context, Purpose purpose) {
   if (added.ok()) {
     {
       const MutexLock lock(mutex_);
-      published_commits_ = witness.commits;
+      published_commits_ = witness.commits + witness.staged_commits;
       // A listing can miss both a new name and the one that it replaces, so the first name is kept.
       const auto replaced = own_names_.begin() + (purpose == Purpose::kUpdate && !own_names_.empty() ? 1 : 0);
       obsolete.insert(obsolete.end(), replaced, own_names_.end());
@@ -314,7 +316,7 @@ void Continuity::TendOnce() {
   if (!store_ || !registered_) return;
   const MonotonicTime now = runtime_.Now();
   const bool witnessed = witnessed_;
-  const bool news = commits_ != published_commits_ || !retirable_.empty();
+  const bool news = commits_ + staged_commits_ != published_commits_ || !retirable_.empty();
   const bool publishing = witnessed ? news && (!retirable_.empty() || now >= last_publication_ + kPublishInterval)
                                     : now >= last_publication_ + kUnwitnessedRetryInterval;
   const bool listing = reviewed_ && (relist_ || IsUndecided(standing_)) && now >= last_listing_ + kListInterval;

@@ -28,17 +28,17 @@ class Continuity {
   /// Until this is called, the process writes without a witness. Call it at most once.
   void Attach(std::unique_ptr<WitnessStore> store);
 
-  // Only the thread that writes calls these five.
+  // Only the two threads that write call these five, and Resume never runs beside a write.
 
   /// Whether Resume must precede the next write.
   bool Due() const;
-  /// Settles the last write, calls `on_settled`, and then checks the server. Blocks, for several seconds after a
+  /// Settles the last writes, calls `on_settled`, and then checks the server. Blocks, for several seconds after a
   /// restart or a promotion. ok also if the result is a refusal.
   Status Resume(Connection& connection, const std::function<void()>& on_settled);
   /// Not ok if the server may have lost commits. Only coordination records may then be written.
   Status refusal() const;
   WriteFence Fence() const;
-  void Wrote(const Result<std::int64_t>& commits);
+  void Wrote(const Result<std::int64_t>& commits, bool staged);
 
   // The keeper calls these three.
 
@@ -93,7 +93,9 @@ class Continuity {
   std::int64_t server_ LS_GUARDED_BY(mutex_) = 0;
   Standing standing_ LS_GUARDED_BY(mutex_) = Standing::kAccepted;
   std::int64_t turn_ LS_GUARDED_BY(mutex_) = 0;
+  std::int64_t staged_turn_ LS_GUARDED_BY(mutex_) = 0;
   std::int64_t commits_ LS_GUARDED_BY(mutex_) = 0;
+  std::int64_t staged_commits_ LS_GUARDED_BY(mutex_) = 0;
   std::int64_t stamp_ LS_GUARDED_BY(mutex_) = 0;
   std::int64_t roster_ LS_GUARDED_BY(mutex_) = 0;
   std::int64_t highest_turn_sent_ LS_GUARDED_BY(mutex_) = 0;
@@ -115,7 +117,7 @@ class Continuity {
 
   // The witnesses.
   std::int64_t serial_ LS_GUARDED_BY(mutex_) = 0;
-  std::int64_t published_commits_ LS_GUARDED_BY(mutex_) = 0;
+  std::int64_t published_commits_ LS_GUARDED_BY(mutex_) = 0;  ///< of both kinds
   std::vector<std::string> own_names_ LS_GUARDED_BY(mutex_);
   std::vector<std::string> retirable_ LS_GUARDED_BY(mutex_);  ///< others' names that the next witness supersedes
   std::optional<Testimony> unexamined_ LS_GUARDED_BY(mutex_);

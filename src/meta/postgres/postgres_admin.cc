@@ -1,9 +1,9 @@
 #include "meta/postgres/postgres_admin.h"
 
-#include <array>
 #include <deque>
 
 #include "base/try.h"
+#include "meta/lmdb/lmdb_snapshot.h"
 #include "meta/postgres/call.h"
 #include "meta/postgres/schema.h"
 
@@ -16,10 +16,17 @@ using postgres::Rows;
 
 constexpr Duration kBulkTimeout = std::chrono::hours(1);
 
-/// Inserts records in statements of bounded size.
+// Writers read the table "store" first. So its lock waits for running writes, and later ones see what was changed.
+constexpr std::string_view kBeginAlone = "begin isolation level read committed; call @.prepare(); lock table @.store;";
+constexpr std::string_view kNextGeneration =
+    "update @.store set generation = greatest(generation + 1, extract(epoch from clock_timestamp()) * 1e6), layout = "
+    "$1";
+
+/// Inserts records into one table, in statements of bounded size.
 class BulkInsert {
  public:
-  explicit BulkInsert(Connection& connection) : connection_(connection) {}
+  BulkInsert(Connection& connection, const std::string& table)
+      : connection_(connection), statement_("insert into @." + table + " select * from unnest($1, $2, $3, $4)") {}
 
   Status Add(const SnapshotRecord& record) {
     keys_.push_back(owned_.emplace_back(postgres::RowKey(record.key)));
@@ -39,11 +46,12 @@ class BulkInsert {
     versions_.clear();
     times_.clear();
     bytes_ = 0;
-    return connection_.Run("insert into @.records select * from unnest($1, $2, $3, $4)", parameters).status();
+    return connection_.Run(statement_, parameters).status();
   }
 
  private:
   Connection& connection_;
+  const std::string statement_;
   std::deque<std::string> owned_;
   std::vector<std::string_view> keys_;
   std::vector<std::string_view> values_;
@@ -55,10 +63,11 @@ class BulkInsert {
 Status InspectStore(Connection& connection, const PostgresOptions& options, PostgresReport& report) {
   LS_ASSIGN(const Rows store, connection.Run("select exists (select from @.records)::int::int8, "
                                              "@.may_continue(s, $1)::int::int8, pg_total_relation_size('@.records'), "
-                                             "s.history from @.store s",
+                                             "s.history, s.layout from @.store s",
                                              Parameters().Int(options.synchronous_failover ? 1 : 0)));
   report.has_schema = true;
   report.has_records = store.Int(0, 0) != 0;
+  report.staging = store.Int(0, 4) == postgres::kLayout;
   if (store.Int(0, 1) == 0) report.writable = postgres::HistoryChanged();
   report.table_bytes = store.Int(0, 2);
   report.has_timeline = !store.Bytes(0, 3).starts_with("00000000");
@@ -68,60 +77,95 @@ Status InspectStore(Connection& connection, const PostgresOptions& options, Post
 }
 
 /// All of an import but its commit.
-Status BeginImport(Connection& connection, const PostgresOptions& options, ImportMode mode,
-                   const RecordSource& source) {
+Status BeginImport(Connection& connection, const PostgresOptions& options, ImportMode mode, const RecordSource& source,
+                   bool staging) {
   LS_TRY(postgres::OpenSchema(connection, true).status());
   LS_TRY(postgres::UpgradeSchema(connection));
   connection.set_timeout(kBulkTimeout);
-  // Writers read the table "store" first, so they wait here and then see the new generation.
-  LS_TRY(connection.RunScript("begin isolation level read committed; call @.prepare(); lock table @.store"));
+  LS_TRY(connection.RunScript(kBeginAlone));
   PostgresReport before;
   LS_TRY(InspectStore(connection, options, before));
   LS_TRY(CheckImport(before, mode));
-  LS_TRY(connection.RunScript("delete from @.sessions; delete from @.writers; delete from @.records"));
-  BulkInsert insert(connection);
-  LS_ASSIGN(const std::int64_t next_version,
-            source([&insert](const SnapshotRecord& record) { return insert.Add(record); }));
-  LS_TRY(insert.Flush());
+  LS_TRY(connection.RunScript(
+      "delete from @.sessions; delete from @.writers; delete from @.records; delete from @.staged"));
+  BulkInsert records(connection, "records");
+  BulkInsert staged(connection, "staged");
+  const RecordSink insert = [&](const SnapshotRecord& record) {
+    return (record.key.starts_with(kStagedKeyPrefix) ? staged : records).Add(record);
+  };
+  LS_ASSIGN(const std::int64_t next_version, source(insert));
+  LS_TRY(records.Flush());
+  LS_TRY(staged.Flush());
   LS_TRY(
       connection
           .Run("select setval('@.versions', greatest(last_value, $1)) from @.versions", Parameters().Int(next_version))
           .status());
+  const std::int64_t layout = staging ? postgres::kLayout : postgres::kLayoutWithoutStaging;
+  LS_TRY(connection.Run(kNextGeneration, Parameters().Int(layout)).status());
   return connection.RunScript(
-      "update @.store set generation = greatest(generation + 1, extract(epoch from clock_timestamp()) * 1e6), "
-      "history = @.history(), accepted = @.server(), synchronous = current_setting('synchronous_standby_names') <> ''");
+      "update @.store set history = @.history(), accepted = @.server(), "
+      "synchronous = current_setting('synchronous_standby_names') <> ''");
 }
 
-}  // namespace
+Status Commit(Connection& connection) {
+  const Status committed = connection.RunScript("commit");
+  return committed.ok() ? committed : committed.As(StatusCode::kIndeterminate);
+}
 
-Result<std::int64_t> ExportPostgres(const PostgresOptions& options, const Clock& clock, const RecordSink& sink) {
-  Connection connection(options, clock);
-  LS_TRY(postgres::OpenSchema(connection, false).status());
-  connection.set_timeout(kBulkTimeout);
-  LS_TRY(connection.RunScript("begin isolation level repeatable read read only"));
-  for (std::string from; true;) {
-    const std::array<std::int64_t, 1> kind = {static_cast<std::int64_t>(postgres::LookupKind::kRecords)};
+/// Passes the lasting records between two row keys to the sink.
+Status ExportRange(Connection& connection, postgres::LookupKind kind, std::string from, const std::string& to,
+                   const RecordSink& sink) {
+  while (true) {
     Parameters parameters;
-    parameters.Ints(kind).Bytes(from).Int(postgres::kMaxStatementItems);
+    parameters.Int(static_cast<std::int64_t>(kind)).Bytes(from).Bytes(to).Int(postgres::kMaxStatementItems);
     LS_ASSIGN(const Rows rows,
-              connection.Run("select * from @.read($1, array[$2], array['\\x02'::bytea], array[$3])", parameters));
-    if (rows.size() == 0) break;
+              connection.Run("select * from @.read(array[$1], array[$2], array[$3], array[$4])", parameters));
+    if (rows.size() == 0) return OkStatus();
     for (int row = 0; row < rows.size() && !rows.IsNull(row, 2); ++row) {
       const SnapshotRecord record{rows.Bytes(row, 1).substr(1), rows.Bytes(row, 2), rows.Int(row, 3), rows.Int(row, 4)};
       if (rows.IsNull(row, 5)) LS_TRY(sink(record));
       from = std::string(rows.Bytes(row, 1)) + '\0';
     }
   }
+}
+
+/// A RecordSource for the transaction's snapshot.
+Result<std::int64_t> ExportSnapshot(Connection& connection, const RecordSink& sink) {
+  using enum postgres::LookupKind;
+  const std::string staged = postgres::RowKey(kStagedKeyPrefix);
+  std::string after_staged = staged;
+  ++after_staged.back();
+  LS_TRY(ExportRange(connection, kRecords, "", staged, sink));
+  LS_TRY(ExportRange(connection, kStagedRecords, staged, after_staged, sink));
+  LS_TRY(ExportRange(connection, kRecords, staged, "\x02", sink));
   LS_ASSIGN(const Rows next, connection.Run("select last_value + 1 from @.versions"));
   LS_TRY(connection.RunScript("commit"));
   return next.Int(0, 0);
 }
 
-Status ImportPostgres(const PostgresOptions& options, const Clock& clock, ImportMode mode, const RecordSource& source) {
+}  // namespace
+
+Status ExportPostgres(const PostgresOptions& options, const Clock& clock, const std::string& file,
+                      const RecordSink& observer) {
   Connection connection(options, clock);
-  LS_TRY(BeginImport(connection, options, mode, source));
-  const Status committed = connection.RunScript("commit");
-  return committed.ok() ? committed : committed.As(StatusCode::kIndeterminate);
+  LS_TRY(postgres::OpenSchema(connection, false).status());
+  connection.set_timeout(kBulkTimeout);
+  LS_TRY(connection.RunScript("begin isolation level repeatable read read only"));
+  LS_ASSIGN(const Rows layout, connection.Run("select layout from @.store"));
+  const RecordSource source = [&](const RecordSink& sink) {
+    return ExportSnapshot(connection, [&](const SnapshotRecord& record) {
+      if (observer) LS_TRY(observer(record));
+      return sink(record);
+    });
+  };
+  return WriteLmdbCopy(file, source, [&layout] { return layout.Int(0, 0) == postgres::kLayout; });
+}
+
+Status ImportPostgres(const PostgresOptions& options, const Clock& clock, ImportMode mode, const RecordSource& source,
+                      bool staging) {
+  Connection connection(options, clock);
+  LS_TRY(BeginImport(connection, options, mode, source, staging));
+  return Commit(connection);
 }
 
 Status RehearsePostgresImport(const PostgresOptions& options, const Clock& clock) {
@@ -130,7 +174,7 @@ Status RehearsePostgresImport(const PostgresOptions& options, const Clock& clock
     LS_TRY(sink(SnapshotRecord{"rehearsal", "", 1, 0}));
     return std::int64_t{1};
   };
-  LS_TRY(BeginImport(connection, options, ImportMode::kIntoEmpty, one_record));
+  LS_TRY(BeginImport(connection, options, ImportMode::kIntoEmpty, one_record, true));
   connection.set_timeout(options.request_timeout);
   LS_TRY(connection.RunScript("rollback"));
   // A commit that changes nothing, but waits for the synchronous standby.
@@ -141,10 +185,26 @@ Status SuspendPostgresWrites(const PostgresOptions& options, const Clock& clock)
   Connection connection(options, clock);
   LS_TRY(postgres::OpenSchema(connection, false).status());
   LS_TRY(postgres::UpgradeSchema(connection));
-  // The lock waits for running writes.
-  return connection.RunScript(
-      "begin isolation level read committed; call @.prepare(); lock table @.store; "
-      "update @.store set history = 'lost'; commit");
+  return connection.RunScript(std::string(kBeginAlone) + "update @.store set history = 'lost'; commit");
+}
+
+Result<bool> UpgradePostgresLayout(const PostgresOptions& options, const Clock& clock) {
+  Connection connection(options, clock);
+  LS_ASSIGN(const postgres::OpenedSchema schema, postgres::OpenSchema(connection, false));
+  if (schema.staging) return false;
+  LS_TRY(postgres::UpgradeSchema(connection));
+  LS_TRY(connection.RunScript(kBeginAlone));
+  PostgresReport before;
+  LS_TRY(InspectStore(connection, options, before));
+  if (before.staging) return false;
+  // A session does not reveal its release, and the new generation would stop a process of this one too.
+  if (!before.session_processes.empty()) {
+    return PreconditionFailed("a process is still writing; stop it and run the upgrade again")
+        .With("pid", before.session_processes.front());
+  }
+  LS_TRY(connection.Run(kNextGeneration, Parameters().Int(postgres::kLayout)).status());
+  LS_TRY(Commit(connection));
+  return true;
 }
 
 Status CheckImport(const PostgresReport& server, ImportMode mode) {

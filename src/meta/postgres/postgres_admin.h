@@ -12,8 +12,10 @@ namespace lakestream {
 
 // Operations on a whole store. Each blocks, and uses a connection of its own.
 
-/// A RecordSource for one snapshot. Other clients are not blocked.
-Result<std::int64_t> ExportPostgres(const PostgresOptions& options, const Clock& clock, const RecordSink& sink);
+/// Writes one snapshot to a new LMDB file, whose layout allows staging if the store's does. `observer` also gets each
+/// record. Other clients are not blocked.
+Status ExportPostgres(const PostgresOptions& options, const Clock& clock, const std::string& file,
+                      const RecordSink& observer = nullptr);
 
 enum class ImportMode : std::uint8_t {
   kIntoEmpty,  ///< fails with already_exists if the store has records
@@ -21,14 +23,21 @@ enum class ImportMode : std::uint8_t {
 };
 
 /// Stores the records in one transaction, with their versions and times, and creates the schema if necessary. Clients
-/// that were opened before can no longer write. Errors also: indeterminate.
-Status ImportPostgres(const PostgresOptions& options, const Clock& clock, ImportMode mode, const RecordSource& source);
+/// that were opened before can no longer write. The layout will allow staged records if `staging` is set.
+/// Errors also: indeterminate.
+Status ImportPostgres(const PostgresOptions& options, const Clock& clock, ImportMode mode, const RecordSource& source,
+                      bool staging);
 
 /// Runs the statements of an import into an empty store and rolls them back. It leaves an empty schema.
 Status RehearsePostgresImport(const PostgresOptions& options, const Clock& clock);
 
 /// Makes the store refuse writes until the next import, as if it had lost commits.
 Status SuspendPostgresWrites(const PostgresOptions& options, const Clock& clock);
+
+/// Raises layout 1 to 2, which allows staging and which earlier releases refuse to open. Clients that were opened
+/// before, of any release, can no longer write. Returns false, and changes nothing, if the layout is 2 already. Errors:
+/// not_found (no schema); precondition_failed (a process has a session); indeterminate.
+Result<bool> UpgradePostgresLayout(const PostgresOptions& options, const Clock& clock);
 
 struct PostgresReport {
   std::string server_version;
@@ -42,6 +51,7 @@ struct PostgresReport {
   bool has_schema = false;
   // Only with a schema:
   bool has_records = false;
+  bool staging = false;      ///< the layout allows it
   Status writable;           ///< fenced if commits may have been lost
   bool has_timeline = true;  ///< otherwise a promotion looks like a restart
   std::int64_t table_bytes = 0;

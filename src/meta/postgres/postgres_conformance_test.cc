@@ -1,10 +1,15 @@
 // Runs under tests/servers/with_postgres.py.
 
 #include <cstdlib>
+#include <future>
+#include <stop_token>
 
+#include "base/testing/temp_directory.h"
+#include "meta/lmdb/lmdb_snapshot.h"
 #include "meta/postgres/connection.h"
 #include "meta/postgres/postgres_admin.h"
 #include "meta/postgres/postgres_metadata_store.h"
+#include "meta/staged_record.h"
 #include "meta/testing/metadata_store_conformance.h"
 
 namespace lakestream {
@@ -23,6 +28,32 @@ Status RunSql(Runtime& runtime, const std::string& sql) {
   const Status opened = connection.Open();
   return opened.ok() ? connection.RunScript(sql) : opened;
 }
+
+std::int64_t SelectNumber(Runtime& runtime, const std::string& sql) {
+  postgres::Connection connection(TestServer(), runtime.clock);
+  EXPECT_TRUE(connection.Open().ok());
+  return connection.Run(sql)->Int(0, 0);
+}
+
+/// A transaction that keeps its locks and its snapshot until it is ended.
+class OpenTransaction {
+ public:
+  OpenTransaction(Runtime& runtime, const std::string& sql)
+      : runtime_(runtime), connection_(TestServer(), runtime.clock) {
+    EXPECT_TRUE(connection_.Open().ok());
+    EXPECT_TRUE(connection_.RunScript("begin isolation level repeatable read; " + sql).ok());
+  }
+  void AwaitWaiter() {
+    while (SelectNumber(runtime_, "select count(*) from pg_locks where not granted") == 0) {
+      (void)Wait(SleepFor(runtime_, OpContext(), std::chrono::milliseconds(10)));
+    }
+  }
+  void End() { EXPECT_TRUE(connection_.RunScript("commit").ok()); }
+
+ private:
+  Runtime& runtime_;
+  postgres::Connection connection_;
+};
 
 /// Closes its sessions when it is destroyed, which stands in for their expiry. tests/postgres waits for real.
 class ExpiringClient final : public ForwardingMetadataStore {
@@ -48,9 +79,10 @@ class ExpiringClient final : public ForwardingMetadataStore {
 class PostgresBackend final : public MetadataBackend {
  public:
   explicit PostgresBackend(Runtime& runtime) {
-    const Status emptied = RunSql(runtime,
-                                  "delete from @.records; delete from @.sessions; delete from @.writers; "
-                                  "update @.store set history = @.history()");
+    const Status emptied =
+        RunSql(runtime,
+               "delete from @.records; delete from @.sessions; delete from @.writers; delete from @.staged; "
+               "update @.store set history = @.history(), max_staged_bytes = default");
     EXPECT_TRUE(emptied.ok() || emptied.code() == StatusCode::kFenced) << emptied.ToString();
   }
 
@@ -105,7 +137,8 @@ TEST_P(MetadataStoreConformance, PostgresSplitsLargeBatchesAndPages) {
     ++exported;
     return OkStatus();
   };
-  ASSERT_TRUE(ExportPostgres(TestServer(), runtime().clock, count).ok());
+  const TempDirectory copies;
+  ASSERT_TRUE(ExportPostgres(TestServer(), runtime().clock, copies.path() + "/copy", count).ok());
   EXPECT_EQ(exported, 4504);
 }
 
@@ -118,12 +151,153 @@ TEST_P(MetadataStoreConformance, PostgresCloseRemovesRecordsAndChangesTheirPrefi
   while (store().PrefixHint("/leases/") == seen) LetTimePass(std::chrono::milliseconds(10));
 }
 
+std::string StagedKey(const std::string& name) { return std::string(kStagedKeyPrefix) + name; }
+
+Status Stage(MetadataStore& store, const std::string& name, const std::string& value = "v",
+             const OpContext& context = OpContext()) {
+  std::vector<SequencedPutRequest> requests = {{kLog, "7", 1, 1, Buffer(), WriteGuard(), nullptr}};
+  requests[0].staged = std::make_shared<StagedRecord>(StagedRecord{StagedKey(name), Buffer::CopyOf(value)});
+  return Wait(store.SequencedPut(context, std::move(requests))).front().status();
+}
+
+Status DeleteStaged(MetadataStore& store, const std::string& name) {
+  return Wait(store.DeleteRange(OpContext(), StagedPartition(), StagedKey(name), StagedKey(name + "~")));
+}
+
+TEST_P(MetadataStoreConformance, PostgresWritesPassAStagedPutUntilItIsInDoubt) {
+  ASSERT_TRUE(Stage(store(), "a").ok());
+  OpenTransaction blocker(runtime(), "lock table @.staged in share mode");
+  std::stop_source stop;
+  auto staged =
+      std::async(std::launch::async, [&] { return Stage(store(), "b", "v", Context().WithCancel(stop.get_token())); });
+  blocker.AwaitWaiter();
+  EXPECT_TRUE(Put(kLog, "offsets", "v").ok());
+  stop.request_stop();
+  EXPECT_EQ(staged.get().code(), StatusCode::kIndeterminate);
+
+  // The put cannot have been done yet, so after the next write it never may be.
+  while (!Put(kLog, "later", "v").ok()) LetTimePass(std::chrono::milliseconds(10));
+  blocker.End();
+  ASSERT_TRUE(Stage(store(), "c").ok());
+  EXPECT_EQ(Keys(StagedPartition(), StagedKey(""), StagedKey("~")), std::vector({StagedKey("a"), StagedKey("c")}));
+  EXPECT_EQ(Keys(kLog, "7", "8").size(), 2U);
+}
+
+TEST_P(MetadataStoreConformance, PostgresStopsOtherWritesWhenOnlyAStagedCommitIsMissing) {
+  ASSERT_TRUE(Stage(store(), "a").ok());
+  ASSERT_TRUE(RunSql(runtime(), "update @.writers set turn = turn - 1, commits = commits - 1 where id > 0").ok());
+  EXPECT_FALSE(Put(kLog, "b", "v").ok());
+  EXPECT_EQ(Stage(store(), "b").code(), StatusCode::kFenced);
+  EXPECT_EQ(DeleteStaged(other(), "a").code(), StatusCode::kFenced);
+}
+
+TEST_P(MetadataStoreConformance, PostgresStopsStagingWhileASnapshotKeepsTheTableLarge) {
+  ASSERT_TRUE(RunSql(runtime(), "truncate @.staged; update @.store set max_staged_bytes = 2500000").ok());
+  OpenTransaction snapshot(runtime(), "select 1");
+  for (const char* name : {"a", "b", "c"}) {
+    ASSERT_TRUE(Stage(store(), name, std::string(1'000'000, 'v')).ok());
+    ASSERT_TRUE(DeleteStaged(store(), name).ok());
+  }
+  const std::string vacuums = "select pg_stat_get_vacuum_count('@.staged'::regclass)";
+  const std::int64_t before = SelectNumber(runtime(), vacuums);
+  do {
+    ASSERT_EQ(Stage(store(), "d").code(), StatusCode::kResourceExhausted);
+    LetTimePass(std::chrono::milliseconds(50));
+  } while (SelectNumber(runtime(), vacuums) == before);
+  EXPECT_EQ(ValueOf(StagedPartition(), StagedKey("d")), "none");
+  EXPECT_EQ(Sequence(kLog, "7", 1, 1)->key, "7-00000000000000000004-00000000000000000004");
+  snapshot.End();
+  while (!Stage(store(), "d").ok()) LetTimePass(std::chrono::milliseconds(50));
+}
+
+TEST_P(MetadataStoreConformance, PostgresVacuumsAfterTwoPacksAndBoundsAPageOfStagedRecords) {
+  const std::string vacuums = "select pg_stat_get_vacuum_count('@.staged'::regclass)";
+  const std::int64_t before = SelectNumber(runtime(), vacuums);
+  for (const char* name : {"a", "b", "c"})
+    ASSERT_TRUE(Stage(store(), name, std::string(std::size_t{3} << 20, 'v')).ok());
+  const KeyRange all{StagedPartition(), StagedKey(""), StagedKey("~")};
+  EXPECT_EQ(Run(store().Scan(Context(), all, "", 100))->records.size(), 2U);
+  EXPECT_EQ(Records(all.partition, all.from, all.to).size(), 3U);
+  for (const char* name : {"a", "b"}) ASSERT_TRUE(DeleteStaged(store(), name).ok());
+  while (SelectNumber(runtime(), vacuums) == before) LetTimePass(std::chrono::milliseconds(50));
+}
+
+TEST_P(MetadataStoreConformance, PostgresSharesStripesExceptWithWideWritesAndEarlierReleases) {
+  ASSERT_TRUE(Put(kLog, "first", "v").ok());
+  const std::string stripes = "('@.records'::regclass::oid::int4, s) from generate_series(0, 255) s";
+  const auto put = [this](int logs) {
+    std::vector<SequencedPutRequest> requests;
+    for (int i = 0; i < logs; ++i) requests.push_back(Request(Partition::OfLog(LogId(i)), std::to_string(i), 1, 1));
+    return Sequences(std::move(requests)).back().ok();
+  };
+  OpenTransaction narrow(runtime(), "select pg_advisory_xact_lock_shared" + stripes);
+  EXPECT_TRUE(put(64));
+  auto waiting = std::async(std::launch::async, put, 65);
+  narrow.AwaitWaiter();
+  narrow.End();
+  EXPECT_TRUE(waiting.get());
+
+  OpenTransaction earlier(runtime(), "select pg_advisory_xact_lock" + stripes);
+  waiting = std::async(std::launch::async, put, 1);
+  earlier.AwaitWaiter();
+  earlier.End();
+  EXPECT_TRUE(waiting.get());
+}
+
+TEST_P(MetadataStoreConformance, PostgresCopiesKeepTheLayoutAndAnUpgradeFencesEarlierClients) {
+  const Clock& clock = runtime().clock;
+  const TempDirectory copies;
+  const auto copy = [&](const PostgresOptions& from, const std::string& schema) {
+    PostgresOptions to = TestServer();
+    to.schema = schema;
+    const std::string file = copies.path() + "/" + schema;
+    EXPECT_TRUE(RunSql(runtime(), "drop schema if exists " + schema + " cascade").ok());
+    EXPECT_TRUE(ExportPostgres(from, clock, file).ok());
+    const RecordSource source = std::bind_front(ReadLmdbCopy, file);
+    EXPECT_TRUE(ImportPostgres(to, clock, ImportMode::kIntoEmpty, source, *LmdbCopyAllowsStaging(file)).ok());
+    return to;
+  };
+  const auto open = [this](const PostgresOptions& options) {
+    return *Wait(OpenPostgresMetadataStore(runtime(), options));
+  };
+  const auto staged = [this](MetadataStore& client, const std::string& name) {
+    const ReadAnswer record = *Run(client.Get(Context(), StagedPartition(), StagedKey(name)));
+    return record ? std::string(record->value.text()) : "none";
+  };
+  ASSERT_TRUE(Stage(store(), "a", "object").ok());
+  ASSERT_TRUE(Put(kLog, "/z", "last").ok());
+  const PostgresOptions staging = copy(TestServer(), "staging_copy");
+  const std::unique_ptr<MetadataStore> copied = open(staging);
+  EXPECT_TRUE(copied->capabilities().staging);
+  EXPECT_EQ(staged(*copied, "a"), "object");
+  EXPECT_TRUE(Run(copied->Get(Context(), kLog, "/z"))->has_value());
+
+  ASSERT_TRUE(RunSql(runtime(), "delete from staging_copy.staged; update staging_copy.store set layout = 1").ok());
+  const PostgresOptions plain = copy(staging, "plain_copy");
+  const std::unique_ptr<MetadataStore> earlier = open(plain);
+  EXPECT_FALSE(earlier->capabilities().staging);
+  EXPECT_EQ(Stage(*earlier, "b").code(), StatusCode::kInvalidArgument);
+  const std::shared_ptr<MetadataSession> session = OpenSession(*earlier);
+  EXPECT_EQ(UpgradePostgresLayout(plain, clock).status().code(), StatusCode::kPreconditionFailed);
+  ASSERT_TRUE(Run(session->Close(Context())).ok());
+  EXPECT_TRUE(*UpgradePostgresLayout(plain, clock));
+  EXPECT_EQ(Run(earlier->Put(Context(), kLog, "late", Buffer())).status().code(), StatusCode::kFenced);
+  const std::unique_ptr<MetadataStore> upgraded = open(plain);
+  EXPECT_FALSE(*UpgradePostgresLayout(plain, clock));
+  ASSERT_TRUE(Stage(*upgraded, "b").ok());
+  EXPECT_EQ(staged(*earlier, "b"), "v");
+}
+
 TEST(PostgresWitness, NamesRoundTripAndOthersSpoilTheTestimony) {
-  const postgres::Witness witness{-8, 2, 300, 40, 5, postgres::Witness::Sighting::kNoneUntilShutdown};
+  postgres::Witness witness{-8, 2, 300, 40, 5, postgres::Witness::Sighting::kNoneUntilShutdown};
   EXPECT_EQ(postgres::WitnessName(witness), "7-2-300-40-5-w");
   EXPECT_EQ(postgres::ParseWitnessName("7-2-300-40-5-w"), witness);
+  witness.staged_commits = 900;
+  EXPECT_EQ(postgres::WitnessName(witness), "7-2-300-40-5-w-900");
+  EXPECT_EQ(postgres::ParseWitnessName("7-2-300-40-5-w-900"), witness);
   for (const char* name : {"", "7-2-300-40-w", "7-2-300-40-5-x", "7-2-3x-40-5-w", "07-2-300-40-5-w", "-7-2-300-40-w",
-                           "7-2-99999999999999999999-40-5-w", "7-2-300-40-5-w-1"}) {
+                           "7-2-99999999999999999999-40-5-w", "7-2-300-40-5-w-0", "7-2-300-40-5-w--1",
+                           "7-2-300-40-5-w-1-1", "9223372036854775807-2-300-40-5-w"}) {
     EXPECT_FALSE(postgres::ReadTestimony({"7-2-300-40-5-w", name}).complete) << name;
   }
 }

@@ -3,13 +3,13 @@
 #include <fmt/format.h>
 #include <sys/eventfd.h>
 
+#include <algorithm>
 #include <charconv>
 #include <unordered_set>
 #include <utility>
 
 #include "base/try.h"
 #include "meta/checks.h"
-#include "meta/lmdb/lmdb_snapshot.h"
 #include "meta/metadata_admin.h"
 #include "meta/page_cursor.h"
 #include "meta/postgres/client.h"
@@ -24,6 +24,9 @@ constexpr std::int64_t kUnknownSession = -1;
 
 std::string KeyAfter(std::string row_key) { return std::move(row_key) + '\0'; }
 
+/// Staged records are looked up in their table whatever the layout was at first, since it can change under a reader.
+bool IsStaged(std::string_view key) { return key.starts_with(kStagedKeyPrefix); }
+
 /// 0 for none.
 std::int64_t NumberOf(const std::shared_ptr<MetadataSession>& session) {
   if (!session) return 0;
@@ -33,12 +36,15 @@ std::int64_t NumberOf(const std::shared_ptr<MetadataSession>& session) {
   return whole && number > 0 ? number : kUnknownSession;
 }
 
+bool FoundTableFull(const Write& write) { return write.answer.version == kStagedTableFull; }
+
 Lookup LookupOf(const ReadRequest& request) {
   std::string key = RowKey(request.key);
   Lookup lookup;
   lookup.to = kEndOfKeys;
   switch (request.comparison) {
     case KeyComparison::kEqual:
+      if (IsStaged(request.key)) lookup.kind = LookupKind::kStagedRecords;
       lookup.to = KeyAfter(key);
       lookup.from = std::move(key);
       break;
@@ -83,8 +89,8 @@ class Session final : public MetadataSession {
 
 class Store final : public MetadataStore, public MetadataAdmin {
  public:
-  Store(Runtime& runtime, PostgresOptions options, std::shared_ptr<Client> client)
-      : runtime_(runtime), options_(std::move(options)), client_(std::move(client)) {}
+  Store(Runtime& runtime, PostgresOptions options, bool staging, std::shared_ptr<Client> client)
+      : runtime_(runtime), options_(std::move(options)), staging_(staging), client_(std::move(client)) {}
   ~Store() override { client_->Stop(); }
 
   Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
@@ -144,14 +150,17 @@ class Store final : public MetadataStore, public MetadataAdmin {
                            WriteGuard guard) override {
     LS_CO_TRY(CheckMetadataRange(from, to));
     if (!MetadataKeyLess(from, to)) co_return context.Check(runtime_.Now());
-    Write write(WriteKind::kDeleteRange, partition, from);
+    Write write(IsStaged(from) ? WriteKind::kDeleteStaged : WriteKind::kDeleteRange, partition, from);
     write.to = RowKey(to);
-    co_return (co_await Apply(std::move(context), OkStatus(), std::move(write), std::move(guard))).status();
+    LS_CO_TRY((co_await Apply(std::move(context), OkStatus(), std::move(write), std::move(guard))).status());
+    if (IsStaged(from)) client_->vacuum().NoteDeletion();
+    co_return OkStatus();
   }
 
   Task<Result<KeyPage>> List(OpContext context, KeyRange range, std::string cursor, int limit) override {
+    const LookupKind kind = IsStaged(range.from) ? LookupKind::kStagedKeys : LookupKind::kKeys;
     LS_CO_ASSIGN(ScanPage page,
-                 co_await ReadPage(std::move(context), std::move(range), std::move(cursor), limit, LookupKind::kKeys));
+                 co_await ReadPage(std::move(context), std::move(range), std::move(cursor), limit, kind));
     KeyPage keys;
     keys.next = std::move(page.next);
     for (MetadataRecord& record : page.records) keys.keys.push_back(std::move(record.key));
@@ -159,7 +168,8 @@ class Store final : public MetadataStore, public MetadataAdmin {
   }
 
   Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) override {
-    return ReadPage(std::move(context), std::move(range), std::move(cursor), limit, LookupKind::kRecords);
+    const LookupKind kind = IsStaged(range.from) ? LookupKind::kStagedRecords : LookupKind::kRecords;
+    return ReadPage(std::move(context), std::move(range), std::move(cursor), limit, kind);
   }
 
   Task<std::vector<Result<SequencedPutAnswer>>> SequencedPut(OpContext context,
@@ -172,11 +182,12 @@ class Store final : public MetadataStore, public MetadataAdmin {
       const std::size_t count = call->writes.size();
       Status sent = failure;
       if (sent.ok()) sent = co_await client_->Execute(context, call);
+      if (sent.ok() && call->staged && std::ranges::any_of(call->writes, FoundTableFull)) client_->vacuum().NoteFull();
       // Later puts must not overtake these.
       if (!sent.ok()) failure = sent.code() == StatusCode::kIndeterminate ? Unavailable("an earlier put failed") : sent;
       for (std::size_t i = 0; i < count; ++i) {
         const SequencedPutRequest& request = requests[answers.size()];
-        const Status valid = CheckSequencedPut(request);
+        const Status valid = CheckPut(request);
         if (!valid.ok() || !sent.ok()) {
           answers.emplace_back(valid.ok() ? sent : valid);
         } else {
@@ -235,16 +246,15 @@ class Store final : public MetadataStore, public MetadataAdmin {
     MetadataCapabilities capabilities;
     capabilities.guarded_writes = true;
     capabilities.max_clock_skew = std::chrono::seconds(5);
+    capabilities.staging = staging_;
     return capabilities;
   }
 
   MetadataAdmin* admin() override { return this; }
 
   Task<Status> CopyTo(OpContext /*context*/, std::string file) override {
-    const RecordSource source = [this](const RecordSink& sink) {
-      return ExportPostgres(options_, runtime_.clock, sink);
-    };
-    return RunBlocking(runtime_, std::function<Status()>([file, source] { return WriteLmdbCopy(file, source); }));
+    return RunBlocking(
+        runtime_, std::function<Status()>([this, file] { return ExportPostgres(options_, runtime_.clock, file); }));
   }
 
   Task<Result<std::uint64_t>> Verify(OpContext /*context*/) override {
@@ -273,17 +283,24 @@ class Store final : public MetadataStore, public MetadataAdmin {
     co_return call->writes.front().answer;
   }
 
+  Status CheckPut(const SequencedPutRequest& request) const {
+    if (request.staged && !staging_)
+      return InvalidArgument("the layout of the PostgreSQL schema allows no staged records");
+    return CheckSequencedPut(request);
+  }
+
   /// As many of the first requests as fit in one statement.
   std::shared_ptr<Call> NextPuts(std::span<const SequencedPutRequest> requests) const {
     std::shared_ptr<Call> call = NewCall(Call::Kind::kSequencedPut);
     call->writes.reserve(std::min(requests.size(), kMaxStatementItems));
+    if (staging_) call->staged = requests.front().staged;
     std::unordered_set<std::string_view> prefixes;
     std::size_t bytes = 0;
     for (const SequencedPutRequest& request : requests) {
       const bool full = call->writes.size() == kMaxStatementItems || bytes >= kMaxStatementBytes;
-      if (full || !prefixes.insert(request.prefix).second) break;
+      if (full || request.staged != requests.front().staged || !prefixes.insert(request.prefix).second) break;
       Write& write = call->writes.emplace_back(WriteKind::kSequencedPut, request.partition, request.prefix);
-      write.status = CheckSequencedPut(request);
+      write.status = CheckPut(request);
       write.value = request.value;
       write.first = request.first_delta;
       write.second = request.second_delta;
@@ -321,6 +338,7 @@ class Store final : public MetadataStore, public MetadataAdmin {
 
   Runtime& runtime_;
   const PostgresOptions options_;
+  const bool staging_;
   const std::shared_ptr<Client> client_;
 };
 
@@ -330,9 +348,9 @@ Result<std::unique_ptr<MetadataStore>> ConnectStore(Runtime& runtime, const Post
   UniqueFd stop(eventfd(0, EFD_CLOEXEC));
   if (!stop.valid()) return ErrnoStatus(errno, "cannot create an event descriptor", "eventfd");
   auto writer = std::make_unique<Connection>(options, runtime.clock, stop.get());
-  LS_ASSIGN(const std::int64_t generation, OpenSchema(*writer, options.create));
-  auto client = std::make_shared<Client>(runtime, options, generation, std::move(stop), std::move(writer));
-  return std::unique_ptr<MetadataStore>(std::make_unique<Store>(runtime, options, std::move(client)));
+  LS_ASSIGN(const OpenedSchema schema, OpenSchema(*writer, options.create));
+  auto client = std::make_shared<Client>(runtime, options, schema, std::move(stop), std::move(writer));
+  return std::unique_ptr<MetadataStore>(std::make_unique<Store>(runtime, options, schema.staging, std::move(client)));
 }
 
 }  // namespace

@@ -136,8 +136,9 @@ begin
   end if;
 end $$;
 
--- Waits for this writer's running write, refuses its late ones, and compares commit counts: first its own, then those
--- of witnesses. Accepts the server `p_accept` unless a commit is missing. `gone` are the writers without a session.
+-- Waits for this writer's running writes, refuses its late ones, and compares commit counts: first its own two, then
+-- those of witnesses. The row with the negated ID is that of a writer's staged writes.
+-- Accepts the server `p_accept` unless a commit is missing. `gone` are the writers without a session.
 create or replace procedure @.resume(p_generation int8, p_turn int8, p_witnessed int8, p_accept int8, p_writers int8[],
   p_commits int8[], p_times int8[], inout server int8, inout standing int8, inout total int8, inout stamp int8,
   inout revived int8, inout unwitnessed int8, inout gone bytea) language plpgsql as $$
@@ -148,7 +149,7 @@ declare
 begin
   call @.prepare();
   perform @.current_store(p_generation);
-  update @.writers set turn = p_turn where id = v_id and turn < p_turn;
+  update @.writers set turn = p_turn where id in (v_id, -v_id) and turn < p_turn;
   perform pg_advisory_xact_lock('@.records'::regclass::oid::int4, 256);
   if exists (select from @.writers where id = v_id and turn > p_turn) then
     raise using errcode = 'LS001', message = v_id;
@@ -157,8 +158,8 @@ begin
   server := @.server();
   stamp := greatest((extract(epoch from clock_timestamp()) * 1e6)::int8, v_store.forgotten + 1);
   insert into @.writers
-  values (v_id, p_turn, case when p_times[1] <= v_store.forgotten then p_commits[1] else 0 end, stamp)
-  on conflict do nothing;
+  select u.id, p_turn, case when p_times[1] <= v_store.forgotten then coalesce(u.n, 0) else 0 end, stamp
+  from unnest(array[v_id, -v_id], p_commits[1:2]) u(id, n) on conflict do nothing;
 
   update @.sessions set expires = clock_timestamp() + timeout,
     process = case when p_witnessed = 1 then -1 when process = -1 then 0 else process end where id = v_id;
@@ -179,10 +180,12 @@ begin
   standing := @.standing(@.current_store(p_generation));
   update @.writers set commits = commits + (standing = 0)::int, seen = greatest(seen, stamp)
   where id = v_id and turn = p_turn returning commits into total;
+  update @.writers set seen = greatest(seen, stamp) where id = -v_id and turn = p_turn;
 
   if standing = 0 then
     with pruned as (delete from @.writers where id in (
-      select id from @.writers w where seen < stamp - 3600e6 and not exists (select from @.guards g where g.id = w.id)
+      select id from @.writers w
+      where seen < stamp - 3600e6 and not exists (select from @.guards g where g.id = -abs(w.id))
       for update skip locked) returning seen)
     select max(seen) into v_forgotten from pruned;
     update @.store set forgotten = v_forgotten where forgotten < v_forgotten;
@@ -193,15 +196,16 @@ begin
   commit;
 end $$;
 
--- The heartbeat of a writer. `standing` is -1 on another server, or if the writer's latest turn is missing.
-create or replace procedure @.renew(p_generation int8, p_server int8, p_writer int8, p_turn int8, p_ids int8[],
-  inout renewed bytea, inout expired int8, inout changes int8, inout standing int8, inout roster int8,
+-- The heartbeat of a writer. `standing` is -1 on another server, or if one of the writer's latest turns is missing.
+create or replace procedure @.renew(p_generation int8, p_server int8, p_writer int8, p_turn int8, p_staged_turn int8,
+  p_ids int8[], inout renewed bytea, inout expired int8, inout changes int8, inout standing int8, inout roster int8,
   inout unwitnessed int8, inout unnoticed bytea) language plpgsql as $$
 declare v_store @.store;
 begin
   if cardinality(p_ids) > 0 then call @.prepare(); end if;
   v_store := @.current_store(p_generation);
   standing := case when p_server = @.server() and exists (select from @.writers where id = p_writer and turn >= p_turn)
+    and exists (select from @.writers where id = -p_writer and turn >= p_staged_turn)
     then @.standing(v_store) else -1 end;
   if cardinality(p_ids) > 0 then
     if standing = 0 then perform @.note_replication(v_store); end if;
@@ -234,6 +238,15 @@ set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bit
 set lock_timeout = '900ms' as $$
 begin
   if pg_is_in_recovery() then raise 'the server is a standby'; end if;
+  if 4 <= any(p_kinds) then
+    return query select u.n, r.* from unnest(p_kinds, p_from, p_to, p_limits) with ordinality u(kind, lo, hi, most, n),
+    lateral (
+      select key, case when kind = 5 then ''
+          when sum(length(value)) over (order by key rows unbounded preceding) <= 8388608 then value end,
+        version, created_ms, null::int8
+      from (select * from @.staged where kind >= 4 and key >= lo and key < hi order by key limit most) page) r;
+    if 4 <= all(p_kinds) then return; end if;
+  end if;
   return query select u.n, r.* from unnest(p_kinds, p_from, p_to, p_limits) with ordinality u(kind, lo, hi, most, n),
   lateral (
     (select key, value, version, created_ms, session from @.records
@@ -320,6 +333,8 @@ begin
       if not found and w.b = 1 then v_version := -3; end if;
     elsif w.kind = 5 then
       delete from @.records where key >= w.key and key < w.extra;
+    elsif w.kind = 8 then
+      delete from @.staged where key >= w.key and key < w.extra;
     else
       insert into @.sessions
       values (nextval('@.versions'), w.a * interval '1 ms', clock_timestamp() + w.a * interval '1 ms', w.b)
@@ -331,9 +346,10 @@ begin
   return (select string_agg(r, '' order by n) from unnest(v_results) with ordinality u(r, n));
 end $$;
 
--- Locks the sessions, then the stripes, and does the writes.
-create or replace function @.apply_writes(p_held int8[], p_stripes int8[], p_kinds int8[], p_keys bytea[],
-  p_values bytea[], p_first int8[], p_second int8[], p_guards int8[], p_owners int8[], p_extras bytea[])
+-- Locks the sessions, then the stripes, then the partitions, and does the writes. Without locks of partitions, the
+-- stripes are exclusive.
+create or replace function @.apply_writes(p_held int8[], p_stripes int8[], p_locks int8[], p_kinds int8[],
+  p_keys bytea[], p_values bytea[], p_first int8[], p_second int8[], p_guards int8[], p_owners int8[], p_extras bytea[])
 returns bytea language plpgsql as $$
 declare
   v_alive int8[];
@@ -345,7 +361,12 @@ begin
   foreach v_id in array p_held loop
     if v_id <> all(v_alive) then raise using errcode = 'LS001', message = v_id; end if;
   end loop;
-  perform pg_advisory_xact_lock('@.records'::regclass::oid::int4, s::int4) from unnest(p_stripes) s;
+  if cardinality(p_locks) > 0 then
+    perform pg_advisory_xact_lock_shared('@.records'::regclass::oid::int4, s::int4) from unnest(p_stripes) s;
+  else
+    p_locks := p_stripes;
+  end if;
+  perform pg_advisory_xact_lock('@.records'::regclass::oid::int4, s::int4) from unnest(p_locks) s;
   v_now := floor(extract(epoch from clock_timestamp()) * 1000);
   if p_kinds[1] = 7 then
     return @.put_sequenced(v_alive, v_now, p_keys, p_values, p_first, p_second, p_guards, p_owners);
@@ -353,42 +374,72 @@ begin
   return @.write_records(v_alive, v_now, p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_extras);
 end $$;
 
--- Returns the writer's commit count, then the results. Each turn has a key of its own, so that the lookup does not pass
--- the versions that an old snapshot retains.
-create or replace function @.take_turn(p_generation int8, p_server int8, p_writer int8, p_turn int8, p_witnessed int8,
-  p_coordination int8, p_held int8[], p_stripes int8[], p_kinds int8[], p_keys bytea[], p_values bytea[],
-  p_first int8[], p_second int8[], p_guards int8[], p_owners int8[], p_extras bytea[]) returns bytea language plpgsql
+-- Without the indexes, which never shrink.
+create or replace function @.staged_bytes() returns int8 language plpgsql as $$
+begin
+  return (select pg_relation_size(oid) + pg_relation_size(reltoastrelid) from pg_class where oid = '@.staged'::regclass);
+end $$;
+
+-- Returns the commit count, then the results. Each turn has a key of its own, so that the lookup does not pass the
+-- versions that an old snapshot retains. `p_other_turn` is the last confirmed turn of the writer's other row.
+create or replace function @.take_turn(p_generation int8, p_server int8, p_writer int8, p_turn int8, p_other_turn int8,
+  p_witnessed int8, p_coordination int8, p_held int8[], p_stripes int8[], p_locks int8[], p_kinds int8[],
+  p_keys bytea[], p_values bytea[], p_first int8[], p_second int8[], p_guards int8[], p_owners int8[], p_extras bytea[],
+  p_staged_key bytea, p_staged_value bytea) returns bytea language plpgsql
 set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off set jit = off as $$
 declare
   v_store @.store;
   v_accepted bool;
   v_commits int8;
+  v_row int8 := case when p_staged_key = '' then p_writer else -p_writer end;
+  v_inserted bool := false;
+  v_results bytea;
 begin
   if p_witnessed = 0 then perform @.await_notice(p_writer, p_kinds); end if;
   v_store := @.current_store(p_generation);
   v_accepted := @.standing(v_store) = 0;
   update @.writers set turn = turn + 1, commits = commits + v_accepted::int,
     seen = greatest(seen, (extract(epoch from clock_timestamp()) * 1e6)::int8)
-  where id = p_writer and turn = p_turn returning commits into v_commits;
+  where id = v_row and turn = p_turn and exists (select from @.writers o where o.id = -v_row and o.turn >= p_other_turn)
+  returning commits into v_commits;
   if not found or p_server <> @.server() or not (v_accepted or p_coordination = 1) then
     raise using errcode = 'LS001', message = p_writer;
   end if;
   if v_accepted then perform @.note_replication(v_store); end if;
-  return int8send(v_commits) || @.apply_writes(p_writer || p_held, p_stripes, p_kinds, p_keys, p_values, p_first,
-    p_second, p_guards, p_owners, p_extras);
+  if p_staged_key <> '' then
+    if @.staged_bytes() > v_store.max_staged_bytes then
+      return int8send(v_commits) || decode(repeat(rpad(to_hex(-6::int8), 64, '0'), cardinality(p_kinds)), 'hex');
+    end if;
+    -- Before the locks, so that others do not wait for it.
+    insert into @.staged
+    values (p_staged_key, p_staged_value, nextval('@.versions'), floor(extract(epoch from clock_timestamp()) * 1000))
+    on conflict do nothing;
+    v_inserted := found;
+  end if;
+  v_results := @.apply_writes(p_writer || p_held, p_stripes, p_locks, p_kinds, p_keys, p_values, p_first, p_second,
+    p_guards, p_owners, p_extras);
+  if v_inserted then
+    -- The result of a refused put begins with a negative number.
+    for i in 0 .. cardinality(p_kinds) - 1 loop
+      if get_byte(v_results, 32 * i) < 128 then return int8send(v_commits) || v_results; end if;
+    end loop;
+    delete from @.staged where key = p_staged_key;
+  end if;
+  return int8send(v_commits) || v_results;
 exception when others then
   raise using errcode = 'LS000', message = sqlerrm, detail = sqlstate;
 end $$;
 
 -- Commits before it responds, so that no lock is held while the server waits for a client.
-create or replace procedure @.write(p_generation int8, p_server int8, p_writer int8, p_turn int8, p_witnessed int8,
-  p_coordination int8, p_held int8[], p_stripes int8[], p_kinds int8[], p_keys bytea[], p_values bytea[],
-  p_first int8[], p_second int8[], p_guards int8[], p_owners int8[], p_extras bytea[], p_hints bytea,
-  inout results bytea) language plpgsql as $$
+create or replace procedure @.write(p_generation int8, p_server int8, p_writer int8, p_turn int8, p_other_turn int8,
+  p_witnessed int8, p_coordination int8, p_held int8[], p_stripes int8[], p_locks int8[], p_kinds int8[],
+  p_keys bytea[], p_values bytea[], p_first int8[], p_second int8[], p_guards int8[], p_owners int8[], p_extras bytea[],
+  p_staged_key bytea, p_staged_value bytea, p_hints bytea, inout results bytea) language plpgsql as $$
 begin
   call @.prepare();
-  results := @.take_turn(p_generation, p_server, p_writer, p_turn, p_witnessed, p_coordination, p_held, p_stripes,
-    p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_owners, p_extras);
+  results := @.take_turn(p_generation, p_server, p_writer, p_turn, p_other_turn, p_witnessed, p_coordination, p_held,
+    p_stripes, p_locks, p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_owners, p_extras, p_staged_key,
+    p_staged_value);
   commit;
   -- An error now would look like a failed write, and hints may be lost.
   begin
@@ -450,7 +501,8 @@ begin
     update @.store set history = 'lost';
     return null;
   end if;
-  return @.apply_writes(p_held, p_stripes, p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_owners, p_extras);
+  return @.apply_writes(p_held, p_stripes, '{}', p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_owners,
+    p_extras);
 exception when others then
   raise using errcode = 'LS000', message = sqlerrm, detail = sqlstate;
 end $$;

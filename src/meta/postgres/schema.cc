@@ -6,7 +6,7 @@
 namespace lakestream::postgres {
 namespace {
 
-constexpr std::int64_t kRevision = 2;
+constexpr std::int64_t kRevision = 3;
 
 constexpr std::string_view kReadCommitted = "set transaction isolation level read committed;";
 
@@ -27,7 +27,7 @@ create sequence @.versions cache 1;
 create sequence @.changes;
 
 create table @.store (layout int8 primary key, generation int8 not null, history text not null, synchronous bool not null);
-insert into @.store values (1, extract(epoch from clock_timestamp()) * 1e6, '',
+insert into @.store values (2, extract(epoch from clock_timestamp()) * 1e6, '',
   current_setting('synchronous_standby_names') <> '');
 )sql";
 
@@ -39,9 +39,7 @@ do $$ begin
   execute format('set local role %s', (select relowner::regrole from pg_class where oid = '@.records'::regclass));
 end $$;
 lock table @.store;
-do $$
-declare g record;
-begin
+do $$ begin
   if to_regclass('@.writers') is not null then return; end if;
   if not exists (select from pg_index where indrelid = '@.store'::regclass and indisprimary) then
     alter table @.store add primary key (layout);
@@ -59,10 +57,22 @@ begin
 
   create table @.writers (id int8, turn int8, commits int8 not null, seen int8 not null, primary key (id, turn))
   with (vacuum_truncate = off);
+end $$;
+do $$
+declare g record;
+begin
+  if to_regclass('@.staged') is not null then return; end if;
+  alter table @.store add max_staged_bytes int8 not null default 2147483648;
+  update @.store set revision = 3;
+
+  -- Compressing the values would cost more than writing them, and a truncation would block writers.
+  create table @.staged (key bytea primary key, value bytea not null, version int8 not null, created_ms int8 not null)
+  with (vacuum_truncate = off, toast.vacuum_truncate = off);
+  alter table @.staged alter value set storage external;
 
   for g in select grantee, privilege_type from pg_class, aclexplode(relacl)
       where oid = '@.records'::regclass and grantee <> relowner loop
-    execute format('grant %s on @.origin, @.guards, @.writers to %s', g.privilege_type,
+    execute format('grant %s on @.origin, @.guards, @.writers, @.staged to %s', g.privilege_type,
       case when g.grantee = 0 then 'public' else g.grantee::regrole::text end);
   end loop;
 end $$;
@@ -71,6 +81,7 @@ end $$;
 constexpr std::string_view kFirstHistory = "update @.store set history = @.history(), accepted = @.server();";
 
 struct StoreRow {
+  std::int64_t layout = 0;
   std::int64_t generation = 0;
   std::int64_t revision = 0;
   /// The routines contain the schema's name, so after a renaming they would use another schema's tables.
@@ -89,12 +100,12 @@ Result<StoreRow> ReadStoreRow(Connection& connection) {
       (select count(*) from pg_proc where oid = to_regproc('@.read') and strpos(prosrc, '@.records') = 0)
     from @.store s)sql"));
   if (store.size() != 1) return Corrupt("the PostgreSQL table \"store\" must have one row");
-  if (store.Int(0, 0) != kLayout) {
+  if (store.Int(0, 0) != kLayout && store.Int(0, 0) != kLayoutWithoutStaging) {
     return Unimplemented("unsupported layout of the PostgreSQL schema; use a newer release")
         .With("layout", store.Int(0, 0))
         .With("supported", kLayout);
   }
-  return StoreRow{store.Int(0, 1), store.Int(0, 2), store.Int(0, 3) != 0};
+  return StoreRow{store.Int(0, 0), store.Int(0, 1), store.Int(0, 2), store.Int(0, 3) != 0};
 }
 
 }  // namespace
@@ -103,7 +114,7 @@ std::string RowKey(std::string_view key) {
   return std::string(1, key.find('/') == std::string_view::npos ? '\0' : '\1').append(key);
 }
 
-Result<std::int64_t> OpenSchema(Connection& connection, bool create) {
+Result<OpenedSchema> OpenSchema(Connection& connection, bool create) {
   LS_ASSIGN(bool exists, SchemaExists(connection));
   if (!exists && !create) return NotFound("the PostgreSQL database has no metadata store");
   if (!exists) {
@@ -119,7 +130,7 @@ Result<std::int64_t> OpenSchema(Connection& connection, bool create) {
     return PreconditionFailed("the PostgreSQL schema was renamed; run \"lakestream doctor\" once as its owner");
   }
   if (store.renamed) LS_TRY(UpgradeSchema(connection));
-  return store.generation;
+  return OpenedSchema{store.generation, store.layout == kLayout};
 }
 
 Status UpgradeSchema(Connection& connection) {

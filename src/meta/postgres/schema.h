@@ -10,11 +10,21 @@ namespace lakestream::postgres {
 
 // The tables and functions in the database (docs/format/postgres.md), and the numbers that they share with the client.
 
-inline constexpr std::int64_t kLayout = 1;
-/// A write locks one of this many advisory locks, chosen by its partition.
-inline constexpr int kLockStripes = 256;
+/// The layout of new stores, which may hold staged records.
+inline constexpr std::int64_t kLayout = 2;
+/// The same tables without staged records, so releases that cannot read those may open it.
+inline constexpr std::int64_t kLayoutWithoutStaging = 1;
 
-enum class LookupKind : std::uint8_t { kFirst, kLast, kRecords, kKeys };
+/// Each partition belongs to one of this many advisory locks.
+inline constexpr int kLockStripes = 256;
+/// A statement for at most this many partitions shares their stripes, and locks each partition. The server's lock table
+/// has no room for that in wider ones.
+inline constexpr std::size_t kMaxPartitionLocks = 64;
+/// The lock after the stripes is that of `resume`.
+inline constexpr std::int64_t kFirstPartitionLock = kLockStripes + 1;
+inline constexpr int kPartitionLocks = 1 << 30;
+
+enum class LookupKind : std::uint8_t { kFirst, kLast, kRecords, kKeys, kStagedRecords, kStagedKeys };
 enum class WriteKind : std::uint8_t {
   kPut,
   kCreate,
@@ -24,6 +34,7 @@ enum class WriteKind : std::uint8_t {
   kDeleteRange,
   kOpenSession,
   kSequencedPut,
+  kDeleteStaged,
 };
 
 /// How the running server relates to the one that writers last accepted.
@@ -35,11 +46,13 @@ enum class Standing : std::uint8_t {
   kLost,  ///< commits are missing, or a dump was loaded
 };
 
-/// Where a writer left off. Every write takes the next turn, and fails if another has been taken.
+/// Where a writer left off. Every write takes the next turn, and fails if another has been taken. Writes with a staged
+/// record run beside the others, so they have turns of their own.
 struct WriterPosition {
   std::int64_t server = 0;  ///< 0 before the first write
   std::int64_t writer = 0;
   std::int64_t turn = 0;
+  std::int64_t staged_turn = 0;
 };
 
 // What a write returns in place of a version.
@@ -48,13 +61,19 @@ inline constexpr std::int64_t kRecordExists = -2;
 inline constexpr std::int64_t kOtherVersion = -3;
 inline constexpr std::int64_t kMalformedSequence = -4;
 inline constexpr std::int64_t kSequenceOverflow = -5;
+inline constexpr std::int64_t kStagedTableFull = -6;
 
 /// A key with the byte before it that makes byte order the store's order.
 std::string RowKey(std::string_view key);
 
-/// Connects, checks the layout and returns the store's generation, which a restore changes.
+struct OpenedSchema {
+  std::int64_t generation = 0;  ///< a restore changes it, and so does a change of layout
+  bool staging = false;
+};
+
+/// Connects and checks the layout.
 /// Errors: as Connection::Open; not_found (no schema, and `create` is false); unimplemented (a newer layout).
-Result<std::int64_t> OpenSchema(Connection& connection, bool create);
+Result<OpenedSchema> OpenSchema(Connection& connection, bool create);
 
 /// Adds what this version needs for writing to a schema that an earlier release created. That release can still use it.
 Status UpgradeSchema(Connection& connection);

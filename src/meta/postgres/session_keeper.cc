@@ -114,12 +114,13 @@ Status SessionKeeper::Heartbeat(const std::vector<std::shared_ptr<SessionState>>
   const WriterPosition position = setup_.position();
   const bool writer = position.server != 0;
   Parameters parameters;
-  parameters.Int(setup_.generation).Int(position.server).Int(position.writer).Int(position.turn).Ints(ids);
+  parameters.Int(setup_.generation).Int(position.server).Int(position.writer).Int(position.turn);
+  parameters.Int(position.staged_turn).Ints(ids);
   const BootTime requested = clock_.Boot();
-  LS_ASSIGN(
-      const Rows rows,
-      writer ? connection_.Run("call @.renew($1, $2, $3, $4, $5, null, null, null, null, null, null, null)", parameters)
-             : connection_.Run("call @.heartbeat(0, 0, '{}', null, null, null)"));
+  LS_ASSIGN(const Rows rows,
+            writer ? connection_.Run("call @.renew($1, $2, $3, $4, $5, $6, null, null, null, null, null, null, null)",
+                                     parameters)
+                   : connection_.Run("call @.heartbeat(0, 0, '{}', null, null, null)"));
   const std::string_view renewed = rows.Bytes(0, 0);
   for (const auto& session : sessions) {
     bool found = false;

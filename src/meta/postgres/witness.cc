@@ -3,13 +3,15 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <limits>
 #include <map>
 
 namespace lakestream::postgres {
 
 std::string WitnessName(const Witness& witness) {
-  return fmt::format("{}-{}-{}-{}-{}-{}", -(witness.writer + 1), witness.serial, witness.commits, witness.stamp,
-                     witness.server, static_cast<char>(witness.sighting));
+  const std::string name = fmt::format("{}-{}-{}-{}-{}-{}", -(witness.writer + 1), witness.serial, witness.commits,
+                                       witness.stamp, witness.server, static_cast<char>(witness.sighting));
+  return witness.staged_commits > 0 ? fmt::format("{}-{}", name, witness.staged_commits) : name;
 }
 
 std::optional<Witness> ParseWitnessName(std::string_view name) {
@@ -21,7 +23,12 @@ std::optional<Witness> ParseWitnessName(std::string_view name) {
     std::from_chars(rest.data(), rest.data() + end, *field);
     rest.remove_prefix(end + 1);
   }
+  if (rest.size() > 2) {
+    std::from_chars(rest.data() + 2, rest.data() + rest.size(), witness.staged_commits);
+    rest = rest.substr(0, 1);
+  }
   if (rest != "o" && rest != "w" && rest != "u") return std::nullopt;
+  if (witness.writer == std::numeric_limits<std::int64_t>::max()) return std::nullopt;  // its ID could not be negated
   witness.writer = -witness.writer - 1;
   witness.sighting = static_cast<Witness::Sighting>(rest.front());
   if (WitnessName(witness) != name) return std::nullopt;

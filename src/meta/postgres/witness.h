@@ -28,6 +28,7 @@ struct Witness {
   std::int64_t stamp = 0;   ///< when the writer last resumed, by the server's clock
   std::int64_t server = 0;  ///< `commits` covers all earlier servers; 0 if the writer has stopped for good
   Sighting sighting = Sighting::kUnknown;
+  std::int64_t staged_commits = 0;  ///< apart from `commits`, since a sum could hide a loss in one of the two
 
   friend bool operator==(const Witness&, const Witness&) = default;
 };

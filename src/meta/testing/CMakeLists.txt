@@ -10,6 +10,7 @@ add_library(lakestream_meta_conformance OBJECT
   conformance_range_test.cc
   conformance_sequence_test.cc
   conformance_session_test.cc
+  conformance_staging_test.cc
   conformance_context_test.cc
   conformance_stream_test.cc
   stream_call.cc

@@ -85,6 +85,11 @@ const std::vector<ConformanceSkip>& AllowedMetadataSkips() {
       {"EveryWriteHoldsItsGuard", "guarded_writes"},
       {"SequencedPutGuardedByAnEndedSessionIsFenced", "guarded_writes"},
       {"GuardOfAKilledClientIsFenced", "guarded_writes"},
+      {"AStagedRecordIsCreatedOnceWithItsPuts", "staging"},
+      {"APutThatFailsStagesNothing", "staging"},
+      {"AStagedRecordNeedsItsPrefixAndALegalSize", "staging"},
+      {"StagedRecordsAreReadListedAndDeletedByRange", "staging"},
+      {"StagedAndOtherPutsShareOneSequence", "staging"},
   };
   return skips;
 }

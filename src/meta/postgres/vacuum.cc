@@ -1,0 +1,71 @@
+#include "meta/postgres/vacuum.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+
+namespace lakestream::postgres {
+namespace {
+
+constexpr int kDeletionsPerVacuum = 2;
+constexpr Duration kVacuumTimeout = std::chrono::minutes(10);
+/// While an old snapshot retains the rows, every vacuum reads the whole table in vain. So each is followed by a rest.
+constexpr int kRestPerVacuumTime = 10;
+constexpr Duration kMinVacuumRest = std::chrono::seconds(1);
+constexpr Duration kMaxVacuumRest = std::chrono::minutes(1);
+
+}  // namespace
+
+Vacuum::Vacuum(const PostgresOptions& options, const Clock& clock, int stop_fd)
+    : clock_(clock), connection_(options, clock, stop_fd) {
+  connection_.set_timeout(kVacuumTimeout);
+}
+
+void Vacuum::NoteDeletion() {
+  const MutexLock lock(mutex_);
+  if (++deletions_ == kDeletionsPerVacuum) changed_.notify_one();
+}
+
+void Vacuum::NoteFull() {
+  const MutexLock lock(mutex_);
+  if (!std::exchange(full_, true)) changed_.notify_one();
+}
+
+void Vacuum::Interrupt() {
+  const MutexLock lock(mutex_);
+  interrupted_ = true;
+  changed_.notify_one();
+}
+
+void Vacuum::Run() {
+  bool failing = false;
+  MutexLock lock(mutex_);
+  while (true) {
+    while (!interrupted_ && !full_ && deletions_ < kDeletionsPerVacuum) changed_.wait(lock.native());
+    if (interrupted_) break;
+    deletions_ = 0;
+    const bool truncate = std::exchange(full_, false);
+    lock.unlock();
+    const MonotonicTime began = clock_.Monotonic();
+    const Status status = RunOnce(truncate);
+    const Duration rest = std::clamp(kRestPerVacuumTime * (clock_.Monotonic() - began), kMinVacuumRest, kMaxVacuumRest);
+    lock.lock();
+    if (!std::exchange(failing, !status.ok()) && failing && !interrupted_) {
+      LogMessage(LogLevel::kInfo, "the staged records in PostgreSQL cannot be vacuumed", status);
+    }
+    changed_.wait_for(lock.native(), rest, [this] {
+      mutex_.AssumeHeld();
+      return interrupted_;
+    });
+  }
+  connection_.Close();
+}
+
+Status Vacuum::RunOnce(bool truncate) {
+  LS_TRY(connection_.Open());
+  return connection_.RunScript(truncate ? "vacuum (skip_locked, truncate) @.staged" : "vacuum (skip_locked) @.staged");
+}
+
+}  // namespace lakestream::postgres
