@@ -101,7 +101,7 @@ lakestream_precompile(precompiled_std)
 # The libraries that work per record or per request. In a release build the others get -O1, which compiles a quarter faster.
 set(LAKESTREAM_DATA_PATH "^(api|base|bench|bindings|cli|codec.*|export_(baseline|decode|table)|format|kafka_.*\
 |log_(compactor|reader|writer)|meta_(lmdb|memory|oxia|wrap)|model|objstore_(local|memory|s3|wrap)|parquet.*|runtime.*\
-|schema(_protobuf)?|server_(core|fetch|net|partition|produce|sequencer|socket)|topic.*)$")
+|schema(_compatibility|_protobuf|_store)?|server_(core|fetch|net|partition|produce|sequencer|socket)|topic.*)$")
 add_library(precompiled_light OBJECT ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
 lakestream_precompile(precompiled_light)
 # Coroutines need tail calls. At this level g++ 12 has false alarms in std::variant.
