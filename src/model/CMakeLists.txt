@@ -1,6 +1,6 @@
 lakestream_library(model
   SOURCES collection.cc compaction_plan.cc compaction_state.cc cost.cc file_split.cc flush.cc index_check.cc job_schedule.cc
-    hedge.cc read_plan.cc retention.cc section_state.cc table_config.cc trim.cc visit_schedule.cc
+    hedge.cc read_plan.cc retention.cc section_state.cc table_columns.cc table_config.cc trim.cc visit_schedule.cc
     config_value.cc default_retention.cc topic_config_table.cc cleaning.cc cleaning_defaults.cc
   DEPS base format)
 # Each table has its own short names for what stands in its cells.

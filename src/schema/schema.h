@@ -60,6 +60,22 @@ std::string_view KindName(Kind kind);
 
 enum class Logical : std::uint8_t { kNone, kDecimal, kDate, kTimestamp, kLocalTimestamp };
 
+/// What an Avro logical type, or a name that Kafka Connect or Debezium has given, says about a type beyond Logical.
+/// Decoders ignore it.
+enum class Annotation : std::uint8_t {
+  kNone,
+  kUuid,
+  kDays,  ///< since 1970
+  kMillisOfDay,
+  kMicrosOfDay,
+  kNanosOfDay,
+  kLocalMillis,  ///< since 1970, without a time zone
+  kLocalMicros,
+  kLocalNanos,
+  kUtcMillis,
+  kZonedText,  ///< ISO 8601 with a time zone
+};
+
 struct Type;
 
 /// A field of a record, or a branch of a union.
@@ -79,6 +95,7 @@ struct Field {
 struct Type {
   Kind kind = Kind::kNull;
   Logical logical = Logical::kNone;
+  Annotation annotation = Annotation::kNone;
   std::string name = {};  ///< The full name of a record, enum or fixed.
   std::vector<Field> fields = {};
   /// Of an array. Of a map, a record with the fields key and value. Of a union, its only branch besides null, if so.
