@@ -47,7 +47,7 @@ Status DataWriter::Close() {
   ManifestEntry& entry = files_.emplace_back();
   entry.path = table_.files().UriOf(name_);
   entry.spec_id = partition_.spec_id;
-  entry.period = partition_.period;
+  entry.partition = partition_.key;
   entry.stats = *std::move(stats);
   return OkStatus();
 }

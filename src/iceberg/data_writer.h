@@ -15,7 +15,7 @@ namespace lakestream::iceberg {
 /// The partition of a data file.
 struct TablePartition {
   std::int64_t spec_id = 0;
-  std::optional<std::int32_t> period;
+  PartitionKey key;
 
   friend auto operator<=>(const TablePartition&, const TablePartition&) = default;
 };

@@ -1,5 +1,6 @@
 #include "fuzz/fuzz_target.h"
 #include "iceberg/manifest.h"
+#include "iceberg/partition_spec.h"
 #include "iceberg/table_metadata.h"
 
 namespace lakestream {
@@ -23,7 +24,8 @@ void FuzzMetadata(ByteSpan input) {
   if (!json.ok()) return;
   const Result<iceberg::TableMetadata> metadata = iceberg::TableMetadata::Check(*std::move(json), "o");
   if (!FuzzAnswer("metadata", metadata.status(), {StatusCode::kCorrupt, StatusCode::kUnimplemented}, {})) return;
-  (void)metadata->FindSpec(iceberg::Partitioning::kDay);
+  (void)iceberg::PartitionTypes(iceberg::MakeSpec(iceberg::ByTimestamp(false), metadata->schema(), metadata->json),
+                                metadata->schema());
   std::vector<TableField> fields = {{"key", "binary", false, 0, {}},
                                     {"headers", "list", false, 0, {{"element", "decimal(9,2)", false, 0, {}}}}};
   JsonValue schema = metadata->schema();

@@ -7,6 +7,7 @@
 #include "base/invariant.h"
 #include "base/try.h"
 #include "iceberg/avro_file.h"
+#include "iceberg/partition_spec.h"
 #include "iceberg/table_metadata.h"
 
 namespace lakestream::iceberg {
@@ -44,12 +45,33 @@ std::string ColumnMapField(int id, std::string_view name, int key_id, const std:
   return OptionalField(id, name, R"({"type":"array","logicalType":"map","items":)" + pair + "}");
 }
 
-std::string ManifestSchema(const JsonValue& spec) {
+std::string AvroTypeOf(const std::string& type) {
+  if (type == "date") return R"({"type":"int","logicalType":"date"})";
+  if (type == "time") return R"({"type":"long","logicalType":"time-micros"})";
+  if (!type.starts_with("timestamp")) return type == "binary" ? kAvroBytes : '"' + type + '"';
+  return std::string(R"({"type":"long","logicalType":"timestamp-micros","adjust-to-utc":)") +
+         (type == "timestamptz" ? "true}" : "false}");
+}
+
+/// Escapes what Avro does not allow in a name.
+std::string AvroNameOf(std::string_view name) {
+  constexpr std::string_view kHex = "0123456789ABCDEF";
+  std::string escaped = name.empty() || (name[0] >= '0' && name[0] <= '9') ? "_" : "";
+  for (const char c : name) {
+    if (c == '_' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')) {
+      escaped += c;
+    } else {
+      escaped.append("_x").append(1, kHex[(c >> 4) & 15]).append(1, kHex[c & 15]);
+    }
+  }
+  return escaped;
+}
+
+std::string ManifestSchema(const JsonValue& spec, const std::vector<std::string>& types) {
   std::vector<std::string> partition;
   for (const JsonValue& field : Member(spec, "fields").items) {
-    const bool date = Member(field, "transform").text == "day";
-    partition.push_back(OptionalField(static_cast<int>(Member(field, "field-id").integer), Member(field, "name").text,
-                                      date ? R"({"type":"int","logicalType":"date"})" : kAvroInt));
+    partition.push_back(OptionalField(static_cast<int>(Member(field, "field-id").integer),
+                                      AvroNameOf(Member(field, "name").text), AvroTypeOf(types[partition.size()])));
   }
   const std::string data_file = AvroRecord(
       "r2", {AvroField(134, "content", kAvroInt), AvroField(100, "file_path", kAvroString),
@@ -129,15 +151,24 @@ void AppendColumnMap(std::string& out, const std::vector<ColumnStats>& columns, 
   AppendArray(out, count, pairs);
 }
 
-void AppendEntry(std::string& out, const ManifestEntry& entry, bool partitioned) {
+void AppendPartitionValue(std::string& out, const PartitionValue& value, const std::string& type) {
+  AppendAvroLong(out, std::holds_alternative<std::monostate>(value) ? 0 : 1);
+  if (const auto* const bytes = std::get_if<std::string>(&value)) AppendAvroBytes(out, *bytes);
+  const auto* const number = std::get_if<std::int64_t>(&value);
+  if (number != nullptr && type == "boolean") out += static_cast<char>(*number);
+  if (number != nullptr && type != "boolean") AppendAvroLong(out, *number);
+}
+
+void AppendEntry(std::string& out, const ManifestEntry& entry, const std::vector<std::string>& types) {
   AppendAvroLong(out, static_cast<std::int64_t>(entry.status));
   AppendOptional(out, entry.snapshot_id);
   AppendOptional(out, entry.sequence);
-  AppendOptional(out, entry.sequence);
+  // A rewritten file keeps the sequence number of its rows, but is itself as new as the commit.
+  AppendOptional(out, entry.status == ManifestEntry::State::kAdded ? std::nullopt : entry.sequence);
   AppendAvroLong(out, 0);
   AppendAvroBytes(out, entry.path);
   AppendAvroBytes(out, "PARQUET");
-  if (partitioned) AppendOptional(out, entry.period);
+  for (std::size_t i = 0; i < types.size(); ++i) AppendPartitionValue(out, entry.partition[i], types[i]);
   AppendAvroLong(out, entry.stats.rows);
   AppendAvroLong(out, entry.stats.bytes);
   for (const auto member : {&ColumnStats::bytes, &ColumnStats::values, &ColumnStats::nulls}) {
@@ -150,24 +181,32 @@ void AppendEntry(std::string& out, const ManifestEntry& entry, bool partitioned)
   AppendArray(out, entry.stats.row_group_offsets.size(), offsets);
 }
 
-std::string LittleEndian(std::int32_t value) {
+/// Iceberg's binary form of a single value, which is not null.
+std::string BoundOf(const PartitionValue& value, const std::string& type) {
+  if (const auto* const bytes = std::get_if<std::string>(&value)) return *bytes;
+  const auto number = static_cast<std::uint64_t>(std::get<std::int64_t>(value));
+  const int bits = type == "boolean" ? 8 : type == "int" || type == "date" ? 32 : 64;
   std::string bytes;
-  for (int shift = 0; shift < 32; shift += 8) bytes += static_cast<char>(static_cast<std::uint32_t>(value) >> shift);
+  for (int shift = 0; shift < bits; shift += 8) bytes += static_cast<char>(number >> shift);
   return bytes;
 }
 
-PartitionSummary SummarizePeriods(const std::vector<ManifestEntry>& entries) {
+PartitionSummary SummarizeField(const std::vector<ManifestEntry>& entries, std::size_t index, const std::string& type) {
   PartitionSummary summary{false, false, {}, {}};
-  std::int32_t low = std::numeric_limits<std::int32_t>::max();
-  std::int32_t high = std::numeric_limits<std::int32_t>::min();
+  const PartitionValue* low = nullptr;
+  const PartitionValue* high = nullptr;
   for (const ManifestEntry& entry : entries) {
-    summary.contains_null |= !entry.period;
-    low = std::min(low, entry.period.value_or(low));
-    high = std::max(high, entry.period.value_or(high));
+    const PartitionValue& value = entry.partition[index];
+    if (std::holds_alternative<std::monostate>(value)) {
+      summary.contains_null = true;
+      continue;
+    }
+    if (low == nullptr || value < *low) low = &value;
+    if (high == nullptr || *high < value) high = &value;
   }
-  if (low > high) return summary;
-  summary.lower = LittleEndian(low);
-  summary.upper = LittleEndian(high);
+  if (low == nullptr) return summary;
+  summary.lower = BoundOf(*low, type);
+  summary.upper = BoundOf(*high, type);
   return summary;
 }
 
@@ -232,23 +271,27 @@ Result<ManifestFile> DecodeManifestFile(const JsonValue& record) {
 
 std::string EncodeManifest(const std::vector<ManifestEntry>& entries, const JsonValue& schema, const JsonValue& spec,
                            ManifestFile* described) {
-  const bool partitioned = !Member(spec, "fields").items.empty();
-  LS_INVARIANT(Member(spec, "fields").items.size() <= 1, "an entry has one partition value at most");
+  const std::optional<std::vector<std::string>> types = PartitionTypes(spec, schema);
+  LS_INVARIANT(types.has_value(), "a manifest is written for a spec whose types are known");
   ManifestFile& manifest = *described;
   manifest.spec_id = Member(spec, "spec-id").integer;
   manifest.min_sequence = std::numeric_limits<std::int64_t>::max();
   std::string records;
   for (const ManifestEntry& entry : entries) {
     LS_INVARIANT(entry.spec_id == manifest.spec_id, "a manifest has files of one spec");
-    AppendEntry(records, entry, partitioned);
+    LS_INVARIANT(entry.partition.size() == types->size(), "an entry has a value for each partition field");
+    AppendEntry(records, entry, *types);
     const bool added = entry.status == ManifestEntry::State::kAdded;
     const bool deleted = entry.status == ManifestEntry::State::kDeleted;
     (added ? manifest.added_files : deleted ? manifest.deleted_files : manifest.existing_files) += 1;
     (added ? manifest.added_rows : deleted ? manifest.deleted_rows : manifest.existing_rows) += entry.stats.rows;
     if (!deleted && entry.sequence) manifest.min_sequence = std::min(manifest.min_sequence, *entry.sequence);
   }
-  manifest.partitions.emplace(partitioned ? 1 : 0, SummarizePeriods(entries));
-  const StringMap header = {{"avro.schema", ManifestSchema(spec)},
+  manifest.partitions.emplace();
+  for (std::size_t i = 0; i < types->size(); ++i) {
+    manifest.partitions->push_back(SummarizeField(entries, i, (*types)[i]));
+  }
+  const StringMap header = {{"avro.schema", ManifestSchema(spec, *types)},
                             {"schema", DumpJson(schema)},
                             {"schema-id", std::to_string(Member(schema, "schema-id").integer)},
                             {"partition-spec", DumpJson(Member(spec, "fields"))},
@@ -274,7 +317,15 @@ Status DecodeManifest(ByteSpan file, const ManifestFile& manifest, const std::fu
     if (entry.path.empty()) return MissingField("file_path");
     entry.spec_id = manifest.spec_id;
     for (const JsonMember& field : Member(data_file, "partition").members) {
-      if (field.value.kind == JsonValue::Kind::kInt) entry.period = static_cast<std::int32_t>(field.value.integer);
+      PartitionValue& value = entry.partition.emplace_back();
+      if (field.value.kind == JsonValue::Kind::kInt) value = field.value.integer;
+      if (field.value.kind == JsonValue::Kind::kBool) value = std::int64_t{field.value.boolean ? 1 : 0};
+      if (field.value.kind == JsonValue::Kind::kString) value = field.value.text;
+    }
+    const std::string& format = Member(data_file, "file_format").text;
+    entry.parquet = format == "PARQUET" || format == "parquet";
+    for (const JsonValue& id : Member(data_file, "equality_ids").items) {
+      entry.equality_ids.push_back(static_cast<int>(id.integer));
     }
     entry.stats = DecodeStats(data_file);
     take(std::move(entry));

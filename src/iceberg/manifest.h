@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "export/table/file_stats.h"
+#include "export/table/partition_key.h"
 #include "format/json.h"
 #include "lakestream/buffer.h"
 #include "lakestream/status.h"
@@ -16,7 +17,7 @@
 
 namespace lakestream::iceberg {
 
-/// A data file in a manifest. Of a file that another engine wrote, only `status` and `path` are meaningful.
+/// A file in a manifest. Of one that another engine wrote, statistics may be missing.
 struct ManifestEntry {
   enum class State : std::uint8_t { kExisting, kAdded, kDeleted };
 
@@ -26,8 +27,11 @@ struct ManifestEntry {
   std::optional<std::int64_t> sequence;
   std::string path;
   std::int64_t spec_id = 0;
-  std::optional<std::int32_t> period;  ///< The partition value.
+  PartitionKey partition;
   FileStats stats;
+  // These are only read.
+  bool parquet = true;
+  std::vector<int> equality_ids;  ///< The columns that a file of equality deletes compares.
 };
 
 struct PartitionSummary {
@@ -57,7 +61,7 @@ struct ManifestFile {
 };
 
 /// Encodes a manifest and describes it in `described`, except for its path, its snapshot and its own sequence number.
-/// Requires: `spec` has no field or one of a time transform, and is the spec of all entries.
+/// Requires: `spec` has PartitionTypes, and is the spec of all entries, which are Parquet files of data.
 std::string EncodeManifest(const std::vector<ManifestEntry>& entries, const JsonValue& schema, const JsonValue& spec,
                            ManifestFile* described);
 /// The entries have their inherited values filled in.

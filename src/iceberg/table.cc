@@ -16,7 +16,6 @@ namespace {
 constexpr Backoff kCommitBackoff = {std::chrono::milliseconds(20), std::chrono::seconds(1)};
 constexpr std::int64_t kSealedManifestBytes = 512 << 10;
 constexpr std::string_view kSealedSuffix = "-sealed.avro";
-constexpr std::int64_t kFirstPartitionField = 1000;
 
 JsonValue NumberText(std::int64_t number) { return JsonValue::String(std::to_string(number)); }
 
@@ -168,7 +167,7 @@ Task<Status> Table::Alter(Task<Result<TableMetadata>> commit) {
 }
 
 Task<Status> Table::PrepareColumns(std::vector<TableField>& fields, const ExportCheckpoint& checkpoint,
-                                   Partitioning partitioning) {
+                                   const Partitioning& partitioning) {
   JsonValue schema = exists_ ? metadata_.schema() : EmptySchema();
   std::int64_t last_id = exists_ ? Member(metadata_.json, "last-column-id").integer : 0;
   LS_CO_TRY(BindFields(fields, schema, last_id));
@@ -177,7 +176,7 @@ Task<Status> Table::PrepareColumns(std::vector<TableField>& fields, const Export
   properties.Add(kCheckpointProperty, JsonValue::String(EncodeExportCheckpoint(checkpoint)));
   if (exists_) {
     std::erase_if(schema.members, [](const JsonMember& member) { return member.name == "schema-id"; });
-    schema.Add("schema-id", JsonValue::Int(NextId(Member(metadata_.json, "schemas"), "schema-id")));
+    schema.Add("schema-id", JsonValue::Int(NextSchemaId()));
     JsonValue updates = JsonValue::Array();
     updates.Append(Update("add-schema", "schema", schema).Add("last-column-id", JsonValue::Int(last_id)))
         .Append(Update("set-current-schema", "schema-id", JsonValue::Int(-1)))
@@ -187,7 +186,8 @@ Task<Status> Table::PrepareColumns(std::vector<TableField>& fields, const Export
     properties.Add("write.metadata.delete-after-commit.enabled", JsonValue::String("true"))
         .Add("write.metadata.previous-versions-max", NumberText(10))
         .Add("write.parquet.compression-codec", JsonValue::String("zstd"));
-    const JsonValue spec = MakeSpec(partitioning, schema, 0, kFirstPartitionField);
+    properties.Add(kSpecProperty, NumberText(0));
+    const JsonValue spec = MakeSpec(partitioning, schema, JsonValue());
     const TableDefinition definition{schema, last_id, spec, properties};
     LS_CO_TRY(co_await Alter(catalog_->Create(definition)));
   }
@@ -196,26 +196,26 @@ Task<Status> Table::PrepareColumns(std::vector<TableField>& fields, const Export
   co_return schema == metadata_.schema() ? OkStatus() : AlreadyExists("the table's columns were changed concurrently");
 }
 
-Task<Result<std::int64_t>> Table::PrepareSpec(Partitioning partitioning, bool make_default) {
+Task<Result<std::int64_t>> Table::PrepareSpec(const Partitioning& partitioning, bool make_default) {
   LS_INVARIANT(exists_, "a spec is added to a table that exists");
-  const JsonValue* spec = metadata_.FindSpec(partitioning);
-  const JsonValue& default_id = Member(metadata_.json, "default-spec-id");
-  if (spec != nullptr && (!make_default || Member(*spec, "spec-id") == default_id)) {
-    co_return Member(*spec, "spec-id").integer;
-  }
-  const std::int64_t id =
-      spec != nullptr ? Member(*spec, "spec-id").integer : NextId(Member(metadata_.json, "partition-specs"), "spec-id");
+  const JsonValue spec = MakeSpec(partitioning, metadata_.schema(), metadata_.json);
+  const std::int64_t id = Member(spec, "spec-id").integer;
+  const bool known = metadata_.FindSpec(id) != nullptr;
+  if (known && (!make_default || id == Member(metadata_.json, "default-spec-id").integer)) co_return id;
   JsonValue updates = JsonValue::Array();
-  if (spec == nullptr) {
-    const std::int64_t field_id = static_cast<std::int32_t>(Member(metadata_.json, "last-partition-id").integer) + 1L;
-    updates.Append(Update("add-spec", "spec", MakeSpec(partitioning, metadata_.schema(), id, field_id)));
+  if (!known) updates.Append(Update("add-spec", "spec", spec));
+  if (make_default) {
+    updates.Append(Update("set-default-spec", "spec-id", JsonValue::Int(id)))
+        .Append(Update("set-properties", "updates", JsonValue::Object().Add(kSpecProperty, NumberText(id))));
   }
-  if (make_default) updates.Append(Update("set-default-spec", "spec-id", JsonValue::Int(id)));
   LS_CO_TRY(co_await Alter(catalog_->Commit(metadata_, updates)));
-  spec = metadata_.FindSpec(partitioning);
-  if (spec == nullptr) co_return AlreadyExists("the table's partitioning was changed concurrently");
-  co_return Member(*spec, "spec-id").integer;
+  const std::int64_t found = Member(MakeSpec(partitioning, metadata_.schema(), metadata_.json), "spec-id").integer;
+  if (metadata_.FindSpec(found) == nullptr)
+    co_return AlreadyExists("the table's partitioning was changed concurrently");
+  co_return found;
 }
+
+std::int64_t Table::NextSchemaId() const { return NextId(Member(metadata_.json, "schemas"), "schema-id"); }
 
 SnapshotDraft Table::NewSnapshot(bool replaces) const {
   SnapshotDraft draft;
@@ -234,11 +234,14 @@ Status Table::WriteManifests(std::vector<ManifestEntry> entries, bool settled, S
   }
   for (const auto& [spec_id, own] : by_spec) {
     const JsonValue* const spec = metadata_.FindSpec(spec_id);
-    if (spec == nullptr || Member(*spec, "fields").items.size() > 1) {
+    const JsonValue& schema = draft.columns ? draft.columns->schema : metadata_.schema();
+    const auto types = spec == nullptr ? std::nullopt : PartitionTypes(*spec, schema);
+    const auto fits = [&types](const ManifestEntry& entry) { return entry.partition.size() == types->size(); };
+    if (!types || !std::ranges::all_of(own, fits)) {
       return Corrupt("a manifest has an unknown partition spec").With("table", files_.location());
     }
     ManifestFile& manifest = draft.added.emplace_back();
-    std::string bytes = EncodeManifest(own, metadata_.schema(), *spec, &manifest);
+    std::string bytes = EncodeManifest(own, schema, *spec, &manifest);
     const bool sealed = settled && manifest.bytes >= kSealedManifestBytes;
     const std::string name =
         NewFileName(runtime_.random, "metadata", last_commit() + 1, sealed ? kSealedSuffix : "-manifest.avro");
@@ -320,7 +323,7 @@ JsonValue Table::SnapshotUpdates(const SnapshotDraft& draft, const std::string& 
   snapshot.Add("sequence-number", JsonValue::Int(sequence))
       .Add("timestamp-ms", JsonValue::Int(now_ms))
       .Add("manifest-list", JsonValue::String(files_.UriOf(list)))
-      .Add("schema-id", Member(metadata_.json, "current-schema-id"))
+      .Add("schema-id", Member(draft.columns ? draft.columns->schema : metadata_.schema(), "schema-id"))
       .Add("summary", Summarize(draft, parent, commit));
   const std::int64_t missing = NumberIn(metadata_.properties(), kMissingProperty).value_or(0) + draft.missing_records;
   JsonValue properties = JsonValue::Object();
@@ -329,6 +332,14 @@ JsonValue Table::SnapshotUpdates(const SnapshotDraft& draft, const std::string& 
       .Add(kSequenceProperty, NumberText(sequence))
       .Add(kMissingProperty, NumberText(missing));
   JsonValue updates = JsonValue::Array();
+  if (draft.columns) {
+    const SchemaDraft& columns = *draft.columns;
+    if (!columns.replaced_fields.empty()) properties.Add(kReplacedProperty, JsonValue::String(columns.replaced_fields));
+    updates
+        .Append(Update("add-schema", "schema", columns.schema)
+                    .Add("last-column-id", JsonValue::Int(columns.last_column_id)))
+        .Append(Update("set-current-schema", "schema-id", JsonValue::Int(-1)));
+  }
   updates.Append(Update("add-snapshot", "snapshot", std::move(snapshot)))
       .Append(MoveMainBranch(metadata_, draft.id))
       .Append(Update("set-properties", "updates", std::move(properties)));

@@ -11,6 +11,7 @@
 #include "export/checkpoint.h"
 #include "iceberg/catalog.h"
 #include "iceberg/manifest.h"
+#include "iceberg/partition_spec.h"
 #include "iceberg/table_commit.h"
 #include "iceberg/table_files.h"
 
@@ -21,6 +22,15 @@ inline constexpr std::string_view kCheckpointProperty = "lakestream.checkpoint";
 inline constexpr std::string_view kCommitProperty = "lakestream.commit";
 inline constexpr std::string_view kSequenceProperty = "lakestream.sequence-number";
 inline constexpr std::string_view kMissingProperty = "lakestream.missing-records";
+inline constexpr std::string_view kSpecProperty = "lakestream.spec-id";
+inline constexpr std::string_view kReplacedProperty = "lakestream.replaced-fields";
+
+/// Columns that take effect together with a snapshot.
+struct SchemaDraft {
+  JsonValue schema;  ///< With an ID from Table::NextSchemaId.
+  std::int64_t last_column_id = 0;
+  std::string replaced_fields;  ///< The value of kReplacedProperty.
+};
 
 /// A snapshot that is not committed yet.
 struct SnapshotDraft {
@@ -31,6 +41,7 @@ struct SnapshotDraft {
   std::int64_t added_bytes = 0;   ///< Of data files.
   std::int64_t removed_bytes = 0;
   std::int64_t missing_records = 0;
+  std::optional<SchemaDraft> columns;  ///< Only if it `replaces`.
 };
 
 /// A table that holds an export, at the version last loaded or committed (ADR 40). One call at a time; its arguments
@@ -79,9 +90,10 @@ class Table {
   /// Creates the table, or adds the columns that it lacks, and sets the IDs of `fields`.
   /// Requires: `checkpoint` has the schema of `fields`, and the table's offsets if it exists.
   Task<Status> PrepareColumns(std::vector<TableField>& fields, const ExportCheckpoint& checkpoint,
-                              Partitioning partitioning);
+                              const Partitioning& partitioning);
   /// Adds such a spec if the table has none, and returns its ID.
-  Task<Result<std::int64_t>> PrepareSpec(Partitioning partitioning, bool make_default);
+  Task<Result<std::int64_t>> PrepareSpec(const Partitioning& partitioning, bool make_default);
+  std::int64_t NextSchemaId() const;
 
   SnapshotDraft NewSnapshot(bool replaces) const;
   /// Writes one manifest for each spec of `entries`. With `settled`, a large one is marked as needing no more merges.

@@ -1,7 +1,6 @@
 #include "iceberg/table_metadata.h"
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <utility>
 
@@ -11,7 +10,6 @@
 namespace lakestream::iceberg {
 namespace {
 
-constexpr std::array<std::string_view, 3> kTransforms = {"", "day", "hour"};
 constexpr std::int64_t kBeforeFirstPartitionField = 999;
 // Far from overflow when a commit adds to them.
 constexpr std::int64_t kMaxCounter = std::int64_t{1} << 60;
@@ -20,18 +18,6 @@ constexpr std::int64_t kMaxCounter = std::int64_t{1} << 60;
 JsonValue& Slot(JsonValue& object, std::string_view name, JsonValue absent = JsonValue()) {
   const auto found = std::ranges::find(object.members, name, &JsonMember::name);
   return found != object.members.end() ? found->value : object.Add(name, std::move(absent)).members.back().value;
-}
-
-const JsonValue* FindColumn(const JsonValue& parent, std::string_view name) {
-  for (const JsonValue& field : Member(parent, "fields").items) {
-    if (Member(field, "name").text == name) return &field;
-  }
-  return nullptr;
-}
-
-std::int64_t TimestampColumnId(const JsonValue& schema) {
-  const JsonValue* const column = FindColumn(schema, "timestamp");
-  return column == nullptr ? -1 : Member(*column, "id").integer;
 }
 
 /// The precision, and the rest of the type's name.
@@ -56,7 +42,9 @@ Status BindField(TableField& field, JsonValue& type, std::int64_t& last_id) {
     if (needs->first > has->first) type = JsonValue::String(field.type);
     return OkStatus();
   }
-  if (found != field.type) {
+  if (found == "float" && field.type == "double") {
+    type = JsonValue::String(field.type);
+  } else if (found != field.type && (found != "double" || field.type != "float")) {
     return PreconditionFailed("a column of the table has another type than its records need; rename or drop it")
         .With("column", field.name)
         .With("needed", field.type);
@@ -97,7 +85,8 @@ void ApplyUpdate(const JsonValue& update, JsonValue& metadata) {
   } else if (action == "add-spec") {
     list("partition-specs").Append(Member(update, "spec"));
     for (const JsonValue& field : Member(Member(update, "spec"), "fields").items) {
-      Slot(metadata, "last-partition-id") = Member(field, "field-id");
+      JsonValue& last = Slot(metadata, "last-partition-id");
+      last = JsonValue::Int(std::max(last.integer, Member(field, "field-id").integer));
     }
   } else if (action == "set-default-spec") {
     Slot(metadata, "default-spec-id") = Member(update, "spec-id");
@@ -151,10 +140,6 @@ JsonValue Update(std::string_view action, std::string_view name, JsonValue value
   return update;
 }
 
-std::int64_t PeriodMicros(Partitioning partitioning) {
-  return std::int64_t{3'600'000'000} * (partitioning == Partitioning::kHour ? 1 : 24);
-}
-
 Result<TableMetadata> TableMetadata::Check(JsonValue json, std::string file) {
   TableMetadata metadata{std::move(json), std::move(file)};
   const auto damaged = [&metadata](std::string_view field) {
@@ -190,22 +175,6 @@ const JsonValue* TableMetadata::FindSnapshot(const JsonValue& id) const {
   return id.kind == JsonValue::Kind::kInt ? FindById(Member(json, "snapshots"), "snapshot-id", id.integer) : nullptr;
 }
 
-const JsonValue* TableMetadata::FindSpec(Partitioning partitioning) const {
-  for (const JsonValue& spec : Member(json, "partition-specs").items) {
-    if (PartitioningOf(spec) == partitioning) return &spec;
-  }
-  return nullptr;
-}
-
-std::optional<Partitioning> TableMetadata::PartitioningOf(const JsonValue& spec) const {
-  const std::vector<JsonValue>& fields = Member(spec, "fields").items;
-  if (fields.empty()) return Partitioning::kNone;
-  if (fields.size() > 1 || Member(fields[0], "source-id").integer != TimestampColumnId(schema())) return std::nullopt;
-  const auto* const found = std::find(kTransforms.begin() + 1, kTransforms.end(), Member(fields[0], "transform").text);
-  if (found == kTransforms.end()) return std::nullopt;
-  return static_cast<Partitioning>(found - kTransforms.begin());
-}
-
 Status BindFields(std::vector<TableField>& fields, JsonValue& schema, std::int64_t& last_id) {
   std::vector<JsonValue>& columns = Slot(schema, "fields", JsonValue::Array()).items;
   // A new column goes after its predecessor, so that raw_value and parse_error stay last.
@@ -228,21 +197,6 @@ Status BindFields(std::vector<TableField>& fields, JsonValue& schema, std::int64
 
 JsonValue EmptySchema() {
   return JsonValue::Object().Add("type", JsonValue::String("struct")).Add("schema-id", JsonValue::Int(0));
-}
-
-JsonValue MakeSpec(Partitioning partitioning, const JsonValue& schema, std::int64_t spec_id, std::int64_t field_id) {
-  JsonValue fields = JsonValue::Array();
-  if (partitioning != Partitioning::kNone) {
-    const std::string_view transform = kTransforms[static_cast<std::size_t>(partitioning)];
-    std::string name = "timestamp_" + std::string(transform);
-    while (FindColumn(schema, name) != nullptr) name += '_';
-    fields.Append(JsonValue::Object()
-                      .Add("name", JsonValue::String(name))
-                      .Add("transform", JsonValue::String(transform))
-                      .Add("source-id", JsonValue::Int(TimestampColumnId(schema)))
-                      .Add("field-id", JsonValue::Int(field_id)));
-  }
-  return JsonValue::Object().Add("spec-id", JsonValue::Int(spec_id)).Add("fields", std::move(fields));
 }
 
 JsonValue NewTableMetadata(std::string_view uuid, std::string_view location) {

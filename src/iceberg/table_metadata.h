@@ -24,10 +24,6 @@ std::optional<std::int64_t> NumberIn(const JsonValue& object, std::string_view n
 /// An update with this action and one argument.
 JsonValue Update(std::string_view action, std::string_view name, JsonValue value);
 
-/// How rows are divided by their timestamps. The names are Iceberg's transforms.
-enum class Partitioning : std::uint8_t { kNone, kDay, kHour };
-std::int64_t PeriodMicros(Partitioning partitioning);
-
 /// One version of a table.
 struct TableMetadata {
   /// Errors: corrupt; unimplemented, for another format version than 2.
@@ -42,21 +38,16 @@ struct TableMetadata {
   const JsonValue* FindSnapshot(const JsonValue& id) const;
   const JsonValue* current_snapshot() const { return FindSnapshot(Member(json, "current-snapshot-id")); }
   const JsonValue* FindSpec(std::int64_t id) const { return FindById(Member(json, "partition-specs"), "spec-id", id); }
-  const JsonValue* FindSpec(Partitioning partitioning) const;
-  /// Nothing if another engine has defined the spec.
-  std::optional<Partitioning> PartitioningOf(const JsonValue& spec) const;
 
   JsonValue json;
   std::string file;  ///< The URI of the metadata file.
 };
 
 /// Sets the IDs of `fields` from the columns of the same names in `schema`, and adds those that it lacks, counting up
-/// from `last_id`. Widens decimals. Errors: precondition_failed, if a column has another type.
+/// from `last_id`. Widens decimals and floats. Errors: precondition_failed, if a column has another type.
 Status BindFields(std::vector<TableField>& fields, JsonValue& schema, std::int64_t& last_id);
 /// A schema with ID 0 and no columns.
 JsonValue EmptySchema();
-/// A spec on the column `timestamp` of `schema`.
-JsonValue MakeSpec(Partitioning partitioning, const JsonValue& schema, std::int64_t spec_id, std::int64_t field_id);
 
 /// The metadata of a table without a schema. ApplyUpdates completes it.
 JsonValue NewTableMetadata(std::string_view uuid, std::string_view location);

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "base/invariant.h"
+#include "base/logging.h"
 #include "base/try.h"
 #include "export/requested_schema.h"
+#include "export/table/partition_rows.h"
 #include "iceberg/data_writer.h"
 #include "iceberg/upkeep.h"
 #include "runtime/wait.h"
@@ -16,15 +19,15 @@ namespace lakestream::iceberg {
 namespace {
 
 constexpr std::int64_t kMaxPendingBytes = std::int64_t{16} << 20;
-// Producers choose the timestamps, and must not get a file for each record.
-constexpr std::size_t kMaxPeriodsAtOnce = 128;
+// Producers choose the values, and must not get a file for each record.
+constexpr std::size_t kMaxPartitionsAtOnce = 128;
 constexpr std::size_t kMaxFilesPerCommit = 256;
 
-/// Rows stream into one open file while they belong to its period. The others are collected and then written period by
-/// period, so memory does not depend on how timestamps are spread.
+/// Rows stream into one open file while they belong to its partition. The others are collected and then written
+/// partition by partition, so neither memory nor the number of open files depends on how values are spread.
 class TableBatch final : public ExportBatch {
  public:
-  TableBatch(Table& table, TableTargetOptions options, const ExportState& state, ExportCheckpoint start)
+  TableBatch(Table& table, const TableTargetOptions& options, const ExportState& state, ExportCheckpoint start)
       : table_(table),
         options_(options),
         expected_(state.checkpoint ? EncodeExportCheckpoint(*state.checkpoint) : ""),
@@ -35,13 +38,14 @@ class TableBatch final : public ExportBatch {
     if (block.counts.rows == 0) return OkStatus();
     LS_TRY(Prepare());
     LS_ASSIGN(block, ToIcebergRows(std::move(block), fields_));
-    const std::vector<RowRun> runs = SplitByTime(block, PeriodMicros(partitioning_));
-    const TablePartition last{spec_id_, runs.back().period};
-    if (runs.size() == 1 && writer_->Continues(last)) return writer_->Write(last, std::move(block));
-    for (const RowRun& run : runs) rows_by_period_[run.period] += run.rows;
-    pending_bytes_ += BlockBytes(block);
-    pending_.push_back(std::move(block));
-    return pending_bytes_ >= kMaxPendingBytes ? WritePending(last.period) : OkStatus();
+    PartitionedRows split = SplitByPartition(block, fields_, sources_);
+    const TablePartition last{spec_id_, split.last};
+    if (split.runs.size() == 1 && split.unfit.empty() && writer_->Continues(last)) {
+      return writer_->Write(last, std::move(block));
+    }
+    pending_bytes_ += BlockBytes(block) + split.bytes;
+    pending_.push_back({std::move(block), std::move(split)});
+    return pending_bytes_ >= kMaxPendingBytes ? WritePending(last.key) : OkStatus();
   }
 
   bool full() const override { return writer_ && (writer_->full() || writer_->file_count() >= kMaxFilesPerCommit); }
@@ -50,7 +54,7 @@ class TableBatch final : public ExportBatch {
   Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t missing) override {
     LS_INVARIANT(!fields_.empty(), "a batch has its columns from a block before it is committed");
     LS_TRY(Prepare());
-    LS_TRY(WritePending(std::nullopt));
+    LS_TRY(WritePending(PartitionKey()));
     LS_TRY(writer_->Close());
     SnapshotDraft draft = table_.NewSnapshot(/*replaces=*/false);
     draft.missing_records = missing;
@@ -62,7 +66,10 @@ class TableBatch final : public ExportBatch {
   }
 
  private:
-  using Period = std::optional<std::int32_t>;
+  struct PendingBlock {
+    RowBlock rows;
+    PartitionedRows split;
+  };
 
   /// Any commit may load a later version of the table, with another writer's rows. New columns store `start_`.
   Status CheckUnchanged(bool prepared) const {
@@ -77,69 +84,104 @@ class TableBatch final : public ExportBatch {
     LS_TRY(CheckUnchanged(/*prepared=*/false));
     if (table_.exists()) LS_TRY(Relocate(table_));
     LS_TRY(CheckUnchanged(/*prepared=*/false));
-    LS_TRY(Wait(table_.PrepareColumns(fields_, start_, options_.partitioning.value_or(Partitioning::kDay))));
-    const TableMetadata& metadata = table_.metadata();
-    const JsonValue* const usual = metadata.FindSpec(Member(metadata.json, "default-spec-id").integer);
-    const Partitioning ours =
-        usual == nullptr ? Partitioning::kNone : metadata.PartitioningOf(*usual).value_or(Partitioning::kNone);
-    partitioning_ = options_.partitioning.value_or(ours == Partitioning::kNone ? Partitioning::kDay : ours);
-    // A default that another engine has chosen stays, although our files have a spec of their own.
-    const bool make_default = options_.partitioning && ours != Partitioning::kNone;
-    LS_ASSIGN(spec_id_, Wait(table_.PrepareSpec(partitioning_, make_default)));
+    LS_TRY(Wait(table_.PrepareColumns(fields_, start_, options_.partitioning.value_or(ByTimestamp(false)))));
+    LS_TRY(PreparePartitioning());
     const std::int64_t schema_id = Member(table_.metadata().schema(), "schema-id").integer;
     writer_ = std::make_unique<DataWriter>(table_, "-s" + std::to_string(schema_id) + ".parquet", options_.file_bytes);
     return OkStatus();
   }
 
-  /// The file of `latest` is written last and stays open, since more of its rows are likely to follow.
-  Status WritePending(Period latest) {
-    std::vector<std::pair<std::int64_t, Period>> by_rows;
-    for (const auto& [period, rows] : rows_by_period_) by_rows.emplace_back(rows, period);
-    std::ranges::sort(by_rows, std::greater<>());
-    TablePartition rest;
-    if (by_rows.size() > kMaxPeriodsAtOnce) {
-      by_rows.resize(kMaxPeriodsAtOnce);
-      LS_ASSIGN(rest.spec_id, Wait(table_.PrepareSpec(Partitioning::kNone, /*make_default=*/false)));
+  Status PreparePartitioning() {
+    const TableMetadata& metadata = table_.metadata();
+    const JsonValue& default_id = Member(metadata.json, "default-spec-id");
+    const auto is_default = [&](bool hourly) {
+      return Member(MakeSpec(ByTimestamp(hourly), metadata.schema(), metadata.json), "spec-id") == default_id;
+    };
+    const Partitioning partitioning = options_.partitioning.value_or(ByTimestamp(is_default(true)));
+    for (const model::PartitionTerm& term : partitioning) {
+      if (CanApply(term, metadata.schema())) continue;
+      LogMessage(LogLevel::kWarning, "a table is not partitioned by a column",
+                 InvalidArgument("the column does not exist yet, or its type does not suit the transform")
+                     .With("table", table_.files().location())
+                     .With("column", term.column));
     }
-    // The runs of each file, for each pending block.
-    std::map<TablePartition, std::vector<std::vector<RowRun>>> files;
-    for (const auto& [rows, period] : by_rows) files[{spec_id_, period}];
-    for (std::size_t i = 0; i < pending_.size(); ++i) {
-      for (const RowRun& run : SplitByTime(pending_[i], PeriodMicros(partitioning_))) {
-        const auto own = files.find({spec_id_, run.period});
-        auto& blocks = own != files.end() ? own->second : files[rest];
-        blocks.resize(pending_.size());
-        blocks[i].push_back(run);
+    // A default that another engine has chosen stays, although our files have a spec of their own.
+    const bool ours =
+        NumberIn(metadata.properties(), kSpecProperty) == default_id.integer || is_default(false) || is_default(true);
+    LS_ASSIGN(spec_id_, Wait(table_.PrepareSpec(partitioning, options_.partitioning && ours)));
+    sources_ = SourcesOf(*table_.metadata().FindSpec(spec_id_));
+    return OkStatus();
+  }
+
+  /// The partitions with the most pending rows.
+  std::vector<const PartitionKey*> LargestPartitions() const {
+    const auto less = [](const PartitionKey* a, const PartitionKey* b) { return *a < *b; };
+    std::map<const PartitionKey*, std::int64_t, decltype(less)> rows;
+    for (const PendingBlock& block : pending_) {
+      for (const auto& [key, runs] : block.split.runs) {
+        std::int64_t& count = rows[&key];
+        for (const RowRun& run : runs) count += run.rows;
       }
     }
-    std::vector<TablePartition> order;
-    for (const auto& [partition, blocks] : files) order.push_back(partition);
-    std::ranges::stable_partition(order, [&](const TablePartition& each) { return each.period != latest; });
+    std::vector<std::pair<const PartitionKey*, std::int64_t>> sorted(rows.rbegin(), rows.rend());
+    std::ranges::stable_sort(sorted, std::greater<>(), [](const auto& each) { return each.second; });
+    sorted.resize(std::min(sorted.size(), kMaxPartitionsAtOnce));
+    std::vector<const PartitionKey*> keys;
+    for (const auto& [key, count] : sorted) keys.push_back(key);
+    return keys;
+  }
+
+  Status WriteRuns(const TablePartition& partition, const RowBlock& block, const std::vector<RowRun>& runs) {
+    LS_ASSIGN(RowBlock rows, TakeRows(block, runs));
+    return writer_->Write(partition, std::move(rows));
+  }
+
+  /// Writes the rows that belong to none of `own` into an unpartitioned file.
+  Status WriteRest(const std::set<TablePartition>& own) {
+    std::optional<TablePartition> rest;
+    for (const PendingBlock& block : pending_) {
+      std::vector<RowRun> runs = block.split.unfit;
+      for (const auto& [key, more] : block.split.runs) {
+        if (!own.contains({spec_id_, key})) runs.insert(runs.end(), more.begin(), more.end());
+      }
+      if (runs.empty()) continue;
+      std::ranges::sort(runs, {}, &RowRun::start);
+      if (!rest) {
+        LS_ASSIGN(rest.emplace().spec_id, Wait(table_.PrepareSpec(Partitioning(), /*make_default=*/false)));
+      }
+      LS_TRY(WriteRuns(*rest, block.rows, runs));
+    }
+    return OkStatus();
+  }
+
+  /// The file of `latest` is written last and stays open, since more of its rows are likely to follow.
+  Status WritePending(const PartitionKey& latest) {
+    std::set<TablePartition> own;
+    for (const PartitionKey* const key : LargestPartitions()) own.insert({spec_id_, *key});
+    LS_TRY(WriteRest(own));
+    std::vector<TablePartition> order(own.begin(), own.end());
+    std::ranges::stable_partition(order, [&](const TablePartition& each) { return each.key != latest; });
     std::ranges::stable_partition(order, [&](const TablePartition& each) { return writer_->Continues(each); });
     for (const TablePartition& partition : order) {
-      const std::vector<std::vector<RowRun>>& blocks = files[partition];
-      for (std::size_t i = 0; i < blocks.size(); ++i) {
-        if (blocks[i].empty()) continue;
-        LS_ASSIGN(RowBlock rows, TakeRows(pending_[i], blocks[i]));
-        LS_TRY(writer_->Write(partition, std::move(rows)));
+      for (const PendingBlock& block : pending_) {
+        const auto runs = block.split.runs.find(partition.key);
+        if (runs != block.split.runs.end()) LS_TRY(WriteRuns(partition, block.rows, runs->second));
       }
     }
     pending_.clear();
-    rows_by_period_.clear();
     pending_bytes_ = 0;
     return OkStatus();
   }
 
   Table& table_;
-  const TableTargetOptions options_;
+  const TableTargetOptions& options_;
   const std::string expected_;
   const ExportCheckpoint start_;
   std::vector<TableField> fields_;
-  Partitioning partitioning_ = Partitioning::kDay;
+  std::vector<PartitionSource> sources_;
   std::int64_t spec_id_ = 0;
   std::unique_ptr<DataWriter> writer_;
-  std::vector<RowBlock> pending_;
-  std::map<Period, std::int64_t> rows_by_period_;
+  std::vector<PendingBlock> pending_;
   std::int64_t pending_bytes_ = 0;
 };
 

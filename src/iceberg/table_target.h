@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "export/export_target.h"
 #include "iceberg/table.h"
@@ -20,7 +21,7 @@ struct TableTargetOptions {
 class TableTarget final : public ExportTarget {
  public:
   /// `table` outlives this.
-  TableTarget(Table& table, TableTargetOptions options) : table_(table), options_(options) {}
+  TableTarget(Table& table, TableTargetOptions options) : table_(table), options_(std::move(options)) {}
 
   Result<ExportState> Load() override;
   std::unique_ptr<ExportBatch> StartBatch(const ExportState& state, const ExportCheckpoint& start) override;

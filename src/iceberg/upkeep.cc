@@ -56,10 +56,8 @@ void ChooseMerge(std::vector<ManifestEntry*>& files, bool ended, std::int64_t fi
 
 bool HasEnded(const Table& table, const TablePartition& partition) {
   const JsonValue* const spec = table.metadata().FindSpec(partition.spec_id);
-  if (spec == nullptr || !partition.period) return false;
-  const Partitioning partitioning = table.metadata().PartitioningOf(*spec).value_or(Partitioning::kDay);
-  return (*partition.period + std::int64_t{1}) * (PeriodMicros(partitioning) / 1000) <=
-         ToMillis(table.runtime().clock.Wall());
+  const std::optional<std::int64_t> end = spec == nullptr ? std::nullopt : PartitionEnd(*spec, partition.key);
+  return end && *end <= ToMillis(table.runtime().clock.Wall());
 }
 
 Status CopyRows(const Table& table, const std::vector<ManifestEntry*>& files, const TablePartition& partition,
@@ -82,7 +80,7 @@ Result<bool> MergeSmallFiles(const Table& table, std::int64_t file_bytes, std::v
   std::map<std::pair<TablePartition, std::string>, std::vector<ManifestEntry*>> groups;
   for (ManifestEntry& file : entries) {
     if (!IsSmall(file, file_bytes) || !CommitOfFile(file.path)) continue;
-    groups[{{file.spec_id, file.period}, file.path.substr(file.path.rfind('-'))}].push_back(&file);
+    groups[{{file.spec_id, file.partition}, file.path.substr(file.path.rfind('-'))}].push_back(&file);
   }
   std::vector<ManifestEntry> added;
   std::size_t read_files = 0;

@@ -22,7 +22,7 @@ std::optional<TableConfig> ParseTableConfig(const std::map<std::string, std::str
   const std::string format = text("lakestream.table");
   if (format == "none") return std::nullopt;
   return TableConfig{format, millis("lakestream.table.commit.interval.ms"),
-                     text("lakestream.table.partitioning") == "hour", millis("lakestream.table.max.wait.ms")};
+                     *ParsePartitioning(text("lakestream.table.partitioning")), millis("lakestream.table.max.wait.ms")};
 }
 
 }  // namespace lakestream::model

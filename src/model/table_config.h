@@ -4,6 +4,9 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
+
+#include "model/table_columns.h"
 
 namespace lakestream::model {
 
@@ -11,7 +14,7 @@ namespace lakestream::model {
 struct TableConfig {
   std::string format;  ///< binary, text, json or schema
   std::int64_t interval_ms = 0;
-  bool hourly = false;
+  std::vector<PartitionTerm> partitioning;
   /// How much longer records are kept while the table lacks them.
   std::int64_t wait_ms = 0;
 

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "model/default_retention.h"
+#include "model/table_columns.h"
 
 namespace lakestream::model {
 namespace {
@@ -41,8 +42,8 @@ constexpr auto kRows = std::to_array<TopicConfigDefinition>({
      "Time between commits to the table."},
     {"lakestream.table.max.wait.ms", "", "604800000", {kLong}, kGateway,
      "How much longer retention keeps records that the table lacks."},
-    {"lakestream.table.partitioning", "", "day", {.choices = "day,hour"}, kGateway,
-     "The period of record timestamps that a partition of the table covers."},
+    {"lakestream.table.partitioning", "", "day", {}, kGateway,
+     "How the table is partitioned: by the day or hour of record timestamps, or by a list of transforms of columns."},
     {"leader.replication.throttled.replicas", "", "", {kList}},
     {"local.retention.bytes", "log.local.retention.bytes", "-2", {kLong, -2}},
     {"local.retention.ms", "log.local.retention.ms", "-2", {kLong, -2}},
@@ -95,6 +96,7 @@ const TopicConfigDefinition* FindTopicConfig(std::string_view name) {
 
 Result<std::string> NormalizeTopicConfig(const TopicConfigDefinition& definition, std::string_view value) {
   Result<std::string> normal = NormalizeConfig(definition.syntax, value);
+  if (normal.ok() && definition.name == "lakestream.table.partitioning") LS_TRY(ParsePartitioning(*normal).status());
   // Kafka takes any negative limit as "none"; maintenance takes only -1.
   if (normal.ok() && definition.use == TopicConfigDefinition::Use::kRetention && normal->starts_with('-')) {
     return std::string("-1");

@@ -112,9 +112,7 @@ class ExportCommand {
     LS_ASSIGN(std::unique_ptr<iceberg::Catalog> catalog, OpenCatalog(files));
     table_ = std::make_unique<iceberg::Table>(runtime, files, std::move(catalog));
     iceberg::TableTargetOptions target;
-    if (options_.hourly) {
-      target.partitioning = *options_.hourly ? iceberg::Partitioning::kHour : iceberg::Partitioning::kDay;
-    }
+    if (options_.hourly) target.partitioning = iceberg::ByTimestamp(*options_.hourly);
     target.file_bytes = options_.file_bytes;
     target_ = std::make_unique<iceberg::TableTarget>(*table_, target);
     return OkStatus();

@@ -2,7 +2,7 @@ find_package(ArrowParquet 18 REQUIRED)
 
 # The conversion code, which includes Arrow's headers.
 lakestream_library(export_table
-  SOURCES file_stats.cc iceberg_rows.cc memory_pool.cc table_writer.cc value_decoder.cc
+  SOURCES file_stats.cc iceberg_rows.cc memory_pool.cc partition_rows.cc table_writer.cc value_decoder.cc
   DEPS base export_decode export_schema
   PRIVATE_DEPS ArrowParquet::parquet)
 

@@ -134,27 +134,6 @@ Result<RowBlock> ToIcebergRows(RowBlock block, const std::vector<TableField>& fi
   return block;
 }
 
-std::vector<RowRun> SplitByTime(const RowBlock& block, std::int64_t period_micros) {
-  const auto times = std::static_pointer_cast<arrow::TimestampArray>(block.batch->column(kTimestampColumn));
-  const std::int64_t* const micros = times->raw_values();
-  const std::int64_t rows = times->length();
-  const bool has_nulls = times->null_count() > 0;
-  std::vector<RowRun> runs;
-  for (std::int64_t start = 0, end = 0; start < rows; start = end) {
-    if (has_nulls && times->IsNull(start)) {
-      while (end < rows && times->IsNull(end)) ++end;
-      runs.push_back({std::nullopt, start, end - start});
-      continue;
-    }
-    const std::int64_t period = micros[start] / period_micros - (micros[start] % period_micros < 0 ? 1 : 0);
-    const std::int64_t from = period * period_micros;
-    const std::int64_t to = from + period_micros;
-    while (end < rows && micros[end] >= from && micros[end] < to && !(has_nulls && times->IsNull(end))) ++end;
-    runs.push_back({static_cast<std::int32_t>(period), start, end - start});
-  }
-  return runs;
-}
-
 Result<RowBlock> TakeRows(const RowBlock& block, std::span<const RowRun> runs) {
   RowBlock taken;
   taken.oversized = block.oversized;

@@ -30,15 +30,12 @@ std::vector<TableField> DescribeFields(const RowBlock& block);
 /// become null, since engines cannot represent their partitions.
 Result<RowBlock> ToIcebergRows(RowBlock block, const std::vector<TableField>& fields);
 
-/// Consecutive rows whose timestamps lie in one period, or are null.
+/// Consecutive rows of a block.
 struct RowRun {
-  std::optional<std::int32_t> period;  ///< Counted from 1970.
   std::int64_t start = 0;
   std::int64_t rows = 0;
 };
 
-/// Requires: the block comes from ToIcebergRows, and a period is at least an hour.
-std::vector<RowRun> SplitByTime(const RowBlock& block, std::int64_t period_micros);
 /// A block of these rows. Its counts have only `rows`.
 Result<RowBlock> TakeRows(const RowBlock& block, std::span<const RowRun> runs);
 /// The memory that the block's columns take.

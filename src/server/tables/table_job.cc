@@ -125,7 +125,7 @@ Status TableJob::Open(const TableRecord& record, const std::optional<model::Tabl
   config_ = config;
   if (!config) return OkStatus();
   iceberg::TableTargetOptions target;
-  target.partitioning = config->hourly ? iceberg::Partitioning::kHour : iceberg::Partitioning::kDay;
+  target.partitioning = config->partitioning;
   target.create = record.state == TableRecord::State::kNew;
   target_ = std::make_unique<iceberg::TableTarget>(*table_, target);
   ExporterOptions options;
