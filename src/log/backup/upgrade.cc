@@ -43,13 +43,12 @@ Task<Result<bool>> UpgradeDeployment(Runtime& runtime, OpContext context, Deploy
   LS_CO_TRY(co_await stores->Stop(context));
   stores.reset();
   if (!*needed) co_return false;
-  const std::function<Status()> upgrade = [&]() -> Status {
+  const std::function<Result<bool>()> upgrade = [&]() -> Result<bool> {
     if (metadata.kind == StoreUrl::Kind::kLmdb) return UpgradeLmdbLayout(metadata.directory());
     LS_ASSIGN(const PostgresOptions postgres, PostgresOptionsOf(options));
-    return Unimplemented("metadata in PostgreSQL cannot be upgraded").With("schema", postgres.schema);
+    return UpgradePostgresLayout(postgres, runtime.clock);
   };
-  LS_CO_TRY(co_await RunBlocking(runtime, upgrade));
-  co_return true;
+  co_return co_await RunBlocking(runtime, upgrade);
 }
 
 }  // namespace lakestream

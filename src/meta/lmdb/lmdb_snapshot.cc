@@ -82,12 +82,12 @@ Result<bool> RaiseLayout(const std::string& file) {
 /// Changes a copy of the data file, and returns whether the copy is to replace it.
 using CopyEditor = std::function<Result<bool>(const std::string& copy)>;
 
-Status CopyAndReplace(const std::string& data, const std::string& copy, const CopyEditor& edit) {
+Result<bool> CopyAndReplace(const std::string& data, const std::string& copy, const CopyEditor& edit) {
   std::error_code error;
   std::filesystem::copy_file(data, copy, error);
   if (error) return ErrnoStatus(error.value(), "the metadata cannot be copied", copy);
   LS_ASSIGN(const bool replace, edit(copy));
-  if (!replace) return OkStatus();
+  if (!replace) return false;
   const UniqueFd file = OpenAt(AT_FDCWD, copy, O_RDONLY);
   struct stat original {};
   // Only root may keep the owner; for others the copy is their own, with the same mode.
@@ -97,10 +97,11 @@ Status CopyAndReplace(const std::string& data, const std::string& copy, const Co
     return ErrnoStatus(errno, "the metadata file cannot be replaced", data);
   }
   const Status synced = SyncDirectory(std::filesystem::path(data).parent_path().string());
-  return synced.ok() ? synced : synced.As(StatusCode::kIndeterminate);
+  if (!synced.ok()) return synced.As(StatusCode::kIndeterminate);
+  return true;
 }
 
-Status ReplaceDataFile(const std::string& directory, const CopyEditor& edit) {
+Result<bool> ReplaceDataFile(const std::string& directory, const CopyEditor& edit) {
   // LMDB forbids opening a store twice in one process, and a stopped store's writing thread may not have closed it yet.
   constexpr int kMaxCloseWaitMs = 5000;
   for (int waited_ms = 0; LmdbEnvironment::IsOpen(directory); ++waited_ms) {
@@ -112,7 +113,7 @@ Status ReplaceDataFile(const std::string& directory, const CopyEditor& edit) {
   LS_TRY(store.Begin(0));  // holds the write lock
   const std::string copy = directory + "/data.mdb.partial";
   unlink(copy.c_str());
-  Status replaced = CopyAndReplace(directory + "/data.mdb", copy, edit);
+  Result<bool> replaced = CopyAndReplace(directory + "/data.mdb", copy, edit);
   unlink(copy.c_str());
   return replaced;
 }
@@ -182,9 +183,9 @@ Result<std::int64_t> ReadLmdbCopy(const std::string& file, const RecordSink& sin
 }
 
 Status FenceLmdbClients(const std::string& directory) {
-  return ReplaceDataFile(directory, [](const std::string& /*copy*/) -> Result<bool> { return true; });
+  return ReplaceDataFile(directory, [](const std::string& /*copy*/) -> Result<bool> { return true; }).status();
 }
 
-Status UpgradeLmdbLayout(const std::string& directory) { return ReplaceDataFile(directory, RaiseLayout); }
+Result<bool> UpgradeLmdbLayout(const std::string& directory) { return ReplaceDataFile(directory, RaiseLayout); }
 
 }  // namespace lakestream

@@ -23,8 +23,8 @@ Result<std::int64_t> ReadLmdbCopy(const std::string& file, const RecordSink& sin
 /// open fails with fenced. Requires: this process does not have it open.
 Status FenceLmdbClients(const std::string& directory);
 
-/// FenceLmdbClients with a file of the layout that allows staging. Does nothing if the store has that layout.
+/// FenceLmdbClients with a file of the layout that allows staging. Returns false, and does nothing, if the store has it.
 /// Errors also: indeterminate.
-Status UpgradeLmdbLayout(const std::string& directory);
+Result<bool> UpgradeLmdbLayout(const std::string& directory);
 
 }  // namespace lakestream
