@@ -1,8 +1,10 @@
 """lakestream compact: what becomes Parquet, and that readers never notice."""
 
+import base64
 import glob
 import json
 import os
+import random
 import signal
 import sys
 import time
@@ -57,6 +59,27 @@ class Compact(TestCase):
         done = self.outcomes("--now", "--stream", "s")
         self.assertEqual([one["end_offset"] for one in done if one["outcome"] == "compacted"], [1501])
         self.assertIn(b"nothing is damaged", self.ok("fsck", "--deep"))
+
+    def test_a_file_is_compressed_only_if_that_saves_a_third(self):
+        noise = base64.b64encode(random.Random(1).randbytes(600_000))  # zstd saves a quarter
+        text = b"the same words again " * 40_000
+        cases = {
+            "noise": (noise, [], "UNCOMPRESSED"),
+            "short-noise": (noise[:20_000], [], "UNCOMPRESSED"),
+            "text": (text, [], "ZSTD"),
+            "short-text": (text[:20_000], [], "ZSTD"),
+            "explicit": (noise, ["--compression", "zstd"], "ZSTD"),
+        }
+        for name, (data, options, codec) in cases.items():
+            with self.subTest(name):
+                lines = b"".join(data[at : at + 1000] + b"\n" for at in range(0, len(data), 1000))
+                self.ok("stream", "create", name)
+                self.ok("append", name, "--batch", "7", stdin=lines)
+                earlier = set(self.files())
+                self.compact("--now", *options)
+                for file in set(self.files()) - earlier or self.fail("no file"):
+                    self.assertIn(f'"codec":"{codec}"'.encode(), self.ok("inspect", "compacted", file, "--json"))
+                self.assertEqual(self.ok("read", name), lines)
 
     def test_small_and_young_ranges_are_left(self):
         self.ok("stream", "create", "s")

@@ -115,6 +115,9 @@ class Disk:
         elif kind == "sync":
             if not self.ignores("sync", words[0], self):
                 self.inodes[words[0]].sync()
+        elif kind == "syncfs":
+            for inode in self.inodes.values():
+                inode.sync()
         else:
             raise ValueError(line)
 

@@ -235,6 +235,10 @@ int fdatasync(int fd) {
   return Noted(Recorded(fd), "sync " + InodeOf(fd), [&] { return static_cast<int>(syscall(SYS_fdatasync, fd)); });
 }
 
+int syncfs(int fd) noexcept {
+  return Noted(Recorded(fd), "syncfs", [&] { return static_cast<int>(syscall(SYS_syncfs, fd)); });
+}
+
 int mkdirat(int directory, const char* path, mode_t mode) noexcept {
   const std::string whole = PathOf(directory, path);
   if (!Below(whole)) return static_cast<int>(syscall(SYS_mkdirat, directory, path, mode));
