@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "meta/record_update.h"
 
 namespace lakestream {
 
@@ -30,22 +31,6 @@ Task<Result<StandingHolds>> ReadHolds(MetadataStore& meta, OpContext context) {
   co_return standing;
 }
 
-/// False where the record has changed since it was read.
-Task<Result<bool>> Swap(MetadataStore& meta, OpContext context, StandingHolds next) {
-  const std::string key(kCollectionHoldsKey);
-  const Buffer value(EncodeCollectionHolds(next.holds));
-  Task<Result<WriteAnswer>> write =
-      next.version
-          ? meta.CompareAndSet(std::move(context), Partition::OfKey(key), key, value, *next.version, WriteGuard())
-          : meta.CreateIfAbsent(std::move(context), Partition::OfKey(key), key, value, WriteGuard());
-  const Status written = (co_await write).status();
-  const bool changed =
-      written.code() == StatusCode::kPreconditionFailed || written.code() == StatusCode::kAlreadyExists;
-  if (changed) co_return false;
-  LS_CO_TRY(written);
-  co_return true;
-}
-
 /// Where the hold of this name stands, or would.
 std::vector<CollectionHold>::iterator PlaceOf(std::vector<CollectionHold>& holds, const std::string& name) {
   return std::lower_bound(holds.begin(), holds.end(), name,
@@ -62,15 +47,14 @@ Task<Result<std::optional<CollectionHolds>>> ReadHoldsRecord(MetadataStore& meta
 }
 
 Task<Status> ChangeHoldsRecord(MetadataStore& meta, OpContext context, HoldsChange change) {
-  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
-    Task<Result<StandingHolds>> read = ReadHolds(meta, context);
-    LS_CO_ASSIGN(StandingHolds standing, co_await read);
+  const auto decide = [&]() -> Task<Result<RecordChange>> {
+    LS_CO_ASSIGN(StandingHolds standing, co_await ReadHolds(meta, context));
     LS_CO_TRY(change(standing.holds));
-    Task<Result<bool>> swap = Swap(meta, context, std::move(standing));
-    LS_CO_ASSIGN(const bool swapped, co_await swap);
-    if (swapped) co_return OkStatus();
-  }
-  co_return Unavailable("the holds are being changed concurrently; try again").With("attempts", kMaxAttempts);
+    co_return RecordChange::Write(standing.version, Buffer(EncodeCollectionHolds(standing.holds)));
+  };
+  const std::string key(kCollectionHoldsKey);
+  const RecordUpdate update{.partition = Partition::OfKey(key), .key = key, .attempts = kMaxAttempts, .decide = decide};
+  co_return co_await UpdateRecord(meta, context, update);
 }
 
 Task<Result<std::vector<CollectionHold>>> ListHolds(MetadataStore& meta, OpContext context) {

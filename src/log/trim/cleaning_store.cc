@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "format/log_records.h"
 #include "log/trim/log_start.h"
+#include "meta/record_update.h"
 
 namespace lakestream {
 
@@ -34,29 +35,24 @@ Task<Result<CleaningState>> ReadCleaningState(MetadataStore& meta, OpContext con
 }
 
 Task<Result<CleaningState>> EditCleaningRecord(MetadataStore& meta, OpContext context, LogId log, CleaningEdit edit) {
-  constexpr int kMaxAttempts = 10;
-  const Partition partition = Partition::OfLog(log);
   const std::string key = CleaningKey(log);
-  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
-    LS_CO_ASSIGN(CleaningState state, co_await ReadCleaningState(meta, context, log));
+  CleaningState state;
+  const auto decide = [&]() -> Task<Result<RecordChange>> {
+    LS_CO_ASSIGN(state, co_await ReadCleaningState(meta, context, log));
     const CleaningRecord before = state.record;
     LS_CO_TRY(edit(state.record));
-    if (state.record == before) co_return state;
+    if (state.record == before) co_return RecordChange();
     const Buffer value(EncodeCleaningRecord(state.record));
     // A record that cannot be read would make the partition unreadable.
     LS_CO_TRY(DecodeCleaningRecord(value.text(), key).status());
-    Status written;
-    if (state.version) {
-      const Result<WriteAnswer> set = co_await meta.CompareAndSet(context, partition, key, value, *state.version);
-      written = set.status();
-    } else {
-      written = co_await CreateLogRecord(meta, context, log, key, value);
-    }
-    if (written.ok()) co_return state;
-    const StatusCode code = written.code();
-    if (code != StatusCode::kPreconditionFailed && code != StatusCode::kAlreadyExists) co_return written;
-  }
-  co_return Unavailable("the cleaning record is being changed concurrently; try again").With("log", log.value());
+    co_return RecordChange::Write(state.version, value);
+  };
+  const RecordUpdate update{
+      .partition = Partition::OfLog(log), .key = key, .attempts = 10, .decide = decide, .create = [&](Buffer value) {
+        return CreateLogRecord(meta, context, log, key, std::move(value));
+      }};
+  LS_CO_TRY(co_await UpdateRecord(meta, context, update));
+  co_return state;
 }
 
 }  // namespace lakestream

@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "format/gateway_keys.h"
+#include "meta/record_update.h"
 #include "runtime/backoff.h"
 
 namespace lakestream {
@@ -26,29 +27,26 @@ Task<Status> CreateLogRecord(MetadataStore& meta, OpContext context, LogId log, 
 
 Task<Result<LogStart>> UpdateLogStart(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log,
                                       LogStart at_least) {
-  constexpr int kMaxAttempts = 10;
-  constexpr Backoff kBackoff = {std::chrono::milliseconds(10), std::chrono::milliseconds(320)};
+  static constexpr Backoff kBackoff = {std::chrono::milliseconds(10), std::chrono::milliseconds(320)};
   const Partition partition = Partition::OfLog(log);
   const std::string key = LogStartKey(log);
-  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
-    if (attempt > 0) LS_CO_TRY(co_await kBackoff.Sleep(runtime, context, attempt - 1));
+  LogStart next;
+  const auto decide = [&]() -> Task<Result<RecordChange>> {
     LS_CO_ASSIGN(const ReadAnswer stored, co_await meta.Get(context, partition, key));
     LS_CO_ASSIGN(const LogStart current, DecodeLogStart(stored));
-    const LogStart next = current.Merged(at_least);
-    if (next == current) co_return current;
-    const Buffer value(EncodeLogStart(next));
-    Status written;
-    if (stored) {
-      const Result<WriteAnswer> set = co_await meta.CompareAndSet(context, partition, key, value, stored->version);
-      written = set.status();
-    } else {
-      written = co_await CreateLogRecord(meta, context, log, key, value);
-    }
-    if (written.ok()) co_return next;
-    const StatusCode code = written.code();
-    if (code != StatusCode::kPreconditionFailed && code != StatusCode::kAlreadyExists) co_return written;
-  }
-  co_return Unavailable("the log start offset is being changed concurrently; try again").With("log", log.value());
+    next = current.Merged(at_least);
+    if (next == current) co_return RecordChange();
+    co_return RecordChange::Write(VersionRead(stored), Buffer(EncodeLogStart(next)));
+  };
+  const RecordUpdate update{
+      .partition = partition,
+      .key = key,
+      .attempts = 10,
+      .decide = decide,
+      .backoff = [&](int retry) { return kBackoff.Sleep(runtime, context, retry); },
+      .create = [&](Buffer value) { return CreateLogRecord(meta, context, log, key, std::move(value)); }};
+  LS_CO_TRY(co_await UpdateRecord(meta, context, update));
+  co_return next;
 }
 
 Task<Result<Offset>> RaiseLogStart(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log, Offset start) {

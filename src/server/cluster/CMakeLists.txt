@@ -1,5 +1,5 @@
 lakestream_library(server_cluster
-  SOURCES cluster_view.cc node_record.cc membership.cc mismatch.cc record_update.cc zone_list.cc client_zones.cc
+  SOURCES cluster_view.cc node_record.cc membership.cc mismatch.cc zone_list.cc client_zones.cc
   DEPS base codec meta runtime server_core)
 
 lakestream_test(server_cluster SOURCES membership_test.cc node_record_test.cc zone_list_test.cc

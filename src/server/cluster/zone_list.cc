@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "server/cluster/record_update.h"
+#include "meta/record_update.h"
 
 namespace lakestream::server {
 namespace {

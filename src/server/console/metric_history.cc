@@ -32,11 +32,8 @@ std::string ChartedLines(std::string_view text) {
 
 }  // namespace
 
-void MetricHistory::Start(const std::function<std::string()>& scrape) { gate_.Spawn(Sample(&scrape)); }
-
-Task<void> MetricHistory::Stop() {
-  stop_.request_stop();
-  co_await gate_.Close();
+void MetricHistory::Start(const std::function<std::string()>& scrape) {
+  work_.Spawn(Repeat(runtime_, work_.context(), delay_, [this, &scrape](const OpContext&) { return Sample(&scrape); }));
 }
 
 JsonValue MetricHistory::Samples() const {
@@ -46,19 +43,15 @@ JsonValue MetricHistory::Samples() const {
   return list;
 }
 
-Task<void> MetricHistory::Sample(const std::function<std::string()>* scrape) {
-  const OpContext running = OpContext().WithCancel(stop_.get_token());
-  const std::function<std::string()> read = [scrape] { return ChartedLines((*scrape)()); };
+Task<Duration> MetricHistory::Sample(const std::function<std::string()>* scrape) {
+  Task<std::string> reading = RunBlocking(runtime_, [scrape] { return ChartedLines((*scrape)()); });
+  std::string sample = co_await reading;
+  const MutexLock lock(mutex_);
+  samples_.push_back(std::move(sample));
+  if (samples_.size() > kSamplesPerHour) samples_.pop_front();
   // A young gateway's charts are short, and need closer samples.
-  for (Duration pause = std::chrono::seconds(2);; pause = std::min(2 * pause, kSampleInterval)) {
-    const Status slept = co_await SleepFor(runtime_, running, pause);
-    if (!slept.ok()) co_return;
-    Task<std::string> reading = RunBlocking(runtime_, read);
-    std::string sample = co_await reading;
-    const MutexLock lock(mutex_);
-    samples_.push_back(std::move(sample));
-    if (samples_.size() > kSamplesPerHour) samples_.pop_front();
-  }
+  delay_ = std::min(2 * delay_, kSampleInterval);
+  co_return delay_;
 }
 
 }  // namespace lakestream::server::console

@@ -7,9 +7,7 @@ namespace lakestream::server {
 
 void Limit::Reached(std::string_view user) {
   const std::int64_t count = ++count_;
-  const MonotonicTime now = runtime_.Now();
-  MonotonicTime due = next_report_;
-  if (now < due || !next_report_.compare_exchange_strong(due, now + std::chrono::minutes(1))) return;
+  if (!reports_.Admit(runtime_.Now())) return;
   Status details = ResourceExhausted(name_).With("user", user).With("times", count);
   if (setting_ != nullptr) details = details.With("setting", setting_);
   LogMessage(LogLevel::kWarning, "a limit was reached", details);

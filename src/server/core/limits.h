@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "runtime/runtime.h"
+#include "server/core/log_throttle.h"
 #include "server/core/shared_pool.h"
 
 namespace lakestream::server {
@@ -32,7 +33,7 @@ class Limit {
   const char* const name_;
   const char* const setting_;
   std::atomic<std::int64_t> count_ = 0;
-  std::atomic<MonotonicTime> next_report_ = MonotonicTime::min();
+  LogThrottle reports_{std::chrono::minutes(1)};
 };
 
 /// The limits and pools of one gateway, for its metrics. Thread safety: add them before the gateway starts.

@@ -38,10 +38,7 @@ FetchState::FetchState(GatewayContext& gateway_context, TopicsService& topics_se
 
 void FetchState::ReportFailure(const Status& status) {
   ++failed_reads;
-  const MonotonicTime now = gateway.runtime.Now();
-  MonotonicTime due = next_report;
-  if (now < due || !next_report.compare_exchange_strong(due, now + std::chrono::seconds(1))) return;
-  LogMessage(LogLevel::kWarning, "cannot read a partition", status);
+  if (reports.Admit(gateway.runtime.Now())) LogMessage(LogLevel::kWarning, "cannot read a partition", status);
 }
 
 kafka::protocol::ErrorCode CheckLeaderEpoch(std::int32_t epoch) {

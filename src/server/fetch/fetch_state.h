@@ -6,6 +6,7 @@
 
 #include "kafka/protocol/error_code.h"
 #include "server/core/limits.h"
+#include "server/core/log_throttle.h"
 #include "server/core/service.h"
 #include "server/fetch/fetch_memory.h"
 #include "server/fetch/fetch_sessions.h"
@@ -35,7 +36,7 @@ struct FetchState {
   std::atomic<std::int64_t> fetched_bytes = 0;
   std::atomic<std::int64_t> waiting_fetches = 0;
   std::atomic<std::int64_t> failed_reads = 0;
-  std::atomic<MonotonicTime> next_report = MonotonicTime::min();
+  LogThrottle reports{std::chrono::seconds(1)};
 };
 
 /// Checks the leader epoch that a client believes to be current.

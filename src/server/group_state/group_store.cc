@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "codec/hex.h"
 #include "format/transaction_records.h"
+#include "meta/record_update.h"
 #include "runtime/when_all.h"
 #include "server/group_state/stored_offsets.h"
 
@@ -317,8 +318,7 @@ Task<Result<std::optional<std::int64_t>>> GroupStore::WriteOne(OpContext context
     co_return std::optional<std::int64_t>();
   }
   Task<Result<WriteAnswer>> write =
-      version ? metadata_.CompareAndSet(context, partition, name, *std::move(value), *version, guard)
-              : metadata_.CreateIfAbsent(context, partition, name, *std::move(value), guard);
+      WriteIfUnchanged(metadata_, context, partition, name, *std::move(value), version, guard);
   LS_CO_ASSIGN(const WriteAnswer written, co_await write);
   co_return std::optional(written.version);
 }

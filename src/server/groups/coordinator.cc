@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <functional>
 #include <utility>
 
 #include "base/logging.h"
@@ -51,79 +52,61 @@ Coordinator::Coordinator(GatewayContext& gateway, TopicCache& topics, Transactio
               config,
               OffsetsTopic(gateway, topics),
               GroupMemory(gateway.limits, config.memory_bytes, config.max_active_groups)},
-      gate_(gateway.runtime) {
+      work_(gateway.runtime) {
   gateway.membership.OnChange([this] { ReviewAll(); });
 }
 
 void Coordinator::Start() {
-  gate_.Spawn(Supervise());
-  gate_.Spawn(WatchRequests());
-  gate_.Spawn(RefillOffsetsTopic());
+  Runtime& runtime = gateway_.runtime;
+  const OpContext context = work_.context();
+  // Nothing reports that a session was lost.
+  work_.Spawn(Repeat(runtime, context, Duration::zero(), [this](OpContext) -> Task<Duration> {
+    ReviewAll();
+    co_return kReviewInterval;
+  }));
+  work_.Spawn(Repeat(runtime, context, Duration::zero(), std::bind_front(&Coordinator::ReadRequests, this)));
+  work_.Spawn(RepeatEvery(runtime, context, kReviewInterval, std::bind_front(&Coordinator::RefillOffsetsTopic, this)));
 }
 
 Task<void> Coordinator::Close() {
-  closing_.request_stop();
+  work_.Cancel();
   ReviewAll();
-  co_await gate_.Close();
+  co_await work_.Stop();
   co_await shared_.offsets_topic.Close();
 }
 
-// Nothing reports that a session was lost.
-Task<void> Coordinator::Supervise() {
-  const OpContext context = OpContext().WithCancel(closing_.get_token());
-  while (!closing_.stop_requested()) {
-    ReviewAll();
-    (void)co_await SleepFor(gateway_.runtime, context, kReviewInterval);
-  }
-}
-
 // The claim excludes the deleting process in any case, so a failed read counts as no request.
-Task<void> Coordinator::WatchRequests() {
-  const OpContext context = OpContext().WithCancel(closing_.get_token());
-  while (!closing_.stop_requested()) {
-    const OpContext call = context.WithDeadline(gateway_.runtime.Now() + kStoreTimeout);
-    const Result<SlotSet> read = co_await RequestedSlots(gateway_.metadata, call);
-    const SlotSet requested = read.ok() ? *read : SlotSet();
-    bool changed = false;
-    {
-      const MutexLock lock(mutex_);
-      changed = std::exchange(requested_, requested) != requested;
-    }
-    if (changed) ReviewAll();
-    const Duration pause = requested.any() ? kRequestedPoll : kReviewInterval;
-    (void)co_await SleepFor(gateway_.runtime, context, pause);
+Task<Duration> Coordinator::ReadRequests(OpContext context) {
+  const OpContext call = context.WithDeadline(gateway_.runtime.Now() + kStoreTimeout);
+  const Result<SlotSet> read = co_await RequestedSlots(gateway_.metadata, call);
+  const SlotSet requested = read.ok() ? *read : SlotSet();
+  bool changed = false;
+  {
+    const MutexLock lock(mutex_);
+    changed = std::exchange(requested_, requested) != requested;
   }
+  if (changed) ReviewAll();
+  co_return requested.any() ? kRequestedPoll : kReviewInterval;
 }
 
 // A slot is also refilled after a takeover, because its last owner may have crashed before it copied a commit.
-Task<void> Coordinator::RefillOffsetsTopic() {
-  struct Refill {
-    std::weak_ptr<GroupSlot> slot;
-    Uuid topic;
-    MonotonicTime began;
-    bool failed = false;
-  };
+Task<void> Coordinator::RefillOffsetsTopic(OpContext context) {
   Runtime& runtime = gateway_.runtime;
-  const OpContext context = OpContext().WithCancel(closing_.get_token());
-  std::vector<Refill> refills(kSlots);
-  while (!closing_.stop_requested()) {
-    (void)co_await SleepFor(runtime, context, kReviewInterval);
-    const TopicPtr topic = shared_.topics.Find(kOffsetsTopic);
-    for (int index = 0; topic != nullptr && index < kSlots && !closing_.stop_requested(); ++index) {
-      std::shared_ptr<GroupSlot> slot;
-      {
-        const MutexLock lock(mutex_);
-        slot = StateOf(index).serving;
-      }
-      Refill& last = refills[static_cast<std::size_t>(index)];
-      if (shared_.offsets_topic.TakeDropped(index)) last.failed = true;
-      const Duration interval = std::min(RefillInterval(*topic), last.failed ? kRefillRetry : Duration::max());
-      const bool current = last.slot.lock() == slot && last.topic == topic->id && runtime.Now() < last.began + interval;
-      if (slot == nullptr || current) continue;
-      last = {slot, topic->id, runtime.Now()};
-      const Status copied = co_await slot->CopyOffsets(context);
-      last.failed = !copied.ok();
+  const TopicPtr topic = shared_.topics.Find(kOffsetsTopic);
+  for (int index = 0; topic != nullptr && index < kSlots && !work_.stopping(); ++index) {
+    std::shared_ptr<GroupSlot> slot;
+    {
+      const MutexLock lock(mutex_);
+      slot = StateOf(index).serving;
     }
+    Refill& last = refills_[static_cast<std::size_t>(index)];
+    if (shared_.offsets_topic.TakeDropped(index)) last.failed = true;
+    const Duration interval = std::min(RefillInterval(*topic), last.failed ? kRefillRetry : Duration::max());
+    const bool current = last.slot.lock() == slot && last.topic == topic->id && runtime.Now() < last.began + interval;
+    if (slot == nullptr || current) continue;
+    last = {slot, topic->id, runtime.Now()};
+    const Status copied = co_await slot->CopyOffsets(context);
+    last.failed = !copied.ok();
   }
 }
 
@@ -150,9 +133,9 @@ void Coordinator::Review(int index) {
   SlotState& state = StateOf(index);
   const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
   const bool placed = view->IsSelf(view->CoordinatorOf(index)) && !requested_.test(static_cast<std::size_t>(index));
-  state.wanted = !closing_.stop_requested() && (placed || state.borrowed);
+  state.wanted = !work_.stopping() && (placed || state.borrowed);
   if (!state.wanted) Notify(state.changed);
-  if (!state.in_transition && !Settled(state)) state.in_transition = gate_.Spawn(Transition(index));
+  if (!state.in_transition && !Settled(state)) state.in_transition = work_.Spawn(Transition(index));
 }
 
 Task<void> Coordinator::Transition(int index) {
@@ -177,7 +160,7 @@ Task<void> Coordinator::Transition(int index) {
     const Status status = co_await Reclaim(index, acquire);
     if (status.ok()) continue;
     // The end of the session removes the claim in any case.
-    if (closing_.stop_requested()) co_return;
+    if (work_.stopping()) co_return;
     if (status.code() != StatusCode::kAlreadyExists && failures % 100 == 10) {
       LogMessage(LogLevel::kWarning, "cannot claim or release consumer groups", status.With("slot", index));
     }

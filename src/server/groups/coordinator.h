@@ -2,11 +2,11 @@
 
 #include <array>
 #include <memory>
-#include <stop_token>
 #include <string>
+#include <vector>
 
 #include "base/mutex.h"
-#include "runtime/gate.h"
+#include "server/core/background.h"
 #include "server/core/request_context.h"
 #include "server/core/service.h"
 #include "server/group_state/group_deletion.h"
@@ -57,13 +57,19 @@ class Coordinator {
     std::shared_ptr<Event> changed;  ///< for requests that wait
   };
 
+  struct Refill {
+    std::weak_ptr<GroupSlot> slot;
+    Uuid topic;
+    MonotonicTime began;
+    bool failed = false;
+  };
+
   /// Sets `slot`, unless it returns an error.
   Task<ErrorCode> FindSlot(OpContext context, int index, std::shared_ptr<GroupSlot>& slot);
-  Task<void> Supervise();
-  /// Follows the requests of `lakestream group delete` for slots.
-  Task<void> WatchRequests();
+  /// Follows the requests of `lakestream group delete` for slots. Returns the delay before the next call.
+  Task<Duration> ReadRequests(OpContext context);
   /// Keeps the latest commit of every group in __consumer_offsets, whose records expire.
-  Task<void> RefillOffsetsTopic();
+  Task<void> RefillOffsetsTopic(OpContext context);
   void ReviewAll();
   /// Starts a transition if the slot is not as it should be.
   void Review(int index) LS_REQUIRES(mutex_);
@@ -76,13 +82,13 @@ class Coordinator {
 
   GatewayContext& gateway_;
   SlotContext shared_;
-  std::stop_source closing_;
+  std::vector<Refill> refills_ = std::vector<Refill>(kSlots);  ///< by slot; used only by RefillOffsetsTopic
 
   mutable Mutex mutex_;
   std::array<SlotState, kSlots> slots_ LS_GUARDED_BY(mutex_);
   SlotSet requested_ LS_GUARDED_BY(mutex_);
 
-  Gate gate_;
+  BackgroundWork work_;
 };
 
 }  // namespace lakestream::server::groups

@@ -1,6 +1,7 @@
 #include "server/groups/group_slot.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 #include <vector>
@@ -96,19 +97,16 @@ GroupSlot::GroupSlot(SlotContext& context, int index, std::shared_ptr<MetadataSe
       owner_epoch_(owner_epoch),
       pending_(context.transactions.background(), context.transactions.store(), context.pending_offsets_full, *this,
                index),
-      gate_(context.runtime) {}
+      work_(context.runtime) {}
 
 GroupSlot::~GroupSlot() = default;
 
 void GroupSlot::Start() {
-  gate_.Spawn(Maintain());
-  gate_.Spawn(pending_.Run(OpContext().WithCancel(closing_.get_token())));
+  work_.Spawn(Repeat(context_.runtime, work_.context(), Duration::zero(), std::bind_front(&GroupSlot::Maintain, this)));
+  work_.Spawn(pending_.Run(work_.context()));
 }
 
-Task<void> GroupSlot::Close() {
-  closing_.request_stop();
-  co_await gate_.Close();
-}
+Task<void> GroupSlot::Close() { co_await work_.Stop(); }
 
 Step GroupSlot::NewStep() const {
   return Step{context_.config, context_.runtime.Now(), ToMillis(context_.runtime.clock.Wall())};
@@ -132,7 +130,7 @@ std::variant<ErrorCode, std::shared_ptr<GroupSlot::Entry>> GroupSlot::EntryFor(c
   lock.lock();
   if (const auto it = entries_.find(group_id); it != entries_.end()) return it->second;
   context_.memory.Update(entry->charge, bytes, false);
-  if (!gate_.Spawn(Run(entry))) {
+  if (!work_.Spawn(Run(entry))) {
     entry->dropped = ErrorCode::kNotCoordinator;
     return ErrorCode::kNotCoordinator;
   }
@@ -273,8 +271,7 @@ Task<bool> GroupSlot::Load(Entry& entry) {
     refused = context_.memory.Add(entry.charge, bytes) != Verdict::kAdded;
     return !refused;
   };
-  const OpContext context =
-      OpContext().WithCancel(closing_.get_token()).WithDeadline(context_.runtime.Now() + kStoreTimeout);
+  const OpContext context = work_.context().WithDeadline(context_.runtime.Now() + kStoreTimeout);
   entry.charge.SetLoading(true);
   Result<StoredGroup> stored = co_await context_.store.Load(context, entry.key, account);
   entry.charge.SetLoading(false);
@@ -308,7 +305,7 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
   round.end = entry.dropped.has_value();
   if (round.end) return round;
   Group& group = entry.group;
-  const bool closing = closing_.stop_requested();
+  const bool closing = work_.stopping();
   Step step = NewStep();
   entry.wake = nullptr;
   if (!closing && group.NextDeadline() <= step.now) {
@@ -356,7 +353,7 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
   entry.wake_at = deadline == kNever ? entry.keep_until : deadline;
   entry.wake = std::make_shared<Event>(context_.runtime.executor);
   round.wake = entry.wake;
-  round.sleep = OpContext().WithCancel(closing_.get_token()).WithDeadline(entry.wake_at);
+  round.sleep = work_.context().WithDeadline(entry.wake_at);
   return round;
 }
 
@@ -384,19 +381,15 @@ ErrorCode GroupSlot::NoteFailure(const Entry& entry, const Status& status) {
   return CoordinatorError(status);
 }
 
-Task<void> GroupSlot::Maintain() {
-  const OpContext context = OpContext().WithCancel(closing_.get_token());
-  for (SweepKind kind = SweepKind::kResume; !closing_.stop_requested();) {
-    const Status swept = co_await Sweep(context, kind);
-    Duration pause = context_.config.retention_check_interval;
-    if (swept.ok()) {
-      kind = SweepKind::kExpire;
-    } else if (!closing_.stop_requested()) {
-      LogMessage(LogLevel::kWarning, "cannot scan consumer groups", swept.With("slot", index_));
-      pause = std::min(pause, kSweepRetry);
-    }
-    (void)co_await SleepFor(context_.runtime, context, pause);
+Task<Duration> GroupSlot::Maintain(OpContext context) {
+  const Status swept = co_await Sweep(context, next_sweep_);
+  const Duration interval = context_.config.retention_check_interval;
+  if (swept.ok()) {
+    next_sweep_ = SweepKind::kExpire;
+    co_return interval;
   }
+  if (!work_.stopping()) LogMessage(LogLevel::kWarning, "cannot scan consumer groups", swept.With("slot", index_));
+  co_return std::min(interval, kSweepRetry);
 }
 
 GroupOperation GroupSlot::Expiry() {
@@ -446,7 +439,7 @@ Task<Status> GroupSlot::Sweep(OpContext context, SweepKind kind) {
     // A topic that is missing after this has been deleted: later commits refresh the cache themselves.
     if (expire && !page.groups.empty()) LS_CO_TRY(co_await context_.topics.Refresh(context));
     for (const GroupSummary& group : page.groups) {
-      if (closing_.stop_requested()) co_return OkStatus();
+      if (work_.stopping()) co_return OkStatus();
       if (kind == SweepKind::kResume && group.members == 0) continue;
       const GroupKey key = GroupKey::Of(group.id);
       // If the transaction aborts, its consumer goes back to the stored offsets.

@@ -5,12 +5,11 @@
 #include <functional>
 #include <memory>
 #include <set>
-#include <stop_token>
 #include <string>
 #include <unordered_map>
 
 #include "base/mutex.h"
-#include "runtime/gate.h"
+#include "server/core/background.h"
 #include "server/group_state/group_memory.h"
 #include "server/group_state/group_store.h"
 #include "server/groups/offsets_topic.h"
@@ -87,7 +86,7 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
   Task<void> Close();
   bool alive() const { return session_->ProvablyAlive(); }
   /// While this holds, the slot has had no later coordinator.
-  bool serving() const { return !closing_.stop_requested() && alive(); }
+  bool serving() const { return !work_.stopping() && alive(); }
   PendingOffsets& pending() { return pending_; }
 
   /// Returns kNone or the state machine's response if the operation completed, and otherwise the error for the client.
@@ -122,7 +121,8 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
   bool FinishRound(Entry& entry, Round& round, const Status& written);
   ErrorCode NoteFailure(const Entry& entry, const Status& status);
 
-  Task<void> Maintain();
+  /// Returns the delay before the next call.
+  Task<Duration> Maintain(OpContext context);
   Task<Status> Sweep(OpContext context, SweepKind kind);
   Task<Status> CopyGroup(OpContext context, GroupKey key, std::string group_id);
   GroupOperation Expiry();
@@ -131,14 +131,14 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
   const int index_;
   const std::shared_ptr<MetadataSession> session_;
   const std::int64_t owner_epoch_;
-  std::stop_source closing_;
+  SweepKind next_sweep_ = SweepKind::kResume;  // used only by Maintain
   PendingOffsets pending_;
 
   Mutex mutex_;                                                                            // also guards the entries
   std::unordered_map<std::string, std::shared_ptr<Entry>> entries_ LS_GUARDED_BY(mutex_);  // by group ID
   Ticket last_ticket_ LS_GUARDED_BY(mutex_) = 0;
 
-  Gate gate_;
+  BackgroundWork work_;
 };
 
 }  // namespace lakestream::server::groups

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "meta/record_update.h"
 #include "runtime/when_all.h"
 #include "server/group_state/group_bytes.h"
 #include "server/groups/group_slot.h"
@@ -191,14 +192,14 @@ Task<Status> PendingOffsets::Scan(OpContext context, bool settle) {
 }
 
 Task<void> PendingOffsets::Run(OpContext context) {
-  for (Status slept; slept.ok();) {
+  return Repeat(background_.runtime, std::move(context), Duration::zero(), [this](OpContext each) -> Task<Duration> {
     if (loaded_) {
-      background_.Report(co_await Scan(context, true));
+      background_.Report(co_await Scan(each, true));
     } else {
-      (void)co_await Load(context.WithDeadline(background_.runtime.Now() + kStoreTimeout));
+      (void)co_await Load(each.WithDeadline(background_.runtime.Now() + kStoreTimeout));
     }
-    slept = co_await SleepFor(background_.runtime, context, kSettleInterval);
-  }
+    co_return kSettleInterval;
+  });
 }
 
 Task<Status> PendingOffsets::Settle(OpContext context, GroupKey key, std::set<TopicPartition>* unstable) {
@@ -247,7 +248,7 @@ Task<Status> PendingOffsets::SettleOne(OpContext context, GroupKey key, std::str
       LS_CO_ASSIGN(const bool copied, co_await Copy(context, key, std::move(record), generation));
       if (!copied) continue;
       const Status deleted = co_await txn::DeleteRecord(metadata, context, at, stored->version);
-      if (txn::IsConflict(deleted)) continue;
+      if (IsConflict(deleted)) continue;
       LS_CO_TRY(deleted);
     }
     NoteAbsent(key, transaction, generation);
@@ -347,7 +348,7 @@ Task<Status> PendingOffsets::Write(OpContext context, GroupKey key, std::string 
       co_return ResourceExhausted("too many offsets are pending in transactions");
     }
     const Result<WriteAnswer> written = co_await txn::ReplaceRecord(background_.metadata, context, at, value, version);
-    if (!txn::IsConflict(written.status())) co_return written.status();
+    if (!IsConflict(written.status())) co_return written.status();
     LS_CO_TRY(co_await background_.Pause(context, attempt));
   }
 }

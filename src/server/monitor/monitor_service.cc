@@ -27,7 +27,7 @@ MonitorService::MonitorService(GatewayContext& gateway, TopicsService& topics, P
       readiness_(gateway.runtime, DeploymentOf(gateway.catalog),
                  gateway.settings.Millis("readiness.probe.interval.ms")),
       withdrawal_(gateway),
-      gate_(gateway.runtime) {}
+      work_(gateway.runtime) {}
 
 Task<Status> MonitorService::Ready(OpContext op) {
   LS_CO_TRY(membership_.Health());
@@ -35,18 +35,15 @@ Task<Status> MonitorService::Ready(OpContext op) {
 }
 
 Task<Status> MonitorService::Start(OpContext /*context*/) {
-  const OpContext until_stopped = OpContext().WithCancel(stop_.get_token());
-  gate_.Spawn(usage_.Run(until_stopped));
-  gate_.Spawn(readiness_.Run(until_stopped));
-  gate_.Spawn(withdrawal_.Run(until_stopped));
-  gate_.Spawn(withdrawal_.AnswerOthers(until_stopped));
+  const OpContext until_stopped = work_.context();
+  work_.Spawn(usage_.Run(until_stopped));
+  work_.Spawn(readiness_.Run(until_stopped));
+  work_.Spawn(withdrawal_.Run(until_stopped));
+  work_.Spawn(withdrawal_.AnswerOthers(until_stopped));
   co_return OkStatus();
 }
 
-Task<void> MonitorService::Stop(OpContext /*context*/) {
-  stop_.request_stop();
-  return gate_.Close();
-}
+Task<void> MonitorService::Stop(OpContext /*context*/) { return work_.Stop(); }
 
 void MonitorService::Collect(MetricSink& sink) const {
   sink.Gauge("lakestream_gateway_ready", "0 while this gateway is unhealthy or known to be unable to store records.",

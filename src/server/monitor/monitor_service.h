@@ -1,8 +1,6 @@
 #pragma once
 
-#include <stop_token>
-
-#include "runtime/gate.h"
+#include "server/core/background.h"
 #include "server/core/service.h"
 #include "server/monitor/readiness.h"
 #include "server/monitor/topic_traffic.h"
@@ -36,8 +34,7 @@ class MonitorService final : public Service {
   UsageSurvey usage_;
   Readiness readiness_;
   Withdrawal withdrawal_;
-  std::stop_source stop_;
-  Gate gate_;
+  BackgroundWork work_;
 };
 
 }  // namespace lakestream::server

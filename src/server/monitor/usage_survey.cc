@@ -13,6 +13,7 @@
 #include "log/deployment/deployment.h"
 #include "log/reader/segment_reader.h"
 #include "server/cluster/membership.h"
+#include "server/core/background.h"
 #include "server/core/metric_sink.h"
 #include "server/groups/groups_service.h"
 #include "server/monitor/topic_traffic.h"
@@ -165,27 +166,29 @@ std::shared_ptr<const UsageSnapshot> UsageSurvey::Latest() const {
 }
 
 Task<void> UsageSurvey::Run(OpContext op) {
+  return Repeat(gateway_.runtime, std::move(op), std::min(kSurveyPoll, options_.interval),
+                std::bind_front(&UsageSurvey::MeasureIfWanted, this));
+}
+
+Task<Duration> UsageSurvey::MeasureIfWanted(OpContext op) {
   Runtime& runtime = gateway_.runtime;
-  const Duration poll = std::min(kSurveyPoll, options_.interval);
-  for (Duration pause = poll; !op.cancel.stop_requested();) {
-    (void)co_await SleepFor(runtime, op, std::exchange(pause, poll));
-    const MonotonicTime started = runtime.Now();
-    {
-      const MutexLock lock(mutex_);
-      if (started >= wanted_until_) {
-        latest_ = nullptr;
-        continue;
-      }
-    }
-    Result<UsageSnapshot> usage = co_await Measure(op);
-    pause = std::max(options_.interval, kSurveyPauseFactor * (runtime.Now() - started));
-    if (usage.ok()) {
-      const MutexLock lock(mutex_);
-      latest_ = std::make_shared<const UsageSnapshot>(*std::move(usage));
-    } else if (!op.cancel.stop_requested()) {
-      LogMessage(LogLevel::kWarning, "cannot measure the lag of consumer groups", usage.status());
+  const MonotonicTime started = runtime.Now();
+  {
+    const MutexLock lock(mutex_);
+    if (started >= wanted_until_) {
+      latest_ = nullptr;
+      co_return std::min(kSurveyPoll, options_.interval);
     }
   }
+  Result<UsageSnapshot> usage = co_await Measure(op);
+  const Duration delay = std::max(options_.interval, kSurveyPauseFactor * (runtime.Now() - started));
+  if (usage.ok()) {
+    const MutexLock lock(mutex_);
+    latest_ = std::make_shared<const UsageSnapshot>(*std::move(usage));
+  } else if (!op.cancel.stop_requested()) {
+    LogMessage(LogLevel::kWarning, "cannot measure the lag of consumer groups", usage.status());
+  }
+  co_return delay;
 }
 
 void UsageSurvey::Collect(MetricSink& sink) const {

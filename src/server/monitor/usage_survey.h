@@ -60,6 +60,9 @@ class UsageSurvey {
   void Collect(MetricSink& sink) const;
 
  private:
+  /// Returns the delay before the next call.
+  Task<Duration> MeasureIfWanted(OpContext op);
+
   GatewayContext& gateway_;
   const TopicCache& topics_;
   Partitions& partitions_;

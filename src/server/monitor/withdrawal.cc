@@ -1,6 +1,7 @@
 #include "server/monitor/withdrawal.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "log/deployment/deployment.h"
 #include "server/cluster/membership.h"
 #include "server/cluster/node_record.h"
+#include "server/core/background.h"
 #include "server/monitor/readiness.h"
 
 namespace lakestream::server {
@@ -56,29 +58,27 @@ bool Withdrawal::WriterHasStored() {
 }
 
 Task<void> Withdrawal::Run(OpContext op) {
-  Duration probation = kMinProbation;
-  MonotonicTime relapse_until = MonotonicTime::min();
-  while (true) {
-    const Status slept = co_await SleepFor(runtime_, op, kTroublePoll);
-    if (!slept.ok()) co_return;
-    if (!HasPeers()) continue;
-    const bool suspect = co_await SuspectsTrouble(op);
-    if (!suspect) continue;
-    const Status witnessed = co_await AwaitWitness(op);
-    if (!witnessed.ok()) continue;
-    const Status failure = co_await ProbeRepeatedly(op);
-    if (failure.ok() || op.cancel.stop_requested() || !HasPeers()) continue;
+  return RepeatEvery(runtime_, std::move(op), kTroublePoll, std::bind_front(&Withdrawal::WithdrawIfCutOff, this));
+}
 
-    probation = runtime_.Now() < relapse_until ? std::min(2 * probation, kMaxProbation) : kMinProbation;
-    LogMessage(LogLevel::kError, "leaving partitions and groups to the gateways that can reach the object store",
-               failure);
-    membership_.SetWithdrawn(true);
-    co_await StayOut(op, probation);
-    if (op.cancel.stop_requested()) co_return;
-    LogMessage(LogLevel::kWarning, "returning to the cluster");
-    membership_.SetWithdrawn(false);
-    relapse_until = runtime_.Now() + kMaxProbation;
-  }
+Task<void> Withdrawal::WithdrawIfCutOff(OpContext op) {
+  if (!HasPeers()) co_return;
+  const bool suspect = co_await SuspectsTrouble(op);
+  if (!suspect) co_return;
+  const Status witnessed = co_await AwaitWitness(op);
+  if (!witnessed.ok()) co_return;
+  const Status failure = co_await ProbeRepeatedly(op);
+  if (failure.ok() || op.cancel.stop_requested() || !HasPeers()) co_return;
+
+  probation_ = runtime_.Now() < relapse_until_ ? std::min(2 * probation_, kMaxProbation) : kMinProbation;
+  LogMessage(LogLevel::kError, "leaving partitions and groups to the gateways that can reach the object store",
+             failure);
+  membership_.SetWithdrawn(true);
+  co_await StayOut(op, probation_);
+  if (op.cancel.stop_requested()) co_return;
+  LogMessage(LogLevel::kWarning, "returning to the cluster");
+  membership_.SetWithdrawn(false);
+  relapse_until_ = runtime_.Now() + kMaxProbation;
 }
 
 // A gateway that only serves consumers makes no PUTs. It looks up an absent object, which is the cheapest request.
@@ -142,11 +142,9 @@ Task<void> Withdrawal::StayOut(OpContext op, Duration probation) {
 }
 
 Task<void> Withdrawal::AnswerOthers(OpContext op) {
-  while (true) {
-    const Status slept = co_await SleepFor(runtime_, op, kTroublePoll);
-    if (!slept.ok()) co_return;
-    if (HasPeers()) (void)co_await AnswerReports(op);
-  }
+  return RepeatEvery(runtime_, std::move(op), kTroublePoll, [this](OpContext each) -> Task<void> {
+    if (HasPeers()) (void)co_await AnswerReports(each);
+  });
 }
 
 // By version, so that the probe is younger than the report that it answers.

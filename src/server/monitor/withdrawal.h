@@ -21,6 +21,8 @@ class Withdrawal {
   Task<void> AnswerOthers(OpContext op);
 
  private:
+  /// Ends when the gateway is back in the cluster.
+  Task<void> WithdrawIfCutOff(OpContext op);
   bool HasPeers() const;
   /// Whether the writer has stored an object since the last call.
   bool WriterHasStored();
@@ -42,6 +44,8 @@ class Withdrawal {
   std::int64_t objects_ = 0;
   std::int64_t failed_puts_ = 0;
   MonotonicTime checked_;
+  Duration probation_{};  ///< of the last withdrawal
+  MonotonicTime relapse_until_ = MonotonicTime::min();
 };
 
 }  // namespace lakestream::server

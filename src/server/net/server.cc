@@ -6,12 +6,12 @@
 #include <array>
 #include <map>
 #include <set>
-#include <stop_token>
 #include <utility>
 
 #include "base/logging.h"
 #include "base/mutex.h"
 #include "base/try.h"
+#include "server/core/background.h"
 #include "server/core/limits.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
@@ -101,8 +101,12 @@ class Server::Impl {
   const Listener& listener(std::size_t index) const { return *listeners_.at(index); }
 
   void Start() {
-    background_.Spawn(EnforceDeadlines());
-    if (!tls_.empty()) background_.Spawn(ReloadCertificates());
+    background_.Spawn(RepeatEvery(runtime_, background_.context(), std::chrono::milliseconds(500),
+                                  [this](const OpContext&) { return EnforceDeadlines(); }));
+    if (!tls_.empty()) {
+      background_.Spawn(RepeatEvery(runtime_, background_.context(), tls_.begin()->second.reload_interval(),
+                                    [this](const OpContext&) { return ReloadCertificates(); }));
+    }
     for (const auto& listener : listeners_) {
       listener->Accept(
           [this, from = listener.get()](std::unique_ptr<Socket> socket) { Admit(*from, std::move(socket)); });
@@ -124,8 +128,7 @@ class Server::Impl {
     (void)co_await all_closed_.WaitFor(context);
     for (const auto& connection : AllConnections()) connection->Abort(CloseReason::kShutdown);
     co_await all_closed_.Wait();
-    stop_.request_stop();
-    co_await background_.Close();
+    co_await background_.Stop();
     co_await handlers_.Close();
     const MutexLock lock(mutex_);  // the last Remove may still hold it
   }
@@ -244,27 +247,18 @@ class Server::Impl {
   }
 
   Task<void> EnforceDeadlines() {
-    const OpContext context = OpContext().WithCancel(stop_.get_token());
-    while (!stop_.stop_requested()) {
-      (void)co_await SleepFor(runtime_, context, std::chrono::milliseconds(500));
-      const MonotonicTime now = runtime_.Now();
-      for (const auto& connection : AllConnections()) connection->CheckDeadlines(now);
-    }
+    const MonotonicTime now = runtime_.Now();
+    for (const auto& connection : AllConnections()) connection->CheckDeadlines(now);
+    co_return;
   }
 
   Task<void> ReloadCertificates() {
-    const OpContext context = OpContext().WithCancel(stop_.get_token());
     const auto load = [this] { return Prepare(); };
-    std::string last_error;
-    while (true) {
-      const Status slept = co_await SleepFor(runtime_, context, tls_.begin()->second.reload_interval());
-      if (!slept.ok()) co_return;
-      const Status loaded = co_await RunBlocking(runtime_, load);
-      if (!loaded.ok() && loaded.message() != last_error) {
-        LogMessage(LogLevel::kWarning, "keeping the previous TLS certificates", loaded);
-      }
-      last_error = loaded.message();
+    const Status loaded = co_await RunBlocking(runtime_, load);
+    if (!loaded.ok() && loaded.message() != last_tls_error_) {
+      LogMessage(LogLevel::kWarning, "keeping the previous TLS certificates", loaded);
     }
+    last_tls_error_ = loaded.message();
   }
 
   Runtime& runtime_;
@@ -273,10 +267,10 @@ class Server::Impl {
   const std::int64_t max_unauthenticated_;
   Limit& connection_limit_;
   std::map<const Listener*, TlsContext> tls_;
+  std::string last_tls_error_;  // used only by ReloadCertificates
   Gate handlers_;
-  Gate background_;
+  BackgroundWork background_;
   ConnectionEnvironment environment_;
-  std::stop_source stop_;
   Event all_closed_;
 
   mutable Mutex mutex_;  // never held while calling a connection

@@ -45,10 +45,10 @@ TokenVerifier::TokenVerifier(GatewayContext& gateway)
   if (!providers_.empty()) checks_limit_ = &gateway.limits.Add("token_checks", nullptr);
 }
 
-Task<Status> TokenVerifier::Start(Gate& gate, OpContext until_stopped) {
+Task<Status> TokenVerifier::Start(BackgroundWork& work) {
   for (KeySource& source : sources_) {
     LS_CO_TRY(co_await source.Open());
-    gate.Spawn(source.Watch(until_stopped));
+    work.Spawn(source.Watch(work.context()));
   }
   co_return OkStatus();
 }

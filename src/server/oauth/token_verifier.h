@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "runtime/gate.h"
+#include "server/core/background.h"
 #include "server/core/fair_queue.h"
 #include "server/core/limits.h"
 #include "server/core/service.h"
@@ -21,7 +21,7 @@ class TokenVerifier {
   explicit TokenVerifier(GatewayContext& gateway);
 
   /// Starts tasks in `gate` that keep the keys current until `until_stopped` is cancelled.
-  Task<Status> Start(Gate& gate, OpContext until_stopped);
+  Task<Status> Start(BackgroundWork& work);
   /// `host` is the client's address. Errors: permission_denied; unavailable if there is no verdict.
   Task<Result<VerifiedToken>> Verify(OpContext op, std::string listener, std::string host, std::string token);
   void Collect(MetricSink& sink) const;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <deque>
 #include <set>
-#include <stop_token>
 #include <unordered_map>
 #include <utility>
 
@@ -12,8 +11,8 @@
 #include "format/gateway_keys.h"
 #include "log/trim/log_start.h"
 #include "meta/metadata_store.h"
-#include "runtime/gate.h"
 #include "runtime/when_all.h"
+#include "server/core/background.h"
 #include "server/core/service.h"
 #include "server/partition/time_spans.h"
 
@@ -39,7 +38,7 @@ Result<std::vector<TimeSpan>> StoredSpans(const ReadAnswer& answer) {
 
 class TimeIndex::Impl {
  public:
-  explicit Impl(GatewayContext& gateway) : runtime(gateway.runtime), metadata(gateway.metadata), gate(runtime) {}
+  explicit Impl(GatewayContext& gateway) : runtime(gateway.runtime), metadata(gateway.metadata), work(runtime) {}
 
   std::vector<TimeSpan> Pending(LogId log) {
     const MutexLock lock(mutex);
@@ -49,7 +48,7 @@ class TimeIndex::Impl {
   void DropLocked(LogId log) LS_REQUIRES(mutex) {
     if (const auto node = pending.extract(log)) pending_spans -= node.mapped().size();
   }
-  Task<void> Run();
+  void DropLateSpans();
   Task<void> StoreAll(OpContext context);
 
   Runtime& runtime;
@@ -59,14 +58,12 @@ class TimeIndex::Impl {
   std::size_t pending_spans LS_GUARDED_BY(mutex) = 0;
   std::set<LogId> due LS_GUARDED_BY(mutex);
   std::deque<std::pair<MonotonicTime, LogId>> deleted LS_GUARDED_BY(mutex);  ///< oldest first
-  std::stop_source stop;
-  Gate gate;
+  BackgroundWork work;
 
  private:
   /// Removes the spans that will not grow any more. If storing them fails, the index has a gap.
   std::vector<TimeSpan> TakeComplete(LogId log);
   Task<Status> Store(OpContext context, LogId log);
-  void DropLateSpans();
 };
 
 std::vector<TimeSpan> TimeIndex::Impl::TakeComplete(LogId log) {
@@ -127,16 +124,6 @@ void TimeIndex::Impl::DropLateSpans() {
   }
 }
 
-Task<void> TimeIndex::Impl::Run() {
-  const OpContext context = OpContext().WithCancel(stop.get_token());
-  while (true) {
-    const Status slept = co_await SleepFor(runtime, context, kStoreInterval);
-    if (!slept.ok()) co_return;
-    DropLateSpans();
-    co_await StoreAll(context);
-  }
-}
-
 TimeIndex::TimeIndex(GatewayContext& gateway) : impl_(std::make_unique<Impl>(gateway)) {}
 TimeIndex::~TimeIndex() = default;
 
@@ -165,11 +152,15 @@ void TimeIndex::Forget(LogId log) {
   impl_->deleted.emplace_back(impl_->runtime.Now(), log);
 }
 
-void TimeIndex::Start() { impl_->gate.Spawn(impl_->Run()); }
+void TimeIndex::Start() {
+  impl_->work.Spawn(RepeatEvery(impl_->runtime, impl_->work.context(), kStoreInterval, [this](OpContext context) {
+    impl_->DropLateSpans();
+    return impl_->StoreAll(std::move(context));
+  }));
+}
 
 Task<void> TimeIndex::Stop(OpContext context) {
-  impl_->stop.request_stop();
-  co_await impl_->gate.Close();
+  co_await impl_->work.Stop();
   co_await impl_->StoreAll(context.WithDeadline(impl_->runtime.Now() + std::chrono::seconds(1)));
 }
 

@@ -1,12 +1,14 @@
 #include "server/produce/producer_ids.h"
 
 #include <algorithm>
+#include <limits>
 #include <string>
 #include <utility>
 
 #include "base/try.h"
 #include "codec/byte_reader.h"
 #include "codec/byte_writer.h"
+#include "meta/record_update.h"
 
 namespace lakestream::server {
 namespace {
@@ -32,12 +34,7 @@ Result<std::int64_t> DecodeNextProducerId(ByteSpan value) {
 
 Task<Result<std::int64_t>> ProducerIds::Next(OpContext context, ZoneId zone) {
   LS_CO_ASSIGN(const AsyncMutex::Lock held, co_await mutex_.Acquire(context));
-  while (next_ == end_) {
-    const Status reserved = co_await ReserveBlock(context);
-    const bool raced =
-        reserved.code() == StatusCode::kPreconditionFailed || reserved.code() == StatusCode::kAlreadyExists;
-    if (!raced) LS_CO_TRY(reserved);
-  }
+  if (next_ == end_) LS_CO_TRY(co_await ReserveBlock(context));
   const std::int64_t id = ProducerIdIn(zone, next_++);
   co_return id;
 }
@@ -45,21 +42,25 @@ Task<Result<std::int64_t>> ProducerIds::Next(OpContext context, ZoneId zone) {
 Task<Status> ProducerIds::ReserveBlock(OpContext context) {
   const std::string key(kProducerIdsKey);
   const Partition partition = Partition::OfKey(key);
-  LS_CO_ASSIGN(const ReadAnswer stored, co_await metadata_.Get(context, partition, key));
   std::int64_t first = 0;
-  if (stored) {
-    LS_CO_ASSIGN(first, DecodeNextProducerId(stored->value.span()));
-  }
-  // A restore rolls the counter back while clients keep their IDs. Two producers with one ID would lose batches as
-  // each other's duplicates.
-  first = std::max(first, ToMillis(runtime_.clock.Wall()) * kProducerIdBlock);
-  std::string bytes;
-  AppendInt32(bytes, kProducerIdsVersion);
-  AppendInt64(bytes, first + kProducerIdBlock);
-  const Buffer value(std::move(bytes));
-  Task<Result<WriteAnswer>> write = stored ? metadata_.CompareAndSet(context, partition, key, value, stored->version)
-                                           : metadata_.CreateIfAbsent(context, partition, key, value);
-  LS_CO_TRY((co_await write).status());
+  const auto decide = [&]() -> Task<Result<RecordChange>> {
+    LS_CO_ASSIGN(const ReadAnswer stored, co_await metadata_.Get(context, partition, key));
+    first = 0;
+    if (stored) {
+      LS_CO_ASSIGN(first, DecodeNextProducerId(stored->value.span()));
+    }
+    // A restore rolls the counter back while clients keep their IDs. Two producers with one ID would lose batches as
+    // each other's duplicates.
+    first = std::max(first, ToMillis(runtime_.clock.Wall()) * kProducerIdBlock);
+    std::string bytes;
+    AppendInt32(bytes, kProducerIdsVersion);
+    AppendInt64(bytes, first + kProducerIdBlock);
+    co_return RecordChange::Write(VersionRead(stored), Buffer(std::move(bytes)));
+  };
+  // Each conflict is another gateway's success, so only the context limits the attempts.
+  const RecordUpdate update{
+      .partition = partition, .key = key, .attempts = std::numeric_limits<int>::max(), .decide = decide};
+  LS_CO_TRY(co_await UpdateRecord(metadata_, context, update));
   next_ = first;
   end_ = first + kProducerIdBlock;
   co_return OkStatus();

@@ -5,7 +5,8 @@
 
 #include "base/logging.h"
 #include "base/try.h"
-#include "server/cluster/record_update.h"
+#include "meta/record_update.h"
+#include "server/core/background.h"
 
 namespace lakestream::server {
 namespace {
@@ -54,19 +55,14 @@ Task<Status> QuotaStore::Update(OpContext op, std::function<void(QuotaTable&)> e
 }
 
 Task<void> QuotaStore::Watch(OpContext op) {
-  const Partition partition = Partition::OfKey(kQuotasKey);
-  bool failing = false;
-  while (!op.cancel.stop_requested()) {
-    const std::uint64_t hint = metadata_.ChangeHint(partition);
-    const Status refreshed = co_await Refresh(op);
-    if (!refreshed.ok() && !failing && !op.cancel.stop_requested()) {
+  const auto pass = [this, failing = false](OpContext each) mutable -> Task<ChangeWait> {
+    const Status refreshed = co_await Refresh(each);
+    if (!std::exchange(failing, !refreshed.ok()) && failing && !each.cancel.stop_requested()) {
       LogMessage(LogLevel::kWarning, "cannot refresh the client quotas", refreshed);
     }
-    failing = !refreshed.ok();
-    const OpContext until_poll = op.WithDeadline(runtime_.Now() + kQuotaPollInterval);
-    (void)co_await SleepFor(runtime_, op, kQuotaMinRefreshInterval);
-    (void)co_await metadata_.AwaitChange(until_poll, partition, hint);
-  }
+    co_return ChangeWait{kQuotaMinRefreshInterval, kQuotaPollInterval - kQuotaMinRefreshInterval};
+  };
+  return FollowChanges(runtime_, metadata_, std::move(op), Partition::OfKey(kQuotasKey), pass);
 }
 
 }  // namespace lakestream::server

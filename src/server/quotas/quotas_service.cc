@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <stop_token>
 #include <utility>
 
 #include "kafka/protocol/messages/fetch.h"
 #include "kafka/protocol/messages/produce.h"
-#include "runtime/gate.h"
+#include "server/core/background.h"
 #include "server/core/metric_sink.h"
 #include "server/core/router.h"
 #include "server/core/settings.h"
@@ -40,7 +39,7 @@ struct QuotasService::Impl {
         crowded(gateway.limits.Add("quota_clients", nullptr)),
         producers(burst, crowded),
         consumers(burst, crowded),
-        gate(gateway.runtime) {}
+        work(gateway.runtime) {}
 
   /// The result refers to `context`.
   std::optional<RateLimiter::Client> Find(QuotaKind kind, const RequestContext& context) const {
@@ -101,8 +100,7 @@ struct QuotasService::Impl {
   RateLimiter producers;
   RateLimiter consumers;
   std::array<std::atomic<std::int64_t>, kQuotaNames.size()> throttled_ms{};
-  std::stop_source stop;
-  Gate gate;
+  BackgroundWork work;
 };
 
 QuotasService::QuotasService(GatewayContext& gateway) : impl_(std::make_unique<Impl>(gateway)) {}
@@ -127,14 +125,11 @@ void QuotasService::Register(Router& router) {
 Task<Status> QuotasService::Start(OpContext context) {
   // Quotas that cannot be read must not keep clients out. Watch reports the failure.
   (void)co_await impl_->store.Refresh(context);
-  impl_->gate.Spawn(impl_->store.Watch(OpContext().WithCancel(impl_->stop.get_token())));
+  impl_->work.Spawn(impl_->store.Watch(impl_->work.context()));
   co_return OkStatus();
 }
 
-Task<void> QuotasService::Stop(OpContext /*context*/) {
-  impl_->stop.request_stop();
-  return impl_->gate.Close();
-}
+Task<void> QuotasService::Stop(OpContext /*context*/) { return impl_->work.Stop(); }
 
 void QuotasService::Collect(MetricSink& sink) const {
   const QuotaStore::TablePtr table = impl_->store.table();

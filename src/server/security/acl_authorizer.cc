@@ -4,7 +4,8 @@
 
 #include "base/logging.h"
 #include "base/try.h"
-#include "server/cluster/record_update.h"
+#include "meta/record_update.h"
+#include "server/core/background.h"
 #include "server/core/metric_sink.h"
 #include "server/core/request_context.h"
 #include "server/core/settings.h"
@@ -133,19 +134,14 @@ Task<Status> AclAuthorizer::Update(OpContext op, std::function<void(AclSet&)> ed
 }
 
 Task<void> AclAuthorizer::Watch(OpContext op) {
-  const Partition partition = Partition::OfKey(kAclKey);
-  bool failing = false;
-  while (!op.cancel.stop_requested()) {
-    const std::uint64_t hint = metadata_.ChangeHint(partition);
-    const Result<std::shared_ptr<const AclIndex>> refreshed = co_await Refresh(op);
-    if (!refreshed.ok() && !failing && !op.cancel.stop_requested()) {
+  const auto pass = [this, failing = false](OpContext each) mutable -> Task<ChangeWait> {
+    const Result<std::shared_ptr<const AclIndex>> refreshed = co_await Refresh(each);
+    if (!std::exchange(failing, !refreshed.ok()) && failing && !each.cancel.stop_requested()) {
       LogMessage(LogLevel::kWarning, "cannot refresh the ACLs", refreshed.status());
     }
-    failing = !refreshed.ok();
-    const Duration interval = failing ? kAclPollInterval / 5 : kAclPollInterval;
-    (void)co_await SleepFor(runtime_, op, kAclMinRefreshInterval);
-    (void)co_await metadata_.AwaitChange(op.WithDeadline(runtime_.Now() + interval), partition, hint);
-  }
+    co_return ChangeWait{kAclMinRefreshInterval, failing ? kAclPollInterval / 5 : kAclPollInterval};
+  };
+  return FollowChanges(runtime_, metadata_, std::move(op), Partition::OfKey(kAclKey), pass);
 }
 
 void AclAuthorizer::Collect(MetricSink& sink) const {

@@ -5,7 +5,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "codec/base64.h"
-#include "server/cluster/record_update.h"
+#include "meta/record_update.h"
 #include "server/core/jaas.h"
 #include "server/core/mechanisms.h"
 #include "server/core/metric_sink.h"

@@ -1,8 +1,10 @@
 #include "server/security/login_watcher.h"
 
+#include <functional>
 #include <utility>
 
 #include "base/logging.h"
+#include "server/core/background.h"
 #include "server/core/settings.h"
 
 namespace lakestream::server {
@@ -38,21 +40,21 @@ std::map<LoginWatcher::Account, std::vector<std::uint64_t>> LoginWatcher::OpenLo
 }
 
 Task<void> LoginWatcher::Watch(OpContext op) {
-  while (true) {
-    const Status slept = co_await SleepFor(runtime_, op, interval_);
-    if (!slept.ok()) co_return;
-    // Listed before the reads, so that a login is never compared with a record that is older than its own.
-    const std::map<Account, std::vector<std::uint64_t>> open = OpenLogins();
-    for (const auto& login : open) {
-      if (op.cancel.stop_requested()) co_return;
-      const Account& account = login.first;
-      const Result<User> user = co_await users_.Get(op.WithDeadline(runtime_.Now() + kUserCheckTimeout), account.user);
-      // An outage of the store must not disconnect anyone.
-      if (!user.ok() || (!user->credentials.empty() && user->created_ms == account.created_ms)) continue;
-      for (const std::uint64_t connection : login.second) connections_.Revoke(connection);
-      LogMessage(LogLevel::kInfo,
-                 NotFound("closed the connections of a deleted user").With("user", account.user).message());
-    }
+  return RepeatEvery(runtime_, std::move(op), interval_, std::bind_front(&LoginWatcher::RevokeDeletedUsers, this));
+}
+
+Task<void> LoginWatcher::RevokeDeletedUsers(OpContext op) {
+  // Listed before the reads, so that a login is never compared with a record that is older than its own.
+  const std::map<Account, std::vector<std::uint64_t>> open = OpenLogins();
+  for (const auto& login : open) {
+    if (op.cancel.stop_requested()) co_return;
+    const Account& account = login.first;
+    const Result<User> user = co_await users_.Get(op.WithDeadline(runtime_.Now() + kUserCheckTimeout), account.user);
+    // An outage of the store must not disconnect anyone.
+    if (!user.ok() || (!user->credentials.empty() && user->created_ms == account.created_ms)) continue;
+    for (const std::uint64_t connection : login.second) connections_.Revoke(connection);
+    LogMessage(LogLevel::kInfo,
+               NotFound("closed the connections of a deleted user").With("user", account.user).message());
   }
 }
 

@@ -32,6 +32,7 @@ class LoginWatcher {
   /// Forgets closed connections.
   void Prune() LS_REQUIRES(mutex_);
   std::map<Account, std::vector<std::uint64_t>> OpenLogins();
+  Task<void> RevokeDeletedUsers(OpContext op);
 
   Runtime& runtime_;
   const UserStore& users_;

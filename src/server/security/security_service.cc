@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <atomic>
-#include <stop_token>
+#include <functional>
 
 #include "base/logging.h"
 #include "base/try.h"
-#include "runtime/gate.h"
 #include "server/cluster/membership.h"
+#include "server/core/background.h"
 #include "server/core/metric_sink.h"
 #include "server/core/router.h"
 #include "server/core/settings.h"
@@ -59,11 +59,7 @@ class AclBypass final : public Authorizer {
   }
 
   Task<void> Watch(OpContext op) {
-    while (true) {
-      const Status slept = co_await SleepFor(runtime_, op, kBypassCheckInterval);
-      if (!slept.ok()) co_return;
-      co_await Check(op);
-    }
+    return RepeatEvery(runtime_, std::move(op), kBypassCheckInterval, std::bind_front(&AclBypass::Check, this));
   }
 
  private:
@@ -91,7 +87,7 @@ struct SecurityService::Impl {
         authenticator(gateway, users, logins, tokens),
         authorizer(gateway.runtime, gateway.metadata, gateway.settings),
         bypass(gateway, authorizer),
-        gate(gateway.runtime) {}
+        work(gateway.runtime) {}
 
   Runtime& runtime;
   MetadataStore& metadata;
@@ -104,8 +100,7 @@ struct SecurityService::Impl {
   Authenticator authenticator;
   AclAuthorizer authorizer;
   AclBypass bypass;
-  std::stop_source stop;
-  Gate gate;
+  BackgroundWork work;
 };
 
 SecurityService::SecurityService(GatewayContext& gateway, Connections& connections)
@@ -128,12 +123,12 @@ Task<Status> SecurityService::Start(OpContext context) {
     return OkStatus();
   });
   LS_CO_TRY(co_await hashing);
-  const OpContext until_stopped = OpContext().WithCancel(impl_->stop.get_token());
-  LS_CO_TRY(co_await impl_->tokens.Start(impl_->gate, until_stopped));
-  impl_->gate.Spawn(impl_->logins.Watch(until_stopped));
+  const OpContext until_stopped = impl_->work.context();
+  LS_CO_TRY(co_await impl_->tokens.Start(impl_->work));
+  impl_->work.Spawn(impl_->logins.Watch(until_stopped));
   if (!impl_->acls_enabled) {
     co_await impl_->bypass.Check(context);
-    impl_->gate.Spawn(impl_->bypass.Watch(until_stopped));
+    impl_->work.Spawn(impl_->bypass.Watch(until_stopped));
     co_return OkStatus();
   }
   const Result<std::shared_ptr<const AclIndex>> loaded = co_await impl_->authorizer.Refresh(context);
@@ -143,14 +138,11 @@ Task<Status> SecurityService::Start(OpContext context) {
                "ACLs are enforced on every listener and none exists, so every client is denied; run \"lakestream user "
                "create NAME --admin\", or set super.users or authorizer.enable=false");
   }
-  impl_->gate.Spawn(impl_->authorizer.Watch(until_stopped));
+  impl_->work.Spawn(impl_->authorizer.Watch(until_stopped));
   co_return OkStatus();
 }
 
-Task<void> SecurityService::Stop(OpContext /*context*/) {
-  impl_->stop.request_stop();
-  co_await impl_->gate.Close();
-}
+Task<void> SecurityService::Stop(OpContext /*context*/) { return impl_->work.Stop(); }
 
 Task<Status> SecurityService::CheckPassword(OpContext op, std::string host, std::string user, std::string password) {
   return impl_->authenticator.CheckPassword(std::move(op), std::move(host), std::move(user), std::move(password));

@@ -8,7 +8,7 @@
 #include "codec/utf8.h"
 #include "format/json.h"
 #include "format/key_bounds.h"
-#include "server/cluster/record_update.h"
+#include "meta/record_update.h"
 
 namespace lakestream::server {
 namespace {

@@ -8,6 +8,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "runtime/when_all.h"
+#include "server/core/background.h"
 #include "server/topics/topic_configs.h"
 
 namespace lakestream::server {
@@ -80,19 +81,18 @@ Task<void> KeepCleaningCopies(GatewayContext& gateway, TopicCache& cache, OpCont
   std::shared_ptr<const TopicConfigs> configs;
   bool failing = false;
   const std::vector<std::string> none;
-  while (true) {
-    const Status slept = co_await SleepFor(runtime, op, failing ? kCopiesRetryInterval : kCopiesCheckInterval);
-    if (!slept.ok()) co_return;
-    if (!failing && generation == cache.generation() && configs == cache.configs()) continue;
+  const auto pass = [&](OpContext each) -> Task<Duration> {
+    if (!failing && generation == cache.generation() && configs == cache.configs()) co_return kCopiesCheckInterval;
     generation = cache.generation();
     configs = cache.configs();
     const Status updated =
-        co_await UpdateCleaningCopies(gateway, cache, op.WithDeadline(runtime.Now() + kCopiesTimeout), none);
-    if (updated.code() == StatusCode::kCancelled) co_return;
-    if (!std::exchange(failing, !updated.ok()) && failing) {
+        co_await UpdateCleaningCopies(gateway, cache, each.WithDeadline(runtime.Now() + kCopiesTimeout), none);
+    if (!std::exchange(failing, !updated.ok()) && failing && updated.code() != StatusCode::kCancelled) {
       LogMessage(LogLevel::kWarning, "cannot copy the defaults of compaction by key into the topics", updated);
     }
-  }
+    co_return failing ? kCopiesRetryInterval : kCopiesCheckInterval;
+  };
+  co_await Repeat(runtime, op, kCopiesCheckInterval, pass);
 }
 
 }  // namespace lakestream::server

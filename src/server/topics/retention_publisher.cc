@@ -7,10 +7,11 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "log/catalog/catalog_changes.h"
+#include "meta/record_update.h"
 #include "model/default_retention.h"
 #include "model/topic_config_table.h"
 #include "server/cluster/membership.h"
-#include "server/cluster/record_update.h"
+#include "server/core/background.h"
 #include "server/core/settings.h"
 #include "server/core/settings_table.h"
 
@@ -131,18 +132,16 @@ Task<void> KeepRetentionPublished(GatewayContext& gateway, OpContext op) {
   bool failing = false;
   bool overruled = false;
   bool cleaning_overruled = false;
-  while (true) {
-    const Status slept = co_await SleepFor(runtime, op, kViewCheckInterval);
-    if (!slept.ok()) co_return;
+  const auto pass = [&](OpContext each) -> Task<void> {
     const std::shared_ptr<const ClusterView> view = gateway.membership.view();
-    if (view->self_id < 0 || (view == published && runtime.Now() < due)) continue;
+    if (view->self_id < 0 || (view == published && runtime.Now() < due)) co_return;
     Publication publication = PublicationOf(gateway, *view);
-    const Status stored = co_await StorePublication(runtime, gateway.metadata, op, &publication);
+    const Status stored = co_await StorePublication(runtime, gateway.metadata, each, &publication);
     if (stored.code() == StatusCode::kCancelled) co_return;
     if (!std::exchange(failing, !stored.ok()) && !stored.ok()) {
       LogMessage(LogLevel::kWarning, "cannot store this gateway's default retention", stored);
     }
-    if (failing) continue;
+    if (failing) co_return;
     published = view;
     due = runtime.Now() + std::min(kRepublishInterval, gateway.settings.Millis("default.retention.linger.ms"));
     const bool differs = publication.after != RetentionSettings(gateway.settings, true);
@@ -159,7 +158,8 @@ Task<void> KeepRetentionPublished(GatewayContext& gateway, OpContext op) {
                  "another gateway, running or recently stopped, has a default of compaction by key that keeps more, "
                  "which applies; see default.retention.linger.ms");
     }
-  }
+  };
+  co_await RepeatEvery(runtime, op, kViewCheckInterval, pass);
 }
 
 }  // namespace lakestream::server

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <atomic>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
-#include <stop_token>
 #include <utility>
 
 #include "api/direct_catalog.h"
@@ -22,9 +22,9 @@
 #include "log/catalog/catalog_changes.h"
 #include "log/catalog/stream_lister.h"
 #include "meta/metadata_store.h"
-#include "runtime/gate.h"
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
+#include "server/core/background.h"
 #include "server/core/service.h"
 #include "server/topics/topic_configs.h"
 
@@ -61,10 +61,10 @@ class TopicCache::Impl {
         metadata_(gateway.metadata),
         membership_(gateway.membership),
         settings_(gateway.settings),
-        gate_(gateway.runtime) {
+        work_(gateway.runtime) {
     // This gateway's own configs can be applied only once it has its node ID.
     membership_.OnChange([this] {
-      if (NodeChanged()) gate_.Spawn(SyncInBackground());
+      if (NodeChanged()) work_.Spawn(SyncInBackground());
     });
   }
 
@@ -85,10 +85,7 @@ class TopicCache::Impl {
   Task<Status> Sync(OpContext context, std::vector<std::string> names);
   Task<Status> Sync(OpContext context) { return Sync(std::move(context), {}); }
   Task<Status> Start(OpContext context);
-  Task<void> Stop() {
-    stop_.request_stop();
-    return gate_.Close();
-  }
+  Task<void> Stop() { return work_.Stop(); }
   MonotonicTime Now() const { return runtime_.Now(); }
   std::shared_ptr<const TopicConfigs> CurrentConfigs() const {
     const ReaderMutexLock lock(index_mutex);
@@ -126,7 +123,7 @@ class TopicCache::Impl {
   using Streams = std::map<std::string, Incarnations>;  ///< by topic name
   using Changed = std::vector<Incarnations::iterator>;
 
-  Task<void> SyncInBackground() { (void)co_await Sync(OpContext().WithCancel(stop_.get_token())); }
+  Task<void> SyncInBackground() { (void)co_await Sync(work_.context()); }
   Task<void> RunRounds();
   Task<Status> RunRound(OpContext context, std::set<std::string> names);
   /// Adds the streams of one topic, or with an empty name of all, to `found`, and those to be loaded to `changed`.
@@ -142,7 +139,7 @@ class TopicCache::Impl {
   static Entry EntryOf(const Incarnations& streams);
   /// Replaces the streams of the topics in `found`, and then the index.
   void Publish(Streams found);
-  Task<void> Follow();
+  Task<ChangeWait> SyncAfterChange(OpContext context);
 
   Runtime& runtime_;
   const StreamCatalog& catalog_;
@@ -150,7 +147,6 @@ class TopicCache::Impl {
   Membership& membership_;
   Settings& settings_;
   const Partition change_partition_ = Partition::OfKey(kCatalogChangeKey);
-  std::stop_source stop_;
   std::atomic<std::int32_t> configured_node_ = -1;
 
   Mutex round_mutex_;
@@ -167,7 +163,7 @@ class TopicCache::Impl {
   std::int64_t broker_configs_version_ = -1;
   bool loaded_ = false;
 
-  Gate gate_;
+  BackgroundWork work_;
 };
 
 // A round that is already running may have missed the caller's change, so the caller waits for the next one.
@@ -181,7 +177,7 @@ Task<Status> TopicCache::Impl::Sync(OpContext context, std::vector<std::string> 
     wanted_.insert(names.begin(), names.end());
     start = !std::exchange(running_, true);
   }
-  if ((start && !gate_.Spawn(RunRounds())) || gate_.closing()) co_return Unavailable("the gateway is stopping");
+  if ((start && !work_.Spawn(RunRounds())) || work_.stopping()) co_return Unavailable("the gateway is stopping");
   LS_CO_TRY(co_await round->Ready(std::move(context)));
   co_return round->value();
 }
@@ -198,7 +194,7 @@ Task<void> TopicCache::Impl::RunRounds() {
     }
     if (!round) co_return;
     if (NodeChanged()) ApplyBrokerConfigs();
-    const OpContext context = OpContext().WithCancel(stop_.get_token()).WithDeadline(Now() + kSyncTimeout);
+    const OpContext context = work_.context().WithDeadline(Now() + kSyncTimeout);
     const Status status = co_await RunRound(context, std::move(names));
     round->Set(status);
   }
@@ -425,25 +421,20 @@ void TopicCache::Impl::Publish(Streams found) {
   }
 }
 
-Task<void> TopicCache::Impl::Follow() {
+Task<ChangeWait> TopicCache::Impl::SyncAfterChange(OpContext context) {
   constexpr Duration kMinGap = std::chrono::milliseconds(20);
   constexpr Duration kRetryDelay = std::chrono::milliseconds(500);
-  const OpContext context = OpContext().WithCancel(stop_.get_token());
-  while (!stop_.stop_requested()) {
-    const std::uint64_t hint = metadata_.ChangeHint(change_partition_);
-    const MonotonicTime started = Now();
-    const Status synced = co_await Sync(context);
-    // The gap keeps a burst of changes from spending all the time on scans.
-    const Duration gap = synced.ok() ? std::clamp(4 * (Now() - started), kMinGap, kRetryDelay) : kRetryDelay;
-    (void)co_await SleepFor(runtime_, context, gap);
-    if (!synced.ok()) continue;
-    (void)co_await metadata_.AwaitChange(context.WithDeadline(Now() + kChangePoll), change_partition_, hint);
-  }
+  const MonotonicTime started = Now();
+  const Status synced = co_await Sync(context);
+  if (!synced.ok()) co_return ChangeWait{.gap = kRetryDelay};
+  // The gap keeps a burst of changes from spending all the time on scans.
+  co_return ChangeWait{std::clamp(4 * (Now() - started), kMinGap, kRetryDelay), kChangePoll};
 }
 
 Task<Status> TopicCache::Impl::Start(OpContext context) {
   LS_CO_TRY(co_await Sync(std::move(context)));
-  gate_.Spawn(Follow());
+  work_.Spawn(FollowChanges(runtime_, metadata_, work_.context(), change_partition_,
+                            std::bind_front(&Impl::SyncAfterChange, this)));
   co_return OkStatus();
 }
 

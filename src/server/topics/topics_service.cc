@@ -1,10 +1,9 @@
 #include "server/topics/topics_service.h"
 
-#include <stop_token>
 #include <utility>
 
 #include "base/try.h"
-#include "runtime/gate.h"
+#include "server/core/background.h"
 #include "server/core/metric_sink.h"
 #include "server/topics/cleaning_copies.h"
 #include "server/topics/retention_publisher.h"
@@ -13,12 +12,11 @@
 namespace lakestream::server {
 
 struct TopicsService::Impl {
-  explicit Impl(GatewayContext& gateway) : cache(gateway), admin(gateway, cache), gate(gateway.runtime) {}
+  explicit Impl(GatewayContext& gateway) : cache(gateway), admin(gateway, cache), work(gateway.runtime) {}
 
   TopicCache cache;
   TopicAdmin admin;
-  std::stop_source stop;
-  Gate gate;
+  BackgroundWork work;
 };
 
 TopicsService::TopicsService(GatewayContext& gateway) : impl_(std::make_unique<Impl>(gateway)) {}
@@ -39,19 +37,18 @@ void TopicsService::Register(Router& router) {
 
 Task<Status> TopicsService::Start(OpContext context) {
   GatewayContext& gateway = impl_->admin.gateway;
-  const OpContext running = OpContext().WithCancel(impl_->stop.get_token());
-  impl_->gate.Spawn(KeepRetentionPublished(gateway, running));
+  const OpContext running = impl_->work.context();
+  impl_->work.Spawn(KeepRetentionPublished(gateway, running));
   LS_CO_TRY(co_await impl_->cache.Start(context));
   // This gateway's settings may have changed the defaults. What fails here is reported and retried in the background.
   const OpContext brief = context.WithDeadline(gateway.runtime.Now() + std::chrono::seconds(5));
   (void)co_await UpdateCleaningCopies(gateway, impl_->cache, brief, std::vector<std::string>());
-  impl_->gate.Spawn(KeepCleaningCopies(gateway, impl_->cache, running));
+  impl_->work.Spawn(KeepCleaningCopies(gateway, impl_->cache, running));
   co_return OkStatus();
 }
 
 Task<void> TopicsService::Stop(OpContext context) {
-  impl_->stop.request_stop();
-  co_await impl_->gate.Close();
+  co_await impl_->work.Stop();
   co_await impl_->admin.Stop(std::move(context));
   co_await impl_->cache.Stop();
 }

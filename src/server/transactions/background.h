@@ -1,13 +1,12 @@
 #pragma once
 
-#include <atomic>
 #include <cstdint>
-#include <stop_token>
 
 #include "base/logging.h"
 #include "meta/metadata_store.h"
 #include "runtime/backoff.h"
-#include "runtime/gate.h"
+#include "server/core/background.h"
+#include "server/core/log_throttle.h"
 
 namespace lakestream::server::txn {
 
@@ -16,10 +15,9 @@ inline constexpr Duration kStepTimeout = std::chrono::seconds(10);
 
 /// What the parts of the transaction service share. Thread safety: any thread.
 struct Background {
-  Background(Runtime& r, MetadataStore& store) : runtime(r), metadata(store), gate(r) {}
+  Background(Runtime& r, MetadataStore& store) : runtime(r), metadata(store), work(r) {}
 
-  OpContext UntilStopped() const { return OpContext().WithCancel(stop.get_token()); }
-  OpContext Step() const { return UntilStopped().WithDeadline(runtime.Now() + kStepTimeout); }
+  OpContext Step() const { return work.context().WithDeadline(runtime.Now() + kStepTimeout); }
   std::int64_t NowMs() const { return ToMillis(runtime.clock.Wall()); }
 
   /// Before another attempt at a contended record. The first few follow at once, since each conflict means progress.
@@ -34,15 +32,13 @@ struct Background {
   /// Logs at most one failure in ten seconds.
   void Report(const Status& failure) {
     if (failure.ok() || failure.code() == StatusCode::kCancelled) return;
-    const std::int64_t period = ToMillis(runtime.Now().time_since_epoch()) / 10'000;
-    if (last_report.exchange(period) != period) LogMessage(LogLevel::kWarning, "a transaction is delayed", failure);
+    if (reports.Admit(runtime.Now())) LogMessage(LogLevel::kWarning, "a transaction is delayed", failure);
   }
 
   Runtime& runtime;
   MetadataStore& metadata;
-  std::stop_source stop;
-  std::atomic<std::int64_t> last_report = -1;
-  Gate gate;
+  LogThrottle reports{std::chrono::seconds(10)};
+  BackgroundWork work;
 };
 
 }  // namespace lakestream::server::txn

@@ -8,6 +8,7 @@
 
 #include "codec/hex.h"
 #include "format/transaction_records.h"
+#include "meta/record_update.h"
 #include "server/group_state/group_store.h"
 
 namespace lakestream::server::txn {
@@ -64,21 +65,14 @@ KeyRange PendingOffsetsOfSlot(int slot) {
 
 Task<Result<WriteAnswer>> ReplaceRecord(MetadataStore& metadata, OpContext context, RecordKey at, Buffer value,
                                         std::optional<std::int64_t> version) {
-  if (!version) {
-    return metadata.CreateIfAbsent(std::move(context), std::move(at.partition), std::move(at.key), std::move(value));
-  }
-  return metadata.CompareAndSet(std::move(context), std::move(at.partition), std::move(at.key), std::move(value),
-                                *version);
+  return WriteIfUnchanged(metadata, std::move(context), std::move(at.partition), std::move(at.key), std::move(value),
+                          version);
 }
 
 Task<Status> DeleteRecord(MetadataStore& metadata, OpContext context, RecordKey at, std::int64_t version) {
   WriteGuard guard;
   guard.delete_version = version;
   return metadata.Delete(std::move(context), std::move(at.partition), std::move(at.key), std::move(guard));
-}
-
-bool IsConflict(const Status& written) {
-  return written.code() == StatusCode::kPreconditionFailed || written.code() == StatusCode::kAlreadyExists;
 }
 
 }  // namespace lakestream::server::txn

@@ -34,7 +34,5 @@ KeyRange PendingOffsetsOfSlot(int slot);
 Task<Result<WriteAnswer>> ReplaceRecord(MetadataStore& metadata, OpContext context, RecordKey at, Buffer value,
                                         std::optional<std::int64_t> version);
 Task<Status> DeleteRecord(MetadataStore& metadata, OpContext context, RecordKey at, std::int64_t version);
-/// Whether a conditional write failed because of another write.
-bool IsConflict(const Status& written);
 
 }  // namespace lakestream::server::txn

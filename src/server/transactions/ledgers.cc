@@ -7,6 +7,7 @@
 #include "format/index_key.h"
 #include "format/log_records.h"
 #include "log/trim/log_start.h"
+#include "meta/record_update.h"
 #include "server/transactions/keys.h"
 
 namespace lakestream::server::txn {
@@ -60,7 +61,7 @@ Task<Result<LedgerPtr>> Ledgers::Update(OpContext context, LogId log, Edit edit)
   const Future<Result<LedgerPtr>> result(background_.runtime.executor);
   {
     const MutexLock lock(mutex_);
-    if (!queues_.contains(log) && !background_.gate.Spawn(RunQueue(log)))
+    if (!queues_.contains(log) && !background_.work.Spawn(RunQueue(log)))
       co_return Cancelled("the gateway is stopping");
     queues_[log].push_back(Change{std::move(edit), result});
   }
@@ -148,7 +149,7 @@ Task<Result<LedgerPtr>> Ledgers::Cut(OpContext context, LogId log, ProducerFilte
 void Ledgers::Tidy(LogId log, const Ledger& ledger) {
   if (ledger.floor == ledger.paged && Movable(ledger) < kMinPageSerials) return;
   const MutexLock lock(mutex_);
-  if (tidying_.insert(log).second) background_.gate.Spawn(RunTidy(log));
+  if (tidying_.insert(log).second) background_.work.Spawn(RunTidy(log));
 }
 
 Task<void> Ledgers::RunTidy(LogId log) {

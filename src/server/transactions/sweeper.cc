@@ -1,9 +1,11 @@
 #include "server/transactions/sweeper.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/try.h"
+#include "meta/record_update.h"
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
 #include "server/core/settings.h"
@@ -53,8 +55,10 @@ Sweeper::Sweeper(GatewayContext& gateway, TopicCache& topics, Background& backgr
 }
 
 void Sweeper::Start() {
-  background_.gate.Spawn(RunSlots());
-  background_.gate.Spawn(RunLedgers());
+  BackgroundWork& work = background_.work;
+  work.Spawn(RepeatEvery(gateway_.runtime, work.context(), interval_, std::bind_front(&Sweeper::SweepDueSlots, this)));
+  work.Spawn(RepeatEvery(gateway_.runtime, work.context(), interval_,
+                         [this](const OpContext&) { return SweepWatchedLedgers(); }));
 }
 
 bool Sweeper::Sweeps(int slot) const {
@@ -72,20 +76,15 @@ bool Sweeper::IsDue(int slot, std::uint64_t hint) const {
   return census.open > 0 || census.hint != hint || now >= census.at + kQuietScanInterval;
 }
 
-Task<void> Sweeper::RunSlots() {
+Task<void> Sweeper::SweepDueSlots(OpContext context) {
   Runtime& runtime = gateway_.runtime;
-  const OpContext context = background_.UntilStopped();
-  while (true) {
-    const Status slept = co_await SleepFor(runtime, context, interval_);
-    if (!slept.ok()) co_return;
-    const std::uint64_t hint = gateway_.metadata.PrefixHint(kTransactionPrefix);
-    std::vector<Task<Status>> sweeps;
-    for (int slot = 0; slot < kSlots; ++slot) {
-      if (Sweeps(slot) && IsDue(slot, hint)) sweeps.push_back(SweepSlot(context, slot, runtime.Now()));
-    }
-    const std::vector<Status> results = co_await WhenAll(runtime, std::move(sweeps));
-    background_.Report(FirstFailure(results));
+  const std::uint64_t hint = gateway_.metadata.PrefixHint(kTransactionPrefix);
+  std::vector<Task<Status>> sweeps;
+  for (int slot = 0; slot < kSlots; ++slot) {
+    if (Sweeps(slot) && IsDue(slot, hint)) sweeps.push_back(SweepSlot(context, slot, runtime.Now()));
   }
+  const std::vector<Status> results = co_await WhenAll(runtime, std::move(sweeps));
+  background_.Report(FirstFailure(results));
 }
 
 Task<Status> Sweeper::SweepSlot(OpContext context, int slot, MonotonicTime since) {
@@ -178,30 +177,26 @@ Sweeper::Totals Sweeper::totals() const {
 
 // A gateway that crashes just after it has opened an entry can leave one that no transaction record leads to. So a
 // leader reads all its ledgers after each change of the view.
-Task<void> Sweeper::RunLedgers() {
+Task<void> Sweeper::SweepWatchedLedgers() {
   Runtime& runtime = gateway_.runtime;
-  for (MonotonicTime next_all = MonotonicTime::min();;) {
-    const Status slept = co_await SleepFor(runtime, background_.UntilStopped(), interval_);
-    if (!slept.ok()) co_return;
-    const bool all = view_changed_.exchange(false) || runtime.Now() >= next_all;
-    if (all) {
-      next_all = runtime.Now() + kAllLedgersInterval;
-      const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
-      for (const TopicPtr& topic : topics_.List()) {
-        for (const LogId log : topic->stream.logs) {
-          if (view->IsSelf(view->LeaderOf(log))) ledgers_.Watch(log, Duration::zero());
-        }
+  const bool all = view_changed_.exchange(false) || runtime.Now() >= all_ledgers_due_;
+  if (all) {
+    all_ledgers_due_ = runtime.Now() + kAllLedgersInterval;
+    const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
+    for (const TopicPtr& topic : topics_.List()) {
+      for (const LogId log : topic->stream.logs) {
+        if (view->IsSelf(view->LeaderOf(log))) ledgers_.Watch(log, Duration::zero());
       }
     }
-    std::map<ShardId, std::vector<LogId>> by_shard;
-    for (const LogId log : ledgers_.Watched())
-      by_shard[gateway_.metadata.ShardIdOf(Partition::OfLog(log))].push_back(log);
-    std::vector<Task<Status>> sweeps;
-    sweeps.reserve(by_shard.size());
-    for (auto& [shard, logs] : by_shard) sweeps.push_back(SweepLedgers(std::move(logs), all));
-    const std::vector<Status> results = co_await WhenAll(runtime, std::move(sweeps));
-    background_.Report(FirstFailure(results));
   }
+  std::map<ShardId, std::vector<LogId>> by_shard;
+  for (const LogId log : ledgers_.Watched())
+    by_shard[gateway_.metadata.ShardIdOf(Partition::OfLog(log))].push_back(log);
+  std::vector<Task<Status>> sweeps;
+  sweeps.reserve(by_shard.size());
+  for (auto& [shard, logs] : by_shard) sweeps.push_back(SweepLedgers(std::move(logs), all));
+  const std::vector<Status> results = co_await WhenAll(runtime, std::move(sweeps));
+  background_.Report(FirstFailure(results));
 }
 
 Task<Status> Sweeper::SweepLedgers(std::vector<LogId> logs, bool tidy) {

@@ -53,13 +53,13 @@ class Sweeper {
   bool IsDue(int slot, std::uint64_t hint) const;
   /// Counts the ID if the census is newer than `since` and shows room.
   bool TryAdmit(int slot, const std::string& user, MonotonicTime since);
-  Task<void> RunSlots();
+  Task<void> SweepDueSlots(OpContext context);
   /// Does nothing if another call has done it since `since`.
   Task<Status> SweepSlot(OpContext context, int slot, MonotonicTime since);
   /// Deletes the IDs that have expired, and the oldest of users who have too many.
   Task<Status> DeleteIdle(OpContext context, std::vector<StoredTransaction> idle, Census& census);
 
-  Task<void> RunLedgers();
+  Task<void> SweepWatchedLedgers();
   /// Requires: the logs are on one shard.
   Task<Status> SweepLedgers(std::vector<LogId> logs, bool tidy);
   Task<Status> CloseIfEnded(TransactionRef transaction, std::vector<LogId> logs);
@@ -74,7 +74,8 @@ class Sweeper {
   const std::int64_t ids_per_user_;  ///< in one slot
   Limit& ids_limit_;
   std::atomic<bool> view_changed_ = true;
-  std::deque<AsyncMutex> scanning_;  ///< by slot
+  MonotonicTime all_ledgers_due_ = MonotonicTime::min();  ///< used only by SweepWatchedLedgers
+  std::deque<AsyncMutex> scanning_;                       ///< by slot
   mutable Mutex mutex_;
   std::map<int, Census> census_ LS_GUARDED_BY(mutex_);  ///< by slot
 };

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "meta/record_update.h"
 #include "runtime/when_all.h"
 #include "server/transactions/keys.h"
 
@@ -117,7 +118,7 @@ Task<Result<TransactionOutcome>> TransactionStore::Resolve(OpContext context, Tr
 TransactionStore::Finishing TransactionStore::Finish(const StoredTransaction& stored) {
   const MutexLock lock(mutex_);
   const auto [at, added] = finishing_.try_emplace(stored.ref(), background_.runtime.executor);
-  if (added && !background_.gate.Spawn(RunFinish(stored, at->second))) {
+  if (added && !background_.work.Spawn(RunFinish(stored, at->second))) {
     at->second.closed.Set(Cancelled("the gateway is stopping"));
     at->second.idle.Set(Cancelled("the gateway is stopping"));
   }
@@ -161,7 +162,7 @@ Task<Status> TransactionStore::CloseAll(const StoredTransaction& stored) {
   }
   for (std::size_t next = 0; next < record.logs.size() || !closes.empty(); closes.clear()) {
     for (; next < record.logs.size() && closes.size() < kConcurrentCloses; ++next) {
-      closes.push_back(ledgers_.Close(background_.UntilStopped(), record.logs[next], stored.ref(), commit));
+      closes.push_back(ledgers_.Close(background_.work.context(), record.logs[next], stored.ref(), commit));
     }
     const std::vector<Status> results = co_await WhenAll(background_.runtime, std::move(closes));
     for (const Status& result : results) {

@@ -51,10 +51,7 @@ Task<Status> Transactions::Start(OpContext /*context*/) {
   co_return OkStatus();
 }
 
-Task<void> Transactions::Stop(OpContext /*context*/) {
-  impl_->background.stop.request_stop();
-  return impl_->background.gate.Close();
-}
+Task<void> Transactions::Stop(OpContext /*context*/) { return impl_->background.work.Stop(); }
 
 void Transactions::Collect(MetricSink& sink) const {
   const txn::Sweeper::Totals totals = impl_->sweeper.totals();

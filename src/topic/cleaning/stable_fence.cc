@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "format/ledger.h"
 #include "log/trim/log_start.h"
+#include "meta/record_update.h"
 
 namespace lakestream {
 
@@ -26,8 +27,7 @@ Task<Status> FenceStableOffset(Runtime& runtime, MetadataStore& meta, OpContext 
     const Buffer empty = EncodeLedger(Ledger());
     written = co_await CreateLogRecord(meta, context, log, key, empty);
   }
-  const StatusCode code = written.code();
-  if (code != StatusCode::kPreconditionFailed && code != StatusCode::kAlreadyExists) LS_CO_TRY(written);
+  if (!IsConflict(written)) LS_CO_TRY(written);
 
   LS_CO_ASSIGN(const ReadAnswer after, co_await meta.Get(context, partition, key));
   if (!after) co_return Fenced("the log has been deleted").With("log", log.value());
