@@ -1,9 +1,12 @@
 #include "server/tables/catalog_api.h"
 
+#include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
 #include "base/logging.h"
+#include "base/try.h"
 #include "codec/utf8.h"
 #include "iceberg/file_catalog.h"
 #include "objstore/cloud/bucket_url.h"
@@ -46,6 +49,42 @@ bool IsServed(const iceberg::TableRecord& record) {
   return record.state == iceberg::TableRecord::State::kActive && record.catalog.uri.empty();
 }
 
+/// Several engines take a dot for the end of a namespace, so each becomes an underscore.
+std::string NameWithoutDots(std::string name) {
+  std::ranges::replace(name, '.', '_');
+  return name;
+}
+
+/// The table that each name without dots stands for: the one of exactly that name, or else the latest topic's.
+std::map<std::string, const iceberg::TableRecord*> TablesByPlainName(const std::vector<iceberg::TableRecord>& records) {
+  std::map<std::string, const iceberg::TableRecord*> tables;
+  for (const iceberg::TableRecord& record : records) {
+    if (!record.catalog.uri.empty()) continue;
+    const std::string plain = NameWithoutDots(record.name);
+    const iceberg::TableRecord*& holder = tables[plain];
+    const bool displaces =
+        holder == nullptr || record.name == plain || (holder->name != plain && record.first_log > holder->first_log);
+    if (displaces) holder = &record;
+  }
+  return tables;
+}
+
+/// The table's own name for one that ListTables returns. Any other name stays as it is, and so does that of a table
+/// which the client may not see.
+Task<Result<std::string>> ResolveTableName(GatewayContext& gateway, RequestContext& context, std::string name) {
+  if (name.find('_') == std::string::npos || name.find('.') != std::string::npos) co_return name;
+  // That spares most requests the list of all tables.
+  const Result<iceberg::TableRecord> exact = co_await iceberg::FindTableRecord(gateway.metadata, context.op(), name);
+  if (exact.ok() && exact->catalog.uri.empty()) co_return name;
+  LS_CO_ASSIGN(const auto records, co_await iceberg::ListTableRecords(gateway.metadata, context.op(), std::string(),
+                                                                      /*skip_unreadable=*/true));
+  const auto tables = TablesByPlainName(records);
+  const auto found = tables.find(name);
+  const bool visible =
+      found != tables.end() && context.Allowed(AclOperation::kDescribe, ResourceType::kTopic, found->second->topic);
+  co_return visible ? found->second->name : name;
+}
+
 Task<HttpResponse> Respond(HttpResponse response) { co_return response; }
 
 /// The defaults say where the object store is. Clients bring their own credentials.
@@ -86,20 +125,24 @@ Task<HttpResponse> ListTables(GatewayContext& gateway, RequestContext& context, 
   const auto records =
       co_await iceberg::ListTableRecords(gateway.metadata, context.op(), std::string(), /*skip_unreadable=*/true);
   if (!records.ok()) co_return CatalogUnavailable(records.status());
+  const auto tables = TablesByPlainName(*records);
   JsonValue identifiers = JsonValue::Array();
   for (const iceberg::TableRecord& record : *records) {
     if (!IsServed(record) || !context.Allowed(AclOperation::kDescribe, ResourceType::kTopic, record.topic)) continue;
+    const std::string plain = NameWithoutDots(record.name);
     identifiers.Append(JsonValue::Object()
                            .Add("namespace", JsonValue::Array().Append(JsonValue::String(kOnlyNamespace)))
-                           .Add("name", JsonValue::String(record.name)));
+                           .Add("name", JsonValue::String(tables.at(plain) == &record ? plain : record.name)));
   }
   co_return CatalogJson(DumpJson(JsonValue::Object().Add("identifiers", std::move(identifiers))));
 }
 
 Task<HttpResponse> LoadTable(GatewayContext& gateway, iceberg::TopicTables& tables, RequestContext& context,
                              HttpRequest request) {
-  const std::string& name = request.captures[1];
-  if (request.captures[0] != kOnlyNamespace) co_return NoSuchTableError(name);
+  if (request.captures[0] != kOnlyNamespace) co_return NoSuchTableError(request.captures[1]);
+  const Result<std::string> resolved = co_await ResolveTableName(gateway, context, request.captures[1]);
+  if (!resolved.ok()) co_return CatalogUnavailable(resolved.status());
+  const std::string& name = *resolved;
   // As in Kafka, the refusal does not depend on whether the topic exists.
   const bool exists_only = request.method == "HEAD";
   const AclOperation needed = exists_only ? AclOperation::kDescribe : AclOperation::kRead;
