@@ -156,7 +156,6 @@ Task<void> ReadTableAtRest(World& world, const Broker& broker) {
     lag = summary.lag;
     return OkStatus();
   };
-  // Twice, since a table counts a gap at its end only with its next commit.
   for (int settled = 0; settled < 2; settled = reading.diverged || lag == 0 ? settled + 1 : 0) {
     (void)co_await SleepFor(world.far().runtime, OpContext(), std::chrono::seconds(15));
     if (broker.serving()) (void)co_await tabled::WithTable(world, summarize);

@@ -53,13 +53,6 @@ Contradiction CheckRows(const Evidence& evidence) {
   return std::nullopt;
 }
 
-/// A table counts a gap when it reads the partition's next record, so not while the gap is at its end.
-bool MayBeUncounted(const TableReading& reading, const KeyedRecord& record) {
-  return std::ranges::none_of(reading.rows, [&record](const TableRow& row) {
-    return row.partition == record.partition && row.offset > record.offset;
-  });
-}
-
 Contradiction CheckComplete(const Evidence& evidence) {
   const TableHistory& table = evidence.kafka.table;
   const std::vector<KeyedRecord>& written = evidence.kafka.keys.written;
@@ -70,7 +63,6 @@ Contradiction CheckComplete(const Evidence& evidence) {
     std::set<std::int64_t> lacking;
     for (std::int64_t place = 0; place < std::ssize(written); ++place) {
       const KeyedRecord& record = written[static_cast<std::size_t>(place)];
-      if (table.may_have_gaps && MayBeUncounted(reading, record)) continue;
       const bool committed = record.fate == Fate::kCommitted;
       if (committed && RestoreOf(table, place).value_or(Restored::kKept) == Restored::kKept) lacking.insert(place);
     }

@@ -48,7 +48,15 @@ StreamScanner::StreamScanner(const LogStorage& storage, Binding binding, ScanOrd
     : binding_(binding),
       progress_(std::move(progress)),
       scanner_(ScheduleExportScan(storage, binding, order, progress_, ranges)) {
-  for (const LogRange& range : ranges) ends_.push_back(range.end);
+  for (std::size_t p = 0; p < ranges.size(); ++p) {
+    const LogRange& range = ranges[p];
+    ends_.push_back(range.end);
+    // No read will find a gap that reaches to the end.
+    if (range.first < range.end || progress_[p].next >= range.end) continue;
+    trimmed_ += range.end - progress_[p].next;
+    progress_[p].next = range.end;
+    progress_[p].last_append_ms = 0;
+  }
 }
 
 Status StreamScanner::ReadPart() {

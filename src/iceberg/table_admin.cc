@@ -51,6 +51,10 @@ Status FinishDrop(TopicTables& tables, MetadataStore& meta, const TableRecord& r
     LS_TRY(table.status());
     LS_TRY(Wait((*table)->catalog().Drop()));
     const TableFiles& files = (*table)->files();
+    // The catalog's credentials have served to delete the files, and this process may have none of its own.
+    if (!record.catalog.uri.empty() && UsesVendedCredentials() && IsS3Url(files.location())) {
+      return Wait(DeleteTableRecord(meta, OpContext(), record));
+    }
     std::vector<std::string> names;
     LS_TRY(Wait(files.List("", [&names](const ObjectInfo& file) { names.push_back(file.key); })));
     LS_TRY(Wait(files.Delete(std::move(names))));
@@ -118,7 +122,8 @@ Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& ca
   std::int64_t lag = 0;
   for (std::size_t p = 0; p < ranges.size(); ++p) {
     const Offset next = p < partitions.size() ? partitions[p].next : Offset(0);
-    lag += ranges[p].end - std::max(next, ranges[p].first);
+    // Offsets that were deleted meanwhile count until the table has recorded them as missing.
+    lag += ranges[p].end - next;
   }
   summary.lag = lag;
   return summary;
