@@ -13,12 +13,16 @@
 
 namespace lakestream {
 
-Result<std::shared_ptr<ExportStore>> ExportStore::Open(Runtime& runtime, std::string_view name, bool create) {
+Result<std::shared_ptr<ExportStore>> ExportStore::Open(Runtime& runtime, std::string_view name, bool create,
+                                                       std::unique_ptr<ObjectStore> bucket) {
   auto store = std::make_shared<ExportStore>();
   store->runtime_ = &runtime;
   if (IsBucketUrl(name)) {
     LS_ASSIGN(store->uri_, EngineLocation(name));
-    LS_ASSIGN(store->base_, OpenBucket(runtime, name));
+    if (bucket == nullptr) {
+      LS_ASSIGN(bucket, OpenBucket(runtime, name));
+    }
+    store->base_ = std::move(bucket);
     store->retrying_ = std::make_unique<RemoteObjectStore>(runtime, *store->base_, RemoteStoreOptions());
     LS_ASSIGN(store->s3_, IsS3Url(name) ? ParseS3Url(name) : S3Url());
     return store;

@@ -16,7 +16,9 @@ class ExportStore {
  public:
   /// `name` is a path, a file:/// URL or a BucketUrl. Blocks.
   /// Errors: invalid_argument; not_found, if a folder does not exist and `create` is false.
-  static Result<std::shared_ptr<ExportStore>> Open(Runtime& runtime, std::string_view name, bool create);
+  /// `bucket`, if set, is the URL's store, which the caller has opened in its own way.
+  static Result<std::shared_ptr<ExportStore>> Open(Runtime& runtime, std::string_view name, bool create,
+                                                   std::unique_ptr<ObjectStore> bucket = nullptr);
   /// A bucket that the caller has opened, and whose calls it retries.
   static std::shared_ptr<ExportStore> OfBucket(Runtime& runtime, std::unique_ptr<ObjectStore> objects,
                                                const std::string& bucket);

@@ -6,7 +6,8 @@ lakestream_library(iceberg_format
   PRIVATE_DEPS ZLIB::ZLIB)
 
 lakestream_library(iceberg
-  SOURCES data_writer.cc file_catalog.cc rest_catalog.cc snapshot_expiry.cc table.cc table_commit.cc table_files.cc
+  SOURCES data_writer.cc file_catalog.cc rest_catalog.cc rest_client.cc row_retention.cc snapshot_expiry.cc
+    table.cc table_commit.cc table_files.cc table_storage.cc
     table_target.cc upkeep.cc
   DEPS export iceberg_format objstore_s3
   PRIVATE_DEPS fmt::fmt runtime_posix)

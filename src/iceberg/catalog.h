@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "iceberg/table_files.h"
 #include "iceberg/table_metadata.h"
 #include "lakestream/task.h"
 
@@ -30,8 +31,15 @@ class Catalog {
   virtual Task<Result<TableMetadata>> Commit(const TableMetadata& base, const JsonValue& updates) = 0;
   /// Finishes what an interrupted commit of `current` left undone.
   virtual Task<Status> Repair(const TableMetadata& /*current*/) { co_return OkStatus(); }
-  /// Forgets the table, but leaves its files.
+  /// Frees the table's name for a later table.
+  virtual Task<Status> Retire() { co_return OkStatus(); }
+  /// Forgets the table. It leaves the files, except those that are reached only through the catalog.
   virtual Task<Status> Drop() { co_return OkStatus(); }
+
+  /// Where the table's files are, as far as it has been loaded. Null if the catalog has no say in that.
+  virtual const TableFiles* files() const { return nullptr; }
+  /// Closes the connections that loading the table has opened. Blocks. Requires: nothing uses files().
+  virtual void Close() {}
 };
 
 }  // namespace lakestream::iceberg

@@ -1,116 +1,74 @@
 #include "iceberg/rest_catalog.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
+#include <vector>
 
 #include "base/try.h"
-#include "runtime/posix/new_folder.h"
+#include "iceberg/table_storage.h"
+#include "runtime/wait.h"
 
 namespace lakestream::iceberg {
 namespace {
 
-constexpr Duration kCatalogTimeout = std::chrono::seconds(60);
-constexpr std::size_t kMaxQuotedBytes = 300;
 constexpr char kNamespaceSeparator = '\x1f';
-
-std::string Variable(const char* name) {
-  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): nothing changes the environment
-  return value == nullptr ? "" : value;
-}
-
-StatusCode CodeOfResponse(int status, bool writes) {
-  if (status == 404) return StatusCode::kNotFound;
-  if (status == 409) return StatusCode::kAlreadyExists;
-  if (status == 401 || status == 403 || status == 419) return StatusCode::kPermissionDenied;
-  if (status < 500 && status != 408 && status != 429) return StatusCode::kInvalidArgument;
-  return writes ? StatusCode::kIndeterminate : StatusCode::kUnavailable;
-}
+/// The location that we asked for. It identifies a table that the catalog has put elsewhere.
+constexpr std::string_view kDestinationProperty = "lakestream.destination";
 
 JsonValue Requirement(std::string_view type, std::string_view name, JsonValue value) {
   return JsonValue::Object().Add("type", JsonValue::String(type)).Add(name, std::move(value));
 }
 
-/// From an error in Iceberg's form or OAuth's.
-std::string ReasonOf(const JsonValue& body) {
-  const JsonValue& error = Member(body, "error");
-  const std::string& description = Member(body, "error_description").text;
-  if (error.text.empty()) return Member(error, "message").text;
-  return description.empty() ? error.text : error.text + ": " + description;
-}
-
-/// The file is read for each new session, so another program can renew the token.
-Result<std::string> FixedToken() {
-  const std::string path = Variable("LAKESTREAM_CATALOG_TOKEN_FILE");
-  if (path.empty()) return Variable("LAKESTREAM_CATALOG_TOKEN");
-  const Result<std::string> text = ReadWholeFile(path);
-  if (!text.ok()) return InvalidArgument("cannot read LAKESTREAM_CATALOG_TOKEN_FILE").With("path", path);
-  return text->substr(0, text->find_last_not_of(" \t\r\n") + 1);
-}
-
-/// A URL that gets the catalog's secrets must not be less secure than the catalog's own.
-Status CheckRelatedUri(const std::string& uri, const std::string& catalog, std::string_view what) {
-  const std::optional<s3::HttpEndpoint> endpoint = s3::ParseHttpEndpoint(uri);
-  const std::optional<s3::HttpEndpoint> own = s3::ParseHttpEndpoint(catalog);
-  if (!endpoint) return InvalidArgument(std::string(what) + " " + std::string(CheckCatalogUri(uri).message()));
-  if (endpoint->tls || endpoint->is_loopback() || (own && !own->tls)) return OkStatus();
-  return InvalidArgument(std::string(what) + " must be an https:// URL, as the catalog's is");
-}
-
-Result<JsonValue> BodyOf(const s3::HttpResponse& response, const std::string& url, bool writes) {
-  if (!response.error.ok()) {
-    return (writes && response.sent ? response.error.As(StatusCode::kIndeterminate) : response.error).With("url", url);
-  }
-  Result<JsonValue> body = response.body.empty() ? JsonValue() : ParseJson(response.body.text(), url);
-  if (response.status / 100 == 2) {
-    if (body.ok() || !writes) return body;
-    return body.status().As(StatusCode::kIndeterminate);
-  }
-  const std::string message = body.ok() ? ReasonOf(*body) : "";
-  return Status(CodeOfResponse(response.status, writes), "the catalog refused a request")
-      .With("status", response.status)
-      .With("url", url)
-      .With("message", message.substr(0, kMaxQuotedBytes));
+/// Glue and S3 Tables allow only lower-case letters, digits and underscores.
+std::string NameInCatalog(const RestClient& client, std::string name) {
+  if (client.signing_name() != "glue" && client.signing_name() != "s3tables") return name;
+  name = s3::AsciiLower(name);
+  const auto illegal = [](char c) { return (c < 'a' || c > 'z') && (c < '0' || c > '9'); };
+  std::ranges::replace_if(name, illegal, '_');
+  return name;
 }
 
 class RestCatalog final : public Catalog {
  public:
-  RestCatalog(std::shared_ptr<RestClient> client, std::string name, TableFiles files)
-      : client_(std::move(client)), name_(std::move(name)), files_(std::move(files)) {
+  RestCatalog(std::shared_ptr<RestClient> client, std::string name, TableFiles files, std::string retired_name)
+      : client_(std::move(client)),
+        name_(NameInCatalog(*client_, std::move(name))),
+        retired_name_(NameInCatalog(*client_, std::move(retired_name))),
+        requested_(std::move(files)) {
     std::string ns = client_->address().ns;
     std::ranges::replace(ns, '.', kNamespaceSeparator);
     tables_path_ = "namespaces/" + s3::UriEncode(ns) + "/tables";
-    path_ = tables_path_ + "/" + s3::UriEncode(name_);
+    path_ = PathOf(name_);
   }
 
   Task<Result<std::optional<TableMetadata>>> Load() override {
-    Result<TableMetadata> table = TableOf(co_await Call("GET", path_, JsonValue()));
-    if (table.status().code() == StatusCode::kNotFound) co_return std::optional<TableMetadata>();
-    LS_CO_TRY(table.status());
-    co_return std::optional(*std::move(table));
+    LS_CO_ASSIGN(std::optional<JsonValue> found, co_await Locate());
+    if (!found) co_return std::optional<TableMetadata>();
+    LS_CO_ASSIGN(TableMetadata table, co_await Accept(*std::move(found)));
+    co_return std::optional(std::move(table));
   }
 
   Task<Result<TableMetadata>> Create(const TableDefinition& definition) override {
     JsonValue properties = definition.properties;
-    properties.Add("format-version", JsonValue::String("2"));
-    JsonValue request = JsonValue::Object();
-    request.Add("name", JsonValue::String(name_))
-        .Add("location", JsonValue::String(files_.location()))
+    properties.Add("format-version", JsonValue::String("2"))
+        .Add(kDestinationProperty, JsonValue::String(requested_.location()));
+    JsonValue anywhere = JsonValue::Object();
+    anywhere.Add("name", JsonValue::String(name_))
         .Add("schema", definition.schema)
         .Add("partition-spec", definition.spec)
         .Add("stage-create", JsonValue::Bool(false))
         .Add("properties", std::move(properties));
-    Result<JsonValue> created = co_await Call("POST", tables_path_, request);
-    if (created.status().code() != StatusCode::kNotFound) co_return TableOf(std::move(created));
-    JsonValue levels = JsonValue::Array().Append(JsonValue::String(""));
-    for (const char c : client_->address().ns) {
-      if (c == '.') levels.Append(JsonValue::String(""));
-      if (c != '.') levels.items.back().text += c;
+    JsonValue here = anywhere;
+    here.Add("location", JsonValue::String(requested_.location()));
+    Result<JsonValue> created = co_await CreateInNamespace(std::move(here));
+    // Some catalogs ignore a location that is not theirs, and others refuse it.
+    if (const Status refusal = created.status(); IsRefusal(refusal)) {
+      created = co_await CreateInNamespace(std::move(anywhere));
+      if (IsRefusal(created.status())) co_return refusal.With("without_location", created.status().message());
     }
-    const JsonValue ns = JsonValue::Object().Add("namespace", levels);
-    const Result<JsonValue> made = co_await Call("POST", "namespaces", ns);
-    if (made.status().code() != StatusCode::kAlreadyExists) LS_CO_TRY(made.status());
-    co_return TableOf(co_await Call("POST", tables_path_, std::move(request)));
+    LS_CO_TRY(created.status());
+    path_ = PathOf(name_);
+    co_return co_await Accept(*std::move(created));
   }
 
   Task<Result<TableMetadata>> Commit(const TableMetadata& base, const JsonValue& updates) override {
@@ -126,153 +84,150 @@ class RestCatalog final : public Catalog {
                             Member(base.json, "last-partition-id")));
     JsonValue request = JsonValue::Object();
     request.Add("requirements", std::move(requirements)).Add("updates", updates);
-    co_return TableOf(co_await Call("POST", path_, std::move(request)));
+    LS_CO_ASSIGN(JsonValue committed, co_await Call("POST", path_, std::move(request)));
+    // The change was made, whatever is wrong with the response.
+    Result<TableMetadata> table = MetadataOf(std::move(committed));
+    if (!table.ok()) co_return table.status().As(StatusCode::kIndeterminate);
+    co_return std::move(table);
+  }
+
+  Task<Status> Retire() override {
+    LS_CO_ASSIGN(const std::optional<JsonValue> found, co_await Locate(/*or_absent=*/true));
+    if (!found || path_ != PathOf(name_)) co_return OkStatus();
+    const auto identifier = [this](const std::string& name) -> JsonValue {
+      return JsonValue::Object().Add("namespace", NamespaceLevels()).Add("name", JsonValue::String(name));
+    };
+    JsonValue request = JsonValue::Object();
+    request.Add("source", identifier(name_)).Add("destination", identifier(retired_name_));
+    // Repeating it cannot rename the successor, because the new name is taken by then.
+    const Result<JsonValue> renamed = co_await Call("POST", "tables/rename", std::move(request));
+    co_return renamed.status();
   }
 
   Task<Status> Drop() override {
-    const Result<JsonValue> found = co_await Call("GET", path_, JsonValue());
-    if (found.status().code() == StatusCode::kNotFound) co_return OkStatus();
-    LS_CO_TRY(found.status());
-    // The name may belong to another table by now.
-    if (!IsHere(Member(*found, "metadata"))) co_return OkStatus();
-    const Result<JsonValue> dropped = co_await Call("DELETE", path_, JsonValue());
+    LS_CO_ASSIGN(const std::optional<JsonValue> found, co_await Locate(/*or_absent=*/true));
+    if (!found) co_return OkStatus();
+    LS_CO_TRY(co_await OpenStorage(*found));
+    const bool purge = files_ && files_->managed;
+    // Only the catalog knows where these files are, or has credentials for them, so they are deleted first.
+    if (files_ && !purge) {
+      std::vector<std::string> names;
+      const std::function<void(const ObjectInfo&)> take = [&names](const ObjectInfo& file) {
+        names.push_back(file.key);
+      };
+      LS_CO_TRY(co_await files_->List("", take));
+      LS_CO_TRY(co_await files_->Delete(std::move(names)));
+    }
+    const std::string path = purge ? path_ + "?purgeRequested=true" : path_;
+    const Result<JsonValue> dropped = co_await Call("DELETE", path, JsonValue());
     co_return dropped.status();
   }
 
+  const TableFiles* files() const override { return files_ ? &*files_ : &requested_; }
+  void Close() override { files_.reset(); }
+
  private:
-  Task<Result<JsonValue>> Call(const char* method, const std::string& path, JsonValue body) const {
-    return client_->Call(files_.store->runtime(), files_.context, method, path, std::move(body));
+  static bool IsRefusal(const Status& status) {
+    return status.code() == StatusCode::kInvalidArgument || status.code() == StatusCode::kPermissionDenied;
   }
 
-  bool IsHere(const JsonValue& metadata) const {
-    return NameWithin(files_.location(), Member(metadata, "location").text) == "";
+  static Result<TableMetadata> MetadataOf(JsonValue response) {
+    const auto found = std::ranges::find(response.members, "metadata", &JsonMember::name);
+    JsonValue metadata = found == response.members.end() ? JsonValue() : std::move(found->value);
+    return TableMetadata::Check(std::move(metadata), Member(response, "metadata-location").text);
   }
 
-  Result<TableMetadata> TableOf(Result<JsonValue> response) const {
-    LS_TRY(response.status());
-    const auto found = std::ranges::find(response->members, "metadata", &JsonMember::name);
-    JsonValue metadata = found == response->members.end() ? JsonValue() : std::move(found->value);
-    if (!IsHere(metadata)) {
-      return InvalidArgument("the catalog has a table of this name in another location; rename or drop that table")
-          .With("table", name_)
-          .With("found", Member(metadata, "location").text)
-          .With("expected", files_.location());
+  Task<Result<JsonValue>> Call(const char* method, std::string path, JsonValue body) const {
+    return client_->Call(requested_.context, method, std::move(path), std::move(body));
+  }
+
+  std::string PathOf(const std::string& name) const { return tables_path_ + "/" + s3::UriEncode(name); }
+
+  JsonValue NamespaceLevels() const {
+    JsonValue levels = JsonValue::Array().Append(JsonValue::String(""));
+    for (const char c : client_->address().ns) {
+      if (c == '.') levels.Append(JsonValue::String(""));
+      if (c != '.') levels.items.back().text += c;
     }
-    return TableMetadata::Check(std::move(metadata), Member(*response, "metadata-location").text);
+    return levels;
+  }
+
+  Task<Result<JsonValue>> CreateInNamespace(JsonValue request) const {
+    Result<JsonValue> created = co_await Call("POST", tables_path_, request);
+    if (created.status().code() != StatusCode::kNotFound) co_return std::move(created);
+    const JsonValue ns = JsonValue::Object().Add("namespace", NamespaceLevels());
+    const Result<JsonValue> made = co_await Call("POST", "namespaces", ns);
+    if (made.status().code() != StatusCode::kAlreadyExists) LS_CO_TRY(made.status());
+    co_return co_await Call("POST", tables_path_, std::move(request));
+  }
+
+  bool IsOurs(const JsonValue& response) const {
+    const JsonValue& metadata = Member(response, "metadata");
+    return NameWithin(requested_.location(), Member(metadata, "location").text) == "" ||
+           Member(Member(metadata, "properties"), kDestinationProperty).text == requested_.location();
+  }
+
+  /// The response to loading the table under either of its names. Another table under its usual name is an error,
+  /// except with `or_absent`.
+  Task<Result<std::optional<JsonValue>>> Locate(bool or_absent = false) {
+    Status taken;
+    std::vector<std::string> names = {name_};
+    if (!retired_name_.empty()) names.push_back(retired_name_);
+    for (const std::string& name : names) {
+      Result<JsonValue> found = co_await Call("GET", PathOf(name), JsonValue());
+      if (found.status().code() == StatusCode::kNotFound) continue;
+      // A catalog may find the second name invalid, or allow access only to the first.
+      if (name != name_ && IsRefusal(found.status())) break;
+      LS_CO_TRY(found.status());
+      if (IsOurs(*found)) {
+        path_ = PathOf(name);
+        co_return std::optional(*std::move(found));
+      }
+      if (or_absent || name != name_) continue;
+      taken = InvalidArgument("the catalog has a table of this name in another location; rename or drop that table")
+                  .With("table", name_)
+                  .With("found", Member(Member(*found, "metadata"), "location").text)
+                  .With("expected", requested_.location());
+    }
+    LS_CO_TRY(taken);
+    co_return std::optional<JsonValue>();
+  }
+
+  Task<Result<TableMetadata>> Accept(JsonValue response) {
+    LS_CO_TRY(co_await OpenStorage(response));
+    co_return MetadataOf(std::move(response));
+  }
+
+  /// A store stays open until Close, since uploads may be using it.
+  Task<Status> OpenStorage(const JsonValue& response) {
+    const JsonValue& metadata = Member(response, "metadata");
+    const std::string identity = Member(metadata, "table-uuid").text + " " + Member(metadata, "location").text;
+    if (files_ && identity == opened_for_) co_return OkStatus();
+    if (files_) co_return PreconditionFailed("the catalog has moved or replaced the table").With("table", name_);
+    const ReloadTable reload = [client = client_, path = path_](const std::stop_token& cancel) {
+      return Wait(client->Call(OpContext().WithCancel(cancel), "GET", path, JsonValue()));
+    };
+    const auto open = [&] { return OpenTableStorage(requested_, *client_->config(), response, reload); };
+    LS_CO_ASSIGN(files_, co_await RunBlocking(requested_.store->runtime(), open));
+    opened_for_ = identity;
+    co_return OkStatus();
   }
 
   const std::shared_ptr<RestClient> client_;
   const std::string name_;
-  const TableFiles files_;
+  const std::string retired_name_;
+  const TableFiles requested_;
   std::string tables_path_;
-  std::string path_;
+  std::string path_;                 // where the table was last found
+  std::optional<TableFiles> files_;  // if they are not reached through `requested_`
+  std::string opened_for_;
 };
 
 }  // namespace
 
-Status CheckCatalogUri(std::string_view uri) {
-  if (s3::ParseHttpEndpoint(uri)) return OkStatus();
-  return InvalidArgument("must be an http:// or https:// URL without a user, a query or a fragment");
-}
-
-Result<std::shared_ptr<RestClient>> RestClient::Create(CatalogAddress address) {
-  while (address.uri.ends_with('/')) address.uri.pop_back();
-  LS_ASSIGN(std::unique_ptr<s3::HttpClient> http, s3::HttpClient::Create(Variable("LAKESTREAM_CATALOG_CA_BUNDLE")));
-  return std::make_shared<RestClient>(std::move(address), std::move(http));
-}
-
-Task<Result<JsonValue>> RestClient::Send(Runtime& runtime, OpContext context, s3::HttpRequest request,
-                                         std::string token) {
-  if (!s3::IsHeaderSafe(token)) co_return PermissionDenied("the catalog's token must be printable ASCII");
-  if (!token.empty()) request.headers.emplace("authorization", "Bearer " + token);
-  request.total_timeout = request.stall_timeout = kCatalogTimeout;
-  const std::optional<s3::HttpEndpoint> endpoint = s3::ParseHttpEndpoint(request.url.substr(0, request.url.find('?')));
-  request.bypass_proxy = endpoint && endpoint->is_loopback();
-  const bool writes = request.method != "GET";
-  const std::string url = request.url;
-  const Future<s3::HttpResponse> response(runtime.executor);
-  const std::uint64_t id =
-      http_->Start(std::move(request), [response](s3::HttpResponse ended) { response.Set(std::move(ended)); });
-  const Status arrived = co_await response.Ready(std::move(context));
-  if (!arrived.ok()) http_->Cancel(id);
-  co_await response.Ready();
-  const auto parse = [&] { return BodyOf(response.value(), url, writes); };
-  co_return co_await RunBlocking(runtime, parse);
-}
-
-RestClient::Session RestClient::session() {
-  const MutexLock lock(mutex_);
-  return session_;
-}
-
-void RestClient::set_session(Session session) {
-  const MutexLock lock(mutex_);
-  session_ = std::move(session);
-}
-
-Task<Result<RestClient::Session>> RestClient::OpenSession(Runtime& runtime, OpContext context) {
-  LS_CO_ASSIGN(std::string token, co_await RunBlocking(runtime, &FixedToken));
-  Session session{std::move(token), address_.uri + "/v1/"};
-  const std::string credential = Variable("LAKESTREAM_CATALOG_CREDENTIAL");
-  if (!credential.empty()) {
-    const std::size_t colon = credential.find(':');
-    const std::string scope = Variable("LAKESTREAM_CATALOG_SCOPE");
-    const s3::Fields form = {{"grant_type", "client_credentials"},
-                             {"client_id", credential.substr(0, colon)},
-                             {"client_secret", credential.substr(colon + 1)},
-                             {"scope", scope.empty() ? "catalog" : scope}};
-    s3::HttpRequest login;
-    login.method = "POST";
-    login.url = Variable("LAKESTREAM_CATALOG_OAUTH2_SERVER_URI");
-    if (login.url.empty()) login.url = session.base_url + "oauth/tokens";
-    LS_CO_TRY(CheckRelatedUri(login.url, address_.uri, "LAKESTREAM_CATALOG_OAUTH2_SERVER_URI"));
-    login.headers.emplace("content-type", "application/x-www-form-urlencoded");
-    login.body = BufferChain(Buffer(s3::EncodeQuery(form)));
-    LS_CO_ASSIGN(const JsonValue granted, co_await Send(runtime, context, std::move(login), std::string()));
-    session.token = Member(granted, "access_token").text;
-  }
-  s3::HttpRequest request;
-  request.url = session.base_url + "config";
-  if (!address_.warehouse.empty()) request.url += "?warehouse=" + s3::UriEncode(address_.warehouse);
-  LS_CO_ASSIGN(const JsonValue config, co_await Send(runtime, context, std::move(request), session.token));
-  if (std::string uri = Member(Member(config, "overrides"), "uri").text; !uri.empty()) {
-    LS_CO_TRY(CheckRelatedUri(uri, address_.uri, "the uri in the catalog's configuration"));
-    session.base_url = uri.erase(uri.find_last_not_of('/') + 1) + "/v1/";
-  }
-  std::string prefix = Member(Member(config, "overrides"), "prefix").text;
-  if (prefix.empty()) prefix = Member(Member(config, "defaults"), "prefix").text;
-  if (!prefix.empty()) session.base_url += prefix + "/";
-  co_return session;
-}
-
-Task<Result<JsonValue>> RestClient::Call(Runtime& runtime, OpContext context, std::string method, std::string path,
-                                         JsonValue body) {
-  s3::HttpRequest request;
-  request.method = std::move(method);
-  if (body.kind != JsonValue::Kind::kNull) {
-    request.headers.emplace("content-type", "application/json");
-    request.body = BufferChain(Buffer(DumpJson(body)));
-  }
-  Session used = session();
-  // A token that has expired is replaced once.
-  for (bool fresh = used.base_url.empty();; fresh = true) {
-    if (fresh) {
-      const Result<Session> opened = co_await OpenSession(runtime, context);
-      // These codes would be mistaken for statements about the table.
-      const StatusCode code = opened.status().code();
-      if (code == StatusCode::kNotFound) co_return opened.status().As(StatusCode::kInvalidArgument);
-      if (code == StatusCode::kIndeterminate) co_return opened.status().As(StatusCode::kUnavailable);
-      LS_CO_ASSIGN(used, opened);
-      set_session(used);
-    }
-    request.url = used.base_url + path;
-    Result<JsonValue> response = co_await Send(runtime, context, request, used.token);
-    if (fresh || response.status().code() != StatusCode::kPermissionDenied) co_return std::move(response);
-  }
-}
-
-std::unique_ptr<Catalog> MakeRestCatalog(std::shared_ptr<RestClient> client, std::string name, TableFiles files) {
-  return std::make_unique<RestCatalog>(std::move(client), std::move(name), std::move(files));
+std::unique_ptr<Catalog> MakeRestCatalog(std::shared_ptr<RestClient> client, std::string name, TableFiles files,
+                                         std::string retired_name) {
+  return std::make_unique<RestCatalog>(std::move(client), std::move(name), std::move(files), std::move(retired_name));
 }
 
 }  // namespace lakestream::iceberg

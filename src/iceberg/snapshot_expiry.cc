@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "iceberg/table.h"
 
@@ -31,9 +32,12 @@ std::optional<std::int64_t> RetentionSetting(const TableMetadata& metadata, cons
 
 }  // namespace
 
-std::vector<std::int64_t> ExpiredSnapshots(const TableMetadata& metadata, std::int64_t now_ms, bool all) {
-  if (!all && Member(metadata.properties(), "gc.enabled").text == "false") return {};
-  const std::optional<std::int64_t> max_age_ms = RetentionSetting(metadata, "max-snapshot-age-ms");
+std::vector<std::int64_t> ExpiredSnapshots(const TableMetadata& metadata, std::int64_t now_ms,
+                                           const ExpiryRules& rules) {
+  if (!rules.all && Member(metadata.properties(), "gc.enabled").text == "false") return {};
+  const std::optional<std::int64_t> max_age_ms =
+      std::max(RetentionSetting(metadata, "max-snapshot-age-ms"), rules.max_age_ms);
+  const std::int64_t grace_ms = std::min(max_age_ms.value_or(kDayMs), kDayMs);
   const std::int64_t min_kept = RetentionSetting(metadata, "min-snapshots-to-keep").value_or(1);
   const std::size_t budget = max_age_ms ? kRequestedHistoryBytes : kDefaultHistoryBytes;
   std::set<std::int64_t> named;
@@ -46,7 +50,8 @@ std::vector<std::int64_t> ExpiredSnapshots(const TableMetadata& metadata, std::i
   std::vector<std::int64_t> expired;
   std::set<std::int64_t> schemas;
   std::size_t bytes = 0;
-  std::int64_t rank = 1;  // the new snapshot's
+  std::int64_t rank = rules.adds ? 1 : 0;
+  std::int64_t next_ms = now_ms;
   for (const auto& [sequence, snapshot] : newest_first) {
     ++rank;
     bytes += kSnapshotBytes;
@@ -59,10 +64,12 @@ std::vector<std::int64_t> ExpiredSnapshots(const TableMetadata& metadata, std::i
     const bool surplus = rank > kNewestSnapshots &&
                          (bytes > budget || made_ms < now_ms - max_age_ms.value_or(kDayMs)) &&
                          NumberIn(Member(*snapshot, "summary"), kCommitProperty);
-    // The parent stays, because queries that are running read its files.
-    const bool old = made_ms < now_ms - max_age_ms.value_or(kDefaultSnapshotAgeMs) &&
-                     id != Member(metadata.json, "current-snapshot-id");
-    if (!named.contains(id.integer) && (all || (rank > min_kept && (surplus || old)))) expired.push_back(id.integer);
+    const bool current = id == Member(metadata.json, "current-snapshot-id");
+    // However old a snapshot is, queries that began before the next one was made may still read its files.
+    const bool old = std::exchange(next_ms, made_ms) < now_ms - grace_ms &&
+                     made_ms < now_ms - max_age_ms.value_or(kDefaultSnapshotAgeMs);
+    const bool due = rank > min_kept && !current && (surplus || old);
+    if (!named.contains(id.integer) && (rules.all || due)) expired.push_back(id.integer);
   }
   return expired;
 }

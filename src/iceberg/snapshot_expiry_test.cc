@@ -27,7 +27,7 @@ class History {
       JsonValue updates = JsonValue::Array();
       updates.Append(Update("add-snapshot", "snapshot", snapshot))
           .Append(Update("set-snapshot-ref", "snapshot-id", JsonValue::Int(last_)));
-      for (const std::int64_t id : expire ? ExpiredSnapshots(metadata_, now_ms_, false) : std::vector<std::int64_t>()) {
+      for (const std::int64_t id : expire ? ExpiredSnapshots(metadata_, now_ms_, {}) : std::vector<std::int64_t>()) {
         updates.Append(Update("remove-snapshots", "snapshot-ids", JsonValue::Array().Append(JsonValue::Int(id))));
       }
       // The catalog applies them a little later.

@@ -6,6 +6,7 @@
 
 #include "base/invariant.h"
 #include "base/try.h"
+#include "iceberg/row_retention.h"
 #include "iceberg/snapshot_expiry.h"
 #include "runtime/backoff.h"
 #include "runtime/wait.h"
@@ -29,6 +30,8 @@ std::int64_t NextId(const JsonValue& array, std::string_view name) {
 /// Engines answer count(*) from the totals, so one that is unknown in the parent is left out.
 JsonValue Summarize(const SnapshotDraft& draft, const JsonValue* parent, std::int64_t commit) {
   ManifestFile sum;
+  sum.deleted_files = draft.unlisted_files;
+  sum.deleted_rows = draft.unlisted_rows;
   for (const ManifestFile& manifest : draft.added) {
     sum.added_files += manifest.added_files;
     sum.deleted_files += manifest.deleted_files;
@@ -36,8 +39,8 @@ JsonValue Summarize(const SnapshotDraft& draft, const JsonValue* parent, std::in
     sum.deleted_rows += manifest.deleted_rows;
   }
   JsonValue summary = JsonValue::Object();
-  summary.Add("operation", JsonValue::String(draft.replaces ? "replace" : "append"))
-      .Add(kCommitProperty, NumberText(commit));
+  const char* const operation = draft.deletes ? "delete" : draft.replaces ? "replace" : "append";
+  summary.Add("operation", JsonValue::String(operation)).Add(kCommitProperty, NumberText(commit));
   const auto count = [&summary](std::string_view name, std::int64_t value) {
     if (value != 0) summary.Add(name, NumberText(value));
   };
@@ -69,6 +72,13 @@ JsonValue MoveMainBranch(const TableMetadata& metadata, std::int64_t snapshot_id
   return update;
 }
 
+void RemoveSnapshots(const std::vector<std::int64_t>& ids, JsonValue& updates) {
+  // Older catalogs take only one ID in an update.
+  for (const std::int64_t id : ids) {
+    updates.Append(Update("remove-snapshots", "snapshot-ids", JsonValue::Array().Append(JsonValue::Int(id))));
+  }
+}
+
 }  // namespace
 
 bool IsOpenManifest(const ManifestFile& manifest) {
@@ -82,8 +92,17 @@ Task<Status> Table::Refresh() {
   co_return co_await Adopt(*std::move(loaded));
 }
 
+void Table::Unload() {
+  exists_ = false;
+  metadata_ = TableMetadata();
+  checkpoint_ = ExportCheckpoint();
+  catalog_->Close();
+  if (const TableFiles* const files = catalog_->files()) files_ = *files;
+}
+
 Task<Status> Table::Adopt(TableMetadata loaded) {
   exists_ = false;
+  if (const TableFiles* const files = catalog_->files(); files && files->store != files_.store) files_ = *files;
   // The blocking pool also frees the previous version.
   const auto decode = [&]() -> Status {
     metadata_ = std::move(loaded);
@@ -127,12 +146,18 @@ Task<Status> Table::FollowRollback() {
 }
 
 Result<std::string> Table::NameOf(std::string_view uri) const {
-  const std::optional<std::string> name = NameWithin(metadata_.location(), uri);
+  const std::optional<std::string> name = NameWithin(files_.placed ? files_.location() : metadata_.location(), uri);
   if (name) return *name;
   return Unimplemented("the table refers to a file outside its location").With("file", uri);
 }
 
 Task<Result<Buffer>> Table::Read(std::string uri) const {
+  // Other engines write beside our folder.
+  if (std::optional<std::string> within = NameWithin(files_.store->uri(), uri); within && files_.placed) {
+    TableFiles whole = files_;
+    whole.folder.clear();
+    co_return co_await whole.Get(*std::move(within));
+  }
   LS_CO_ASSIGN(std::string name, NameOf(uri));
   co_return co_await files_.Get(std::move(name));
 }
@@ -331,6 +356,7 @@ JsonValue Table::SnapshotUpdates(const SnapshotDraft& draft, const std::string& 
       .Add(kCommitProperty, NumberText(commit))
       .Add(kSequenceProperty, NumberText(sequence))
       .Add(kMissingProperty, NumberText(missing));
+  NoteRowTimes(now_ms, properties);
   JsonValue updates = JsonValue::Array();
   if (draft.columns) {
     const SchemaDraft& columns = *draft.columns;
@@ -344,11 +370,30 @@ JsonValue Table::SnapshotUpdates(const SnapshotDraft& draft, const std::string& 
       .Append(MoveMainBranch(metadata_, draft.id))
       .Append(Update("set-properties", "updates", std::move(properties)));
   if (moved()) updates.Append(Update("set-location", "location", JsonValue::String(files_.location())));
-  for (const std::int64_t id : ExpiredSnapshots(metadata_, now_ms, /*all=*/moved())) {
-    // Older catalogs take only one ID in an update.
-    updates.Append(Update("remove-snapshots", "snapshot-ids", JsonValue::Array().Append(JsonValue::Int(id))));
-  }
+  RemoveSnapshots(ExpiredSnapshots(metadata_, now_ms, {retention_.snapshots_ms, /*adds=*/true, /*all=*/moved()}),
+                  updates);
   return updates;
+}
+
+void Table::NoteRowTimes(std::int64_t now_ms, JsonValue& properties) const {
+  if (!retention_.rows_ms) return;
+  properties.Add(kRowTimesProperty, JsonValue::String(RowTimes(metadata_, *retention_.rows_ms, now_ms).Encode()));
+}
+
+Task<Status> Table::ExpireSnapshots() {
+  LS_INVARIANT(exists_, "snapshots expire in a table that exists");
+  const auto plan = [this, now_ms = ToMillis(runtime_.clock.Wall())] {
+    JsonValue planned = JsonValue::Array();
+    RemoveSnapshots(ExpiredSnapshots(metadata_, now_ms, {retention_.snapshots_ms, /*adds=*/false}), planned);
+    if (planned.items.empty() || !retention_.rows_ms) return planned;
+    JsonValue properties = JsonValue::Object();
+    NoteRowTimes(now_ms, properties);
+    planned.Append(Update("set-properties", "updates", std::move(properties)));
+    return planned;
+  };
+  const JsonValue updates = co_await RunBlocking(runtime_, plan);
+  if (updates.items.empty()) co_return OkStatus();
+  co_return co_await Alter(catalog_->Commit(metadata_, updates));
 }
 
 }  // namespace lakestream::iceberg

@@ -32,6 +32,14 @@ struct SchemaDraft {
   std::string replaced_fields;  ///< The value of kReplacedProperty.
 };
 
+/// What a topic asks for.
+struct TableRetention {
+  std::optional<std::int64_t> rows_ms;
+  std::optional<std::int64_t> snapshots_ms;
+
+  friend bool operator==(const TableRetention&, const TableRetention&) = default;
+};
+
 /// A snapshot that is not committed yet.
 struct SnapshotDraft {
   std::int64_t id = 0;
@@ -41,6 +49,10 @@ struct SnapshotDraft {
   std::int64_t added_bytes = 0;   ///< Of data files.
   std::int64_t removed_bytes = 0;
   std::int64_t missing_records = 0;
+  bool deletes = false;  ///< Although it `replaces`, it has fewer rows.
+  /// Those of removed manifests that `added` has no entries for.
+  std::int64_t unlisted_files = 0;
+  std::int64_t unlisted_rows = 0;
   std::optional<SchemaDraft> columns;  ///< Only if it `replaces`.
 };
 
@@ -56,17 +68,15 @@ class Table {
   Runtime& runtime() const { return runtime_; }
   const TableFiles& files() const { return files_; }
   Catalog& catalog() const { return *catalog_; }
+  const TableRetention& retention() const { return retention_; }
+  void set_retention(const TableRetention& retention) { retention_ = retention; }
 
   /// Loads the current version. Errors: invalid_argument, if another program made the table; precondition_failed, if
   /// it was rolled back to an unknown state; those of the catalog.
   Task<Status> Refresh();
   bool exists() const { return exists_; }
-  /// Frees the metadata. exists() is false until the next Refresh.
-  void Unload() {
-    exists_ = false;
-    metadata_ = TableMetadata();
-    checkpoint_ = ExportCheckpoint();
-  }
+  /// Frees the metadata and the table's own connections. exists() is false until the next Refresh. Blocks.
+  void Unload();
 
   // The rest requires exists(), except PrepareColumns.
   const TableMetadata& metadata() const { return metadata_; }
@@ -74,7 +84,7 @@ class Table {
   const ExportCheckpoint& checkpoint() const { return checkpoint_; }
   std::int64_t last_commit() const { return NumberIn(metadata_.properties(), kCommitProperty).value_or(0); }
   /// True if the folder was moved or copied, so that the metadata still refers to the old one.
-  bool moved() const { return NameWithin(files_.location(), metadata_.location()) != ""; }
+  bool moved() const { return !files_.placed && NameWithin(files_.location(), metadata_.location()) != ""; }
 
   Task<Result<ManifestList>> ReadManifestList(const JsonValue& snapshot) const;
   /// Those of the current snapshot, newest first.
@@ -102,6 +112,8 @@ class Table {
   /// Commits the snapshot with the checkpoint of its rows, and expires old snapshots. An append is repeated on top of
   /// other engines' commits. Requires: the table has not been loaded since the draft's manifests were written.
   Task<Status> Commit(const SnapshotDraft& draft, const ExportCheckpoint& checkpoint);
+  /// Expires snapshots without adding one. Commits nothing if none is due.
+  Task<Status> ExpireSnapshots();
 
  private:
   Task<Status> Adopt(TableMetadata loaded);
@@ -111,10 +123,12 @@ class Table {
   TablePosition position() const;
   Task<Status> Publish(const SnapshotDraft& draft, const std::string& checkpoint);
   JsonValue SnapshotUpdates(const SnapshotDraft& draft, const std::string& checkpoint, const std::string& list) const;
+  void NoteRowTimes(std::int64_t now_ms, JsonValue& properties) const;
 
   Runtime& runtime_;
   TableFiles files_;
   std::unique_ptr<Catalog> catalog_;
+  TableRetention retention_;
   bool exists_ = false;
   TableMetadata metadata_;
   ExportCheckpoint checkpoint_;

@@ -34,6 +34,9 @@ struct TableFiles {
   std::string folder;  ///< Within the store; empty for its root.
   OpContext context;
   std::function<Task<Status>(std::int64_t)> admit = nullptr;  ///< Decides CheckRoom.
+  /// A catalog has chosen the table's location, which is the store's root. `folder` then has only our files.
+  bool placed = false;
+  bool managed = false;  ///< The store removes unreferenced files itself, and lets nobody list or delete files.
 };
 
 /// The name of a file at `uri` within `location`; nothing if it is elsewhere. Engines spell schemes differently.

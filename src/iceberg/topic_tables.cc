@@ -8,6 +8,7 @@
 #include "iceberg/file_catalog.h"
 #include "iceberg/reserve_guard.h"
 #include "log/deployment/store_url.h"
+#include "runtime/wait.h"
 
 namespace lakestream::iceberg {
 
@@ -79,9 +80,20 @@ Result<std::unique_ptr<Table>> TopicTables::Open(const TableRecord& record, OpCo
   const MutexLock lock(mutex_);
   std::shared_ptr<RestClient>& client = clients_[record.catalog];
   if (client == nullptr) {
-    LS_ASSIGN(client, RestClient::Create(record.catalog));
+    LS_ASSIGN(client, RestClient::Create(runtime_, record.catalog));
   }
-  return std::make_unique<Table>(runtime_, files, MakeRestCatalog(client, record.topic, files));
+  return std::make_unique<Table>(runtime_, files,
+                                 MakeRestCatalog(client, record.topic, files, record.topic + "~" + record.topic_id));
+}
+
+Status TopicTables::RetireEarlierTables(MetadataStore& meta, const TableRecord& record, const OpContext& context) {
+  LS_ASSIGN(const std::vector<TableRecord> records, Wait(ListTableRecords(meta, context, record.topic)));
+  for (const TableRecord& earlier : records) {
+    if (earlier.first_log >= record.first_log || earlier.catalog != record.catalog || !Owns(earlier)) continue;
+    LS_ASSIGN(const std::unique_ptr<Table> table, Open(earlier, context));
+    LS_TRY(Wait(table->catalog().Retire()).With("renaming", earlier.name));
+  }
+  return OkStatus();
 }
 
 }  // namespace lakestream::iceberg

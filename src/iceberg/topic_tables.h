@@ -31,6 +31,8 @@ class TopicTables {
   bool Owns(const TableRecord& record) const;
   /// The table is not loaded yet. Its writes to a local folder ask `reserve`, which outlives it.
   Result<std::unique_ptr<Table>> Open(const TableRecord& record, OpContext context, ReserveGuard* reserve = nullptr);
+  /// Renames the tables of earlier topics that have the name which `record`'s table needs in its REST catalog.
+  Status RetireEarlierTables(MetadataStore& meta, const TableRecord& record, const OpContext& context);
 
  private:
   Runtime& runtime_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <tuple>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "iceberg/data_writer.h"
+#include "iceberg/row_retention.h"
 #include "runtime/wait.h"
 #include "runtime/when_all.h"
 
@@ -30,6 +32,8 @@ constexpr std::int64_t kCommitsPerSweep = 32;
 constexpr std::size_t kMaxFilesReadAtOnce = 32;
 constexpr std::int64_t kMaxBytesReadAtOnce = std::int64_t{8} << 20;
 constexpr std::size_t kKeyColumn = 3;
+constexpr std::int64_t kMinExpiryIntervalMs = 500;
+constexpr std::int64_t kMaxExpiryIntervalMs = 3'600'000;
 
 bool IsSmall(const ManifestEntry& file, std::int64_t file_bytes) {
   const FileStats& stats = file.stats;
@@ -77,22 +81,27 @@ Status CopyRows(const Table& table, const std::vector<ManifestEntry*>& files, co
 
 /// Marks the merged files as deleted and adds their replacements. Returns true if it left some for later.
 Result<bool> MergeSmallFiles(const Table& table, std::int64_t file_bytes, std::vector<ManifestEntry>& entries) {
-  std::map<std::pair<TablePartition, std::string>, std::vector<ManifestEntry*>> groups;
+  std::optional<RowTimes> times;
+  if (const std::optional<std::int64_t> rows_ms = table.retention().rows_ms) {
+    times.emplace(table.metadata(), *rows_ms, ToMillis(table.runtime().clock.Wall()));
+  }
+  std::map<std::tuple<TablePartition, std::string, std::int64_t>, std::vector<ManifestEntry*>> groups;
   for (ManifestEntry& file : entries) {
     if (!IsSmall(file, file_bytes) || !CommitOfFile(file.path)) continue;
-    groups[{{file.spec_id, file.partition}, file.path.substr(file.path.rfind('-'))}].push_back(&file);
+    const std::int64_t window = times ? times->WindowOf(file.sequence.value_or(0)) : 0;
+    groups[{{file.spec_id, file.partition}, file.path.substr(file.path.rfind('-')), window}].push_back(&file);
   }
   std::vector<ManifestEntry> added;
   std::size_t read_files = 0;
   std::int64_t read_bytes = 0;
   bool more = false;
   for (auto& [group, files] : groups) {
-    const TablePartition& partition = group.first;
+    const TablePartition& partition = std::get<0>(group);
     ChooseMerge(files, HasEnded(table, partition), file_bytes);
     if (files.empty()) continue;
     more = read_files >= kMaxFilesPerMerge || read_bytes >= file_bytes;
     if (more) break;
-    DataWriter writer(table, group.second, 2 * file_bytes);
+    DataWriter writer(table, std::get<1>(group), 2 * file_bytes);
     const Status copied = CopyRows(table, files, partition, writer);
     if (copied.code() == StatusCode::kCorrupt || copied.code() == StatusCode::kNotFound) {
       // The other partitions and the manifests must still be merged.
@@ -100,10 +109,14 @@ Result<bool> MergeSmallFiles(const Table& table, std::int64_t file_bytes, std::v
       continue;
     }
     LS_TRY(copied);
+    std::optional<std::int64_t> newest;
     for (ManifestEntry* const file : files) {
       file->status = EntryState::kDeleted;
       read_bytes += file->stats.bytes;
+      newest = std::max(newest, file->sequence);
     }
+    // The sequence number gives the rows' age.
+    for (ManifestEntry& file : writer.files()) file.sequence = times ? newest : std::nullopt;
     read_files += files.size();
     std::ranges::move(writer.files(), std::back_inserter(added));
   }
@@ -163,7 +176,7 @@ Status ReadEach(const Table& table, const std::vector<ManifestFile>& files,
 /// needs no clock, and spares the files of every writer that can still succeed.
 Status Sweep(const Table& table) {
   LS_INVARIANT(table.exists(), "a table that is not loaded refers to no file");
-  if (Member(table.metadata().properties(), "gc.enabled").text == "false") return OkStatus();
+  if (table.files().managed || Member(table.metadata().properties(), "gc.enabled").text == "false") return OkStatus();
   // A collision of hashes only keeps a file.
   std::unordered_set<std::size_t> referenced;
   const auto hash = [](std::string_view path) { return std::hash<std::string_view>()(BaseName(path)); };
@@ -200,6 +213,12 @@ Status Sweep(const Table& table) {
   return Wait(table.files().Delete(std::move(garbage)));
 }
 
+std::int64_t OldestSnapshot(const Table& table) {
+  const std::vector<JsonValue>& snapshots = table.metadata().snapshots();
+  const auto sequence = [](const JsonValue& snapshot) { return Member(snapshot, "sequence-number").integer; };
+  return snapshots.empty() ? 0 : Member(*std::ranges::min_element(snapshots, {}, sequence), "snapshot-id").integer;
+}
+
 }  // namespace
 
 Status Relocate(Table& table) {
@@ -230,7 +249,38 @@ Status Relocate(Table& table) {
   return Wait(table.Commit(draft, table.checkpoint()));
 }
 
+bool TableUpkeep::ExpiryDue(const Table& table) const {
+  const TableRetention& retention = table.retention();
+  return retention != TableRetention() && (retention != retention_ || table.runtime().Now() >= next_expiry_);
+}
+
+Result<bool> TableUpkeep::Expire(Table& table) {
+  if (table.retention().rows_ms) {
+    LS_ASSIGN(const bool more, RemoveExpiredRows(table));
+    if (more) {
+      next_expiry_ = MonotonicTime::min();
+      return true;
+    }
+  }
+  // Commits expire snapshots and lead to sweeps, but an idle table has none.
+  if (std::exchange(expiry_commit_, table.last_commit()) != table.last_commit()) return false;
+  LS_TRY(Wait(table.ExpireSnapshots()));
+  if (OldestSnapshot(table) == swept_oldest_) return false;
+  LS_TRY(Sweep(table));
+  swept_oldest_ = OldestSnapshot(table);
+  return false;
+}
+
 Result<bool> TableUpkeep::Run(Table& table, bool thorough) {
+  const bool expires = ExpiryDue(table);
+  if (expires) {
+    retention_ = table.retention();
+    std::int64_t interval_ms = kMaxExpiryIntervalMs;
+    for (const std::optional<std::int64_t> ms : {retention_.rows_ms, retention_.snapshots_ms}) {
+      if (ms) interval_ms = std::clamp(RetentionWindowMs(*ms), kMinExpiryIntervalMs, interval_ms);
+    }
+    next_expiry_ = table.runtime().Now() + std::chrono::milliseconds(interval_ms);
+  }
   if (thorough || !table.exists()) LS_TRY(Wait(table.Refresh()));
   if (!table.exists()) return false;
   const auto run = [&]() -> Status {
@@ -251,6 +301,10 @@ Result<bool> TableUpkeep::Run(Table& table, bool thorough) {
     if (table.exists() && (thorough || commit - *swept_commit_ >= interval)) {
       swept_commit_ = commit;
       LS_TRY(Sweep(table));
+    }
+    if (expires && table.exists()) {
+      LS_ASSIGN(const bool more, Expire(table));
+      more_ |= more;
     }
     return merged.status();
   };

@@ -19,10 +19,17 @@ std::optional<TableConfig> ParseTableConfig(const std::map<std::string, std::str
     constexpr std::int64_t kCenturyMs = std::int64_t{100} * 365 * 24 * 3'600'000;
     return std::min(ConfigInteger(text(name)), kCenturyMs);
   };
+  const auto limit = [&millis](const char* name) {
+    return millis(name) < 0 ? std::nullopt : std::optional(millis(name));
+  };
   const std::string format = text("lakestream.table");
   if (format == "none") return std::nullopt;
-  return TableConfig{format, millis("lakestream.table.commit.interval.ms"),
-                     *ParsePartitioning(text("lakestream.table.partitioning")), millis("lakestream.table.max.wait.ms")};
+  return TableConfig{format,
+                     millis("lakestream.table.commit.interval.ms"),
+                     *ParsePartitioning(text("lakestream.table.partitioning")),
+                     millis("lakestream.table.max.wait.ms"),
+                     limit("lakestream.table.retention.ms"),
+                     limit("lakestream.table.snapshot.age.ms")};
 }
 
 }  // namespace lakestream::model

@@ -17,6 +17,8 @@ struct TableConfig {
   std::vector<PartitionTerm> partitioning;
   /// How much longer records are kept while the table lacks them.
   std::int64_t wait_ms = 0;
+  std::optional<std::int64_t> row_retention_ms = {};
+  std::optional<std::int64_t> snapshot_age_ms = {};
 
   friend bool operator==(const TableConfig&, const TableConfig&) = default;
 };

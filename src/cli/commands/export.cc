@@ -123,7 +123,7 @@ class ExportCommand {
     iceberg::CatalogAddress address{options_.catalog, options_.warehouse};
     const std::size_t dot = options_.table.rfind('.');
     if (dot != std::string::npos) address.ns = options_.table.substr(0, dot);
-    LS_ASSIGN(auto client, iceberg::RestClient::Create(std::move(address)));
+    LS_ASSIGN(auto client, iceberg::RestClient::Create(environment_.runtime(), std::move(address)));
     return iceberg::MakeRestCatalog(std::move(client), options_.table.empty() ? name_ : options_.table.substr(dot + 1),
                                     files);
   }

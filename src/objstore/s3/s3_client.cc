@@ -12,13 +12,14 @@
 
 namespace lakestream::s3 {
 
-Result<std::unique_ptr<S3Client>> S3Client::Open(Runtime& runtime, S3Url url, const Environment& environment) {
+Result<std::unique_ptr<S3Client>> S3Client::Open(Runtime& runtime, S3Url url, const Environment& environment,
+                                                 CredentialCache::Fetch source) {
   LS_ASSIGN(const AwsConfig config, AwsConfig::Load(environment, url.profile));
   LS_ASSIGN(BucketAddress address, ResolveBucketAddress(url, config));
   LS_ASSIGN(std::unique_ptr<HttpClient> http, HttpClient::Create(address.ca_bundle));
-  auto fetch = [&clock = runtime.clock, chain = CredentialChainOptions{environment, url.profile, address.region}](
-                   HttpClient& client, const std::stop_token& cancel) {
-    return FetchCredentials(chain, client, clock, cancel);
+  auto fetch = [&clock = runtime.clock, chain = CredentialChainOptions{environment, url.profile, address.region},
+                source = std::move(source)](HttpClient& client, const std::stop_token& cancel) {
+    return source ? source(cancel) : FetchCredentials(chain, client, clock, cancel);
   };
   BucketOptions options = {"AWS", url.bucket, url.prefix, address.endpoint, url.list_timeout, true, std::move(fetch)};
   return std::unique_ptr<S3Client>(

@@ -14,8 +14,10 @@ namespace lakestream::s3 {
 /// The protocol of S3.
 class S3Client final : public BucketClient {
  public:
-  /// Reads the AWS profile files, but makes no request. Errors: invalid_argument.
-  static Result<std::unique_ptr<S3Client>> Open(Runtime& runtime, S3Url url, const Environment& environment);
+  /// Reads the AWS profile files, but makes no request. `source`, if set, replaces the chain of credentials.
+  /// Errors: invalid_argument.
+  static Result<std::unique_ptr<S3Client>> Open(Runtime& runtime, S3Url url, const Environment& environment,
+                                                CredentialCache::Fetch source = nullptr);
 
   Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) override;
   Task<Status> Delete(OpContext context, std::vector<std::string> keys) override;

@@ -58,6 +58,10 @@ Task<Status> TableJob::Run(TopicPtr topic, RoundOutcome& outcome) {
     const auto open = [&] { return Open(*record, config); };
     LS_CO_TRY(co_await RunBlocking(context_.threads, open));
   }
+  if (config && record->state == TableRecord::State::kNew && !record->catalog.uri.empty()) {
+    const auto retire = [&] { return context_.tables.RetireEarlierTables(gateway.metadata, *record, context_.op); };
+    LS_CO_TRY(co_await RunBlocking(context_.threads, retire));
+  }
   Status exported;
   if (config) exported = co_await Export(*record, outcome);
   const Status maintained = co_await Maintain(thorough, outcome);
@@ -67,8 +71,9 @@ Task<Status> TableJob::Run(TopicPtr topic, RoundOutcome& outcome) {
 Task<Status> TableJob::Maintain(bool thorough, RoundOutcome& outcome) {
   if (thorough) next_thorough_upkeep_ = context_.gateway.runtime.Now() + kThoroughUpkeepInterval;
   const auto maintain = [&]() -> Result<bool> {
+    const bool due = upkeep_due_ || thorough || upkeep_.ExpiryDue(*table_);
+    const Result<bool> more = due ? upkeep_.Run(*table_, thorough) : false;
     if (thorough) table_->files().store->RemoveAbandonedUploads(context_.gateway.runtime);
-    const Result<bool> more = upkeep_due_ || thorough ? upkeep_.Run(*table_, thorough) : false;
     table_->Unload();
     return more;
   };
@@ -124,6 +129,7 @@ Status TableJob::Open(const TableRecord& record, const std::optional<model::Tabl
   record_version_ = record.version;
   config_ = config;
   if (!config) return OkStatus();
+  table_->set_retention({config->row_retention_ms, config->snapshot_age_ms});
   iceberg::TableTargetOptions target;
   target.partitioning = config->partitioning;
   target.create = record.state == TableRecord::State::kNew;
