@@ -1,8 +1,6 @@
 """Checks the manual against the product, given $LAKESTREAM (the command), $LAKESTREAM_LIBRARY and $CXX."""
 
-import os
 import re
-import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -11,7 +9,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
 
 import harness
 import wire
-from examples import blocks, shell
+from examples import blocks, compile_cpp, shell
 from harness import ROOT
 
 
@@ -45,13 +43,6 @@ class Examples(harness.GatewayTest):
     def values(self, stream):
         return self.server.run("read", stream).stdout.splitlines()
 
-    def compile(self, code):
-        library = Path(os.environ["LAKESTREAM_LIBRARY"])
-        command = [os.environ["CXX"], "-std=c++20", f"-I{ROOT}/include", "-xc++", "-", "-xnone", library]
-        subprocess.run([*command, f"-Wl,-rpath,{library.parent}", "-o", self.tmp / "example"],
-                       input=code, text=True, check=True)  # fmt: skip
-        return "./example"
-
     def test_the_readme_runs_in_order_twice(self):
         steps = [self.compile(code) if kind == "cpp" else code for kind, code in blocks("README.md", "sh", "cpp")]
         for runs in (1, 2):
@@ -60,12 +51,6 @@ class Examples(harness.GatewayTest):
             self.assertEqual(self.values("journal"), ["hello, world"] * runs)
             self.assertEqual(len(self.values("flights")), 5001 * runs)
             self.assertEqual(len(list(self.tmp.glob("table/*.parquet"))), runs)
-
-    def test_getting_started(self):
-        for _, code in blocks("docs/guides/tour.md", "sh"):
-            self.run_shell(code)
-        self.assertCountEqual(self.values("copy"), ["book", "lamp", "pen"])
-        self.assertEqual([value for value in self.values("copy") if value != "lamp"], ["book", "pen"])
 
 
 if __name__ == "__main__":

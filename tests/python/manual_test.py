@@ -10,7 +10,9 @@ from case import PACKAGE, PackageTestCase, harness, lakestream, wheels
 
 sys.path.insert(1, str(harness.ROOT / "tests/docs"))
 
+import guide
 from examples import blocks
+from s3_server import Minio
 
 
 def example(page):
@@ -27,6 +29,19 @@ class Manual(PackageTestCase):
 
     def test_the_readme(self):
         self.assertIn("hello", self.python(example("README.md")))
+
+
+class Guide(guide.GuideTestCase):
+    def run_python(self, code):
+        return 0, PackageTestCase.python(self, code, os.environ | self.variables)
+
+    start_python = PackageTestCase.start_python
+
+    def test_python(self):
+        minio = self.enterContext(Minio())
+        self.places |= {"my-bucket": minio.bucket, "region=eu-west-1": f"region=us-east-1&endpoint={minio.endpoint}"}
+        self.variables = minio.environment()
+        self.follow("python.md")
 
 
 class Types(PackageTestCase):
