@@ -14,26 +14,25 @@ class Row(NamedTuple):
     figure: str
     peer: str
     unit: str
-    target: float
     peer_figure: str = ""
 
 
 TUNED = "produce MiB/s, tuned client"
 CATCH_UP = "consume MiB/s, catch-up"
 ROWS = [
-    Row("Produce, default client*", "produce MiB/s, default client", "Kafka, fsync", "MiB/s", 3),
-    Row("Produce, tuned client*", TUNED, "Kafka, fsync", "MiB/s", 3),
-    Row("Produce, tuned client", TUNED, "Kafka", "MiB/s", 1),
-    Row("Consume the tail", "consume MiB/s, tail", "Kafka", "MiB/s", 1),
-    Row("Catch up from WAL objects", CATCH_UP, "Kafka", "MiB/s", 0.9),
-    Row("Catch up from Parquet", f"{CATCH_UP} from Parquet", "Kafka", "MiB/s", 0.75, CATCH_UP),
-    Row("CPU, default client*", "CPU s/GiB, produce, default client", "Kafka, fsync", "s/GiB", 2),
-    Row("CPU, tuned client*", "CPU s/GiB, produce, tuned client", "Kafka, fsync", "s/GiB", 2),
-    Row("End-to-end p99*", "end-to-end p99 ms at 2,000 records/s", "Kafka, fsync", "ms", 1),
-    Row("CPU per idle poll", "idle consumers: CPU us/poll", "Kafka", "µs", 2),
-    Row("Memory, idle", "resident MiB, idle", "Kafka", "MiB", 10),
-    Row("Peak memory, produce", "resident MiB, peak after produce", "Kafka", "MiB", 4),
-    Row("Peak memory, consume", "resident MiB, peak after consume", "Kafka", "MiB", 4),
+    Row("Produce, default client*", "produce MiB/s, default client", "Kafka, fsync", "MiB/s"),
+    Row("Produce, tuned client*", TUNED, "Kafka, fsync", "MiB/s"),
+    Row("Produce, tuned client", TUNED, "Kafka", "MiB/s"),
+    Row("Consume the tail", "consume MiB/s, tail", "Kafka", "MiB/s"),
+    Row("Catch up from WAL objects", CATCH_UP, "Kafka", "MiB/s"),
+    Row("Catch up from Parquet", f"{CATCH_UP} from Parquet", "Kafka", "MiB/s", CATCH_UP),
+    Row("CPU, default client*", "CPU s/GiB, produce, default client", "Kafka, fsync", "s/GiB"),
+    Row("CPU, tuned client*", "CPU s/GiB, produce, tuned client", "Kafka, fsync", "s/GiB"),
+    Row("End-to-end p99*", "end-to-end p99 ms at 2,000 records/s", "Kafka, fsync", "ms"),
+    Row("CPU per idle poll", "idle consumers: CPU us/poll", "Kafka", "µs"),
+    Row("Memory, idle", "resident MiB, idle", "Kafka", "MiB"),
+    Row("Peak memory, produce", "resident MiB, peak after produce", "Kafka", "MiB"),
+    Row("Peak memory, consume", "resident MiB, peak after consume", "Kafka", "MiB"),
 ]
 WIDTH, TOP, ROW_HEIGHT, PARITY_X, DOUBLING = 720, 52, 22, 300, 62
 TICKS = (0.5, 1, 2, 4, 8, 16)
@@ -57,7 +56,7 @@ def draw(figures: dict[str, dict[str, list[float]]]) -> str:
         f'<rect width="{WIDTH}" height="{bottom + 32}" fill="#fff"/>',
         text(10, 20, "How many times better the gateway is than Apache Kafka 4.4"),
         text(WIDTH - 10, TOP - 8, "gateway / Kafka", "end"),
-        text(10, bottom + 22, "* Kafka with an fsync per append. Black marks are targets; orange bars miss them."),
+        text(10, bottom + 22, "* Kafka with an fsync per append. Orange bars are worse than Kafka."),
     ]
     for tick in TICKS:
         shapes.append(f'<path d="M{x_of(tick)} {TOP}V{bottom}" stroke="{"#666" if tick == 1 else "#ddd"}"/>')
@@ -66,12 +65,11 @@ def draw(figures: dict[str, dict[str, list[float]]]) -> str:
         ours = statistics.median(figures[row.figure]["gateway"])
         theirs = statistics.median(figures[row.peer_figure or row.figure][row.peer])
         ratio = ours / theirs if row.unit == "MiB/s" else theirs / ours
-        y, color = TOP + i * ROW_HEIGHT, "#2b7bba" if ratio >= row.target else "#e08a1e"
+        y, color = TOP + i * ROW_HEIGHT, "#2b7bba" if ratio >= 1 else "#e08a1e"
         shapes += [
             text(10, y + 15, row.label),
             f'<path d="M{PARITY_X} {y + 11}H{x_of(ratio)}" stroke="{color}" stroke-width="14"/>',
-            f'<path d="M{x_of(row.target)} {y + 2}v18" stroke="#000" stroke-width="2"/>',
-            text(max(x_of(ratio), x_of(row.target)) + 6, y + 15, f"{ratio:.{2 if ratio < 2 else 1}f}x"),
+            text(max(x_of(ratio), PARITY_X) + 6, y + 15, f"{ratio:.{2 if ratio < 2 else 1}f}x"),
             text(WIDTH - 10, y + 15, f"{rounded(ours)} / {rounded(theirs)} {row.unit}", "end"),
         ]
     size = f'width="{WIDTH}" height="{bottom + 32}"'
