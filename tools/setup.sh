@@ -43,6 +43,7 @@ short  python3-dev          headers for the Python package
 short  strace               shows the fsync before each acknowledgement
 test   e2fsprogs            makes the small ext4 volumes that the deep tier fills
 test   e2fsprogs            creates and repairs the file systems of the power-cut test
+test   curl                 the HTTP client in the manual
 test   shellcheck           checks the scripts
 test   openjdk-17-jdk-headless  reads compacted files with the library of the reference
 test   maven                fetches that library

@@ -34,12 +34,3 @@ def shell(code, folder, **variables):
     if result.returncode != 0:
         raise AssertionError(f"{code}exited with {result.returncode}:\n{result.stdout[-2000:]}{result.stderr[-4000:]}")
     return result.stdout
-
-
-def compile_cpp(code, folder):
-    """Builds a program with $CXX against $LAKESTREAM_LIBRARY, and returns its path."""
-    library = Path(os.environ["LAKESTREAM_LIBRARY"])
-    command = [os.environ["CXX"], "-std=c++20", f"-I{ROOT}/include", "-xc++", "-", "-xnone", library]
-    subprocess.run([*command, f"-Wl,-rpath,{library.parent}", "-o", folder / "example"],
-                   input=code, text=True, check=True)  # fmt: skip
-    return str(folder / "example")

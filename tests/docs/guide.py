@@ -30,7 +30,6 @@ _LOGGED = re.compile(r"^(%\d\||lakestream: .* level=).*", re.M)
 # These change nothing and show the result of background work, so they are repeated until it is there.
 _POLLED = re.compile(r"lakestream (table|group) list|curl -s \S+/(metrics|ready)|kcat .* -L")
 _WHEELS = ("pyarrow", "pyiceberg", "duckdb", "confluent-kafka[avro,protobuf,json]")
-_TOOLS = f'kafka-acls.sh() {{ {shlex.join(java_command("AclCommand"))} "$@"; }}\n'
 
 
 def _normalized(text):
@@ -111,7 +110,8 @@ class GuideTestCase(harness.GatewayTest):
         return result.returncode, result.stdout
 
     def shell(self, command):
-        return self.execute("bash", "-eo", "pipefail", "-c", _TOOLS + self.localized(command))
+        command = re.sub(r"^kafka-acls\.sh", lambda _: shlex.join(java_command("AclCommand")), self.localized(command))
+        return self.execute("bash", "-eo", "pipefail", "-c", command)
 
     def run_python(self, code):
         paths = [str(path) for name in _WHEELS for path in wheels.installed(name).glob("lib/python3*/site-packages")]

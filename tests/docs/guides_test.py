@@ -1,5 +1,7 @@
 """Follows the guides that need no more than the command, the library and clients. See guide.py."""
 
+import os
+import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -7,7 +9,7 @@ from pathlib import Path
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
 
 import guide
-from examples import compile_cpp
+import harness
 
 
 class Matching(unittest.TestCase):
@@ -34,10 +36,18 @@ class Tour(guide.GuideTestCase):
         self.follow("tour.md")
 
 
-class GuidesWithoutGateway(guide.GuideTestCase):
+class LibraryGuide(guide.GuideTestCase):
     def run_cpp(self, code):
-        return self.execute(compile_cpp(code, self.tmp))
+        library = Path(os.environ["LAKESTREAM_LIBRARY"])
+        command = [os.environ["CXX"], "-std=c++20", f"-I{harness.ROOT}/include", "-xc++", "-", "-xnone", library]
+        subprocess.run([*command, f"-Wl,-rpath,{library.parent}", "-o", "example"], input=code, text=True, check=True)
+        return self.execute("./example")
 
+    def test_library(self):
+        self.follow("library.md")
+
+
+class GuidesWithoutGateway(guide.GuideTestCase):
     def test_backup(self):
         self.follow("backup.md")
 
@@ -49,9 +59,6 @@ class GuidesWithoutGateway(guide.GuideTestCase):
 
     def test_key_compaction(self):
         self.follow("key-compaction.md")
-
-    def test_library(self):
-        self.follow("library.md")
 
     def test_retention(self):
         self.follow("retention.md")

@@ -1,4 +1,4 @@
-"""Checks the manual against the product, given $LAKESTREAM (the command), $LAKESTREAM_LIBRARY and $CXX."""
+"""Checks the manual against the product, given $LAKESTREAM (the command)."""
 
 import re
 import sys
@@ -9,7 +9,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
 
 import harness
 import wire
-from examples import blocks, compile_cpp, shell
+from examples import blocks, shell
 from harness import ROOT
 
 
@@ -32,25 +32,13 @@ class SupportedApis(harness.GatewayTest):
 
 
 class Examples(harness.GatewayTest):
-    def setUp(self):
-        super().setUp()
-        (self.tmp / "examples").symlink_to(ROOT / "examples")
-        self.server = self.gateway(settings={"group.initial.rebalance.delay.ms": 0})
-
-    def run_shell(self, code):
-        return shell(code.replace("127.0.0.1:9092", self.server.address), self.tmp)
-
-    def values(self, stream):
-        return self.server.run("read", stream).stdout.splitlines()
-
     def test_the_readme_runs_in_order_twice(self):
-        steps = [self.compile(code) if kind == "cpp" else code for kind, code in blocks("README.md", "sh", "cpp")]
+        server = self.gateway()
         for runs in (1, 2):
-            output = "".join(self.run_shell(step) for step in steps)
+            steps = [code.replace("127.0.0.1:9092", server.address) for _, code in blocks("README.md", "sh")]
+            output = "".join(shell(step, self.tmp) for step in steps)
             self.assertEqual(output.splitlines().count("hello"), runs)
-            self.assertEqual(self.values("journal"), ["hello, world"] * runs)
-            self.assertEqual(len(self.values("flights")), 5001 * runs)
-            self.assertEqual(len(list(self.tmp.glob("table/*.parquet"))), runs)
+            self.assertEqual(len(server.run("read", "departures").stdout.splitlines()), runs)
 
 
 if __name__ == "__main__":

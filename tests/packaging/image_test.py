@@ -1,4 +1,4 @@
-"""The container image, as docs/reference/containers.md runs it."""
+"""The container image, as docs/guides/containers.md runs it."""
 
 import json
 import re
@@ -21,7 +21,7 @@ class ImageDeep(unittest.TestCase):
         self.assertEqual(details["Config"]["User"], f"{image.USER}:{image.USER}")
 
     def test_records_outlive_the_container(self):
-        page = (ROOT / "docs/reference/containers.md").read_text().replace("\\\n", "")
+        page = (ROOT / "docs/guides/containers.md").read_text().replace("\\\n", "")
         words = shlex.split(re.search(r"docker run .*", page)[0])
         volume, arguments = words[words.index("-v") + 1], words[words.index("serve") :]
         with image.container(*arguments, options=["-v", volume]) as first:

@@ -31,11 +31,9 @@ class Manual(PackageTestCase):
         self.assertIn("hello", self.python(example("README.md")))
 
 
-class Guide(guide.GuideTestCase):
+class Guide(guide.GuideTestCase, PackageTestCase):
     def run_python(self, code):
-        return 0, PackageTestCase.python(self, code, os.environ | self.variables)
-
-    start_python = PackageTestCase.start_python
+        return 0, self.python(code, os.environ | self.variables)
 
     def test_python(self):
         minio = self.enterContext(Minio())
