@@ -167,7 +167,7 @@ Task<Result<JsonValue>> ViewRecords(const ConsoleCall& call) {
 
 Task<Result<JsonValue>> ViewEncoded(const ConsoleCall& call) {
   const std::string name = call.arguments.Text("subject");
-  if (!MayUseSubject(call.context, SubjectRight::kRead, name)) {
+  if (!MayDecodeWith(call.context, name)) {
     co_return PermissionDenied("Your ACLs do not allow reading this subject.");
   }
   LS_CO_ASSIGN(const schema::StatePtr state, co_await call.state.registry.Current(call.op));

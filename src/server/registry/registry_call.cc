@@ -76,7 +76,7 @@ bool RegistryCall::MayRead(const schema::VersionPlace& place) {
 
 Status RegistryCall::Authorize(SubjectRight right, std::string_view subject) {
   const bool reads = right == SubjectRight::kRead || right == SubjectRight::kReadSettings;
-  if (reads ? MayUseSubject(context, right, subject) : May(right, subject)) return OkStatus();
+  if (reads ? MayUseSubject(context, right, subject, topic_exists) : May(right, subject)) return OkStatus();
   const std::string_view topic = schema::TopicOfSubject(subject);
   std::string resource = "the cluster";
   if (!subject.empty())

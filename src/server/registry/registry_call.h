@@ -50,11 +50,12 @@ struct RegistryCall {
 
   /// The empty subject stands for the registry's defaults.
   bool May(SubjectRight right, std::string_view subject) const {
-    return MayUseSubject(context, right, subject) && !IsOfHiddenTopic(context, right, subject, topic_exists);
+    return MayUseSubject(context, right, subject, topic_exists) &&
+           !IsOfHiddenTopic(context, right, subject, topic_exists);
   }
   /// Whether the caller may read the version's subject, or that of a version that references it, directly or not.
   bool MayRead(const schema::VersionPlace& place);
-  /// Admits reading a subject of a hidden topic, which Find then lacks. A refusal would reveal that the topic exists.
+  /// Admits reading a subject for which IsOfHiddenTopic holds. Find then lacks it.
   Status Authorize(SubjectRight right, std::string_view subject);
   /// The subject in the path, or the empty one if the path has none.
   Result<std::string> SubjectInPath();

@@ -1,6 +1,8 @@
 #include <gtest/gtest.h>
 
+#include <array>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "meta/memory/memory_metadata_store.h"
@@ -201,6 +203,78 @@ TEST_F(RegistryTest, ASubjectOfAHiddenTopicSeemsNotToExist) {
   node_.authorizer = &auditor;
   EXPECT_EQ(WithoutGuid(Call("GET", "/subjects/salaries-raise/versions/1")), FixedSchema(3));
   EXPECT_EQ(IdOf("/subjects/salaries-raise", FixedSchema(3)), "3");
+}
+
+/// May do anything with the topics that `covers`, and `on_cluster` with the cluster.
+struct NameGrants final : public Authorizer {
+  bool Allowed(const ClientSession&, AclOperation operation, ResourceType type, std::string_view name) const override {
+    return type == ResourceType::kTopic ? covers(name) : operation == on_cluster;
+  }
+  bool AllowedOnAny(const ClientSession&, AclOperation, ResourceType) const override { return false; }
+
+  bool (*covers)(std::string_view) = nullptr;
+  std::optional<AclOperation> on_cluster;
+};
+
+/// The responses to all kinds of request for the subject "salaries-raise", each as a line that starts with its status.
+std::string ResponsesAbout(const NameGrants& grants, std::set<std::string_view> topics, bool registered) {
+  SimScheduler sim(1);
+  MemoryMetadataStore meta(sim.runtime(), MemoryMetadataOptions());
+  RegistryNode node(sim.runtime(), meta);
+  node.topics = std::move(topics);
+  const std::string subject = "/subjects/salaries-raise";
+  const std::string level = R"({"compatibility":"NONE"})";
+  if (registered) {
+    EXPECT_EQ(sim.Run(node.Call("POST", subject + "/versions", FixedSchema(1)))->status, 200);
+    EXPECT_EQ(sim.Run(node.Call("PUT", "/config/salaries-raise", level))->status, 200);
+  }
+  node.authorizer = &grants;
+  const std::vector<std::array<std::string, 3>> requests = {
+      {"POST", subject + "/versions", FixedSchema(2)},
+      {"POST", subject, FixedSchema(1)},
+      {"POST", "/compatibility" + subject + "/versions", FixedSchema(3)},
+      {"GET", "/subjects", ""},
+      {"GET", "/schemas/ids/1", ""},
+      {"GET", subject + "/versions", ""},
+      {"GET", subject + "/versions/1", ""},
+      {"GET", "/config/salaries-raise", ""},
+      {"PUT", "/config/salaries-raise", level},
+      {"PUT", "/mode/salaries-raise", R"({"mode":"READWRITE"})"},
+      {"DELETE", subject, ""}};
+  std::string lines;
+  for (const auto& [method, target, body] : requests) {
+    const HttpResponse response = sim.Run(node.Call(method, target, body)).value();
+    lines += std::to_string(response.status) + " " + response.body + "\n";
+  }
+  return lines;
+}
+
+TEST(RegistryAccess, NoResponseDependsOnWhetherAHiddenTopicExists) {
+  struct Case {
+    bool (*covers)(std::string_view);
+    std::optional<AclOperation> on_cluster;
+    bool has_subject;
+  };
+  const Case cases[] = {
+      {[](std::string_view name) { return name == "salaries-raise"; }, std::nullopt, true},
+      {[](std::string_view name) { return name == "salaries-raise"; }, AclOperation::kDescribe, true},
+      {[](std::string_view name) { return name.starts_with("salaries-r"); }, std::nullopt, true},
+      {[](std::string_view name) { return name.starts_with("salaries"); }, std::nullopt, true},
+      {[](std::string_view name) { return name.starts_with("salaries-"); }, std::nullopt, false},
+      {[](std::string_view name) { return name != "salaries"; }, std::nullopt, false},
+      {[](std::string_view) { return false; }, AclOperation::kDescribeConfigs, false}};
+  for (const Case& one : cases) {
+    SCOPED_TRACE(&one - cases);
+    NameGrants grants;
+    grants.covers = one.covers;
+    grants.on_cluster = one.on_cluster;
+    for (const bool registered : {false, true}) {
+      const std::string responses = ResponsesAbout(grants, {"salaries"}, registered);
+      EXPECT_EQ(responses, ResponsesAbout(grants, {}, registered));
+      EXPECT_TRUE(responses.starts_with(one.has_subject ? "200" : "403")) << responses;
+      EXPECT_EQ(responses == ResponsesAbout(grants, {"salaries"}, !registered), !one.has_subject);
+    }
+  }
 }
 
 TEST(ClientTurns, OneClientCannotTakeTheLastTurn) {
