@@ -1,5 +1,6 @@
 #include "format/json.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -26,32 +27,41 @@ class TreeBuilder : public nlohmann::json_sax<nlohmann::json> {
     return std::move(root_);
   }
 
-  bool null() override { return Place(JsonValue()); }
-  bool boolean(bool value) override { return Place(JsonValue::Bool(value)); }
-  bool number_integer(number_integer_t value) override { return Place(JsonValue::Int(value)); }
-  bool number_unsigned(number_unsigned_t value) override {
-    if (std::in_range<std::int64_t>(value)) return Place(JsonValue::Int(static_cast<std::int64_t>(value)));
-    return PlaceNumber(std::to_string(value));
+  bool null() override { return Place(JsonValue::Kind::kNull) != nullptr; }
+  bool boolean(bool value) override {
+    Place(JsonValue::Kind::kBool)->boolean = value;
+    return true;
   }
-  bool number_float(number_float_t, const string_t& text) override { return PlaceNumber(text); }
-  bool number_float(long double, const string_t& text) { return PlaceNumber(text); }
-  bool string(string_t& value) override { return Place(JsonValue::String(value)); }
+  bool number_integer(number_integer_t value) override {
+    Place(JsonValue::Kind::kInt)->integer = value;
+    return true;
+  }
+  bool number_unsigned(number_unsigned_t value) override {
+    if (std::in_range<std::int64_t>(value)) return number_integer(static_cast<std::int64_t>(value));
+    return PlaceText(JsonValue::Kind::kNumber, std::to_string(value));
+  }
+  bool number_float(number_float_t, const string_t& text) override { return PlaceText(JsonValue::Kind::kNumber, text); }
+  bool number_float(long double, const string_t& text) { return PlaceText(JsonValue::Kind::kNumber, text); }
+  bool string(string_t& value) override { return PlaceText(JsonValue::Kind::kString, value); }
   bool binary(binary_t&) override { return false; }
-  bool start_object(std::size_t) override { return Open(JsonValue::Object()); }
+  bool start_object(std::size_t) override { return Open(JsonValue::Kind::kObject); }
   bool end_object() override { return Close(); }
-  bool start_array(std::size_t) override { return Open(JsonValue::Array()); }
+  bool start_array(std::size_t) override { return Open(JsonValue::Kind::kArray); }
   bool end_array() override { return Close(); }
 
   bool key(string_t& name) override {
     JsonValue& parent = *open_.back();
-    const auto [known, fresh] = names_.back().emplace(name, parent.members.size());
-    member_ = known->second;
-    if (!fresh && syntax_ == JsonSyntax::kLenient) return true;
+    member_ = IndexOf(parent.members, name);
+    const bool fresh = member_ == parent.members.size();
+    if (!fresh && syntax_ == JsonSyntax::kLenient) {
+      parent.members[member_].value = JsonValue();
+      return true;
+    }
     if (!fresh) {
       status_ = Corrupt("duplicate json member").With("object", object_).With("field", name);
       return false;
     }
-    parent.members.push_back(JsonMember{name, JsonValue()});
+    parent.members.emplace_back().name = name;
     return true;
   }
 
@@ -63,40 +73,38 @@ class TreeBuilder : public nlohmann::json_sax<nlohmann::json> {
  private:
   Status Fail(std::string_view sentence) const { return Corrupt(sentence).With("object", object_); }
 
-  bool PlaceNumber(std::string text) {
-    JsonValue value;
-    value.kind = JsonValue::Kind::kNumber;
-    value.text = std::move(text);
-    return Place(std::move(value));
+  /// The number of members if `name` is new. Only a large object gets an index.
+  std::size_t IndexOf(const std::vector<JsonMember>& members, const std::string& name) {
+    if (members.size() < 12) {
+      return static_cast<std::size_t>(std::ranges::find(members, name, &JsonMember::name) - members.begin());
+    }
+    std::map<std::string, std::size_t>& index = names_.back();
+    for (std::size_t i = index.size(); i < members.size(); ++i) index.emplace(members[i].name, i);
+    return index.emplace(name, members.size()).first->second;
   }
 
-  JsonValue* Slot(JsonValue value) {
-    if (open_.empty()) {
-      root_ = std::move(value);
-      return &root_;
-    }
-    JsonValue& parent = *open_.back();
-    if (parent.kind == JsonValue::Kind::kObject) {
-      parent.members[member_].value = std::move(value);
-      return &parent.members[member_].value;
-    }
-    parent.items.push_back(std::move(value));
-    return &parent.items.back();
-  }
-
-  bool Place(JsonValue value) {
-    Slot(std::move(value));
+  bool PlaceText(JsonValue::Kind kind, const std::string& text) {
+    Place(kind)->text = text;
     return true;
   }
 
+  JsonValue* Place(JsonValue::Kind kind) {
+    JsonValue* slot = &root_;
+    if (!open_.empty()) {
+      JsonValue& parent = *open_.back();
+      slot = parent.kind == JsonValue::Kind::kObject ? &parent.members[member_].value : &parent.items.emplace_back();
+    }
+    slot->kind = kind;
+    return slot;
+  }
+
   // A pointer into a parent stays good: the parent grows only after this child is closed.
-  bool Open(JsonValue value) {
+  bool Open(JsonValue::Kind kind) {
     if (open_.size() == max_depth_) {
       status_ = Fail("json is nested too deeply");
       return false;
     }
-    JsonValue* slot = Slot(std::move(value));
-    open_.push_back(slot);
+    open_.push_back(Place(kind));
     names_.emplace_back();
     return true;
   }

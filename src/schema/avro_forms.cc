@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "format/deep_json.h"
+
 namespace lakestream::schema {
 namespace {
 
@@ -21,29 +23,66 @@ void ShortenPrimitives(JsonValue& json) {
   if (type != nullptr && type->kind == JsonValue::Kind::kString) json = JsonValue(*type);
 }
 
-/// The members of `json` that Java keeps as custom properties.
-JsonValue AvroProperties(const JsonValue& json, std::initializer_list<std::string_view> reserved) {
-  JsonValue properties = JsonValue::Object();
-  for (const JsonMember& member : json.members) {
-    if (std::ranges::find(reserved, member.name) == reserved.end()) properties.Add(member.name, member.value);
-  }
-  return properties;
-}
+std::string CanonicalText(const JsonValue& json) { return DumpCanonicalJson(json, Reals::kDouble); }
+std::string CanonicalString(std::string_view text) { return CanonicalText(JsonValue::String(text)); }
 
-JsonValue TypeProperties(const JsonValue& json) {
-  return AvroProperties(
+/// Appends an item to an array that is open.
+void AppendItem(const std::string& item, std::string& array) { array.append(array.size() > 1 ? "," : "").append(item); }
+
+/// An object whose values are printed already, so that large ones are not copied as trees.
+class CanonicalObject {
+ public:
+  /// Starts with the members of `json` that Java keeps as custom properties.
+  CanonicalObject(const JsonValue& json, std::initializer_list<std::string_view> reserved) {
+    members_.reserve(json.members.size() + 1);
+    for (const JsonMember& member : json.members) {
+      if (std::ranges::find(reserved, member.name) == reserved.end()) Add(member.name, CanonicalText(member.value));
+    }
+  }
+
+  /// `name` outlives this.
+  void Add(std::string_view name, std::string text) { members_.emplace_back(name, std::move(text)); }
+
+  std::string Print() {
+    std::ranges::sort(members_);
+    std::string out = "{";
+    for (const auto& [name, text] : members_) {
+      out.append(out.size() > 1 ? "," : "").append(CanonicalString(name)).append(":").append(text);
+    }
+    out += '}';
+    return out;
+  }
+
+ private:
+  std::vector<std::pair<std::string_view, std::string>> members_;
+};
+
+CanonicalObject TypeProperties(const JsonValue& json) {
+  return CanonicalObject(
       json, {"type", "name", "namespace", "doc", "aliases", "fields", "symbols", "size", "items", "values"});
 }
 
-void AddDocAndAliases(const JsonValue& json, const std::vector<std::string>& aliases, JsonValue& out) {
+void AddDocAndAliases(const JsonValue& json, const std::vector<std::string>& aliases, CanonicalObject& out) {
   const JsonValue* const doc = json.Find("doc");
-  if (doc != nullptr && doc->kind == JsonValue::Kind::kString && !doc->text.empty()) out.Add("doc", *doc);
-  if (aliases.empty()) return;
-  JsonValue list = JsonValue::Array();
-  for (const std::string_view alias : std::set<std::string_view>(aliases.begin(), aliases.end())) {
-    list.Append(JsonValue::String(alias));
+  if (doc != nullptr && doc->kind == JsonValue::Kind::kString && !doc->text.empty()) {
+    out.Add("doc", CanonicalText(*doc));
   }
-  out.Add("aliases", std::move(list));
+  if (aliases.empty()) return;
+  std::string list = "[";
+  for (const std::string_view alias : std::set<std::string_view>(aliases.begin(), aliases.end())) {
+    AppendItem(CanonicalString(alias), list);
+  }
+  out.Add("aliases", list + "]");
+}
+
+/// Java reads the default "1.5" of a float or a double as a number.
+std::string CanonicalDefault(const JsonValue& value, Kind kind) {
+  if (value.kind != JsonValue::Kind::kString || (kind != Kind::kFloat && kind != Kind::kDouble)) {
+    return CanonicalText(value);
+  }
+  const Result<JsonValue> number = ParseDeepJson(value.text.substr(0, 100), "default", 1, JsonSyntax::kLenient);
+  const bool valid = number.ok() && (number->kind == JsonValue::Kind::kInt || number->kind == JsonValue::Kind::kNumber);
+  return CanonicalText(valid ? *number : value);
 }
 
 /// Lists the named types in the order of their first use, and refers to them by their places in that list.
@@ -52,65 +91,60 @@ class AvroCanonicalizer {
   explicit AvroCanonicalizer(const AvroDefinitions& definitions) : definitions_(definitions) {}
 
   std::string Print(const JsonValue& json, const Type& type) {
-    std::string text = DumpCanonicalJson(Use(json, type), Reals::kDouble);
-    for (std::size_t next = 0; next < named_.size();)
-      text += DumpCanonicalJson(Define(*named_[next++]), Reals::kDouble);
+    std::string text = Use(json, type);
+    for (std::size_t next = 0; next < named_.size();) text += Define(*named_[next++]);
     return text;
   }
 
  private:
-  JsonValue Use(const JsonValue& json, const Type& type) {
+  std::string Use(const JsonValue& json, const Type& type) {
     if (!type.name.empty()) {
       const auto [place, fresh] = places_.emplace(&type, std::ssize(named_));
       if (fresh) named_.push_back(&type);
-      return JsonValue::Int(place->second);
+      return CanonicalText(JsonValue::Int(place->second));
     }
     if (type.kind == Kind::kUnion) {
-      JsonValue branches = JsonValue::Array();
-      for (std::size_t i = 0; i < type.fields.size(); ++i) branches.Append(Use(json.items[i], *type.fields[i].type));
+      std::string branches = "[";
+      for (std::size_t i = 0; i < type.fields.size(); ++i) {
+        AppendItem(Use(json.items[i], *type.fields[i].type), branches);
+      }
+      branches += ']';
       return branches;
     }
-    JsonValue out = TypeProperties(json);
-    out.Add("type", JsonValue::String(KindName(type.kind)));
+    CanonicalObject out = TypeProperties(json);
+    out.Add("type", CanonicalString(KindName(type.kind)));
     if (type.kind == Kind::kArray) out.Add("items", Use(*json.Find("items"), *type.element));
     if (type.kind == Kind::kMap) out.Add("values", Use(*json.Find("values"), *type.element->fields[1].type));
-    return out;
+    return out.Print();
   }
 
-  JsonValue Define(const Type& type) {
+  std::string Define(const Type& type) {
     const JsonValue& json = *definitions_.at(&type);
-    JsonValue out = TypeProperties(json);
-    out.Add("type", *json.Find("type")).Add("name", JsonValue::String(type.name));
+    CanonicalObject out = TypeProperties(json);
+    out.Add("type", CanonicalText(*json.Find("type")));
+    out.Add("name", CanonicalString(type.name));
     AddDocAndAliases(json, type.aliases, out);
-    if (type.kind == Kind::kFixed) out.Add("size", *json.Find("size"));
-    if (type.kind == Kind::kEnum) out.Add("symbols", *json.Find("symbols"));
-    if (type.kind != Kind::kRecord) return out;
-    JsonValue fields = JsonValue::Array();
+    if (type.kind == Kind::kFixed) out.Add("size", CanonicalText(*json.Find("size")));
+    if (type.kind == Kind::kEnum) out.Add("symbols", CanonicalText(*json.Find("symbols")));
+    if (type.kind != Kind::kRecord) return out.Print();
+    std::string fields = "[";
     const std::vector<JsonValue>& items = json.Find("fields")->items;
-    for (std::size_t i = 0; i < items.size(); ++i) fields.Append(DefineField(items[i], type.fields[i]));
-    out.Add("fields", std::move(fields));
-    return out;
+    for (std::size_t i = 0; i < items.size(); ++i) AppendItem(DefineField(items[i], type.fields[i]), fields);
+    out.Add("fields", fields + "]");
+    return out.Print();
   }
 
-  JsonValue DefineField(const JsonValue& json, const Field& field) {
-    JsonValue out = AvroProperties(json, {"type", "doc", "aliases", "order"});
+  std::string DefineField(const JsonValue& json, const Field& field) {
+    CanonicalObject out(json, {"type", "doc", "aliases", "order", "default"});
     out.Add("type", Use(*json.Find("type"), *field.type));
     AddDocAndAliases(json, field.aliases, out);
     if (const JsonValue* const given = json.Find("order")) {
       std::string order = given->text;
       for (char& c : order) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-      if (order != "ascending") out.Add("order", JsonValue::String(order));
+      if (order != "ascending") out.Add("order", CanonicalString(order));
     }
-    if (field.type->kind != Kind::kFloat && field.type->kind != Kind::kDouble) return out;
-    // Java reads the default "1.5" as a number.
-    for (JsonMember& member : out.members) {
-      if (member.name != "default" || member.value.kind != JsonValue::Kind::kString) continue;
-      Result<JsonValue> number = ParseJson(member.value.text.substr(0, 100), "default");
-      if (number.ok() && (number->kind == JsonValue::Kind::kInt || number->kind == JsonValue::Kind::kNumber)) {
-        member.value = *std::move(number);
-      }
-    }
-    return out;
+    if (field.has_default) out.Add("default", CanonicalDefault(*json.Find("default"), field.type->kind));
+    return out.Print();
   }
 
   const AvroDefinitions& definitions_;
@@ -126,7 +160,7 @@ std::string CanonicalAvro(const JsonValue& json, const Type& type, const AvroDef
 
 std::string AvroNotation(JsonValue json) {
   ShortenPrimitives(json);
-  return DumpJson(SortMembers(std::move(json)));
+  return DumpCanonicalJson(json, Reals::kAsWritten);
 }
 
 }  // namespace lakestream::schema

@@ -47,8 +47,9 @@ class AvroReorderer {
     std::erase_if(definition.members, [](const JsonMember& m) { return m.name == "name" || m.name == "namespace"; });
     definition.Add("name", JsonValue::String(name.substr(name.rfind('.') + 1)));
     definition.Add("namespace", JsonValue::String(inner_space));
-    const auto [known, fresh] = definitions_.try_emplace(name, definition);
-    return fresh || known->second == definition;
+    if (const auto known = definitions_.find(name); known != definitions_.end()) return known->second == definition;
+    definitions_.emplace(name, std::move(definition));
+    return true;
   }
 
   bool PlaceDefinitions(JsonValue& type, const std::string& space, std::size_t depth) {

@@ -138,6 +138,7 @@ class AvroParser {
     const std::string* const name = json.kind == JsonKind::kString ? &json.text : FindText(json, "type");
     if (name == nullptr) return InvalidArgument("a type must be a name, a union, or an object whose type is a name");
     if (const std::optional<Kind> primitive = FindAvroPrimitive(*name)) {
+      if (json.Find("logicalType") == nullptr) return &schema_.PlainType(*primitive);
       Type& type = schema_.AddType(*primitive);
       if (logical_types_ == LogicalTypes::kApply) ApplyLogicalType(json, type);
       return &type;
@@ -262,6 +263,7 @@ class AvroParser {
     }
     const std::string space = AvroNamespaceOf(type.name);
     std::set<std::string_view> seen;
+    type.fields.reserve(fields->items.size());
     for (const JsonValue& item : fields->items) {
       const std::string* const name = FindText(item, "name");
       const JsonValue* const field_type = item.Find("type");
@@ -344,6 +346,8 @@ Result<std::shared_ptr<const Schema>> ParseAvroInOrder(std::string_view text, st
   }
   schema->root = *root;
   schema->units = kMaxSchemaJsonValues - values_left;
+  // Without `reordered`, a text for the forms is being parsed for the second time.
+  if (forms != nullptr && reordered == nullptr) schema->units += schema->units / 2;
   if (forms != nullptr) {
     forms->compact = DumpJson(json);
     forms->canonical = CanonicalAvro(json, *schema->root, parser.definitions());

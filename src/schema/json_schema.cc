@@ -1,10 +1,10 @@
 #include "schema/json_schema.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <initializer_list>
 #include <set>
-#include <unordered_map>
 #include <utility>
 
 #include "base/try.h"
@@ -360,11 +360,19 @@ class JsonTypeBuilder {
   std::size_t copied_ = 0;
 };
 
-std::unordered_map<std::string_view, KeywordShape> KeywordShapes() {
+/// The keywords by KeywordSlot. A comparison looks up millions of names, for which a real hash is too slow.
+using KeywordTable = std::array<std::vector<std::pair<std::string_view, KeywordShape>>, 256>;
+
+std::uint8_t KeywordSlot(std::string_view name) {
+  if (name.empty()) return 0;
+  return static_cast<std::uint8_t>(name.size() * 37 + static_cast<std::size_t>(name[name.size() / 4] * 5 + name.back()));
+}
+
+KeywordTable KeywordShapes() {
   using enum KeywordShape;
-  std::unordered_map<std::string_view, KeywordShape> shapes;
+  KeywordTable shapes;
   const auto add = [&shapes](KeywordShape shape, std::initializer_list<std::string_view> keywords) {
-    for (const std::string_view keyword : keywords) shapes.emplace(keyword, shape);
+    for (const std::string_view keyword : keywords) shapes[KeywordSlot(keyword)].emplace_back(keyword, shape);
   };
   add(kSchemaOrList, {"items"});
   add(kDefinitions, {"definitions", "$defs"});
@@ -382,10 +390,11 @@ std::unordered_map<std::string_view, KeywordShape> KeywordShapes() {
 }  // namespace
 
 KeywordShape ShapeOfKeyword(std::string_view keyword) {
-  static const std::unordered_map<std::string_view, KeywordShape> kShapes = KeywordShapes();
-  // Hashing a long name would make a step of a comparison slow.
-  const auto found = keyword.size() < 32 ? kShapes.find(keyword) : kShapes.end();
-  return found == kShapes.end() ? KeywordShape::kUnknown : found->second;
+  static const KeywordTable kShapes = KeywordShapes();
+  for (const auto& [name, shape] : kShapes[KeywordSlot(keyword)]) {
+    if (name == keyword) return shape;
+  }
+  return KeywordShape::kUnknown;
 }
 
 Result<std::shared_ptr<const Schema>> ParseJsonSchema(std::string_view text, std::span<const Dependency> dependencies,
@@ -402,9 +411,8 @@ Result<std::shared_ptr<const Schema>> ParseJsonSchema(std::string_view text, std
   schema->units = kMaxSchemaJsonValues - values_left;
   if (forms != nullptr) {
     forms->compact = DumpJson(json);
-    JsonValue sorted = SortMembers(json);
-    forms->notation = DumpJson(sorted);
-    forms->canonical = DumpCanonicalJson(std::move(sorted), Reals::kExact);
+    forms->notation = DumpCanonicalJson(json, Reals::kAsWritten);
+    forms->canonical = DumpCanonicalJson(json, Reals::kExact);
   }
   const JsonValue& document = schema->documents.emplace_back(std::move(json));
   LS_TRY(linker.AddDocument(document, ""));

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
+#include <cstdlib>
 
 #include "format/deep_json.h"
 
@@ -16,12 +18,16 @@ constexpr std::array<std::string_view, 24> kKindNames = {
     "sint32", "sint64",  "fixed32", "fixed64", "sfixed32", "sfixed64", "group",  "any"};
 
 /// As digits without leading or trailing zeros, and an exponent.
-std::string CanonicalNumber(std::string_view text) {
-  const std::size_t mark = std::min(text.find_first_of("eE"), text.size());
+void AppendCanonicalNumber(std::string_view text, std::string& out) {
+  const auto is_mark = [](char c) { return c == 'e' || c == 'E'; };
+  const auto mark = static_cast<std::size_t>(std::ranges::find_if(text, is_mark) - text.begin());
   std::string_view power = text.substr(std::min(mark + 1, text.size()));
   if (power.starts_with('+')) power.remove_prefix(1);
   std::int32_t given = 0;
-  if (!power.empty() && std::from_chars(power.begin(), power.end(), given).ec != std::errc()) return std::string(text);
+  if (!power.empty() && std::from_chars(power.begin(), power.end(), given).ec != std::errc()) {
+    out += text;
+    return;
+  }
   std::int64_t exponent = given;
   std::string digits;
   bool fraction = false;
@@ -32,24 +38,73 @@ std::string CanonicalNumber(std::string_view text) {
     if (fraction) --exponent;
   }
   for (; digits.ends_with('0'); digits.pop_back()) ++exponent;
-  return digits.empty() ? "0" : (text.starts_with('-') ? "-" : "") + digits + "e" + std::to_string(exponent);
+  if (digits.empty()) return out.push_back('0');
+  if (text.starts_with('-')) out += '-';
+  out.append(digits).append(1, 'e').append(std::to_string(exponent));
 }
 
-void RespellNumbers(JsonValue& value, Reals reals) {
-  for (JsonValue& item : value.items) RespellNumbers(item, reals);
-  for (JsonMember& member : value.members) RespellNumbers(member.value, reals);
-  if (value.kind == JsonValue::Kind::kInt) {
-    value.kind = JsonValue::Kind::kNumber;
-    value.text = std::to_string(value.integer);
+void AppendCanonicalDouble(const std::string& text, std::string& out) {
+  // A double keeps 15 digits, and Java keeps an integer whole.
+  const bool has_exponent = std::ranges::any_of(text, [](char c) { return c == 'e' || c == 'E'; });
+  if (!has_exponent && (text.size() <= 15 || text.find('.') == std::string::npos)) {
+    return AppendCanonicalNumber(text, out);
   }
-  if (value.kind != JsonValue::Kind::kNumber) return;
   double real = 0;
-  if (reals == Reals::kDouble && value.text.find_first_of(".eE") != std::string::npos &&
-      std::from_chars(value.text.data(), value.text.data() + value.text.size(), real).ec == std::errc()) {
-    char text[32];
-    value.text.assign(text, std::to_chars(text, std::end(text), real, std::chars_format::scientific).ptr);
+  if (std::from_chars(text.data(), text.data() + text.size(), real).ec != std::errc()) {
+    real = std::strtod(text.c_str(), nullptr);
   }
-  value.text = CanonicalNumber(value.text);
+  if (std::isinf(real)) {
+    // Java prints it as a string.
+    out += real < 0 ? R"("-Infinity")" : R"("Infinity")";
+    return;
+  }
+  char shortest[32];
+  const char* const end = std::to_chars(shortest, std::end(shortest), real, std::chars_format::scientific).ptr;
+  AppendCanonicalNumber(std::string_view(shortest, static_cast<std::size_t>(end - shortest)), out);
+}
+
+void AppendJsonString(const std::string& text, std::string& out) {
+  const auto is_plain = [](char c) { return static_cast<unsigned char>(c) >= 0x20 && c != '"' && c != '\\'; };
+  if (std::ranges::all_of(text, is_plain)) {
+    out.append(1, '"').append(text).push_back('"');
+  } else {
+    out += DumpJson(JsonValue::String(text));
+  }
+}
+
+void AppendCanonicalJson(const JsonValue& value, Reals reals, std::string& out) {
+  using enum JsonValue::Kind;
+  if (value.kind == kArray) {
+    out += '[';
+    for (const JsonValue& item : value.items) {
+      if (&item != value.items.data()) out += ',';
+      AppendCanonicalJson(item, reals, out);
+    }
+    out += ']';
+  } else if (value.kind == kObject) {
+    std::vector<const JsonMember*> sorted;
+    sorted.reserve(value.members.size());
+    for (const JsonMember& member : value.members) sorted.push_back(&member);
+    std::ranges::sort(sorted, {}, &JsonMember::name);
+    out += '{';
+    for (const JsonMember* member : sorted) {
+      if (member != sorted.front()) out += ',';
+      AppendJsonString(member->name, out);
+      out += ':';
+      AppendCanonicalJson(member->value, reals, out);
+    }
+    out += '}';
+  } else if (value.kind == kString) {
+    AppendJsonString(value.text, out);
+  } else if (reals == Reals::kAsWritten || (value.kind != kInt && value.kind != kNumber)) {
+    out += DumpJson(value);
+  } else if (value.kind == kInt) {
+    AppendCanonicalNumber(std::to_string(value.integer), out);
+  } else if (reals == Reals::kExact) {
+    AppendCanonicalNumber(value.text, out);
+  } else {
+    AppendCanonicalDouble(value.text, out);
+  }
 }
 
 Result<JsonValue> ParseCountedJson(std::string_view text, std::string_view object, JsonSyntax syntax,
@@ -100,9 +155,10 @@ JsonValue SortMembers(JsonValue value) {
   return value;
 }
 
-std::string DumpCanonicalJson(JsonValue value, Reals reals) {
-  RespellNumbers(value, reals);
-  return DumpJson(SortMembers(std::move(value)));
+std::string DumpCanonicalJson(const JsonValue& value, Reals reals) {
+  std::string out;
+  AppendCanonicalJson(value, reals, out);
+  return out;
 }
 
 }  // namespace lakestream::schema

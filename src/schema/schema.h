@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -135,11 +136,18 @@ struct Schema {
   Schema& operator=(const Schema&) = delete;
 
   Type& AddType(Kind kind) { return types.emplace_back(Type{.kind = kind}); }
+  /// The same for a type that has nothing but its kind, and so is shared.
+  const Type& PlainType(Kind kind) {
+    const Type*& type = plain_types[static_cast<std::size_t>(kind)];
+    if (type == nullptr) type = &AddType(kind);
+    return *type;
+  }
 
   const Language language;
   /// For Protobuf the file: `name` is its package and `nested` its messages.
   const Type* root = nullptr;
   std::deque<Type> types;
+  std::array<const Type*, static_cast<std::size_t>(Kind::kAny) + 1> plain_types = {};  ///< By kind.
   /// Why the schema breaks its specification although its records can be read; empty if it does not.
   std::string flaw;
   /// The size of its text and those of its dependencies, in values or tokens and elements. Parsing takes time for each.
@@ -184,10 +192,11 @@ Result<JsonValue> ParseSchemaJson(std::string_view text, std::size_t* values_lef
 /// `value` with the members of every object sorted by name.
 JsonValue SortMembers(JsonValue value);
 
-/// Which numbers with a fraction or an exponent are equal.
-enum class Reals : std::uint8_t { kDouble, kExact };
+/// Which numbers are equal: those with the same text; also all with the same value; or also those with a fraction or
+/// an exponent that Java rounds to the same double.
+enum class Reals : std::uint8_t { kAsWritten, kExact, kDouble };
 
-/// With sorted members, and with one spelling for each number.
-std::string DumpCanonicalJson(JsonValue value, Reals reals);
+/// With sorted members, and with one spelling for equal numbers.
+std::string DumpCanonicalJson(const JsonValue& value, Reals reals);
 
 }  // namespace lakestream::schema

@@ -16,6 +16,11 @@ void FuzzOne(ByteSpan input) {
     schema::SchemaForms forms;
     const auto first = schema::ParseSchema(language, text.substr(0, cut), {}, &forms);
     if (!FuzzAnswer(schema::LanguageName(language).data(), first.status(), {StatusCode::kInvalidArgument})) continue;
+    // Without the forms, a Protobuf text goes to another parser.
+    const auto types = schema::ParseSchema(language, text.substr(0, cut), {});
+    LS_INVARIANT(language != Language::kProtobuf || (types.ok() && (*types)->flaw == (*first)->flaw &&
+                                                     (*types)->types.size() == (*first)->types.size()),
+                 "both parsers give the same types");
     schema::SchemaForms other;
     const auto second = schema::ParseSchema(language, text.substr(cut + 1), {}, &other);
     if (!second.ok()) continue;

@@ -105,7 +105,14 @@ class JsonProver {
   }
 
   const Node* Lookup(const Node* map, std::string_view name) {
-    return map != nullptr && comparison_.Spend(1 + map->members.size() / 32) ? map->Find(name) : nullptr;
+    if (map == nullptr || !comparison_.Spend(map->members.size() < 16 ? 1 : 4)) return nullptr;
+    if (map->members.size() < 16) return map->Find(name);
+    const auto [index, fresh] = indexes_.try_emplace(map);
+    if (fresh) {
+      for (const JsonMember& member : map->members) index->second.emplace(member.name, &member.value);
+    }
+    const auto found = index->second.find(name);
+    return found == index->second.end() ? nullptr : found->second;
   }
 
   void Learn(const Node& node, Facts& facts) {
@@ -282,7 +289,7 @@ class JsonProver {
   bool AllListed(std::span<const Node> values, unsigned types, std::span<const Node> allowed) {
     if (!comparison_.Spend(kStepsOfListedValue * (values.size() + allowed.size()))) return false;
     const auto text_of = [this](const Node& value) {
-      std::string text = DumpJson(SortMembers(value));
+      std::string text = DumpCanonicalJson(value, Reals::kAsWritten);
       comparison_.Spend(text.size());
       return text;
     };
@@ -510,6 +517,7 @@ class JsonProver {
   Claims assumed_;                       // proved, or being proved
   std::vector<Claims::iterator> order_;  // of insertion into assumed_
   std::set<const Node*> exclusive_;      // the choices that come from oneOf
+  std::map<const Node*, std::map<std::string_view, const Node*>> indexes_;  // of large objects, by name
   // The results of AllListed, since many properties may share a long list.
   std::map<std::tuple<const Node*, const Node*, unsigned>, bool> listed_;
 };

@@ -23,16 +23,23 @@ using WrittenOptions = pb::RepeatedPtrField<pb::UninterpretedOption>;
 /// The words, strings and symbols of a text. After the first error, the text seems to have ended.
 class JavaScanner {
  public:
-  JavaScanner(std::string_view text, ProtoUsage& usage) : text_(text), rest_(text), usage_(usage) {}
+  /// With `common`, it refuses what protoc reads differently.
+  JavaScanner(std::string_view text, ProtoUsage& usage, bool common)
+      : text_(text), rest_(text), usage_(usage), common_(common) {}
 
   const Status& status() const { return status_; }
   bool ok() const { return status_.ok(); }
+  bool common() const { return common_; }
 
   void Fail(std::string_view what) {
     if (!ok()) return;
     const auto line = 1 + std::ranges::count(text_.substr(0, text_.size() - rest_.size()), '\n');
     status_ = InvalidArgument("line " + std::to_string(line) + ": " + std::string(what));
     rest_ = {};
+  }
+
+  void NoteDifferenceFromProtoc() {
+    if (common_) Fail("protoc reads this differently");
   }
 
   void Count(std::size_t tokens) {
@@ -52,7 +59,10 @@ class JavaScanner {
 
   bool AtEnd() {
     for (;;) {
-      rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size()));
+      while (!rest_.empty() && (rest_[0] == ' ' || rest_[0] == '\n' || rest_[0] == '\t' || rest_[0] == '\r')) {
+        rest_.remove_prefix(1);
+      }
+      if (!rest_.starts_with('/')) return rest_.empty();
       if (rest_.starts_with("//")) {
         rest_.remove_prefix(std::min(rest_.find('\n'), rest_.size()));
       } else if (const std::size_t end = rest_.starts_with("/*") ? rest_.find("*/", 2) : rest_.npos;
@@ -87,6 +97,7 @@ class JavaScanner {
     std::string word(rest_.substr(0, size));
     rest_.remove_prefix(size);
     if (size == 0) Fail("expected a name or a number");
+    if (common_ && StartsWithKeywordAndDot(word)) NoteDifferenceFromProtoc();
     return word;
   }
 
@@ -101,6 +112,9 @@ class JavaScanner {
   std::int32_t Number(std::string_view word) {
     const bool hexadecimal = word.starts_with("0x") || word.starts_with("0X");
     if (hexadecimal) word.remove_prefix(2);
+    if (!hexadecimal && word.size() > 1 && (word.starts_with('0') || word.starts_with("-0"))) {
+      NoteDifferenceFromProtoc();
+    }
     std::int32_t number = 0;
     const auto [end, error] = std::from_chars(word.begin(), word.end(), number, hexadecimal ? 16 : 10);
     if (error != std::errc() || end != word.end()) Fail("expected an integer");
@@ -126,6 +140,12 @@ class JavaScanner {
            (c >= 'A' && c <= 'Z');
   }
 
+  /// protoc reads `repeated.a.B` as two words.
+  static bool StartsWithKeywordAndDot(std::string_view word) {
+    constexpr std::string_view kKeywords[] = {"optional.", "required.", "repeated.", "stream."};
+    return std::ranges::any_of(kKeywords, [word](std::string_view keyword) { return word.starts_with(keyword); });
+  }
+
   char NextCharacter() {
     if (rest_.empty()) Fail("a string does not end");
     if (rest_.empty()) return '\0';
@@ -144,6 +164,7 @@ class JavaScanner {
       return static_cast<char>(code);
     }
     const char c = NextCharacter();
+    if (c == 'u' || c == 'U') NoteDifferenceFromProtoc();
     const std::size_t control = std::string_view("abfnrtv").find(c);
     return control == std::string_view::npos ? c : "\a\b\f\n\r\t\v"[control];
   }
@@ -151,6 +172,7 @@ class JavaScanner {
   const std::string_view text_;
   std::string_view rest_;
   ProtoUsage& usage_;
+  const bool common_;
   Status status_;
 };
 
@@ -173,7 +195,8 @@ std::string DefaultText(const ParsedField& field, const std::string& given) {
 }
 
 void SetFieldType(const std::string& name, ParsedField& field) {
-  for (int i = 1; i <= pb::FieldDescriptor::MAX_TYPE; ++i) {
+  const bool may_be_scalar = !name.empty() && name[0] >= 'a' && name[0] <= 'z';
+  for (int i = 1; may_be_scalar && i <= pb::FieldDescriptor::MAX_TYPE; ++i) {
     const auto type = static_cast<pb::FieldDescriptor::Type>(i);
     const bool scalar = type != pb::FieldDescriptor::TYPE_GROUP && type != pb::FieldDescriptor::TYPE_MESSAGE &&
                         type != pb::FieldDescriptor::TYPE_ENUM;
@@ -184,7 +207,7 @@ void SetFieldType(const std::string& name, ParsedField& field) {
 
 class JavaSyntaxParser {
  public:
-  JavaSyntaxParser(std::string_view text, ProtoUsage& usage) : in_(text, usage) {}
+  JavaSyntaxParser(std::string_view text, ProtoUsage& usage, bool common) : in_(text, usage, common) {}
 
   Status ReadFile(pb::FileDescriptorProto& file) {
     for (bool first = true; !in_.AtEnd(); first = false) {
@@ -300,9 +323,33 @@ class JavaSyntaxParser {
     ReadValue(option.mutable_aggregate_value()->assign(kOptionListField), 1);
   }
 
+  /// libprotobuf links a number only if it is stored as one.
+  void TypeNumber(pb::UninterpretedOption& option) {
+    using pb::io::Tokenizer;
+    const bool negative = option.identifier_value().starts_with('-');
+    const std::string digits = option.identifier_value().substr(negative ? 1 : 0);
+    if (!in_.common() || digits.empty() || (digits[0] != '.' && (digits[0] < '0' || digits[0] > '9'))) return;
+    option.clear_identifier_value();
+    const std::uint64_t max = std::numeric_limits<std::uint64_t>::max() >> (negative ? 1 : 0);
+    std::uint64_t whole = 0;
+    if (Tokenizer::ParseInteger(digits, max, &whole)) {
+      return negative ? option.set_negative_int_value(-static_cast<std::int64_t>(whole))
+                      : option.set_positive_int_value(whole);
+    }
+    double real = 0;
+    const char* const last = digits.data() + digits.size();
+    const auto [end, error] = std::from_chars(digits.data(), last, real);
+    if (error != std::errc() || end != last || digits.find_first_of(".eE") == std::string::npos) {
+      in_.NoteDifferenceFromProtoc();
+    }
+    option.set_double_value(negative ? -real : real);
+  }
+
   template <class Proto>
   void ReadOptionStatement(Proto& element) {
-    ReadOption(*element.mutable_options()->add_uninterpreted_option());
+    pb::UninterpretedOption& option = *element.mutable_options()->add_uninterpreted_option();
+    ReadOption(option);
+    TypeNumber(option);
     in_.Expect(';');
   }
 
@@ -360,6 +407,7 @@ class JavaSyntaxParser {
     in_.Expect('=');
     field.set_number(in_.Number(in_.Word()));
     if (word == "group") {
+      in_.NoteDifferenceFromProtoc();
       field.set_type(ParsedField::TYPE_GROUP);
       field.set_type_name(field.name());
       pb::LowerString(field.mutable_name());
@@ -374,7 +422,7 @@ class JavaSyntaxParser {
     for (pb::UninterpretedOption& option : ReadOptionsAndEnd()) AddFieldOption(std::move(option), field);
   }
 
-  static void AddFieldOption(pb::UninterpretedOption option, ParsedField& field) {
+  void AddFieldOption(pb::UninterpretedOption option, ParsedField& field) {
     const bool plain = option.name_size() == 1 && !option.name(0).is_extension();
     const std::string& value = option.has_string_value() ? option.string_value() : option.identifier_value();
     if (plain && option.name(0).name_part() == "default") {
@@ -382,6 +430,7 @@ class JavaSyntaxParser {
     } else if (plain && option.name(0).name_part() == "json_name") {
       field.set_json_name(value);
     } else {
+      TypeNumber(option);
       *field.mutable_options()->add_uninterpreted_option() = std::move(option);
     }
   }
@@ -418,7 +467,8 @@ class JavaSyntaxParser {
     const int first = message.extension_range_size();
     do ReadRange(*message.add_extension_range(), 1);
     while (in_.Take(','));
-    const WrittenOptions options = ReadOptionsAndEnd();
+    WrittenOptions options = ReadOptionsAndEnd();
+    for (pb::UninterpretedOption& option : options) TypeNumber(option);
     for (int i = first; i < message.extension_range_size() && in_.ok(); ++i) {
       for (const pb::UninterpretedOption& option : options) {
         in_.Count(kTokensOfOptionNamePart + option.ByteSizeLong());
@@ -495,6 +545,7 @@ class JavaSyntaxParser {
         in_.Expect('=');
         value.set_number(in_.Number(in_.Word()));
         WrittenOptions options = ReadOptionsAndEnd();
+        for (pb::UninterpretedOption& option : options) TypeNumber(option);
         if (!options.empty()) value.mutable_options()->mutable_uninterpreted_option()->Swap(&options);
       }
     }
@@ -540,7 +591,27 @@ class JavaSyntaxParser {
 }  // namespace
 
 Status ParseJavaSyntax(std::string_view text, ProtoUsage* usage, pb::FileDescriptorProto* file) {
-  return JavaSyntaxParser(text, *usage).ReadFile(*file);
+  return JavaSyntaxParser(text, *usage, false).ReadFile(*file);
+}
+
+Status ParseCommonSyntax(std::string_view text, ProtoUsage* usage, pb::FileDescriptorProto* file) {
+  return JavaSyntaxParser(text, *usage, true).ReadFile(*file);
+}
+
+std::size_t CountProtoMarks(std::string_view text) {
+  std::size_t marks = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == ';' || c == ',' || c == '{') ++marks;
+    if (c == '"' || c == '\'') {
+      for (++i; i < text.size() && text[i] != c; ++i) i += text[i] == '\\' ? 1 : 0;
+    } else if (c == '/' && text.substr(i).starts_with("//")) {
+      i = std::min(text.find('\n', i), text.size());
+    } else if (c == '/' && text.substr(i).starts_with("/*")) {
+      i = std::min(text.find("*/", i + 2), text.size()) + 1;
+    }
+  }
+  return marks;
 }
 
 }  // namespace lakestream::schema

@@ -11,4 +11,10 @@ namespace lakestream::schema {
 /// that protoc takes too, the file prints the same. Errors: invalid_argument.
 Status ParseJavaSyntax(std::string_view text, ProtoUsage* usage, pb::FileDescriptorProto* file);
 
+/// The same, but it also refuses what protoc would take and read differently, such as an octal number or a group.
+Status ParseCommonSyntax(std::string_view text, ProtoUsage* usage, pb::FileDescriptorProto* file);
+
+/// The semicolons, commas and opening braces outside comments and strings.
+std::size_t CountProtoMarks(std::string_view text);
+
 }  // namespace lakestream::schema

@@ -41,7 +41,7 @@ Status CheckProtoTokens(std::string_view text, ProtoUsage* usage, ProtoErrors& e
   std::size_t ranges = 0;  // of the current `extensions` statement
   bool in_option = false;
   while (tokenizer.Next() && errors.empty()) {
-    const std::string& token = tokenizer.current().text;
+    const std::string_view token = tokenizer.current().text;
     const bool in_list = depths[1] > 0;
     usage->tokens += in_list && ranges > 1 ? ranges * (4 + token.size() / 16) : 1;
     if (token == "." && (in_option || in_list)) usage->tokens += kTokensOfOptionNamePart;
@@ -68,9 +68,12 @@ Status CheckProtoTokens(std::string_view text, ProtoUsage* usage, ProtoErrors& e
   return OkStatus();
 }
 
-/// protoc's parser goes first, since stored digests are made from its result.
-Status ParseProtoText(std::string_view text, ProtoUsage* usage, pb::FileDescriptorProto* file) {
-  const ProtoUsage before = *usage;
+Status ParseProtoText(std::string_view text, bool protoc_first, ProtoUsage* usage, pb::FileDescriptorProto* file) {
+  ProtoUsage before = *usage;
+  if (!protoc_first && ParseCommonSyntax(text, usage, file).ok()) return OkStatus();
+  file->Clear();
+  before.protoc_marks += CountProtoMarks(text);
+  *usage = before;
   ProtoErrors errors;
   LS_TRY(CheckProtoTokens(text, usage, errors));
   if (errors.empty()) {
@@ -115,6 +118,8 @@ Status TidyDescriptor(pb::Message& message, bool from_text, std::size_t scope_by
     auto& field = static_cast<pb::FieldDescriptorProto&>(message);
     if (field.has_json_name() && field.json_name() == CamelCase(field.name())) field.clear_json_name();
     if (!IsWellFormed(field)) return InvalidArgument("a field has an invalid type or default");
+    // Most elements are such fields, and reflection is slow.
+    if (from_text && !field.has_options() && scope_bytes + field.name().size() < kMaxProtoNameBytes) return OkStatus();
   }
   if (kind == pb::DescriptorProto::descriptor()) {
     const auto& type = static_cast<const pb::DescriptorProto&>(message);
@@ -160,18 +165,18 @@ std::vector<ProtoFile> ReadWellKnownFiles() {
   }
   for (const auto& [name, text] : BuiltinProtoFiles()) {
     ProtoUsage usage;
-    files.push_back(ReadProtoFile(name, text, &usage).value());
+    files.push_back(ReadProtoFile(name, text, true, &usage).value());
   }
   return files;
 }
 
 }  // namespace
 
-Result<ProtoFile> ReadProtoFile(const std::string& name, std::string_view text, ProtoUsage* usage) {
+Result<ProtoFile> ReadProtoFile(const std::string& name, std::string_view text, bool protoc_first, ProtoUsage* usage) {
   ProtoFile file;
   file.from_text = !IsSerializedProtobuf(text);
   if (file.from_text) {
-    LS_TRY(ParseProtoText(text, usage, &file.proto));
+    LS_TRY(ParseProtoText(text, protoc_first, usage, &file.proto));
   } else {
     const Result<std::string> bytes = Base64Decode(text);
     if (!bytes.ok() || !file.proto.ParseFromString(*bytes)) {

@@ -36,6 +36,7 @@ struct ProtoUsage {
   std::size_t tokens = 0;
   std::size_t separators = 0;
   std::size_t elements = 0;
+  std::size_t protoc_marks = 0;  ///< CountProtoMarks of the texts that went to protoc's parser.
 };
 
 /// The name that Confluent's registry gives a schema's own file.
@@ -44,8 +45,9 @@ inline constexpr char kRootFileName[] = "default";
 /// protoc has no options whose value is a list, so such a value is kept as the only field of a message.
 inline constexpr std::string_view kOptionListField = "__list :";
 
-/// Reads a .proto file or a FileDescriptorProto in Base64, in linear time. Errors: invalid_argument.
-Result<ProtoFile> ReadProtoFile(const std::string& name, std::string_view text, ProtoUsage* usage);
+/// Reads a .proto file or a FileDescriptorProto in Base64, in linear time. Without `protoc_first`, protoc's parser,
+/// which is several times slower, gets only a text that ParseCommonSyntax refuses. Errors: invalid_argument.
+Result<ProtoFile> ReadProtoFile(const std::string& name, std::string_view text, bool protoc_first, ProtoUsage* usage);
 
 /// The files under google/ and confluent/ that clients import without registering them, each after its imports.
 const std::vector<ProtoFile>& WellKnownFiles();

@@ -88,10 +88,18 @@ class OptionReader final : private pb::io::ErrorCollector {
     }
   }
 
+  /// Java drops the parentheses of `(a).(b)`.
   std::string ReadKey() {
-    std::string key = Next();
-    while (key.starts_with('[') && !key.ends_with(']') && !At(Tokenizer::TYPE_END)) key += Next();
-    key += RestOfWord();
+    std::string key;
+    do {
+      if (Take("(")) {
+        while (!Take(")") && !At(Tokenizer::TYPE_END)) key += Next();
+      } else {
+        key += Next();
+      }
+      while (key.starts_with('[') && !key.ends_with(']') && !At(Tokenizer::TYPE_END)) key += Next();
+      key += RestOfWord();
+    } while (key.ends_with('.') && tokenizer_.current().text == "(");
     Take(":");
     return key;
   }
@@ -175,6 +183,7 @@ void AddCompiledOption(const pb::Message& options, const pb::FieldDescriptor& fi
 }  // namespace
 
 std::vector<std::string> ProtoOptionPrinter::Print(const pb::Message& options, const ProtoSymbol& scope) {
+  if (const auto known = printed_.find(&options); known != printed_.end()) return known->second;
   if (options.ByteSizeLong() == 0) return {};
   const pb::Message* source = &options;
   std::unique_ptr<pb::Message> interpreted;
@@ -196,7 +205,7 @@ std::vector<std::string> ProtoOptionPrinter::Print(const pb::Message& options, c
       AddWrittenOption(static_cast<const pb::UninterpretedOption&>(option), symbols_, scope, all);
     }
   }
-  std::vector<std::string> lines;
+  std::vector<std::string>& lines = printed_[&options];
   for (const auto& [name, values] : all.fields) {
     for (const OptionValue& value : values) AppendOptionValue(value, lines.emplace_back(name + " = "));
   }

@@ -3,6 +3,7 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/dynamic_message.h>
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,15 +16,17 @@ namespace lakestream::schema {
 class ProtoOptionPrinter {
  public:
   /// `pool` has the definitions of a descriptor's custom options. Without it, those are left out.
-  ProtoOptionPrinter(const ProtoSymbols& symbols, const pb::DescriptorPool* pool) : symbols_(symbols), pool_(pool) {}
+  explicit ProtoOptionPrinter(const ProtoSymbols& symbols, const pb::DescriptorPool* pool = nullptr)
+      : symbols_(symbols), pool_(pool) {}
 
-  /// Each option as `name = value`, sorted by name.
+  /// Each option as `name = value`, sorted by name. The result is remembered, so `options` must outlive this.
   std::vector<std::string> Print(const pb::Message& options, const ProtoSymbol& scope);
 
  private:
   const ProtoSymbols& symbols_;
   const pb::DescriptorPool* const pool_;
   pb::DynamicMessageFactory factory_;
+  std::map<const pb::Message*, std::vector<std::string>> printed_;
 };
 
 /// A string literal.

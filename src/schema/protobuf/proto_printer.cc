@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "schema/protobuf/proto_options.h"
 #include "schema/schema.h"
 
 namespace lakestream::schema {
@@ -17,8 +16,8 @@ constexpr std::size_t kMaxPrintedBytes = 8 * kMaxSchemaBytes;
 
 class ProtoPrinter {
  public:
-  ProtoPrinter(const ProtoFile& file, const ProtoSymbols& symbols, const pb::DescriptorPool* pool, bool normalize)
-      : file_(file), symbols_(symbols), options_(symbols, pool), normalize_(normalize) {}
+  ProtoPrinter(const ProtoFile& file, const ProtoSymbols& symbols, ProtoOptionPrinter& options, bool normalize)
+      : file_(file), symbols_(symbols), options_(options), normalize_(normalize) {}
 
   Result<std::string> Print(const ProtoSymbol& package) {
     const pb::FileDescriptorProto& proto = file_.proto;
@@ -266,7 +265,7 @@ class ProtoPrinter {
 
   const ProtoFile& file_;
   const ProtoSymbols& symbols_;
-  ProtoOptionPrinter options_;
+  ProtoOptionPrinter& options_;
   const bool normalize_;
   std::string out_;
   std::size_t depth_ = 0;
@@ -275,8 +274,8 @@ class ProtoPrinter {
 }  // namespace
 
 Result<std::string> PrintProtoFile(const ProtoFile& file, const ProtoSymbol& package, const ProtoSymbols& symbols,
-                                   const pb::DescriptorPool* pool, bool normalize) {
-  return ProtoPrinter(file, symbols, pool, normalize).Print(package);
+                                   ProtoOptionPrinter& options, bool normalize) {
+  return ProtoPrinter(file, symbols, options, normalize).Print(package);
 }
 
 }  // namespace lakestream::schema

@@ -1,10 +1,9 @@
 #pragma once
 
-#include <google/protobuf/descriptor.h>
-
 #include <string>
 
 #include "lakestream/status.h"
+#include "schema/protobuf/proto_options.h"
 #include "schema/protobuf/proto_symbols.h"
 
 namespace lakestream::schema {
@@ -14,8 +13,8 @@ namespace lakestream::schema {
 /// one is spelled out.
 ///
 /// With `normalize`, imports, fields, enum values and ranges are sorted, and map entries give up their positions.
-/// `pool` may be null; see ProtoOptionPrinter. Errors: invalid_argument, if the text is too long.
+/// Errors: invalid_argument, if the text is too long.
 Result<std::string> PrintProtoFile(const ProtoFile& file, const ProtoSymbol& package, const ProtoSymbols& symbols,
-                                   const pb::DescriptorPool* pool, bool normalize);
+                                   ProtoOptionPrinter& options, bool normalize);
 
 }  // namespace lakestream::schema

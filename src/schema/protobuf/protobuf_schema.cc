@@ -10,11 +10,14 @@
 #include "base/try.h"
 #include "codec/base64.h"
 #include "codec/utf8.h"
+#include "schema/protobuf/java_syntax.h"
 #include "schema/protobuf/proto_pool.h"
 #include "schema/protobuf/proto_printer.h"
 
 namespace lakestream::schema {
 namespace {
+
+constexpr std::size_t kMaxMarksForProtoc = 10'000;
 
 Kind KindOfProtoType(pb::FieldDescriptorProto::Type type) {
   using enum Kind;
@@ -67,12 +70,12 @@ class ProtoTypeBuilder {
 
   const Type* ValueType(const ProtoSymbol& scope, const pb::FieldDescriptorProto& field) {
     if (field.type_name().empty() || field.type() == pb::FieldDescriptorProto::TYPE_GROUP) {
-      return &schema_.AddType(KindOfProtoType(field.type()));
+      return &schema_.PlainType(KindOfProtoType(field.type()));
     }
     if (const ProtoSymbol* const symbol = symbols_.FindType(scope, field.type_name())) return NamedType(*symbol);
     unresolved_ = true;
     Flaw(scope, "\"" + field.type_name() + "\" is not defined");
-    return &schema_.AddType(Kind::kBytes);
+    return &schema_.PlainType(Kind::kBytes);
   }
 
   void AddNested(const ProtoSymbol& symbol, Type& type) {
@@ -96,6 +99,7 @@ class ProtoTypeBuilder {
     const bool proto2 = symbol.file->proto.syntax() != "proto3";
     std::map<int, int> oneofs;  // without those that only mark an optional field
     std::set<std::string_view> names;
+    type.fields.reserve(static_cast<std::size_t>(message.field_size()));
     for (const Proto& source : message.field()) {
       Field field{source.name(), ValueType(symbol, source)};
       const bool repeated = source.label() == Proto::LABEL_REPEATED;
@@ -143,13 +147,15 @@ class ProtoTypeBuilder {
 /// The files of one schema.
 class ProtoFileSet {
  public:
+  explicit ProtoFileSet(bool protoc_first) : protoc_first_(protoc_first) {}
+
   Status Add(const std::string& name, std::string_view text) {
-    LS_ASSIGN(ProtoFile file, ReadProtoFile(name, text, &usage_));
+    LS_ASSIGN(ProtoFile file, ReadProtoFile(name, text, protoc_first_, &usage_));
     Include(owned_.emplace_back(std::move(file)));
     return OkStatus();
   }
 
-  std::size_t units() const { return usage_.tokens / 2 + 2 * usage_.elements; }
+  std::size_t units() const { return usage_.tokens / 4 + 2 * usage_.elements + 8 * usage_.protoc_marks; }
   const ProtoFile& root() const { return owned_.back(); }
   /// Each after its imports, with the well-known ones.
   const std::vector<const ProtoFile*>& ordered() const { return ordered_; }
@@ -179,6 +185,7 @@ class ProtoFileSet {
     ordered_.push_back(&file);
   }
 
+  const bool protoc_first_;
   std::deque<ProtoFile> owned_;
   std::vector<const ProtoFile*> ordered_;
   std::map<std::string_view, const ProtoFile*> by_name_;
@@ -198,17 +205,29 @@ void AppendDisplaced(const Type& scope, std::string* out) {
   }
 }
 
+/// Stored digests are made from what protoc's parser gives, so it goes first unless that would take too long. Where the
+/// other parser leads to another digest, a lookup finds the version by its family.
+bool IsSmallForProtoc(std::string_view text, std::span<const Dependency> dependencies) {
+  std::size_t marks = CountProtoMarks(text);
+  for (const Dependency& dependency : dependencies) marks += CountProtoMarks(dependency.text);
+  return marks <= kMaxMarksForProtoc;
+}
+
 Status DescribeProtoForms(const ProtoFileSet& files, const ProtoSymbols& symbols, const ProtoSymbol& package,
                           SchemaForms* forms, std::size_t* units) {
   const ProtoFile& root = files.root();
+  ProtoOptionPrinter options(symbols);
   // First, since it refuses what is too large.
-  LS_ASSIGN(forms->canonical, PrintProtoFile(root, package, symbols, nullptr, false));
+  LS_ASSIGN(forms->canonical, PrintProtoFile(root, package, symbols, options, false));
   const ProtoPool pool(files.ordered(), symbols);
   *units += pool.units();
   if (!root.from_text && pool.pool() != nullptr) {
-    LS_ASSIGN(forms->canonical, PrintProtoFile(root, package, symbols, pool.pool(), false));
+    ProtoOptionPrinter interpreted(symbols, pool.pool());
+    LS_ASSIGN(forms->canonical, PrintProtoFile(root, package, symbols, interpreted, false));
+    LS_ASSIGN(forms->normalized, PrintProtoFile(root, package, symbols, interpreted, true));
+  } else {
+    LS_ASSIGN(forms->normalized, PrintProtoFile(root, package, symbols, options, true));
   }
-  LS_ASSIGN(forms->normalized, PrintProtoFile(root, package, symbols, pool.pool(), true));
   forms->notation = pool.Notation();
   if (forms->notation.empty()) forms->notation = forms->canonical;
   if (!IsUtf8(forms->canonical)) return InvalidArgument("the schema is not valid UTF-8");
@@ -226,7 +245,7 @@ Result<std::shared_ptr<const Schema>> ParseProtobufSchema(std::string_view text,
                                                           SchemaForms* forms) {
   if (text.empty()) return InvalidArgument("the schema is empty");
   const pb::LogSilencer silencer;
-  ProtoFileSet files;
+  ProtoFileSet files(forms != nullptr && IsSmallForProtoc(text, dependencies));
   for (const Dependency& dependency : dependencies) {
     LS_TRY(files.Add(dependency.name, dependency.text).With("reference", dependency.name));
   }

@@ -111,14 +111,18 @@ void RegistryReader::Remember(const std::string& part, LoadedPtr schema) {
   cache_bytes_ += cost;
 }
 
-Task<Result<Buffer>> RegistryReader::ReadPart(OpContext op, std::int64_t head_version, std::string name) {
-  const std::string key = PartKey(name);
-  LS_CO_ASSIGN(ReadAnswer part, co_await metadata_.Get(op, Partition::OfKey(key), key));
-  if (part) co_return std::move(part->value);
+Task<Status> RegistryReader::ExplainAbsence(OpContext op, std::int64_t head_version, std::string key) {
   const std::string head_key(kRegistryHeadKey);
   LS_CO_ASSIGN(const ReadAnswer head, co_await metadata_.Get(op, Partition::OfKey(head_key), head_key));
   if (head && head->version != head_version) co_return PreconditionFailed("the schema registry has changed");
   co_return Corrupt("a part of the schema registry is missing").With("key", key);
+}
+
+Task<Result<Buffer>> RegistryReader::ReadPart(OpContext op, std::int64_t head_version, std::string name) {
+  const std::string key = PartKey(name);
+  LS_CO_ASSIGN(ReadAnswer part, co_await metadata_.Get(op, Partition::OfKey(key), key));
+  if (part) co_return std::move(part->value);
+  co_return co_await ExplainAbsence(op, head_version, key);
 }
 
 Task<Result<StatePtr>> RegistryReader::TryCurrent(OpContext op, BucketsByPart& buckets) {
@@ -164,11 +168,38 @@ Task<Result<StatePtr>> RegistryReader::Current(OpContext op) {
 
 Task<Result<SchemaText>> RegistryReader::ReadText(OpContext op, const RegistryState& state,
                                                   const SubjectVersion& version) {
-  if (const LoadedPtr cached = Cached(version.part)) co_return cached->source;
-  LS_CO_ASSIGN(const Buffer value, co_await ReadPart(op, state.head_version, version.part));
-  Task<Result<SchemaText>> decoding =
-      RunBlocking(runtime_, [&] { return DecodeSchemaText(value.text(), version.part); });
-  co_return co_await decoding;
+  const std::vector<const SubjectVersion*> only(1, &version);
+  LS_CO_ASSIGN(std::vector<SchemaText> texts, co_await ReadTexts(op, state, only));
+  co_return std::move(texts[0]);
+}
+
+Task<Result<std::vector<SchemaText>>> RegistryReader::ReadTexts(OpContext op, const RegistryState& state,
+                                                                std::span<const SubjectVersion* const> versions) {
+  std::vector<SchemaText> texts(versions.size());
+  std::vector<std::size_t> missing;
+  std::vector<ReadRequest> requests;
+  for (std::size_t i = 0; i < versions.size(); ++i) {
+    if (const LoadedPtr cached = Cached(versions[i]->part)) {
+      texts[i] = cached->source;
+      continue;
+    }
+    const std::string key = PartKey(versions[i]->part);
+    requests.push_back(ReadRequest{Partition::OfKey(key), key, KeyComparison::kEqual});
+    missing.push_back(i);
+  }
+  if (missing.empty()) co_return texts;
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> parts, co_await metadata_.Read(op, std::move(requests)));
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    if (!parts[i]) co_return co_await ExplainAbsence(op, state.head_version, PartKey(versions[missing[i]]->part));
+  }
+  Task<Status> decoding = RunBlocking(runtime_, [&]() -> Status {
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      LS_ASSIGN(texts[missing[i]], DecodeSchemaText(parts[i]->value.text(), versions[missing[i]]->part));
+    }
+    return OkStatus();
+  });
+  LS_CO_TRY(co_await decoding);
+  co_return texts;
 }
 
 Task<Status> RegistryReader::Collect(OpContext op, const RegistryState& state, const SchemaText& source,

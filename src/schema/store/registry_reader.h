@@ -50,6 +50,9 @@ class RegistryReader {
 
   /// Errors: precondition_failed if the version was deleted after `state`; use a later state.
   Task<Result<SchemaText>> ReadText(OpContext op, const RegistryState& state, const SubjectVersion& version);
+  /// The same for several versions, with one call of the store.
+  Task<Result<std::vector<SchemaText>>> ReadTexts(OpContext op, const RegistryState& state,
+                                                  std::span<const SubjectVersion* const> versions);
   /// Errors: those of ReadText and of Parse.
   Task<Result<LoadedPtr>> Load(OpContext op, const RegistryState& state, const SubjectVersion& version,
                                Detail detail = Detail::kTypes);
@@ -63,6 +66,8 @@ class RegistryReader {
   struct Closure;
   using BucketsByPart = std::map<std::string, std::shared_ptr<const Bucket>>;
 
+  /// The error for a part that is absent.
+  Task<Status> ExplainAbsence(OpContext op, std::int64_t head_version, std::string key);
   Task<Result<Buffer>> ReadPart(OpContext op, std::int64_t head_version, std::string name);
   Task<Result<StatePtr>> TryCurrent(OpContext op, BucketsByPart& buckets);
   Task<Status> Collect(OpContext op, const RegistryState& state, const SchemaText& source, Closure& closure);

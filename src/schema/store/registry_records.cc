@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "codec/base64.h"
 #include "codec/crc32c.h"
+#include "schema/store/bucket_scanner.h"
 
 namespace lakestream::schema {
 namespace {
@@ -216,6 +217,7 @@ std::string EncodeBucket(const SubjectMap& subjects) {
 }
 
 Result<SubjectMap> DecodeBucket(std::string_view value, std::string_view key) {
+  if (std::optional<SubjectMap> scanned = ScanBucket(value)) return *std::move(scanned);
   LS_ASSIGN(JsonFields bucket, JsonFields::Parse(value, key));
   LS_ASSIGN(std::vector<JsonValue> items, bucket.TakeArray("subjects"));
   SubjectMap subjects;

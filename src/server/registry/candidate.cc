@@ -134,7 +134,7 @@ Status Fingerprint(Candidate& candidate) {
 }
 
 Task<Status> ParseCandidate(RegistryCall& call, Candidate& candidate) {
-  schema::LoadedPtr& parsed = call.work.parsed()[candidate.identity];
+  schema::LoadedPtr& parsed = call.work.Parsed(candidate.identity);
   if (parsed == nullptr) {
     LS_CO_TRY(call.CheckWork());
     const Result<schema::LoadedPtr> loaded =
@@ -144,6 +144,7 @@ Task<Status> ParseCandidate(RegistryCall& call, Candidate& candidate) {
     }
     LS_CO_ASSIGN(parsed, loaded);
     call.work.AddParse(loaded);
+    call.work.MarkFirstParse(candidate.identity, *parsed);
   }
   candidate.loaded = parsed;
   Task<Status> hashing = RunBlocking(call.runtime, [&] { return Fingerprint(candidate); });
@@ -196,7 +197,8 @@ bool IsSameSchema(const Candidate& candidate, const schema::LoadedSchema& stored
 
 Task<Result<bool>> CompareWithStored(RegistryCall& call, const Candidate& candidate,
                                      const schema::SubjectVersion& version, bool sharing) {
-  LS_CO_TRY(call.CheckWork());
+  // The lookup of a known text takes one request, however large it is.
+  if (call.work.has_read()) LS_CO_TRY(call.CheckWork());
   call.work.AddRead(version);
   LS_CO_ASSIGN(const schema::SchemaText text, co_await call.reader.ReadText(call.context.op(), call.state, version));
   const JsonValue& metadata = candidate.source.metadata;
@@ -205,6 +207,7 @@ Task<Result<bool>> CompareWithStored(RegistryCall& call, const Candidate& candid
       text.references == candidate.source.references && candidate.displaced == candidate.loaded->forms.displaced) {
     co_return true;
   }
+  LS_CO_TRY(call.CheckWork());
   LS_CO_ASSIGN(const schema::LoadedPtr stored, co_await LoadForms(call, version));
   if (stored == nullptr) co_return false;
   co_return IsSameSchema(candidate, *stored, version.digest == candidate.digest, !sharing);

@@ -32,6 +32,7 @@ Task<Result<std::string>> CompareVersion(RegistryCall& call, const Candidate& ca
   if (!call.work.Recall(key).empty()) co_return std::string();
   LS_CO_TRY(call.CheckWork());
   LS_CO_ASSIGN(const schema::LoadedPtr loaded, co_await call.Load(version, schema::Detail::kTypes));
+  LS_CO_TRY(call.CheckWork());
   const schema::Schema& added = *candidate.loaded->schema;
   const schema::Schema& existing = *loaded->schema;
   std::size_t steps = 0;

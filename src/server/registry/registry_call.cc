@@ -86,6 +86,7 @@ Status RegistryCall::Authorize(SubjectRight right, std::string_view subject) {
 
 Status RegistryCall::CheckWork() {
   if (!work.exhausted()) return OkStatus();
+  work.Suspend();
   return Refuse(RegistryError::kStoreFailed,
                 "the request involves too many or too large schemas to finish at once; repeat it to continue, or list "
                 "with offset and limit");
@@ -97,6 +98,7 @@ Task<Result<schema::LoadedPtr>> RegistryCall::Load(const schema::SubjectVersion&
   }
   Result<schema::LoadedPtr> loaded = co_await reader.Load(context.op(), state, version, detail);
   if (loaded.status().code() != StatusCode::kPreconditionFailed) work.AddParse(loaded);
+  if (loaded.ok()) work.MarkFirstParse(version.part, **loaded);
   co_return loaded;
 }
 

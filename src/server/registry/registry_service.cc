@@ -1,5 +1,7 @@
 #include "server/registry/registry_service.h"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/logging.h"
@@ -23,6 +25,8 @@ constexpr Backoff kRegistryBackoff{std::chrono::milliseconds(2), std::chrono::mi
 constexpr Duration kCommitTimeout = std::chrono::seconds(10);
 // Of each kind of request. Leaves most of the blocking pool to the rest of the gateway.
 constexpr int kConcurrentRequests = 3;
+constexpr std::size_t kMaxBatchTexts = 200;
+constexpr std::int64_t kBatchBytes = 256 << 10;
 
 Result<JsonValue> GetRoot(RegistryCall&) { return JsonValue::Object(); }
 
@@ -89,6 +93,15 @@ constexpr RegistryRoute kRegistryRoutes[] = {
     {"PUT", "/mode/{}", PutMode},
     {"DELETE", "/mode/{}", DeleteMode},
 };
+
+/// The first versions, as many as one call of the metadata store should read.
+std::span<const schema::SubjectVersion* const> NextBatch(std::span<const schema::SubjectVersion* const> versions) {
+  std::size_t count = 0;
+  for (std::int64_t bytes = 0; count < std::min(versions.size(), kMaxBatchTexts) && bytes < kBatchBytes; ++count) {
+    bytes += versions[count]->bytes;
+  }
+  return versions.first(count);
+}
 
 void LogRegistryChange(const RegistryRoute& route, const RegistryCall& call, bool in_doubt) {
   std::string action = route.method == "POST" ? "register" : route.method == "PUT" ? "alter" : "delete";
@@ -189,8 +202,15 @@ class RegistryService::Impl {
         LogRegistryChange(route, call, !committed.ok());
       LS_CO_TRY(committed);
     }
-    for (std::size_t i = 0; i < call.texts.size(); ++i) {
-      LS_CO_ASSIGN(schema::SchemaText text, co_await TextInRequestedFormat(call, *call.texts[i]));
+    std::vector<schema::SchemaText> batch;
+    for (std::size_t i = 0, next = 0; i < call.texts.size(); ++i) {
+      if (next == batch.size()) {
+        const auto versions = NextBatch(std::span(call.texts).subspan(i));
+        LS_CO_ASSIGN(batch, co_await reader_.ReadTexts(call.context.op(), call.state, versions));
+        next = 0;
+      }
+      schema::SchemaText& text = batch[next++];
+      LS_CO_TRY(co_await ConvertToRequestedFormat(call, *call.texts[i], text));
       if (call.text_only) co_return std::move(text.text);
       JsonValue& holder = result.kind == JsonValue::Kind::kArray ? result.items[i] : result;
       holder.Add("guid", JsonValue::String(schema::GuidText(call.texts[i]->guid())));
@@ -201,8 +221,8 @@ class RegistryService::Impl {
     co_return co_await dumping;
   }
 
-  Task<Result<schema::SchemaText>> TextInRequestedFormat(RegistryCall& call, const schema::SubjectVersion& version) {
-    LS_CO_ASSIGN(schema::SchemaText text, co_await reader_.ReadText(call.context.op(), call.state, version));
+  Task<Status> ConvertToRequestedFormat(RegistryCall& call, const schema::SubjectVersion& version,
+                                        schema::SchemaText& text) {
     const bool serialized = call.request.Query("format") == "serialized";
     if (text.language == schema::Language::kProtobuf && (serialized || schema::IsSerializedProtobuf(text.text))) {
       LS_CO_TRY(call.CheckWork());
@@ -210,7 +230,7 @@ class RegistryService::Impl {
       call.work.MarkProgress();
       text.text = serialized ? loaded->forms.proto_base64 : loaded->forms.canonical;
     }
-    co_return text;
+    co_return OkStatus();
   }
 
   Runtime& runtime_;

@@ -1,8 +1,10 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "base/mutex.h"
 #include "schema/store/registry_reader.h"
@@ -19,8 +21,14 @@ class ResultCache {
   std::string Find(const std::string& key);
   void Add(const std::string& key, const std::string& result);
 
+  /// Keeps the schema of a request that was stopped, and drops the oldest ones beyond 64 MiB.
+  void KeepParsed(const std::string& identity, schema::LoadedPtr parsed);
+  /// Removes it; null if it is not kept.
+  schema::LoadedPtr TakeParsed(const std::string& identity);
+
  private:
   Mutex mutex_;
+  std::deque<std::pair<std::string, schema::LoadedPtr>> parsed_ LS_GUARDED_BY(mutex_);
   std::map<std::string, std::string> results_ LS_GUARDED_BY(mutex_);
 };
 
@@ -33,23 +41,29 @@ class RequestWork {
   /// A failure counts as the most that parsing can take.
   void AddParse(const Result<schema::LoadedPtr>& loaded);
   void AddComparison(std::size_t steps);
+  bool has_read() const { return has_read_; }
 
   std::string Recall(const std::string& key) { return results_.Find(key); }
   void Remember(const std::string& key, const std::string& result);
   /// For a result that the reader's cache keeps.
   void MarkProgress() { progressed_ = true; }
+  /// The same for a parsed schema, but only the first time: a cache may drop it before every retry.
+  void MarkFirstParse(const std::string& key, const schema::LoadedSchema& parsed);
 
   /// Never before some progress, or else no retry could succeed.
   bool exhausted() const;
+  /// Keeps the request's own schemas for its retry.
+  void Suspend();
 
-  /// The request's own schema as earlier attempts parsed it, by Candidate::identity.
-  std::map<std::string, schema::LoadedPtr>& parsed() { return parsed_; }
+  /// The request's own schema as an earlier attempt or a stopped request parsed it, by Candidate::identity; else null.
+  schema::LoadedPtr& Parsed(const std::string& identity);
 
  private:
   ResultCache& results_;
   std::map<std::string, schema::LoadedPtr> parsed_;
   std::size_t nanoseconds_ = 0;  // estimated
   bool progressed_ = false;
+  bool has_read_ = false;
 };
 
 }  // namespace lakestream::server
