@@ -8,6 +8,7 @@
 
 #include "base/invariant.h"
 #include "base/try.h"
+#include "format/index_key.h"
 #include "log/reader/background_tasks.h"
 #include "log/reader/cache_budget.h"
 #include "log/reader/log_index.h"
@@ -377,6 +378,23 @@ Task<Result<std::vector<IndexRecordPtr>>> LogReader::ReadIndexRange(OpContext co
                                                                     Offset until, std::size_t limit) {
   LS_CO_TRY(CheckArguments(log, from, ReadBounds()));
   co_return co_await impl_->index.Range(std::move(context), log, from, until, limit);
+}
+
+Task<Result<std::vector<IndexRecordPtr>>> LogReader::NextIndexRecords(OpContext context,
+                                                                      std::vector<ReadTarget> targets) {
+  std::vector<ReadRequest> requests;
+  for (const ReadTarget& target : targets) {
+    LS_CO_TRY(CheckArguments(target.log, target.from, target.bounds));
+    requests.push_back(
+        ReadRequest{Partition::OfLog(target.log), IndexKeyCeilingOf(target.log, target.from), KeyComparison::kHigher});
+  }
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await impl_->meta.Read(context, std::move(requests)));
+  std::vector<IndexRecordPtr> records(targets.size());
+  for (std::size_t i = 0; i < targets.size(); ++i) {
+    if (!answers[i] || !IsIndexKeyOf(answers[i]->key, targets[i].log)) continue;
+    LS_CO_ASSIGN(records[i], impl_->index.Decode(*answers[i]));
+  }
+  co_return records;
 }
 
 void LogReader::Invalidate(LogId log, Offset from) {

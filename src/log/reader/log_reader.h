@@ -163,6 +163,10 @@ class LogReader {
   Task<Result<std::vector<IndexRecordPtr>>> ReadIndexRange(OpContext context, LogId log, Offset from, Offset until,
                                                            std::size_t limit);
 
+  /// For each target, the first stored index record that ends above `from`, whatever the trim marker; null if there is
+  /// none. One call of the store. Errors: corrupt, unavailable.
+  Task<Result<std::vector<IndexRecordPtr>>> NextIndexRecords(OpContext context, std::vector<ReadTarget> targets);
+
   /// Drops the log's cached ends, and its cached index records that end above `from`.
   void Invalidate(LogId log, Offset from = Offset(0));
 

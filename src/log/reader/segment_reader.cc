@@ -125,6 +125,26 @@ Task<Result<std::int64_t>> SegmentReader::PayloadBytes(OpContext context, LogId 
   co_return bytes;
 }
 
+Task<Status> SegmentReader::PrefetchRecords(OpContext context, std::vector<ReadTarget> targets) {
+  std::vector<ReadRequest> requests;
+  for (const ReadTarget& target : targets) {
+    const std::string key = CleaningKey(target.log);
+    const RecordPtr known = std::static_pointer_cast<const CleaningRecord>(Find(key, true));
+    if (known != nullptr && known->end >= target.from) continue;
+    requests.push_back(ReadRequest{Partition::OfLog(target.log), key, KeyComparison::kEqual});
+  }
+  if (requests.empty()) co_return OkStatus();
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
+  for (const ReadAnswer& stored : answers) {
+    if (!stored) continue;
+    Result<CleaningRecord> decoded = DecodeCleaningRecord(stored->value.text(), stored->key);
+    if (!decoded.ok()) continue;
+    const auto bytes = static_cast<std::int64_t>(stored->value.size());
+    Keep(stored->key, std::make_shared<const CleaningRecord>(*std::move(decoded)), bytes, false);
+  }
+  co_return OkStatus();
+}
+
 Task<Result<Buffer>> SegmentReader::Get(OpContext context, LogId log, std::string name, std::int64_t position,
                                         std::int64_t bytes) {
   LS_CO_ASSIGN(const LogHome home, co_await homes_.Find(context, log));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "api/direct_catalog.h"
@@ -27,15 +28,33 @@ namespace {
 
 using namespace kafka::protocol;
 
-/// The survivors of compaction by key and the batches after them. As in Kafka, what awaits deletion does not count.
-Task<Result<std::int64_t>> CompactedSize(LogReader& reader, OpContext op, LogId log, PartitionRange range) {
-  LS_CO_ASSIGN(const std::int64_t survivors,
-               co_await reader.segments().PayloadBytes(op, log, range.start, range.covered));
-  if (range.covered >= range.end) co_return survivors;
-  LS_CO_ASSIGN(const auto rest, co_await reader.ReadIndexRange(op, log, range.covered, range.end, 1));
-  if (rest.empty()) co_return survivors;
-  const model::IndexSpan& first = rest.front()->span;
-  co_return survivors + range.cumulative_size - (first.cumulative_size - first.bytes);
+constexpr std::size_t kCompactedBatch = 100;
+
+/// A partition that is compacted by key.
+struct CompactedPartition {
+  LogId log;
+  PartitionRange range;
+  std::int64_t* size = nullptr;
+};
+
+/// Sets each size to that of the survivors and the batches after them. As in Kafka, what awaits deletion does not count.
+/// After a failure, a size stays as it is.
+Task<Status> SetCompactedSizes(LogReader& reader, OpContext op, std::span<const CompactedPartition> partitions) {
+  std::vector<ReadTarget> targets;
+  for (const CompactedPartition& one : partitions) targets.push_back(ReadTarget{one.log, one.range.covered});
+  LS_CO_TRY(co_await reader.segments().PrefetchRecords(op, targets));
+  LS_CO_ASSIGN(const std::vector<IndexRecordPtr> next, co_await reader.NextIndexRecords(op, targets));
+  for (std::size_t i = 0; i < partitions.size(); ++i) {
+    const PartitionRange& range = partitions[i].range;
+    const Result<std::int64_t> survivors =
+        co_await reader.segments().PayloadBytes(op, partitions[i].log, range.start, range.covered);
+    if (!survivors.ok()) continue;
+    *partitions[i].size = *survivors;
+    if (range.covered >= range.end || next[i] == nullptr) continue;
+    const model::IndexSpan& first = next[i]->span;
+    *partitions[i].size += std::max<std::int64_t>(0, range.cumulative_size - (first.cumulative_size - first.bytes));
+  }
+  co_return OkStatus();
 }
 
 /// Each partition is reported by its leader alone, so that the sizes of all gateways add up to what is stored.
@@ -81,17 +100,21 @@ Task<DescribeLogDirsResponse> HandleDescribeLogDirs(TopicAdmin& admin, RequestCo
   const Result<std::vector<Result<PartitionRange>>> ranges = co_await reader.Ranges(op, logs, ReadScope::kLog);
   bool failed = !refreshed.ok() || !ranges.ok();
   std::size_t next = 0;
+  std::vector<CompactedPartition> compacted;
   for (auto& topic : directory.topics) {
     for (auto& partition : topic.partitions) {
       if (failed) break;
       const Result<PartitionRange>& range = (*ranges)[next++];
       if (range.ok()) partition.partition_size = range->stored_size;
       if (range.ok() && range->start < range->covered) {
-        const Result<std::int64_t> size = co_await CompactedSize(reader.log_reader(), op, logs[next - 1], *range);
-        if (size.ok()) partition.partition_size = *size;
+        compacted.push_back(CompactedPartition{logs[next - 1], *range, &partition.partition_size});
       }
       failed = !range.ok() && range.status().code() != StatusCode::kFenced;
     }
+  }
+  for (std::size_t i = 0; i < compacted.size() && !failed; i += kCompactedBatch) {
+    const auto batch = std::span(compacted).subspan(i, std::min(kCompactedBatch, compacted.size() - i));
+    (void)co_await SetCompactedSizes(reader.log_reader(), op, batch);
   }
   if (failed) {
     directory.error_code = ErrorCode::kKafkaStorageError;
