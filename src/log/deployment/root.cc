@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/try.h"
-#include "log/writer/wal_name.h"
 #include "meta/lmdb/no_sync_mark.h"
 #include "objstore/cloud/open_bucket.h"
 #include "objstore/local/local_object_store.h"
@@ -38,7 +37,6 @@ Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUr
   local.directory = url.path;
   local.create = create;
   local.no_sync_device = no_sync_device;
-  local.is_in_series = IsWalObjectName;
   local.direct_io_bytes = static_cast<std::uint64_t>(direct_io_bytes);
   LS_ASSIGN(std::unique_ptr<LocalObjectStore> store, LocalObjectStore::Open(runtime, local));
   return std::unique_ptr<ObjectStore>(std::move(store));

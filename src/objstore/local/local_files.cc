@@ -44,7 +44,6 @@ LocalFiles::LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root, bo
       syncs_(syncs),
       checksum_side_files_(options.checksum_side_files),
       direct_io_bytes_(syncs ? options.direct_io_bytes : 0),
-      is_in_series_(options.is_in_series),
       directories_(std::move(root), kMaxDirectories, syncs),
       named_temp_files_(options.named_temp_files) {}
 
@@ -134,30 +133,8 @@ Result<LocalFiles::Draft> LocalFiles::Begin(const std::string& key, const std::s
   }
 }
 
-void LocalFiles::PrepareNext(DirectoryCache::Directory directory) {
-  Result<TempFile> file = TempFile::CreateUnnamed(directory->get(), std::string());
-  if (!file.ok()) return;
-  const std::lock_guard lock(mutex_);
-  if (!prepared_) prepared_.emplace(Draft{std::move(directory), *std::move(file), std::string()});
-}
-
-std::optional<LocalFiles::Draft> LocalFiles::TakePrepared() {
-  const std::lock_guard lock(mutex_);
-  std::optional<Draft> taken = std::move(prepared_);
-  prepared_.reset();
-  return taken;
-}
-
 Result<LocalFiles::Draft> LocalFiles::TryBegin(const std::string& key, const std::string& temp_name) {
   LS_ASSIGN(DirectoryCache::Directory directory, directories_.Ensure(FolderOf(key)));
-  if (ExpectsNext(key)) {
-    // A file inherits its group and quota from the directory in which it was created.
-    if (std::optional<Draft> prepared = TakePrepared(); prepared && prepared->directory == directory) {
-      prepared->file.set_key(key);
-      prepared->temp_name = temp_name;
-      return *std::move(prepared);
-    }
-  }
   if (!named_temp_files_) {
     Result<TempFile> unnamed = TempFile::CreateUnnamed(directory->get(), key);
     if (unnamed.ok()) return Draft{std::move(directory), *std::move(unnamed), temp_name};

@@ -4,9 +4,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "objstore/local/directory_cache.h"
@@ -25,8 +23,6 @@ struct LocalObjectStoreOptions {
   std::uint64_t direct_io_bytes = 0;
   /// Nothing is synced, or written without the page cache, if the directory is on this device. 0: no device.
   std::uint64_t no_sync_device = 0;
-  /// True for keys that come in a series in one directory. The Put of such a key prepares the file of the next one.
-  bool (*is_in_series)(std::string_view key) = nullptr;
 };
 
 struct LocalObjectStoreCounters {
@@ -53,13 +49,6 @@ class LocalFiles {
 
   /// `temp_name` is a name that nobody else uses; it is needed where files cannot be unnamed.
   Result<Draft> Begin(const std::string& key, const std::string& temp_name);
-  /// Whether PrepareNext is worth calling after Begin.
-  bool ExpectsNext(const std::string& key) const {
-    return is_in_series_ && syncs_ && !named_temp_files_ && is_in_series_(key);
-  }
-  /// Creates the unnamed file for the next Begin in this directory. Allocating an inode can take as long as a sync,
-  /// above all soon after many deletions. At most one such file is kept. Best effort.
-  void PrepareNext(DirectoryCache::Directory directory);
   Status Append(Draft& draft, const BufferChain& bytes);
   /// Makes the file the object, whole and durable. Asks `wanted` at the last moment before it can be seen.
   /// After any status but already_exists, cancelled and deadline_exceeded the file is lost: the kernel
@@ -91,7 +80,6 @@ class LocalFiles {
   LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root, bool syncs);
   Result<OpenObject> OpenForRead(const std::string& key);
   Result<Draft> TryBegin(const std::string& key, const std::string& temp_name);
-  std::optional<Draft> TakePrepared();
   Result<int> TempDirectory();
   Status StoreChecksum(const Draft& draft, const std::string& key);
   Status PublishNamedCopy(const Draft& draft, const std::string& key, const StillWanted& wanted);
@@ -104,12 +92,10 @@ class LocalFiles {
   const bool syncs_;
   const bool checksum_side_files_;
   const std::uint64_t direct_io_bytes_;
-  bool (*const is_in_series_)(std::string_view key);
   DirectoryCache directories_;
   std::atomic<bool> named_temp_files_;
   std::mutex mutex_;
   UniqueFd temp_directory_;
-  std::optional<Draft> prepared_;
   std::atomic<std::int64_t> without_checksum_{0};
   std::atomic<std::int64_t> corrupt_{0};
   std::atomic<std::int64_t> side_files_{0};

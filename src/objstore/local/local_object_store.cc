@@ -117,13 +117,10 @@ Result<std::unique_ptr<LocalObjectStore>> LocalObjectStore::Open(Runtime& runtim
 Task<Status> LocalObjectStore::Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) {
   LS_CO_TRY(CheckWrite(key, mode));
   std::function<Status()> work = [files = files_, key = std::move(key), bytes = std::move(bytes),
-                                  temp_name = runtime_.random.Uuid(), pool = &runtime_.blocking,
+                                  temp_name = runtime_.random.Uuid(),
                                   wanted = WantedBy(runtime_, context)]() -> Status {
     LS_ASSIGN(LocalFiles::Draft draft, files->Begin(key, temp_name));
-    // The collector goes by the modification time, which a prepared file gets from its first write.
-    LS_TRY(bytes.size() > 0 ? files->Append(draft, bytes) : draft.file.Touch());
-    // Runs while this thread waits for the disk.
-    if (files->ExpectsNext(key)) pool->Submit([files, directory = draft.directory] { files->PrepareNext(directory); });
+    LS_TRY(files->Append(draft, bytes));
     return files->Publish(draft, key, wanted);
   };
   Task<Status> run = Blocking<Status>(runtime_, std::move(context), std::move(work));

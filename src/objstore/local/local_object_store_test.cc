@@ -42,44 +42,6 @@ TEST_F(LocalObjectStoreTest, TheChecksumIsAnAttribute) {
   EXPECT_EQ(store->counters().side_files, 0);
 }
 
-TEST_F(LocalObjectStoreTest, ASeriesUsesPreparedFilesAndKeepsOnlyOne) {
-  // With one thread, a Get runs after the preparation that the Put before it has queued.
-  ThreadRuntime one_thread(ThreadRuntimeOptions{.executor_threads = 1, .blocking_threads = 1});
-  LocalObjectStoreOptions options;
-  options.directory = directory_.path();
-  options.is_in_series = [](std::string_view key) { return key != "other"; };
-  const auto store = LocalObjectStore::Open(one_thread.runtime(), options).value();
-  const auto inode_of = [](const std::string& path) {
-    struct stat about {};
-    EXPECT_EQ(::stat(path.c_str(), &about), 0) << path;
-    return about.st_ino;
-  };
-  const auto put_and_find_prepared = [&](const std::string& key, const std::string& bytes) {
-    EXPECT_TRUE(Put(*store, key, bytes).ok());
-    EXPECT_EQ(Text(Get(*store, key)), bytes);
-    std::vector<std::string> unnamed;
-    for (const auto& fd : fs::directory_iterator("/proc/self/fd")) {
-      const std::string target = fs::read_symlink(fd);
-      if (target.starts_with(directory_.path()) && target.ends_with("(deleted)")) unnamed.push_back(fd.path());
-    }
-    EXPECT_EQ(unnamed.size(), 1U);
-    return unnamed.at(0);
-  };
-  std::string prepared = put_and_find_prepared("a/first", "1");
-  for (const std::string bytes : {"2", ""}) {
-    const ino_t inode = inode_of(prepared);
-    const timespec long_ago[2] = {};
-    ASSERT_EQ(::utimensat(AT_FDCWD, prepared.c_str(), long_ago, 0), 0);
-    const std::string key = "a/next" + bytes;
-    prepared = put_and_find_prepared(key, bytes);
-    EXPECT_EQ(inode_of(directory_.path() + "/" + key), inode);
-    EXPECT_GT(Wait(store->Head(OpContext(), key))->modified, WallTime(std::chrono::hours(1)));
-  }
-  put_and_find_prepared("other", "3");
-  put_and_find_prepared("b/first", "4");
-  EXPECT_EQ(Keys(*store), "a/first a/next a/next2 b/first other ");
-}
-
 TEST_F(LocalObjectStoreTest, DamageIsReportedWithTheKey) {
   const auto store = Open(directory_.path());
   const std::string bytes(100'000, 'x');

@@ -42,8 +42,6 @@ class TempFile {
   /// links a named file is renamed instead.
   int Link(int directory, const std::string& name);
 
-  /// For error messages.
-  void set_key(std::string key) { key_ = std::move(key); }
   bool named() const { return !name_.empty(); }
   int fd() const { return fd_.get(); }
   Result<ino_t> inode() const;
