@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "format/field_codec.h"
 #include "format/gateway_keys.h"
@@ -87,11 +88,13 @@ bool Ledger::Admits(std::int64_t user) const {
 }
 
 void Ledger::Open(LedgerEntry entry) {
+  LS_INVARIANT(Find(entry.transaction) == nullptr, "a transaction has one entry in a log");
   entry.serials.assign(1, next_serial++);
   entries.push_back(std::move(entry));
 }
 
 void Ledger::Cut(LedgerEntry& entry, Offset end) {
+  LS_INVARIANT(!entry.serials.empty() && entry.serials.back() < next_serial, "an entry's serials ascend");
   HideSerial(hidden, entry.serials.back(), end);
   entry.serials.push_back(next_serial++);
 }
@@ -108,6 +111,7 @@ bool Ledger::Close(const TransactionRef& transaction, bool commit) {
 }
 
 void Ledger::NotePaged(std::int64_t last) {
+  LS_INVARIANT(paged <= last && last <= FirstOpenSerial(), "pages only grow, and describe only closed serials");
   const std::int64_t before = std::ssize(hidden);
   paged = last;
   std::erase_if(hidden, [last](const HiddenSerial& one) { return one.serial < last; });

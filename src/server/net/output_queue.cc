@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "base/invariant.h"
+
 namespace lakestream::server {
 
 void OutputQueue::Push(std::vector<Buffer> parts, std::shared_ptr<void> held, MonotonicTime now) {
@@ -14,6 +16,7 @@ void OutputQueue::Push(std::vector<Buffer> parts, std::shared_ptr<void> held, Mo
 }
 
 IoResult OutputQueue::Write(Transport& transport, std::vector<std::shared_ptr<void>>& released) {
+  LS_INVARIANT(!empty(), "there is something to write");
   std::array<iovec, 256> buffers;
   std::size_t count = 0;
   for (auto part = parts_.begin(); part != parts_.end() && count < buffers.size(); ++part) {

@@ -12,6 +12,7 @@
 #include <fstream>
 #include <utility>
 
+#include "base/invariant.h"
 #include "base/logging.h"
 #include "base/try.h"
 #include "server/core/settings.h"
@@ -260,6 +261,7 @@ Status TlsContext::Load() {
 
 std::unique_ptr<Transport> TlsContext::Wrap(int fd) const {
   const MutexLock lock(mutex_);
+  LS_INVARIANT(current_ != nullptr, "certificates are loaded before connections are accepted");
   SSL* const ssl = SSL_new(current_.get());
   if (ssl == nullptr) return nullptr;
   auto transport = std::make_unique<TlsTransport>(ssl, fd, rules_);

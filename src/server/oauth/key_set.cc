@@ -9,6 +9,7 @@
 #include <array>
 #include <cstdint>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "codec/base64url.h"
 #include "server/oauth/json_members.h"
@@ -67,6 +68,7 @@ enum class DerTag : std::uint8_t { kInteger = 2, kBitString = 3, kNull = 5, kOid
 
 /// Requires: content.size() < 65,536.
 std::string Der(DerTag tag, std::string_view content) {
+  LS_INVARIANT(content.size() <= 0xffff, "the length fits into two bytes");
   std::string der(1, static_cast<char>(tag));
   if (content.size() > 0x7f) der += content.size() > 0xff ? '\x82' : '\x81';
   if (content.size() > 0xff) der += static_cast<char>(content.size() >> 8);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "log/deployment/deployment.h"
 #include "log/reader/log_watch.h"
@@ -51,6 +52,7 @@ Task<Result<std::shared_ptr<const Ledger>>> KafkaPartition::ReadLedger(OpContext
 void KafkaPartition::NoteRefused(std::int64_t producer_id) const { writer_->NoteRefused(producer_id); }
 
 void KafkaPartition::Seek(Offset position, std::int64_t max_bytes) {
+  LS_INVARIANT(max_bytes > 0, "a read has room");
   tracked_.target.from = position;
   tracked_.target.bounds.max_bytes = max_bytes;
   tracked_.target.bounds.headers_only = false;
@@ -63,6 +65,7 @@ std::optional<std::int64_t> KafkaPartition::BytesLeft() const {
 }
 
 std::int64_t KafkaPartition::EstimateBytesLeft() const {
+  LS_INVARIANT(HasRecords(), "the estimate is for a position below the end");
   if (const std::optional<std::int64_t> known = BytesLeft()) return std::max<std::int64_t>(*known, 1);
   const double share = static_cast<double>(range_.end - position()) / static_cast<double>(range_.end.value());
   return 1 + static_cast<std::int64_t>(share * static_cast<double>(range_.cumulative_size));

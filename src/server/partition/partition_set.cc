@@ -39,7 +39,10 @@ Task<std::int64_t> PartitionSet::Read(OpContext context, std::span<KafkaPartitio
                                       std::int64_t read_bytes, std::int64_t response_bytes) {
   std::vector<TrackedLog*> logs;
   logs.reserve(partitions.size());
-  for (KafkaPartition* partition : partitions) logs.push_back(&partition->tracked_);
+  for (KafkaPartition* partition : partitions) {
+    LS_INVARIANT(partition->HasRecords(), "only a position in the readable range is read");
+    logs.push_back(&partition->tracked_);
+  }
   const std::vector<TargetRead> reads = co_await owner_.reader_.Read(std::move(context), logs, read_bytes);
   std::int64_t bytes = 0;
   for (std::size_t i = 0; i < reads.size(); ++i) {

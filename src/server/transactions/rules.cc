@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/invariant.h"
 #include "server/cluster/zone.h"
 
 namespace lakestream::server::txn {
@@ -41,6 +42,7 @@ void RaiseEpoch(TransactionRecord& record, std::optional<std::int64_t> new_id) {
 }
 
 Ruling Decide(TransactionRecord& record, TransactionOutcome outcome) {
+  LS_INVARIANT(record.state != TransactionState::kEnding, "a decision is final");
   if (record.state == TransactionState::kOpen) record.state = TransactionState::kEnding;
   record.outcome = outcome;
   return {Action::kWrite};
@@ -123,6 +125,7 @@ Ruling Expire(TransactionRecord& record, const Moment& moment, std::int64_t numb
 }
 
 void MakeIdle(TransactionRecord& record, std::int64_t now_ms) {
+  LS_INVARIANT(record.state == TransactionState::kEnding, "only a decided transaction becomes idle");
   record.state = TransactionState::kIdle;
   ++record.number;
   record.changed_ms = now_ms;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "meta/record_update.h"
 #include "runtime/when_all.h"
@@ -116,6 +117,7 @@ Task<Result<TransactionOutcome>> TransactionStore::Resolve(OpContext context, Tr
 }
 
 TransactionStore::Finishing TransactionStore::Finish(const StoredTransaction& stored) {
+  LS_INVARIANT(stored.record.state == TransactionState::kEnding, "only a decided transaction's entries are closed");
   const MutexLock lock(mutex_);
   const auto [at, added] = finishing_.try_emplace(stored.ref(), background_.runtime.executor);
   if (added && !background_.work.Spawn(RunFinish(stored, at->second))) {
