@@ -4,8 +4,8 @@ lakestream_library(meta
   PRIVATE_DEPS fmt::fmt)
 
 lakestream_test(meta
-  SOURCES meta_rules_test.cc
-  DEPS meta)
+  SOURCES meta_rules_test.cc record_update_test.cc
+  DEPS meta meta_memory runtime_sim)
 
 add_subdirectory(memory)
 add_subdirectory(testing)

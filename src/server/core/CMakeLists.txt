@@ -3,4 +3,5 @@ lakestream_library(server_core
     shared_pool.cc kafka_errors.cc kafka_settings.cc listeners.cc setting_definitions.cc admin_log.cc jaas.cc background.cc
   DEPS base codec kafka_protocol meta model runtime)
 
-lakestream_test(server_core SOURCES settings_page_test.cc settings_test.cc shared_pool_test.cc DEPS server_core runtime_sim)
+lakestream_test(server_core SOURCES background_test.cc settings_page_test.cc settings_test.cc shared_pool_test.cc
+  DEPS server_core meta_memory runtime_sim)

@@ -190,5 +190,14 @@ TEST(GatewaySettings, ClientAuthIsPerListener) {
             "none required requested ");
 }
 
+template <class Name, const char* kText>
+constexpr bool kIsReadable = requires { typename std::bool_constant<(Name(kText), true)>; };
+
+constexpr char kNodeId[] = "node.id";
+constexpr char kMisspelledNodeId[] = "node.ids";
+static_assert(kIsReadable<IntSetting, kNodeId>);
+static_assert(!kIsReadable<IntSetting, kMisspelledNodeId>);
+static_assert(!kIsReadable<BoolSetting, kNodeId> && !kIsReadable<TextSetting, kNodeId>);
+
 }  // namespace
 }  // namespace lakestream::server
