@@ -93,6 +93,7 @@ short  python-snappy==0.7.3 likewise
 short  zstandard==0.26.0    likewise
 long   pytest==9.2.0        runs the tests of kafka-python
 long   pytest-timeout==2.4.0  likewise
+test   botocore==1.44.5     checks the signatures of requests to Iceberg catalogs
 test   ruff==0.17.8         lint
 '
 
@@ -103,6 +104,7 @@ test   oxia-client==0.9.4    tests/interop/java/pom.xml
 test   kafka==4.4.0          tests/compat/kafka/pom.xml
 long   kafka-apps==4.3.1-2   tests/compat/apps/pom.xml
 test   iceberg-core==1.12.0  tests/tables/catalog/pom.xml
+long   nessie==0.99.0        tests/tables/nessie/pom.xml
 long   flink==2.2.1          tests/compat/flink/pom.xml
 long   debezium==3.7.1       tests/compat/debezium/pom.xml
 long   avro==1.12.2          tests/gateway/registry/pom.xml
@@ -117,6 +119,7 @@ cluster oxia      go-build    tests/servers/oxia
 test   fake-gcs-server  go    github.com/fsouza/fake-gcs-server@v1.56.1
 long   versitygw  go          github.com/versity/versitygw/cmd/versitygw@v1.8.0
 long   weed      micromamba  seaweedfs=4.18
+long   java      micromamba  openjdk=21
 long   helm      micromamba  kubernetes-helm=4.2.0
 long   etcd      micromamba  etcd=3.4.16
 long   kube-apiserver  micromamba  kubernetes-server=1.34

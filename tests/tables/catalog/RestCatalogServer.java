@@ -23,6 +23,7 @@ import org.apache.iceberg.rest.RESTCatalogProperties;
 import org.apache.iceberg.rest.RESTSerializers;
 import org.apache.iceberg.rest.requests.CreateNamespaceRequest;
 import org.apache.iceberg.rest.requests.CreateTableRequest;
+import org.apache.iceberg.rest.requests.RenameTableRequest;
 import org.apache.iceberg.rest.requests.UpdateTableRequest;
 
 /**
@@ -83,6 +84,10 @@ public class RestCatalogServer {
       throw new SecurityException("wrong token");
     }
     if (path.equals("/v1/config")) return Map.of("defaults", Map.of(), "overrides", Map.of("prefix", "main"));
+    if (path.equals("/v1/main/tables/rename")) {
+      CatalogHandlers.renameTable(CATALOG, JSON.readValue(body, RenameTableRequest.class));
+      return null;
+    }
     if (!path.startsWith("/v1/main/namespaces")) throw new IllegalArgumentException(path);
     String[] parts = URLDecoder.decode(path, StandardCharsets.UTF_8).split("/");
     if (parts.length == 4) {

@@ -1,0 +1,274 @@
+"""What outside catalogs ask of their clients. Apache Iceberg's catalog logic runs behind a front that plays each."""
+
+import collections
+import contextlib
+import json
+import sys
+import threading
+import time
+import unittest
+import urllib.error
+import urllib.parse
+import urllib.request
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+import tables
+from gateway_test import GatewayTableTestCase, table_configs
+from tables import CATALOG_TOKEN, JANUARY_1, wheels
+
+sys.path[1:1] = map(str, wheels.installed("botocore").glob("lib/python3*/site-packages"))
+
+# isort: split
+from accounts import must
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+from harness import wait_until
+from producing import create_topic, metric
+from s3_server import Minio
+
+Request = collections.namedtuple("Request", "method path headers body")
+
+
+@contextlib.contextmanager
+def serving(respond):
+    """Yields the URL of a server whose status and JSON body are `respond(request)`."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            status, response = respond(Request(self.command, self.path, self.headers, body))
+            text = b"" if response is None else json.dumps(response).encode()
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(text)))
+            self.end_headers()
+            self.wfile.write(text)
+
+        do_POST = do_DELETE = do_GET
+
+        def log_message(self, *_):
+            pass
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+def signature_by_botocore(request, keys, service, region):
+    names = request.headers["Authorization"].partition("SignedHeaders=")[2].partition(",")[0].split(";")
+    assert {"host", "x-amz-date"} <= set(names), names
+    signer = SigV4Auth(Credentials(keys.access_key, keys.secret_key, keys.session_token), service, region)
+    url = f"http://{request.headers['Host']}{request.path}"
+    # botocore trusts this header instead of hashing the body.
+    assert request.headers["x-amz-content-sha256"] == signer.payload(AWSRequest(request.method, url, data=request.body))
+    signed = AWSRequest(request.method, url, {name: request.headers[name] for name in names}, request.body)
+    signed.context["timestamp"] = request.headers["x-amz-date"]
+    return signer.signature(signer.string_to_sign(signed, signer.canonical_request(signed)), signed)
+
+
+class OutsideCatalogs(GatewayTableTestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.uri = cls.enterClassContext(tables.rest_catalog_server())
+        cls.minio = cls.enterClassContext(Minio())
+
+    def setUp(self):
+        super().setUp()
+        self.env = self.minio.environment()
+        self.namespace = self.tmp.name
+        self.s3 = tables.s3_properties(self.minio) | {"s3.endpoint": self.minio.endpoint}
+        self.catalog = tables.user_catalog(self.uri, **self.s3)
+
+    def forward(self, request, warehouse=None):
+        """With a `warehouse`, the catalog refuses a location, and puts each table there by its name."""
+        body = request.body
+        if warehouse and request.method == "POST" and request.path.endswith("/tables"):
+            table = json.loads(body)
+            if "location" in table:
+                return 403, {"error": {"message": "not an allowed location", "type": "ForbiddenException", "code": 403}}
+            body = json.dumps(table | {"location": f"{warehouse}/{table['name']}"}).encode()
+        headers = {"Authorization": "Bearer " + CATALOG_TOKEN}
+        try:
+            response = urllib.request.urlopen(
+                urllib.request.Request(self.uri + request.path, body or None, headers, method=request.method), timeout=120
+            )
+        except urllib.error.HTTPError as error:
+            response = error
+        with response:
+            return response.status, json.loads(response.read() or "null")
+
+    def options(self, front):
+        return "--catalog", self.enterContext(serving(front)), "--table", self.namespace + ".s"
+
+    def refusal(self, options, status=2):
+        return self.run_command("export", "s", self.table, "--iceberg", *options, status=status).stderr
+
+    def load(self, name="s"):
+        return self.catalog.load_table((self.namespace, name))
+
+    def serve_with(self, front):
+        uri = self.enterContext(serving(front))
+        return self.serve(settings={"table.catalog.uri": uri, "table.catalog.namespace": self.namespace})
+
+    def await_records(self, gateway, count):
+        wait_until(lambda: metric(gateway, "table_records_total") >= count or "cannot maintain" in gateway.log(), 120)
+        self.assertNotIn("cannot maintain", gateway.log())
+
+    def test_the_catalog_chooses_the_location(self):
+        options = self.options(lambda request: self.forward(request, f"file:{self.tmp}/ware house"))
+        self.create()
+        self.append("01234", times=[JANUARY_1])  # 0 gets a file of its own, which pyiceberg can delete
+        self.export("--value", "text", *options)
+        self.load().delete("value = '0'")
+        self.append_numbers(5, 9)
+        self.export(*options)
+        self.assert_numbers_once(self.load(), 1, 9)
+        self.assertEqual(list(self.table.glob("**/*.parquet")), [])
+        self.assertTrue(list((self.tmp / "ware house/s").glob("lakestream-*/data/*.parquet")))
+        self.table = self.tmp / "another"
+        self.assertIn("has a table of this name in another location", self.refusal(options))
+        self.table = self.minio.url(self.namespace)
+        self.assertIn("in a local folder", self.refusal([*options[:3], self.namespace + ".local"]))
+
+    def test_a_recreated_topic_takes_the_name_but_not_the_files(self):
+        gateway = self.serve_with(lambda request: self.forward(request, f"file://{self.tmp}/warehouse"))
+        connection = self.connect(gateway)
+        create_topic(connection, "t", configs=table_configs())
+        self.send(connection, "t", range(5))
+        self.await_records(gateway, 5)
+        must(connection, "DeleteTopics", 6, topics=[{"name": "t"}], timeout_ms=60000)
+        create_topic(connection, "t", configs=table_configs())
+        # Enough commits for a sweep, which deletes the files of lower commit numbers that it does not know.
+        for n in range(36):
+            self.send(connection, "t", [100 + n])
+            self.await_records(gateway, 6 + n)
+        [old] = set(self.listed()) - {"t"}
+        self.assertEqual(self.load(old).location(), self.load("t").location())
+        self.assert_numbers_once(self.load(old), 0, 5)
+        self.assertEqual(self.findings("--deep"), [])
+        folder = Path(self.listed()[old]["location"].removeprefix("file://"))
+        self.assertTrue(list(folder.glob("data/*")))
+        self.run_command("table", "drop", old)
+        self.assertEqual(list(folder.glob("*/*")), [])
+        self.assertEqual(self.catalog.list_tables(self.namespace), [(self.namespace, "t")])
+        self.assert_numbers_once(self.load("t"), 100, 136)
+
+    def test_extra_headers_and_a_token_that_is_renewed_before_it_is_refused(self):
+        grants, seen = [], []
+
+        def provider(request):
+            grants.append(request.headers["Polaris-Realm"])
+            return 200, {"access_token": f"token-{len(grants)}", "expires_in": 1}
+
+        def front(request):
+            seen.append((request.headers["Polaris-Realm"], request.headers["Authorization"]))
+            if len(seen) == 2:
+                time.sleep(1)
+            return self.forward(request)
+
+        options = self.options(front)
+        self.create()
+        self.append_numbers(0, 3)
+        for bad in ("Realm: s3cret", '{"Realm":"s3cret\\r\\nX: y"}', '{"a b":"s3cret"}', '{"a":1}', '{"Host":"s3cret"}'):
+            self.env["LAKESTREAM_CATALOG_HEADERS"] = bad
+            self.assertRegex(self.refusal(options), "^(?!.*s3cret).*LAKESTREAM_CATALOG_HEADERS must")
+        self.env["LAKESTREAM_CATALOG_HEADERS"] = '{"Polaris-Realm": "north"}'
+        self.env["LAKESTREAM_CATALOG_CREDENTIAL"] = "id:word"
+        self.env["LAKESTREAM_CATALOG_OAUTH2_SERVER_URI"] = self.enterContext(serving(provider)) + "/token"
+        self.export(*options)
+        self.assert_numbers_once(self.load(), 0, 3)
+        self.assertEqual(({realm for realm, _ in seen}, set(grants)), ({"north"}, {None}))
+        self.assertNotEqual(seen[2][1], seen[1][1])
+
+    def test_vended_credentials_are_used_and_renewed(self):
+        folder = f"s3://{self.minio.bucket}/{self.namespace}"
+        arns = [f"arn:aws:s3:::{self.minio.bucket}", f"arn:aws:s3:::{self.minio.bucket}/{self.namespace}/*"]
+        keys = self.minio.credentials_with_policy([{"Effect": "Allow", "Action": ["s3:*"], "Resource": arns}])
+        valid = {"s3.access-key-id": keys.access_key, "s3.secret-access-key": keys.secret_key}
+        valid["s3.session-token"] = keys.session_token
+        revoked = {"s3.access-key-id": "revoked", "s3.secret-access-key": "revoked"}
+        first = []
+
+        def front(request, warehouse):
+            status, response = self.forward(request, warehouse)
+            if "metadata" in (response or {}) and request.headers["X-Iceberg-Access-Delegation"] == "vended-credentials":
+                response["config"] = {"s3.endpoint": self.minio.endpoint, "client.region": "us-east-1"}
+                response["storage-credentials"] = [
+                    {"prefix": "s3://", "config": revoked},
+                    {"prefix": folder, "config": first.pop() if first else valid},
+                    {"prefix": folder + "/elsewhere", "config": revoked},
+                ]
+            return status, response
+
+        self.env = {name: value for name, value in self.env.items() if not name.startswith(("AWS_ACCESS", "AWS_SE"))}
+        del self.env["AWS_ENDPOINT_URL"]
+        self.env["LAKESTREAM_CATALOG_VENDED_CREDENTIALS"] = "true"
+        self.table = self.minio.url(self.namespace + "/own")
+        self.create("s")
+        self.append_numbers(0, 3)
+        first.append(revoked)
+        self.export(*self.options(lambda request: front(request, None)))
+        self.assert_numbers_once(self.load(), 0, 3)
+        self.assertEqual(self.load().location(), folder + "/own")
+
+        self.create("chosen", **table_configs())
+        self.append_numbers(0, 4, "chosen")
+        first.append(revoked | {"s3.session-token-expires-at-ms": "1"})
+        gateway = self.serve_with(lambda request: front(request, folder))
+        self.await_records(gateway, 4)
+        gateway.stop()
+        self.assert_numbers_once(self.load("chosen"), 0, 4)
+        self.run_command("stream", "drop", "chosen")
+        self.run_command("table", "drop", "chosen")
+        self.assertEqual(self.minio.keys(self.namespace + "/chosen"), [])
+
+    def test_s3_tables_gets_signed_requests_and_no_listing_or_deletion_of_files(self):
+        bucket, arn = "4f1c--table-s3", "arn:aws:s3tables:eu-west-1:111122223333:bucket/lake"
+        self.assertEqual(self.minio.request("PUT", "/" + bucket).status, 200)
+        keys = self.minio.credentials_for(["s3:GetObject", "s3:PutObject"])
+        prefix, signed = urllib.parse.quote(arn, safe=""), []
+
+        def front(request):
+            scope = f"Credential={keys.access_key}/{request.headers['x-amz-date'][:8]}/eu-west-1/s3tables/aws4_request"
+            right = (scope, "Signature=" + signature_by_botocore(request, keys, "s3tables", "eu-west-1"))
+            if not all(part in request.headers["Authorization"] for part in right):
+                return 403, {"message": "The signature does not match."}
+            signed.append((request.method, request.headers["x-amz-security-token"], request.headers["x-team"]))
+            if request.path == "/v1/config?warehouse=" + prefix:
+                return 200, {"defaults": {"prefix": prefix}, "overrides": {}}
+            if request.method == "DELETE" and not request.path.endswith("?purgeRequested=true"):
+                return 400, {"message": "A table is dropped only with its files."}
+            return self.forward(request._replace(path=request.path.replace(prefix, "main")), f"s3://{bucket}")
+
+        self.env = self.minio.environment(keys)
+        self.env["LAKESTREAM_CATALOG_HEADERS"] = '{"X-Team": "data  platform"}'
+        self.env["LAKESTREAM_CATALOG_SIGNING_NAME"] = "s3tables"
+        self.create("Shop.orders-eu", **table_configs())
+        self.append_numbers(0, 3, "Shop.orders-eu")
+        self.create()
+        options = self.options(front)
+        self.assertIn("The signature does not match.", self.refusal(options, status=1))  # for the region us-east-1
+        self.env["LAKESTREAM_CATALOG_SIGNING_REGION"] = "eu-west-1"
+        settings = {"uri": options[1], "warehouse": arn, "namespace": self.namespace}
+        gateway = self.serve(settings={"table.catalog." + name: value for name, value in settings.items()})
+        self.await_records(gateway, 3)
+        # The first round, with its sweep, has ended once a second one has committed.
+        self.append_numbers(3, 5, "Shop.orders-eu")
+        self.await_records(gateway, 5)
+        gateway.stop()
+        self.assert_numbers_once(self.load("shop_orders_eu"), 0, 5)
+        self.run_command("stream", "drop", "Shop.orders-eu")
+        self.run_command("table", "drop", "Shop.orders-eu")
+        self.assertEqual(self.catalog.list_tables(self.namespace), [])
+        expected = {(method, keys.session_token, "data  platform") for method in ("GET", "POST", "DELETE")}
+        self.assertEqual(set(signed), expected)
+        self.env["LAKESTREAM_CATALOG_TOKEN"] = "x"
+        self.assertIn("cannot be combined", self.refusal(options))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
