@@ -175,7 +175,7 @@ TEST_F(CompactedCacheTest, RawAndCompactedShareOneBudget) {
   for (const std::int64_t at : {5, 5, 900}) ReadOne(*reader, at);
 }
 
-TEST(CompactedPages, WithoutCompressionEachKeepsItselfAlone) {
+TEST(CompactedPages, WithoutCompressionPayloadsAreNotCopied) {
   constexpr std::size_t kSize = 4000;
   CompactedWorld world;
   std::vector<TestEntry> entries;
@@ -186,10 +186,9 @@ TEST(CompactedPages, WithoutCompressionEachKeepsItselfAlone) {
   world.Install(draft);
   const Result<LogRead> read = world.ReadWith(*world.Fresh(), kLog, 0);
   ASSERT_TRUE(read.ok() && read->entries.size() == 256);
-  // Payloads of one page lie side by side; those of another one lie elsewhere.
-  const std::vector<LogEntry>& got = read->entries;
-  EXPECT_EQ(got[1].payload.data(), got[0].payload.data() + kSize + 4);
-  EXPECT_NE(got[17].payload.data(), got[16].payload.data() + kSize + 4);
+  // All pages lie in memory as they do in the file: only a page's header and levels come between two payloads.
+  const auto address = [&](std::size_t i) { return reinterpret_cast<std::uintptr_t>(read->entries[i].payload.data()); };
+  for (std::size_t i = 1; i < 256; ++i) EXPECT_LT(address(i) - address(i - 1) - kSize, 48U) << i;
 }
 
 /// Cuts or delays what Get answers.

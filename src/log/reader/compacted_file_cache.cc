@@ -28,10 +28,8 @@ Result<std::vector<Buffer>> DecodePages(const std::string& path, const Companion
   std::int64_t row = pages.first_row;
   while (row < pages.first_row + pages.rows) {
     LS_ASSIGN(const ParquetPages one, file.FindRow(row));
-    Buffer bytes = data.Slice(one.data.offset - pages.data.offset, one.data.length);
-    // Without compression payloads are slices of these bytes: one page must not keep all of them.
-    const bool plain = file.row_groups()[one.row_group].codec == ParquetCodec::kNone;
-    if (plain && bytes.size() < data.size()) bytes = Buffer::CopyOf(bytes.span());
+    // Without compression the payloads are slices of `data` and keep all of it alive, as those of a WAL object do.
+    const Buffer bytes = data.Slice(one.data.offset - pages.data.offset, one.data.length);
     LS_ASSIGN(std::vector<Buffer> page, file.DecodeRows(one, bytes, dictionary, one.first_row, one.rows));
     for (std::size_t i = 0; i < page.size(); ++i) {
       const LogEntryHeader header = rows.HeaderOf(static_cast<std::size_t>(one.first_row) + i);
