@@ -173,7 +173,8 @@ Task<Result<Roots>> OpenRoots(Runtime& runtime, DeploymentUrls urls, RemoteOptio
   for (std::size_t i = 0; i < roots.size(); ++i) {
     const StoreUrl& url = i == 0 ? urls.wal : urls.compacted;
     const std::int64_t direct_io_bytes = i == 0 ? wal_direct_io_bytes : 0;
-    Result<std::unique_ptr<Root>> root = co_await Root::Open(runtime, url, options, create, direct_io_bytes, no_sync_device);
+    Result<std::unique_ptr<Root>> root =
+        co_await Root::Open(runtime, url, options, create, direct_io_bytes, no_sync_device);
     if (root.status().code() == StatusCode::kNotFound) {
       co_return Unavailable("the deployment's objects are not there; mount their file system or copy them back")
           .With("path", url.path);

@@ -77,7 +77,7 @@ Task<Status> CheckDirectoryNotNested(Runtime& runtime, StoreUrl url, std::string
 /// The WAL root, then the compacted root.
 using Roots = std::array<std::unique_ptr<Root>, 2>;
 
-/// `follow_no_sync`: if the metadata store does not sync, neither do the roots on its file system. Requires: it is open.
+/// `follow_no_sync`: if the metadata store, which must be open, does not sync, neither do roots on its file system.
 /// Errors: unavailable if a directory does not exist and `create` is false.
 Task<Result<Roots>> OpenRoots(Runtime& runtime, DeploymentUrls urls, RemoteOptions options, bool create,
                               std::int64_t wal_direct_io_bytes = 0, bool follow_no_sync = false);

@@ -9,7 +9,8 @@
 
 namespace lakestream {
 
-inline constexpr std::string_view kUpgradeFinding = "small writes are not staged, because the metadata has an older layout";
+inline constexpr std::string_view kUpgradeFinding =
+    "small writes are not staged, because the metadata has an older layout";
 inline constexpr std::string_view kUpgradeRemedy =
     "for lower latency, stop all processes and run \"lakestream upgrade\"";
 

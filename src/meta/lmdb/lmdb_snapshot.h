@@ -11,7 +11,8 @@ namespace lakestream {
 
 /// Writes a new file like those of LmdbMetadataStore::CopyTo, synced. `staging` is called once `source` has returned,
 /// and tells whether the source's layout allows staged records. Null means that it does not.
-Status WriteLmdbCopy(const std::string& file, const RecordSource& source, const std::function<bool()>& staging = nullptr);
+Status WriteLmdbCopy(const std::string& file, const RecordSource& source,
+                     const std::function<bool()>& staging = nullptr);
 
 /// Whether the layout of such a file allows staged records.
 Result<bool> LmdbCopyAllowsStaging(const std::string& file);
@@ -23,7 +24,7 @@ Result<std::int64_t> ReadLmdbCopy(const std::string& file, const RecordSink& sin
 /// open fails with fenced. Requires: this process does not have it open.
 Status FenceLmdbClients(const std::string& directory);
 
-/// FenceLmdbClients with a file of the layout that allows staging. Returns false, and does nothing, if the store has it.
+/// FenceLmdbClients with a file of the layout that allows staging. Returns false if the store has it already.
 /// Errors also: indeterminate.
 Result<bool> UpgradeLmdbLayout(const std::string& directory);
 
