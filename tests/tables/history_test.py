@@ -77,21 +77,25 @@ class RowRetention(GatewayTableTestCase):
 
 class GapAtTheEnd(GatewayTableTestCase):
     def test_is_lag_until_it_is_counted_as_missing(self):
-        self.create(**table_configs())
-        self.append_numbers(0, 2)
         gateway = self.serve()
+        connection = self.connect(gateway)
+        create_topic(connection, "s", configs=table_configs())
+        self.send(connection, "s", range(2))
         self.await_table(gateway, "s", 2)
+        self.run_command("stream", "set", "s", "lakestream.table=none")
         gateway.stop()
-        self.append_numbers(2, 5)
-        self.run_command("trim", "s", "--before", 5)
+        connection = self.connect(gateway.start())
+        self.send(connection, "s", range(2, 5))
+        topics = [{"name": "s", "partitions": [{"partition_index": 0, "offset": 5}]}]
+        must(connection, "DeleteRecords", 2, topics=topics, timeout_ms=60000)
 
         def state():
             return [self.listed()["s"][name] for name in ("rows", "lag", "missing")]
 
         self.assertEqual(state(), [2, 3, 0])
-        gateway.start()
+        self.run_command("stream", "set", "s", "lakestream.table=text")
         wait_until(lambda: state() == [2, 0, 3] and metric(gateway, "table_missing_records_total") == 3, 120)
-        self.append_numbers(5, 6)
+        self.send(connection, "s", [5])
         self.await_table(gateway, "s", 3)
         self.assertEqual(state(), [3, 0, 3])
 
