@@ -100,6 +100,19 @@ class GapAtTheEnd(GatewayTableTestCase):
         self.assertEqual(state(), [3, 0, 3])
 
 
+class FormatChange(GatewayTableTestCase):
+    def test_is_refused_by_kafkas_api(self):
+        connection = self.connect(self.serve())
+        create_topic(connection, "t", configs=table_configs("json"))
+
+        def change(value):
+            configs = [{"name": "lakestream.table", "value": value}]
+            resources = [{"resource_type": 2, "resource_name": "t", "configs": configs}]
+            return connection.call("IncrementalAlterConfigs", 1, resources=resources).responses[0].error_code
+
+        self.assertEqual([change(value) for value in ("text", "json", "none", "text")], [40, 0, 0, 0])
+
+
 class CatalogNames(GatewayTableTestCase):
     def test_a_topic_with_dots_is_listed_without_them(self):
         gateway = self.serve()

@@ -134,7 +134,7 @@ class NessieDeep(GatewayTableTestCase):
             proxy.reset()
             proxy.add_fault(action, method="POST", contains="/tables", count=1, **fields)
             self.assertEqual(self.export(*options)["records"], 5)
-            self.assertEqual(proxy.stats().get("fault." + action), 1, proxy.stats())
+            self.assertEqual(proxy.stats().get("faults"), 1, proxy.stats())
         self.assert_numbers_once(self.catalog.load_table("exports.s"), 1, 15)
 
 
