@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -39,6 +40,12 @@ class CsvRowScanner {
       }
     }
     return nullptr;
+  }
+
+  /// Whether a row has only white space that is no delimiter, after a byte order mark if any.
+  bool IsBlank(std::string_view row) const {
+    if (row.starts_with("\xef\xbb\xbf")) row.remove_prefix(3);
+    return std::ranges::all_of(row, [this](char c) { return (c == ' ' || c == '\t' || c == '\r') && !IsDelimiter(c); });
   }
 
   bool in_quotes() const { return state_ == State::kQuoted; }

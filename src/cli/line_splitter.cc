@@ -31,8 +31,7 @@ Result<std::optional<Buffer>> LineSplitter::Next() {
   while (true) {
     Result<std::optional<Buffer>> line = NextLine();
     if (!csv_ || !line.ok() || !line->has_value()) return line;
-    const bool blank = (*line)->empty() || (*line)->text() == "\r";
-    if (blank && (!gave_row_ || csv_->saw_delimiter())) continue;
+    if ((!gave_row_ || csv_->saw_delimiter()) && csv_->IsBlank((*line)->text())) continue;
     gave_row_ = true;
     return line;
   }

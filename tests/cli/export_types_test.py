@@ -307,6 +307,18 @@ class ExportCsvQuotes(ExportCellsTestCase):
             kept = b"\r\n" if ending == b"\r\n" else b"\n"
             self.assertEqual(self.ok("read", f"s{n}"), b"".join(line + kept for line in lines if line), ending)
 
+    def test_append_takes_white_space_and_a_byte_order_mark_for_blank(self):
+        cases = [
+            (b"\xef\xbb\xbf\n  \na,b\n1,2\n   \n,\n", b"a,b\n1,2\n,\n"),
+            (b"\xef\xbb\xbf\r\na,b\r\n \r\n1,2\r\n", b"a,b\r\n1,2\r\n"),
+            (b"a\tb\n\t\n \n1\t2\n", b"a\tb\n\t\n1\t2\n"),
+            (b"a\n  \nx\n", b"a\n  \nx\n"),
+        ]
+        for n, (data, kept) in enumerate(cases):
+            self.ok("stream", "create", f"s{n}")
+            self.ok("append", f"s{n}", "--format", "csv", stdin=data)
+            self.assertEqual(self.ok("read", f"s{n}"), kept)
+
     def test_append_keeps_the_nulls_of_one_column_and_a_stray_cr(self):
         self.create()
         data = b"name\n\na\rb\n\n"

@@ -40,6 +40,18 @@ class Locations(harness.TestCase):
         self.assertEqual(run("backup", "saved", "--deployment=lake").returncode, 0)
         self.assertIn("not a URL", self.one_line(run("restore", "saved", "--to=hdfs://node/lake")))
 
+    def test_a_backup_may_be_in_the_home_directory(self):
+        def run(*arguments):
+            return harness.run(*arguments, cwd=self.folder, env=harness.environment(HOME=f"{self.folder}/home"))
+
+        os.mkdir(f"{self.folder}/home")
+        self.assertEqual(run("stream", "create", "t", "--deployment=lake").returncode, 0)
+        self.assertEqual(run("backup", "~ada/saved", "--deployment=lake").returncode, 2)
+        self.assertEqual(run("backup", "~/saved", "--deployment=lake").returncode, 0)
+        self.assertEqual(sorted(os.listdir(self.folder)), ["home", "lake"])
+        os.rename(f"{self.folder}/lake/meta", f"{self.folder}/lost")
+        self.assertEqual(run("restore", "~/saved", "--to=lake").returncode, 0)
+
     def test_a_literal_path_that_holds_a_deployment_still_opens(self):
         for location in ("~/lake", "hdfs://node/lake"):
             self.assertEqual(self.at(f"./{location}", "create", "kept").returncode, 0)

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -27,6 +28,15 @@ namespace lakestream {
 namespace {
 
 JsonValue Number(std::uint64_t value) { return JsonValue::Int(static_cast<std::int64_t>(value)); }
+
+/// Expands a leading "~", unless the literal path exists.
+Status ExpandBackupFolder(std::string& folder) {
+  if (std::error_code error; std::filesystem::exists(folder, error)) return OkStatus();
+  const Result<std::string> expanded = ExpandLocation(folder);
+  if (!expanded.ok()) return InvalidArgument(expanded.status().message());
+  folder = *expanded;
+  return OkStatus();
+}
 
 Status BackUp(Environment& environment, const BackupOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
@@ -217,6 +227,7 @@ void DefineBackup(Command& root) {
   command.Text("FOLDER", &options.folder, "The folder or bucket URL to create; it must not exist").Required();
   command.Flag("--json", &options.json, "Print one JSON object");
   command.CommonFlags();
+  command.Check([&options] { return ExpandBackupFolder(options.folder); });
 }
 
 void DefineRestore(Command& root) {
@@ -237,6 +248,7 @@ void DefineRestore(Command& root) {
       .Value("DIR|CONFIG");
   command.Flag("--json", &options.json, "Print one JSON object");
   command.LoggingFlags();
+  command.Check([&options] { return ExpandBackupFolder(options.backup); });
 }
 
 void DefineHold(Command& root) {
