@@ -13,6 +13,7 @@
 #include "server/core/settings.h"
 #include "server/core/settings_table.h"
 #include "server/gateway.h"
+#include "server/http/http_access.h"
 
 namespace lakestream {
 namespace {
@@ -87,6 +88,22 @@ Status CheckMisplaced(const std::string& name) {
   return OkStatus();
 }
 
+/// What opening the listeners would refuse, as far as that is known without resolving a name.
+Status CheckOpenListeners(const server::Settings& settings) {
+  Status refusals;
+  if (settings.Bool("allow.unauthenticated") || settings.listeners().empty()) return refusals;
+  const auto check = [&](const server::Endpoint& address, const server::ListenerConfig& security) {
+    const std::string& host = address.host;
+    const bool ipv4 = host.find_first_not_of("0123456789.") == std::string::npos;
+    if ((host != "::" && (!ipv4 || host.starts_with("127."))) || settings.Authenticates(security.bind)) return;
+    server::AddRefusal(refusals, server::UnauthenticatedRefusal(address.ToString()));
+  };
+  for (const server::ListenerConfig& listener : settings.listeners()) check(listener.bind, listener);
+  const Result<server::Endpoint> http = server::ParseEndpoint(settings.Text("http.address"));
+  if (http.ok()) check(*http, settings.listeners()[server::HttpModelListener(settings)]);
+  return refusals;
+}
+
 }  // namespace
 
 void SettingSources::AddFlags(Command& command) {
@@ -151,6 +168,7 @@ Result<LoadedSettings> LoadSettings(const SettingSources& sources, const std::ma
                          InvalidArgument("http.address (--http) must be HOST:PORT, PORT or off").With("got", http));
     }
   }
+  if (!refusals.ok()) server::AddRefusal(refusals, CheckOpenListeners(*settings));
   LS_TRY(refusals);
   return loaded;
 }

@@ -95,6 +95,14 @@ class KafkaVariables(SettingsTestCase):
         self.assertEqual(self.bare("--kafka-env", env=env).node_id, 5)
         self.assertEqual(os.listdir(self.tmp / "used"), ["meta.properties"])
 
+    def test_a_listener_without_consent_is_refused_with_the_other_mistakes(self):
+        env = self.variables(NUM_PARTITIONS="many", PROCESS_ROLES="controller")
+        for flags, count in (([], 1), (["--allow-unauthenticated"], 0)):
+            refused = run("serve", "--listen", "0.0.0.0:0", *flags, env=env)
+            texts = ("num.partitions", "need no controller")
+            self.assertEqual((refused.returncode, [text in refused.stderr for text in texts]), (2, [True] * 2))
+            self.assertEqual(refused.stderr.count("anyone who can reach this address"), count, refused.stderr)
+
     def test_users_of_a_jaas_file_with_and_without_an_authorizer(self):
         sections = {"KafkaServer": 'user_ann="a"', "inner.KafkaServer": 'user_bob="b"'}
         (self.tmp / "jaas").write_text("".join(f"{name} {{ {PLAIN} {users}; }};\n" for name, users in sections.items()))

@@ -12,4 +12,12 @@ inline void AddRefusal(Status& all, const Status& error) {
   all = all.ok() ? error : Status(all.code(), std::string(all.message()).append("; also, ").append(error.message()));
 }
 
+/// For an address beyond loopback that would admit anyone.
+inline Status UnauthenticatedRefusal(const std::string& address) {
+  return InvalidArgument(
+             "anyone who can reach this address could read and change all data; use a SASL_SSL listener or "
+             "ssl.client.auth=required, or pass --allow-unauthenticated (allow.unauthenticated=true)")
+      .With("listen", address);
+}
+
 }  // namespace lakestream::server

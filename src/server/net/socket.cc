@@ -10,6 +10,7 @@
 
 #include "base/logging.h"
 #include "base/mutex.h"
+#include "server/core/refusals.h"
 
 namespace lakestream::server {
 namespace {
@@ -157,10 +158,7 @@ Result<std::unique_ptr<Listener>> Listener::Open(AsioRuntime& asio, const Endpoi
     if (!address.address().is_v4() && entry.endpoint().address().is_v4()) address = entry.endpoint();
   }
   if (!beyond_loopback && !Unmapped(address.address()).is_loopback()) {
-    return InvalidArgument(
-               "anyone who can reach this address could read and change all data; use a SASL_SSL listener or "
-               "ssl.client.auth=required, or pass --allow-unauthenticated (allow.unauthenticated=true)")
-        .With("listen", endpoint.ToString());
+    return UnauthenticatedRefusal(endpoint.ToString());
   }
   auto listener = std::make_unique<AsioListener>(asio, endpoint);
   error = listener->Bind(address);
