@@ -90,6 +90,7 @@ SHAPES: dict[str, tuple[str, Callable[[int], str]]] = {
     "JSON Schema, 1,000 uses of 60,000 values": ("JSON", json_enum),
     "Protobuf, 49,000 fields": ("PROTOBUF", proto_fields),
     "Protobuf, the same in Java's syntax": ("PROTOBUF", lambda n: proto_fields(n) + "reserved 1;"),
+    "Protobuf, the same in protoc's syntax": ("PROTOBUF", lambda n: proto_fields(n) + "enum E{A=00;}"),
     "Protobuf, 9,500 linked messages": ("PROTOBUF", proto_linked),
     "Protobuf, an option of 690,000 tokens": ("PROTOBUF", proto_options),
     "Protobuf, 770 overlapping ranges": ("PROTOBUF", proto_ranges),

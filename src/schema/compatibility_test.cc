@@ -157,6 +157,14 @@ TEST(Compatibility, JsonUnevaluatedValuesAndContains) {
   ExpectVerdicts(Language::kJson, "{", {{closed + "}}", closed + R"(,"b":{"type":"null"}}})", ""}});
 }
 
+// Confluent's registry gives the opposite verdicts.
+TEST(Compatibility, JsonVerdictsFollowTheDocuments) {
+  ExpectVerdicts(Language::kJson, "{",
+                 {{R"("required":["foo"]})", R"("required":["bar"]})", ""},
+                  {R"("additionalItems":true})", R"("additionalItems":false})", "BF"},
+                  {R"("additionalItems":{"type":"string"}})", R"("additionalItems":{"type":"null"}})", "BF"}});
+}
+
 TEST(Compatibility, NothingIsProvedFromAMalformedJsonSchema) {
   EXPECT_EQ(FindIncompatibility(*ParseSchema(Language::kJson, R"({"type":"string"})", {}).value(),
                                 *ParseSchema(Language::kJson, R"({"type":"any"})", {}).value()),

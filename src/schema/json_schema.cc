@@ -365,7 +365,8 @@ using KeywordTable = std::array<std::vector<std::pair<std::string_view, KeywordS
 
 std::uint8_t KeywordSlot(std::string_view name) {
   if (name.empty()) return 0;
-  return static_cast<std::uint8_t>(name.size() * 37 + static_cast<std::size_t>(name[name.size() / 4] * 5 + name.back()));
+  return static_cast<std::uint8_t>(name.size() * 37 +
+                                   static_cast<std::size_t>(name[name.size() / 4] * 5 + name.back()));
 }
 
 KeywordTable KeywordShapes() {

@@ -215,6 +215,9 @@ class RegistryLookups(JavaTestCase):
             ("AVRO", field(type={"type": "string", "doc": "d", "name": "n"}), field(type="string")),
             ("AVRO", field(default="1.50"), field(default=1.5)),
             ("AVRO", field(default=0.0001), json.dumps(field(default=0.0001)).replace("0.0001", "1.0E-4")),
+            ("AVRO", json.dumps(field(default=7)).replace("7", "1e999"), field(default="Infinity")),
+            ("AVRO", field(default="-1e999"), field(default="-Infinity")),
+            ("AVRO", json.dumps(field(default=7)).replace("7", "1e-999"), field(default=0.0)),
             ("JSON", {"$ref": "#/$defs/a", "definitions": {"a": {}}}, {"definitions": {"a": {}}, "$ref": "#/$defs/a"}),
             ("JSON", '{"minimum":0.00000010,"maximum":1e3}', '{"minimum":1.0E-7,"maximum":1E+3}'),
         ]
@@ -241,6 +244,7 @@ class RegistryLookups(JavaTestCase):
                     "message M { int32 a = 1 [json_name = 'x', (o) = { k: 1 k: 2 s { t: 'a' 'b' } }]; }",
                     'message M { int32 a = 1 [(o) = { k: [1, 2], s: { t: "ab" } }, json_name = "x"]; }',
                 ),
+                ("option (o) = { (c): 2, (d.e).(f): 3 };", "option (o) = { c: 2, d.e.f: 3 };"),
                 (
                     "option (o).a = 0x10; option (o).b = 1.0; enum E { Z = 0; }",
                     "option (o) = {a: 16, b: 1}; enum E { Z = 0; }",
@@ -256,6 +260,7 @@ class RegistryLookups(JavaTestCase):
         pairs = [
             ("AVRO", field(doc="a"), field(doc="b")),
             ("AVRO", field(default=0.1), field(default=0.01)),
+            ("AVRO", field(default="1e999"), field(default="-1e999")),
             ("AVRO", field(order="descending"), field()),
             ("AVRO", field(type={"type": "string", "avro.java.string": "String"}), field(type="string")),
             ("AVRO", record(name="a.R"), record(name="b.R")),
@@ -358,6 +363,31 @@ class RegistryImports(JavaTestCase):
         self.append("t", [frame(i + 1, b"\0\x08\x07") for i in range(len(cases))])
         self.assertEqual([value["a"] for value in self.printed("t")], [7] * len(cases))
         self.assertEqual(self.look_up("s2", P3 + cases[2][0].replace("a.B", "a.C"), "PROTOBUF"), "error 40403")
+
+    def test_a_large_file_means_what_a_small_one_does(self):
+        options = 'import "google/protobuf/descriptor.proto"; extend google.protobuf.FieldOptions { double o = 5000; }'
+        padding = "message Padding {" + "".join(f"int32 f{i} = {i};" for i in range(1, 11_000)) + "}"
+        fields = ["int32 a = 8 [(o) = -1.5];", "int32 a = 8 [(o) = 0x10];", "int32 a = 010;", "optional.int a = 8;"]
+        for i, text in enumerate(fields):
+            small = P3 + options + "message M { " + text + " } enum int { A = 0; }"
+            numbers = [
+                self.r.register(f"{name}{i}", small + rest, "PROTOBUF") for name, rest in [("s", ""), ("l", padding)]
+            ]
+            messages = [self.serialized(number).message_type[0] for number in numbers]
+            self.assertEqual(messages[0].SerializeToString(), messages[1].SerializeToString(), text)
+            self.append(f"t{i}", [frame(number, b"\0\x40\x07") for number in numbers])
+            self.assertEqual(self.printed(f"t{i}"), [{"a": 7}] * 2, text)
+
+    def test_a_schema_near_the_limits_is_found_at_once(self):
+        large = {**record(), "x": [0.5] * 240_000}
+        self.assertEqual(self.r.register("s", json.dumps(large, separators=(",", ":"))), 1)
+        self.r = self.registry(self.gateway(deployment=self.g.deployment))
+        self.assertEqual(self.look_up("s", json.dumps(large, separators=(",", ":"))), 1)
+
+    def test_a_request_to_edit_tags_is_refused(self):
+        tags = [{"schemaEntity": {"entityPath": "R.a", "entityType": "sr_field"}, "tags": ["PII"]}]
+        answers = [self.r.register("s", A, schemaTagsToAdd=edit) for edit in (tags, [])]
+        self.assertEqual(answers, ["error 42201", 1])
 
     def test_json_that_only_java_reads_is_stored_as_all_can(self):
         def stored(subject, schema, kind="AVRO"):

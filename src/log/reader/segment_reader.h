@@ -38,8 +38,8 @@ class SegmentReader {
   Task<Result<RecordPtr>> Record(OpContext context, LogId log, Offset covered, bool fresh);
   /// The payload bytes of the segments that end above `start`, for statistics: the record may be of any age.
   Task<Result<std::int64_t>> PayloadBytes(OpContext context, LogId log, Offset start, Offset covered);
-  /// Caches, with one call of the store, the records that PayloadBytes would read for logs that are covered up to `from`.
-  /// It skips damaged ones. Errors: the store's.
+  /// Caches, with one call of the store, the records that PayloadBytes would read for logs that are covered up to
+  /// `from`. It skips damaged ones. Errors: the store's.
   Task<Status> PrefetchRecords(OpContext context, std::vector<ReadTarget> targets);
   Runtime& runtime() const { return runtime_; }
   /// Reads the start record from the store.

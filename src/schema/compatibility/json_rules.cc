@@ -514,9 +514,9 @@ class JsonProver {
   const Schema& writer_;
   const bool by_drafts_;
   Comparison& comparison_;
-  Claims assumed_;                       // proved, or being proved
-  std::vector<Claims::iterator> order_;  // of insertion into assumed_
-  std::set<const Node*> exclusive_;      // the choices that come from oneOf
+  Claims assumed_;                                                          // proved, or being proved
+  std::vector<Claims::iterator> order_;                                     // of insertion into assumed_
+  std::set<const Node*> exclusive_;                                         // the choices that come from oneOf
   std::map<const Node*, std::map<std::string_view, const Node*>> indexes_;  // of large objects, by name
   // The results of AllListed, since many properties may share a long list.
   std::map<std::tuple<const Node*, const Node*, unsigned>, bool> listed_;

@@ -7,8 +7,8 @@
 
 namespace lakestream::schema {
 
-/// Decodes a valid bucket that has exactly the layout of EncodeBucket, without building a JSON tree; empty for any other
-/// text. One request may have to decode all 100,000 versions of a registry.
+/// Decodes a valid bucket that has exactly the layout of EncodeBucket, without building a JSON tree; empty for any
+/// other text. One request may have to decode all 100,000 versions of a registry.
 std::optional<SubjectMap> ScanBucket(std::string_view value);
 
 }  // namespace lakestream::schema

@@ -78,6 +78,9 @@ Status TakeCandidate(JsonFields& body, Candidate& candidate) {
   LS_ASSIGN(candidate.source.metadata, TidyMetadata(std::move(candidate.source.metadata)));
   // Dropping a rule could, for example, turn off the encryption of a field.
   if (HasRules(body.Take("ruleSet").value_or(JsonValue()))) return body.Fail("rules are not supported", "ruleSet");
+  for (const std::string_view name : {"schemaTagsToAdd", "schemaTagsToRemove"}) {
+    if (!body.Take(name).value_or(JsonValue()).items.empty()) return body.Fail("editing tags is not supported", name);
+  }
   return OkStatus();
 }
 

@@ -8,6 +8,7 @@
 #include "meta/memory/memory_metadata_store.h"
 #include "runtime/sim/sim_runtime.h"
 #include "runtime/when_all.h"
+#include "schema/store/bucket_scanner.h"
 #include "schema/store/registry_records.h"
 #include "server/http/http_router.h"
 #include "server/registry/client_turns.h"
@@ -122,6 +123,38 @@ TEST_F(RegistryTest, ReadsTheStoredRecords) {
             R"({"subject":"orders-value","version":1,"id":1,"guid":"235683f9-7d38-59ea-53c0-0abc00000001",)"
             R"("schema":"\"string\""})");
   EXPECT_EQ(IdOf("/subjects/other/versions", FixedSchema(1)), "2");
+}
+
+TEST(RegistryRecords, TheScannerDecodesWhatTheEncoderWrites) {
+  schema::SubjectMap subjects = schema::DecodeBucket(std::string(kStoredBucket) + " ", "bucket").value();
+  schema::Subject& odd = subjects["a\"\\\xc3\xa9"];
+  odd = subjects["orders-value"];
+  odd.name = "a\"\\\xc3\xa9";
+  odd.compatibility = odd.mode = odd.owner = "x";
+  odd.normalize = false;
+  schema::SubjectVersion second = odd.versions[0];
+  second.version = 7;
+  second.family = "f";
+  second.deleted = true;
+  second.references = {1, 20};
+  odd.versions.push_back(second);
+  subjects[""].normalize = true;
+  const std::string encoded = schema::EncodeBucket(subjects);
+  const std::optional<schema::SubjectMap> scanned = schema::ScanBucket(encoded);
+  ASSERT_TRUE(scanned.has_value());
+  EXPECT_EQ(schema::EncodeBucket(*scanned), encoded);
+  // White space keeps a text from the scanner.
+  for (std::size_t at = 0; at < encoded.size(); ++at) {
+    for (const char c : std::string_view("01-\"\\,]}\n\xff")) {
+      std::string damaged = encoded;
+      damaged[at] = c;
+      const std::optional<schema::SubjectMap> taken = schema::ScanBucket(damaged);
+      if (!taken) continue;
+      const Result<schema::SubjectMap> parsed = schema::DecodeBucket(damaged + " ", "bucket");
+      EXPECT_TRUE(parsed.ok() && schema::EncodeBucket(*parsed) == schema::EncodeBucket(*taken)) << damaged;
+    }
+    EXPECT_FALSE(schema::ScanBucket(encoded.substr(0, at)).has_value());
+  }
 }
 
 TEST_F(RegistryTest, LeavesNoGarbage) {
@@ -255,14 +288,13 @@ TEST(RegistryAccess, NoResponseDependsOnWhetherAHiddenTopicExists) {
     std::optional<AclOperation> on_cluster;
     bool has_subject;
   };
-  const Case cases[] = {
-      {[](std::string_view name) { return name == "salaries-raise"; }, std::nullopt, true},
-      {[](std::string_view name) { return name == "salaries-raise"; }, AclOperation::kDescribe, true},
-      {[](std::string_view name) { return name.starts_with("salaries-r"); }, std::nullopt, true},
-      {[](std::string_view name) { return name.starts_with("salaries"); }, std::nullopt, true},
-      {[](std::string_view name) { return name.starts_with("salaries-"); }, std::nullopt, false},
-      {[](std::string_view name) { return name != "salaries"; }, std::nullopt, false},
-      {[](std::string_view) { return false; }, AclOperation::kDescribeConfigs, false}};
+  const Case cases[] = {{[](std::string_view name) { return name == "salaries-raise"; }, std::nullopt, true},
+                        {[](std::string_view name) { return name == "salaries-raise"; }, AclOperation::kDescribe, true},
+                        {[](std::string_view name) { return name.starts_with("salaries-r"); }, std::nullopt, true},
+                        {[](std::string_view name) { return name.starts_with("salaries"); }, std::nullopt, true},
+                        {[](std::string_view name) { return name.starts_with("salaries-"); }, std::nullopt, false},
+                        {[](std::string_view name) { return name != "salaries"; }, std::nullopt, false},
+                        {[](std::string_view) { return false; }, AclOperation::kDescribeConfigs, false}};
   for (const Case& one : cases) {
     SCOPED_TRACE(&one - cases);
     NameGrants grants;

@@ -37,8 +37,8 @@ struct CompactedPartition {
   std::int64_t* size = nullptr;
 };
 
-/// Sets each size to that of the survivors and the batches after them. As in Kafka, what awaits deletion does not count.
-/// After a failure, a size stays as it is.
+/// Sets each size to that of the survivors and the batches after them. As in Kafka, what awaits deletion does not
+/// count. After a failure, a size stays as it is.
 Task<Status> SetCompactedSizes(LogReader& reader, OpContext op, std::span<const CompactedPartition> partitions) {
   std::vector<ReadTarget> targets;
   for (const CompactedPartition& one : partitions) targets.push_back(ReadTarget{one.log, one.range.covered});
