@@ -94,7 +94,8 @@ class OutsideCatalogs(GatewayTableTestCase):
         headers = {"Authorization": "Bearer " + CATALOG_TOKEN}
         try:
             response = urllib.request.urlopen(
-                urllib.request.Request(self.uri + request.path, body or None, headers, method=request.method), timeout=120
+                urllib.request.Request(self.uri + request.path, body or None, headers, method=request.method),
+                timeout=120,
             )
         except urllib.error.HTTPError as error:
             response = error
@@ -173,7 +174,13 @@ class OutsideCatalogs(GatewayTableTestCase):
         options = self.options(front)
         self.create()
         self.append_numbers(0, 3)
-        for bad in ("Realm: s3cret", '{"Realm":"s3cret\\r\\nX: y"}', '{"a b":"s3cret"}', '{"a":1}', '{"Host":"s3cret"}'):
+        for bad in (
+            "Realm: s3cret",
+            '{"Realm":"s3cret\\r\\nX: y"}',
+            '{"a b":"s3cret"}',
+            '{"a":1}',
+            '{"Host":"s3cret"}',
+        ):
             self.env["LAKESTREAM_CATALOG_HEADERS"] = bad
             self.assertRegex(self.refusal(options), "^(?!.*s3cret).*LAKESTREAM_CATALOG_HEADERS must")
         self.env["LAKESTREAM_CATALOG_HEADERS"] = '{"Polaris-Realm": "north"}'
@@ -195,7 +202,10 @@ class OutsideCatalogs(GatewayTableTestCase):
 
         def front(request, warehouse):
             status, response = self.forward(request, warehouse)
-            if "metadata" in (response or {}) and request.headers["X-Iceberg-Access-Delegation"] == "vended-credentials":
+            if (
+                "metadata" in (response or {})
+                and request.headers["X-Iceberg-Access-Delegation"] == "vended-credentials"
+            ):
                 response["config"] = {"s3.endpoint": self.minio.endpoint, "client.region": "us-east-1"}
                 response["storage-credentials"] = [
                     {"prefix": "s3://", "config": revoked},
