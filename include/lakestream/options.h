@@ -42,6 +42,10 @@ struct OpenOptions {
   /// called from any thread and must only queue its argument, for example by posting it to an event loop: it must not
   /// run it, block or call the library. It is not called after StreamCatalog::Close, which does not wait for the work.
   std::function<void(std::function<void()>)> callback_executor = nullptr;
+  /// Store small appends in the metadata store first, and in the WAL root a second later. They are as durable, and are
+  /// acknowledged sooner, but only this implementation can read them until they are compacted. No effect on Oxia, in a
+  /// deployment that awaits `lakestream upgrade`, or where the configuration or the stream turns staging off.
+  bool staging = false;
 };
 
 /// Options for a Log or StreamWriter handle.

@@ -100,6 +100,7 @@ def open(
     read_only: bool = False,
     maintenance: bool = False,
     threads: int = 2,
+    staging: bool = False,
 ) -> Steps[Catalog]:
     """Opens a deployment: a folder, or a configuration file whose name ends in ".toml". "~/" is expanded.
 
@@ -110,10 +111,11 @@ def open(
     maintenance: run compaction, retention and garbage collection in the background. Some process must, or space is
         never freed; a gateway and `lakestream run` do.
     threads: the number of threads that run the engine, 1 to 64.
+    staging: acknowledge small appends sooner, by storing them in the metadata store first, as a gateway does.
     """
     path = os.fsencode(location)
     create, threads = create and not read_only, operator.index(threads)
-    return Catalog((yield from in_thread(lambda: _native.open(path, create, read_only, maintenance, threads))))
+    return Catalog((yield from in_thread(lambda: _native.open(path, create, read_only, maintenance, threads, staging))))
 
 
 open_async = asynchronous(open)

@@ -55,12 +55,13 @@ void CloseAllSessions() {
   Check(failure);
 }
 
-nb::object OpenSession(const nb::bytes& location, bool create, bool read_only, bool maintenance, int threads) {
+nb::object OpenSession(const nb::bytes& location, bool create, bool read_only, bool maintenance, int threads, bool staging) {
   OpenOptions options;
   options.create_if_missing = create;
   options.read_only = read_only;
   options.maintenance.enabled = maintenance;
   options.threads = threads;
+  options.staging = staging;
   const std::string path(location.c_str(), location.size());
   const InTransition opening;
   Session* session = nullptr;

@@ -72,6 +72,7 @@ Result<std::shared_ptr<Core>> Core::Open(const std::string& location, const Open
   located.create = options.create_if_missing;
   located.require_registered_logs = true;
   located.read_only = located.read_only || options.read_only;
+  if (!located.writer.staging.enabled) located.writer.staging.enabled = options.staging;
   std::shared_ptr<SharedRuntime> shared = RuntimeForStore(located.metadata_url, options.threads);
   Runtime& runtime = shared->threads.runtime();
   LS_ASSIGN(std::unique_ptr<Deployment> deployment, Wait(Deployment::Open(runtime, std::move(located))));

@@ -3,7 +3,7 @@ lakestream_library(format
   SOURCES backup_pins.cc catalog_keys.cc catalog_records.cc collection_holds.cc collection_records.cc compaction_record.cc companion.cc companion_decoder.cc
     companion_writer.cc deployment_record.cc entry_index.cc file_index.cc index_key.cc json.cc legacy_format.cc log_isolation.cc log_records.cc
     metadata_record.cc packed_numbers.cc row_metadata.cc topic_record.cc wal_object.cc broker_configs.cc log_start_record.cc
-    cleaning_record.cc key_segment.cc ledger.cc restore_points.cc transaction_records.cc
+    cleaning_record.cc key_segment.cc ledger.cc pack.cc restore_points.cc transaction_records.cc
   DEPS base codec codec_compression
   PRIVATE_DEPS nlohmann_json::nlohmann_json)
 

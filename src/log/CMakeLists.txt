@@ -1,5 +1,6 @@
 add_subdirectory(isolation)
 add_subdirectory(lease)
+add_subdirectory(staging)
 add_subdirectory(writer)
 add_subdirectory(reader)
 add_subdirectory(trim)

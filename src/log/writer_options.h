@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/time.h"
 
@@ -13,8 +14,21 @@ struct DeploymentTimes {
   Duration grace = std::chrono::hours(24);               ///< at least 10 times the sum of the two deadlines
 };
 
+/// Small objects are stored with their index records, and written to the WAL root later, in packs (docs/adr/0054).
+struct StagingOptions {
+  /// Unset, it is off unless the program turns it on, as `serve` does. Ignored where the metadata store cannot stage.
+  std::optional<bool> enabled;
+  std::int64_t max_object_bytes = std::int64_t{512} << 10;  ///< a stream that has more queued writes ordinary objects
+  std::int64_t bytes_per_second = 0;                        ///< more goes to ordinary objects; 0: no limit
+  double commits_per_second = 0;                            ///< more waits; 0: no limit
+  std::int64_t pack_bytes = std::int64_t{4} << 20;
+  Duration pack_age = std::chrono::seconds(1);
+  std::int64_t max_unpacked_bytes = std::int64_t{32} << 20;  ///< staging pauses at this much
+};
+
 struct WriterOptions {
   DeploymentTimes times;
+  StagingOptions staging;
 
   std::int64_t max_entry_bytes = std::int64_t{64} << 20;        ///< a larger payload is invalid_argument
   std::int64_t target_object_bytes = std::int64_t{8} << 20;     ///< objects of this size need no token
@@ -53,6 +67,7 @@ struct WriterOptions {
 inline WriterOptions RemoteWriterOptions() {
   WriterOptions options;
   options.put_budget_per_second = 10;
+  options.staging.pack_bytes = options.target_object_bytes;
   options.put_hedge_fraction = 0.05;
   options.put_attempt_timeout = std::chrono::seconds(5);
   return options;

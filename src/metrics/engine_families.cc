@@ -73,6 +73,11 @@ void AddWriter(const WriterStats& writer, const WriterLatency& latency, FamilyLi
                     Number(writer.failed_entries));
   families->Counter("lakestream_writer_objects_total", "WAL objects written", Number(writer.objects));
   families->Counter("lakestream_writer_object_bytes_total", "Bytes of WAL objects written", Number(writer.object_bytes));
+  families->Counter("lakestream_writer_staged_objects_total", "WAL objects staged in the metadata store",
+                    Number(writer.staged_objects));
+  families->Counter("lakestream_writer_staged_bytes_total", "Bytes of staged WAL objects", Number(writer.staged_bytes));
+  families->Gauge("lakestream_writer_unpacked_bytes", "Staged bytes that are not yet in the WAL root",
+                  Number(writer.unpacked_bytes));
   families->Counter("lakestream_writer_object_retries_total", "Failed PUT attempts of WAL objects",
                     Number(writer.object_retries));
   families->Counter("lakestream_writer_hedged_puts_total", "Second PUTs started because the first was slow",

@@ -8,6 +8,7 @@
 #include "base/checked.h"
 #include "base/invariant.h"
 #include "base/try.h"
+#include "format/pack.h"
 #include "model/read_plan.h"
 
 namespace lakestream::model {
@@ -23,10 +24,13 @@ std::int64_t AddUpTo(std::int64_t a, std::int64_t b) { return CheckedAdd(a, b).v
 std::int64_t MulUpTo(std::int64_t a, std::int64_t b) { return CheckedMul(a, b).value_or(kMaxInt64); }
 
 /// What a record keeps from being deleted, its own payload apart: that is kept anyway.
-std::int64_t PinnedBy(const PlanRecord& record) {
+std::int64_t PinnedBy(const PlanRecord& record, std::int64_t counted_before) {
   const std::int64_t own = record.cumulative_after - record.cumulative_before;
-  return AddUpTo(kIndexRecordPin, std::max<std::int64_t>(0, record.region_bytes - own));
+  return AddUpTo(kIndexRecordPin, std::max<std::int64_t>(0, record.region_bytes - counted_before - own));
 }
+
+/// The limit also bounds a log's files in the WAL root, and members of packs are no files.
+constexpr std::int64_t kPackedRecordsPerRecord = 8;
 
 }  // namespace
 
@@ -43,6 +47,11 @@ Result<PlanRecord> PlanRecordOf(const IndexKey& key, const EntryIndexValue& inde
   if (index.file_type == FileType::kRaw) {
     record.object = index.location;
     record.region_bytes = index.file_size;
+    if (std::optional<PackMember> member = PackMember::Parse(index.location)) {
+      record.region_bytes = static_cast<std::int64_t>(member->end());
+      record.object = std::move(member->pack);
+      record.packed = true;
+    }
   }
   return record;
 }
@@ -92,7 +101,8 @@ void CompactionPlan::Take(const PlanRecord& record) {
   }
   Grow(record);
   if (decision_.bytes() >= options_.target_bytes) return Decide(Kind::kCompact, PlanReason::kTargetSize);
-  if (decision_.index_records >= options_.max_index_records) return Decide(Kind::kCompact, PlanReason::kLimit);
+  const std::int64_t records = decision_.index_records - packed_records_ + packed_records_ / kPackedRecordsPerRecord;
+  if (records >= options_.max_index_records) return Decide(Kind::kCompact, PlanReason::kLimit);
 }
 
 void CompactionPlan::TakeLast(const PlanRecord& last) {
@@ -163,13 +173,19 @@ void CompactionPlan::Grow(const PlanRecord& record) {
     d.cumulative_before = record.cumulative_before;
     d.oldest_object = record.object;
     first_created_ms_ = record.created_ms;
-    pinned_byte_seconds_ = 0;
+    pinned_byte_seconds_ = packed_records_ = 0;
+    last_pack_.clear();
   }
   d.range.end = record.end;
   d.cumulative_after = record.cumulative_after;
   d.entries += record.entries;
   ++d.index_records;
-  const std::int64_t pinned = PinnedBy(record);
+  const std::int64_t pinned = PinnedBy(record, record.packed && record.object == last_pack_ ? last_pack_bytes_ : 0);
+  if (record.packed) {
+    ++packed_records_;
+    last_pack_ = record.object;
+    last_pack_bytes_ = record.region_bytes;
+  }
   d.pinned_bytes = AddUpTo(d.pinned_bytes, pinned);
   const std::int64_t seconds = AgeOf(record.created_ms) / std::chrono::seconds(1);
   pinned_byte_seconds_ = AddUpTo(pinned_byte_seconds_, MulUpTo(pinned, seconds));

@@ -43,7 +43,7 @@ struct CompactionOptions {
   std::int64_t target_bytes = std::int64_t{256} << 20;  ///< payload of a range; it closes when it has reached them
   std::int64_t decent_bytes = std::int64_t{16} << 20;   ///< enough for a range that is old
   Duration old_after = std::chrono::minutes(10);        ///< since its first record was created
-  std::int64_t max_index_records = 4096;                ///< what C4 removes in one step
+  std::int64_t max_index_records = 4096;                ///< what C4 removes in one step; eight of a pack count as one
   std::int64_t max_files = 64;                          ///< what the compaction record has to name
   FileLimits files;
   /// A record may be the answer that a writer looks for after a lost one (WriterOptions::settle_time): until then it
@@ -75,7 +75,8 @@ struct PlanRecord {
   std::int64_t created_ms = 0;
   FileType kind = FileType::kRaw;
   std::string object;                  ///< RAW: name of its WAL object
-  std::int64_t region_bytes = 0;       ///< RAW: that object's payload region
+  std::int64_t region_bytes = 0;       ///< RAW: that object's payload region; in a pack, up to the end of its member
+  bool packed = false;                 ///< `object` is a pack
 };
 
 /// `created_ms`: the record's creation time. Errors: corrupt, as SpanOf.
@@ -175,6 +176,9 @@ class CompactionPlan {
   // The open range, which is `decision_.range` as long as it has index records.
   std::int64_t first_created_ms_ = 0;
   std::int64_t pinned_byte_seconds_ = 0;
+  std::int64_t packed_records_ = 0;
+  std::string last_pack_;
+  std::int64_t last_pack_bytes_ = 0;  ///< of it, already counted as pinned
 
   std::optional<std::int64_t> previous_created_ms_;
   std::int64_t gaps_ = 0;

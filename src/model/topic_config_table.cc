@@ -36,6 +36,8 @@ constexpr auto kRows = std::to_array<TopicConfigDefinition>({
      "Whether cleanup.policy=compact removes records. Setting that policy through Kafka's API turns it on."},
     {"lakestream.retention.records", "", "-1", {kLong, -1}, kRetention,
      "Records to retain per partition; -1 for no limit."},
+    {"lakestream.staging", "", "true", {kBool}, kGateway,
+     "Whether small appends may pass through the metadata store, which lowers their latency."},
     {"lakestream.table", "", "none", {.choices = "none,binary,text,json,schema"}, kGateway,
      "Maintain an Iceberg table of the topic, with its values in this format."},
     {"lakestream.table.commit.interval.ms", "", "60000", {kLong, 10}, kGateway,

@@ -342,6 +342,9 @@ class AppendRun {
 
 Result<int> Append(Environment& environment, const AppendOptions& options) {
   LS_ASSIGN(const Input input, Input::Open(options.file));
+  environment.AdjustOptions([staging = options.staging](DeploymentOptions& adjusted) {
+    adjusted.writer.staging.enabled = adjusted.writer.staging.enabled.value_or(staging);
+  });
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   LS_TRY(environment.ServeMetrics(*deployment));
   LS_ASSIGN(const StreamMetadata stream, environment.LoadStream(*deployment, options.stream));
@@ -469,6 +472,7 @@ void DefineAppend(Command& root) {
                  "Wait for N records per batch, up to 1 MB (default: send whatever input is ready)");
   command.Flag("--raw", &options.raw, "Append the whole input as one record");
   command.Flag("--payload", &options.payload, "Validate the input as Kafka record batches and append it as one entry");
+  command.Flag("--staging", &options.staging, "Acknowledge sooner, by staging small appends in the metadata store");
   command.Flag("--offsets", &options.offsets, "Print \"LINE PARTITION OFFSET\" as each record is acknowledged");
   command.Flag("--json", &options.json, "Print the summary as JSON (for JSON input, see --format)");
   command.MetricsFlag();

@@ -26,6 +26,7 @@ struct AppendOptions {
   bool payload = false;                    ///< the whole input is one entry of record batches
   bool offsets = false;                    ///< a line "LINE PARTITION OFFSET" per acknowledged record, at once
   bool json = false;                       ///< the summary as JSON on standard output
+  bool staging = false;
   RecordSyntax syntax;
   std::string csv_delimiters = ",;\t|";  ///< what may precede an opening quote
   // The rest is for streams of binding kafka.

@@ -23,6 +23,7 @@
 #include "format/key_bounds.h"
 #include "format/legacy_format.h"
 #include "format/metadata_record.h"
+#include "format/pack.h"
 #include "format/wal_object.h"
 #include "runtime/wait.h"
 
@@ -56,7 +57,25 @@ Result<ByteSource> OpenWal(Environment& environment, const std::string& source) 
 
 std::string Hex32(std::uint32_t value) { return fmt::format("{:08x}", value); }
 
+Result<Description> DescribePack(const ByteSource& source) {
+  if (source.size > kMaxPackBytes) return Corrupt("the file is too large to be a pack").With("bytes", source.size);
+  LS_ASSIGN(const Buffer bytes, source.fetch(0, source.size));
+  const PackContents pack = DecodePack(source.name, bytes);
+  Description description;
+  description.damage = pack.damage;
+  JsonValue members = JsonValue::Array();
+  for (const PackContents::Member& member : pack.members) {
+    Description object = DescribeWalObject(member.bytes.span(), member.bytes.size(), member.location);
+    if (description.damage.ok()) description.damage = object.damage;
+    members.Append(std::move(object.fields.AddBytes("location", member.location)));
+  }
+  description.fields.Add("object_size", JsonValue::Int(static_cast<std::int64_t>(source.size)));
+  description.fields.Add("members", std::move(members));
+  return description;
+}
+
 Result<Description> DescribeWal(const ByteSource& source) {
+  if (source.name.ends_with(kPackSuffix)) return DescribePack(source);
   LS_ASSIGN(Buffer prefix, source.fetch(0, 8));
   const bool legacy = LooksLikeLegacyWalObject(prefix.span());
   const Result<std::uint64_t> header_size = WalHeaderSize(prefix.span(), source.size, source.name, legacy ? 2 : 3);

@@ -192,6 +192,7 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   environment.AdjustOptions([direct_io_bytes, unconfigured, no_sync = options.no_sync](DeploymentOptions& adjusted) {
     if (unconfigured && adjusted.compacted_url.starts_with("file:")) adjusted.reader.cache_bytes = kEmbeddedCacheBytes;
     adjusted.wal_direct_io_bytes = direct_io_bytes;
+    adjusted.writer.staging.enabled = adjusted.writer.staging.enabled.value_or(true);
     adjusted.no_sync = no_sync;
   });
   LS_ASSIGN(Deployment * deployment, environment.Open(true));

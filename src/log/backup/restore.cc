@@ -28,6 +28,7 @@
 #include "log/fsck/object_check.h"
 #include "log/holds/holds.h"
 #include "log/holds/pins.h"
+#include "log/reader/staged_object_store.h"
 #include "meta/lmdb/lmdb_metadata_store.h"
 #include "meta/lmdb/lmdb_snapshot.h"
 #include "meta/postgres/postgres_admin.h"
@@ -248,7 +249,8 @@ class Restore {
       if (IsDamage(finding.kind) && !expected) ++report_.damage;
     };
     CatalogHomes homes(*meta_);
-    const FsckStores stores{*meta_, wal(), roots_[1]->unguarded(), homes};
+    StagedObjectStore staged(runtime_, *meta_, wal());
+    const FsckStores stores{*meta_, staged, roots_[1]->unguarded(), homes};
     FsckJob job(runtime_, stores, context_, options, count);
     Task<Status> compare = Compare(job);
     LS_CO_TRY(co_await compare);
@@ -335,13 +337,14 @@ class Restore {
   }
 
   Task<Status> LookForLost(FsckJob& job, ObjectInfo info) {
-    Task<Result<WalHeader>> fetch = FetchWalHeader(wal(), context_, info.key, info.size);
-    LS_CO_ASSIGN(const WalHeader header, co_await fetch);
+    LS_CO_ASSIGN(const WalContents contents, co_await FetchWalContents(wal(), context_, info.key, info.size));
     LostObject lost;
-    for (const WalSection& section : header.index.sections) {
-      if (job.table.IsNamed(SectionTable::Of(info.key, section, header.payload_size))) continue;
-      lost.entries += static_cast<std::int64_t>(section.entries.size());
-      lost.payload_bytes += section.PayloadBytes();
+    for (const auto& [location, header] : contents.objects) {
+      for (const WalSection& section : header.index.sections) {
+        if (job.table.IsNamed(SectionTable::Of(location, section, header.payload_size))) continue;
+        lost.entries += static_cast<std::int64_t>(section.entries.size());
+        lost.payload_bytes += section.PayloadBytes();
+      }
     }
     if (lost.entries == 0) co_return OkStatus();
     lost.key = info.key;

@@ -10,6 +10,7 @@
 #include "format/compaction_record.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
+#include "format/pack.h"
 #include "meta/lmdb/lmdb_copy.h"
 
 namespace lakestream {
@@ -34,7 +35,7 @@ std::vector<std::string> ObjectsOfRecord(std::string_view key, std::string_view 
   const Result<EntryIndexValue> index = DecodeEntryIndex(AsBytes(value), key);
   if (!index.ok()) return objects;
   if (index->file_type == FileType::kRaw) {
-    objects.push_back("wal/" + index->location);
+    objects.push_back("wal/" + std::string(ObjectOfLocation(index->location)));
   } else if (const Result<FileIndex> files = FileIndexOf(*index, key); files.ok()) {
     for (const CompactedFile& file : files->files) objects.push_back("compacted/" + file.name);
   }

@@ -8,12 +8,15 @@
 
 #include "base/try.h"
 #include "format/catalog_records.h"
+#include "format/pack.h"
 #include "log/deployment/deployment_stores.h"
 #include "log/deployment/epoch_guard.h"
 #include "log/deployment/short_grace.h"
 #include "log/deployment/store_directories.h"
 #include "log/lease/lease_keeper.h"
+#include "log/reader/staged_object_store.h"
 #include "log/space/disk_guard.h"
+#include "log/staging/staging_groups.h"
 #include "meta/metadata_admin.h"
 #include "runtime/posix/file_scratch.h"
 #include "runtime/posix/posix.h"
@@ -73,6 +76,9 @@ struct Deployment::Parts {
 
   std::unique_ptr<DeploymentStores> stores;
   std::unique_ptr<EpochGuard> sessions;  ///< the leases' way to the metadata store
+  std::unique_ptr<StagedObjectStore> wal;
+  std::unique_ptr<StagedObjectStore> reader_wal;  ///< its own, so that a read never waits for a fetch of maintenance
+  StagingGroups staging_groups;
   std::unique_ptr<DiskGuard> disk;
   std::unique_ptr<CatalogHomes> homes;
   std::unique_ptr<ScratchSpace> scratch;
@@ -98,9 +104,13 @@ Status Deployment::Parts::StartEngine() {
   sessions = std::make_unique<EpochGuard>(runtime, meta, record);
   leases = std::make_unique<LeaseKeeper>(runtime, *sessions, writer_options);
   homes = std::make_unique<CatalogHomes>(meta);
-  reader = std::make_unique<LogReader>(runtime, meta, stores->wal().access.retrying(), stores->compacted().access.retrying(), *homes,
-                                       options.reader);
+  wal = std::make_unique<StagedObjectStore>(runtime, meta, stores->wal().access.retrying());
+  reader_wal = std::make_unique<StagedObjectStore>(runtime, meta, stores->wal().access.retrying());
+  reader = std::make_unique<LogReader>(runtime, meta, *reader_wal, stores->compacted().access.retrying(), *homes, options.reader);
+  if (record.adopted || !meta.capabilities().staging) writer_options.staging.enabled = false;
   WriterHooks hooks;
+  hooks.staging_group = [this](LogId log) { return staging_groups.GroupOf(log); };
+  hooks.has_room_to_stage = [this](OpContext context, std::int64_t bytes) { return disk->HasRoomToStage(std::move(context), bytes); };
   hooks.on_written = [this](const std::string& name, const BufferChain& bytes) { reader->OnObjectWritten(name, bytes); };
   if (options.require_registered_logs) {
     hooks.check_log = [this, &meta](OpContext context, LogId log) {
@@ -112,7 +122,10 @@ Status Deployment::Parts::StartEngine() {
   LS_ASSIGN(writer, LogWriter::Open(runtime, meta, disk->wal(), *leases, writer_options, std::move(hooks)));
   scratch = MakeScratch(runtime, options.scratch_directory, stores->urls());
   CatalogOptions catalog_options;
-  catalog_options.on_loaded = [this](const StreamMetadata& stream) { homes->Remember(stream); };
+  catalog_options.on_loaded = [this](const StreamMetadata& stream) {
+    homes->Remember(stream);
+    if (options.writer.staging.enabled.value_or(false)) staging_groups.Remember(stream);
+  };
   catalog = std::make_unique<CatalogStore>(runtime, meta, std::move(catalog_options));
   leases->Start();
   reader->Start();
@@ -261,13 +274,13 @@ Task<Result<std::uint64_t>> Deployment::VerifyMetadata(OpContext context) {
 
 MetadataStore& Deployment::metadata() { return parts_->stores->metadata(); }
 MetadataStore& Deployment::sessions() { return *parts_->sessions; }
-ObjectStore& Deployment::wal() { return parts_->stores->wal().access.retrying(); }
+ObjectStore& Deployment::wal() { return *parts_->wal; }
 ObjectStore& Deployment::compacted() { return parts_->stores->compacted().access.retrying(); }
 CatalogHomes& Deployment::homes() { return *parts_->homes; }
 
 std::optional<std::string> Deployment::WalFile(const std::string& key) const {
   const StoreUrl& root = parts_->stores->urls().wal;
-  if (root.kind != StoreUrl::Kind::kFile) return std::nullopt;
+  if (root.kind != StoreUrl::Kind::kFile || PackMember::Parse(key)) return std::nullopt;
   return root.path + "/" + key;
 }
 

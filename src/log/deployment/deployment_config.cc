@@ -29,6 +29,8 @@ namespace {
 constexpr std::int64_t kRemoteReadAhead = std::int64_t{128} << 20;
 constexpr int kOxiaIndexPutBudget = 5000;
 constexpr int kPostgresIndexPutBudget = 10000;
+constexpr std::int64_t kPostgresStagedBytes = std::int64_t{4} << 20;
+constexpr int kPostgresStagedCommits = 500;
 
 /// Where a key's value goes, which also says what it must be.
 using Target = std::variant<std::string*, Duration*, std::int64_t*, int*, double*, bool*>;
@@ -165,8 +167,14 @@ Result<toml::table> ParseToml(std::string_view text, std::string_view name) {
 Status FillWriter(const Reader& reader, const toml::table& table, WriterOptions& writer) {
   // An explicit budget applies to every object, unless free_object_bytes is explicit too.
   if (reader.Has(table, "writer.", "put_budget_per_second")) writer.free_object_bytes = 0;
+  bool unused = false;
+  bool* const staging = reader.Has(table, "writer.", "staging") ? &writer.staging.enabled.emplace() : &unused;
   return reader.Fill(table, "writer.",
                      {{"max_entry_bytes", &writer.max_entry_bytes},
+                      {"staging", staging},
+                      {"staging_object_bytes", &writer.staging.max_object_bytes},
+                      {"staging_bytes_per_second", &writer.staging.bytes_per_second},
+                      {"staging_commits_per_second", &writer.staging.commits_per_second},
                       {"target_object_bytes", &writer.target_object_bytes},
                       {"free_object_bytes", &writer.free_object_bytes},
                       {"max_queued_bytes", &writer.max_queued_bytes},
@@ -258,6 +266,8 @@ void ApplyStoreDefaults(DeploymentOptions& options) {
   if (options.metadata_url.starts_with("oxia:")) options.writer.index_put_budget_per_second = kOxiaIndexPutBudget;
   if (IsPostgresUrl(options.metadata_url)) {
     options.writer.index_put_budget_per_second = kPostgresIndexPutBudget;
+    options.writer.staging.bytes_per_second = kPostgresStagedBytes;
+    options.writer.staging.commits_per_second = kPostgresStagedCommits;
     // The URL appears in errors, owner markers and backups.
     options.postgres.secrets = TakeUrlSecrets(options.metadata_url);
   }

@@ -65,8 +65,8 @@ class Audit {
       for (const ObjectInfo& info : page.objects) {
         const std::optional<std::uint64_t> reference = ReferenceOf(root, info.key);
         if (!reference || IsCollectionProbeName(info.key)) continue;
-        // No release without owner markers wrote segments.
-        if (LogOfSegment(info.key)) continue;
+        // No release without owner markers wrote segments or packs.
+        if (LogOfSegment(info.key) || IsPackName(info.key)) continue;
         if (std::binary_search(references_.begin(), references_.end(), *reference)) continue;
         if (info.modified >= settled_before_) continue;
         Task<Result<bool>> explain = root == ObjectRoot::kWal ? ExplainWalObject(store, info) : ExplainFile(info.key);

@@ -18,6 +18,7 @@
 #include "log/fsck/placement.h"
 #include "log/fsck/segment_check.h"
 #include "log/fsck/transaction_check.h"
+#include "log/staging/staged_keys.h"
 #include "model/index_check.h"
 #include "runtime/when_all.h"
 
@@ -123,6 +124,12 @@ class RecordCheck {
     if (record.key.starts_with("/lakestream/maintenance/")) co_return OkStatus();
     if (record.key.starts_with("/lakestream/pins/")) co_return OkStatus();
     if (record.key.starts_with("/lakestream/doctor/")) co_return OkStatus();
+    if (record.key.starts_with(kPackOwnerKeyPrefix)) co_return OkStatus();
+    if (record.key.starts_with(kStagedKeyPrefix)) {
+      if (!MemberOfStagedKey(record.key)) Report(Finding(FindingKind::kMalformedKey).With("key", record.key));
+      ReportUnreadable(record, UnframePackMember(record.value, record.key).status());
+      co_return OkStatus();
+    }
     if (kind == RecordKind::kUnknown) {
       const bool ours = std::any_of(kFamilies.begin(), kFamilies.end(),
                                     [&](std::string_view family) { return record.key.starts_with(family); });

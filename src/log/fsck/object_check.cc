@@ -6,6 +6,7 @@
 
 #include "codec/crc32c.h"
 #include "format/legacy_format.h"
+#include "format/pack.h"
 #include "log/writer/wal_name.h"
 #include "model/read_plan.h"
 #include "runtime/when_all.h"
@@ -15,6 +16,7 @@ namespace lakestream {
 namespace {
 
 constexpr std::size_t kObjectsAtOnce = 32;
+constexpr std::uint64_t kPackBytesAtOnce = std::uint64_t{32} << 20;
 constexpr std::uint64_t kFirstFetchBytes = std::uint64_t{64} << 10;
 constexpr std::uint64_t kPieceBytes = std::uint64_t{1} << 20;
 
@@ -22,7 +24,7 @@ constexpr std::uint64_t kPieceBytes = std::uint64_t{1} << 20;
 struct Looked {
   bool gone = false;
   Status unreadable;  ///< why the header cannot be read
-  Status damaged;     ///< why the bytes are not right; only with `deep`
+  Status damaged;     ///< why the bytes are not right; only with `deep`, or of a pack
   bool unchecked = false;
   std::uint64_t bytes_read = 0;
   std::vector<SectionTable::Section> sections;
@@ -54,27 +56,32 @@ Task<Status> ReadBytes(FsckJob& job, ObjectInfo info, Looked* looked) {
 
 Task<Result<Looked>> LookAt(FsckJob& job, ObjectInfo info) {
   Looked looked;
-  Task<Result<WalHeader>> fetch = FetchWalHeader(job.wal, job.context, info.key, info.size, job.options.format_version);
-  const Result<WalHeader> header = co_await fetch;
-  const StatusCode code = header.status().code();
+  const Result<WalContents> contents =
+      co_await FetchWalContents(job.wal, job.context, info.key, info.size, job.options.format_version);
+  const StatusCode code = contents.status().code();
   if (code == StatusCode::kNotFound) {
     looked.gone = true;
     co_return looked;
   }
   if (code == StatusCode::kCorrupt) {
-    looked.unreadable = header.status();
+    looked.unreadable = contents.status();
     co_return looked;
   }
-  LS_CO_TRY(header.status());
-  for (const WalSection& section : header->index.sections) {
-    looked.sections.push_back(SectionTable::Of(info.key, section, header->payload_size));
-    looked.greatest_log = std::max(looked.greatest_log.value_or(section.log), section.log);
+  LS_CO_TRY(contents.status());
+  looked.damaged = contents->damage;
+  for (const auto& [location, header] : contents->objects) {
+    for (const WalSection& section : header.index.sections) {
+      looked.sections.push_back(SectionTable::Of(location, section, header.payload_size));
+      looked.greatest_log = std::max(looked.greatest_log.value_or(section.log), section.log);
+    }
+    for (const LegacyWalEntry& entry : header.legacy) {
+      looked.sections.push_back(SectionTable::Of(location, entry));
+      looked.greatest_log = std::max(looked.greatest_log.value_or(entry.log), entry.log);
+    }
   }
-  for (const LegacyWalEntry& entry : header->legacy) {
-    looked.sections.push_back(SectionTable::Of(info.key, entry));
-    looked.greatest_log = std::max(looked.greatest_log.value_or(entry.log), entry.log);
-  }
-  if (job.options.deep) {
+  if (job.options.deep && IsPackName(info.key)) {
+    looked.bytes_read = info.size;
+  } else if (job.options.deep) {
     Task<Status> read = ReadBytes(job, info, &looked);
     LS_CO_TRY(co_await read);
   }
@@ -100,7 +107,7 @@ void Take(FsckJob& job, const ObjectInfo& info, const Looked& looked) {
   if (looked.greatest_log) job.SeeLogId(*looked.greatest_log, info.key);
   if (!looked.unreadable.ok()) {
     // What has no name of ours was not written by us; should a record name it all the same, that record tells.
-    const bool ours = IsWalObjectName(info.key);
+    const bool ours = IsWalObjectName(info.key) || IsPackName(info.key);
     Finding finding(ours ? FindingKind::kUnreadableObject : FindingKind::kForeignObject);
     finding.With("object", info.key).With("bytes", static_cast<std::int64_t>(info.size));
     job.Report(ours ? finding.With("why", looked.unreadable.message()) : finding);
@@ -112,9 +119,12 @@ void Take(FsckJob& job, const ObjectInfo& info, const Looked& looked) {
 }
 
 Task<Status> LookAtAll(FsckJob& job, std::vector<ObjectInfo> objects) {
-  for (std::size_t from = 0; from < objects.size(); from += kObjectsAtOnce) {
+  for (std::size_t from = 0, to = 0; from < objects.size(); from = to) {
     std::vector<Task<Result<Looked>>> tasks;
-    for (std::size_t i = from; i < std::min(objects.size(), from + kObjectsAtOnce); ++i) {
+    std::uint64_t pack_bytes = 0;
+    while (to < std::min(objects.size(), from + kObjectsAtOnce) && pack_bytes < kPackBytesAtOnce) {
+      const std::size_t i = to++;
+      if (IsPackName(objects[i].key)) pack_bytes += objects[i].size;
       tasks.push_back(LookAgainIfDamaged(job, objects[i]));
     }
     const std::vector<Result<Looked>> looked = co_await WhenAll(job.runtime, std::move(tasks));
@@ -158,6 +168,25 @@ Task<Result<WalHeader>> FetchWalHeader(ObjectStore& store, OpContext context, st
     prefix = *std::move(longer);
   }
   co_return DecodeWalHeader(prefix.span(), size, key, format_version);
+}
+
+Task<Result<WalContents>> FetchWalContents(ObjectStore& store, OpContext context, std::string key, std::uint64_t size,
+                                           int format_version) {
+  WalContents contents;
+  if (!IsPackName(key)) {
+    LS_CO_ASSIGN(WalHeader header, co_await FetchWalHeader(store, std::move(context), key, size, format_version));
+    contents.objects.push_back(WalContents::Object{std::move(key), std::move(header)});
+    co_return contents;
+  }
+  const ByteRange all;
+  LS_CO_ASSIGN(const Buffer bytes, co_await store.Get(std::move(context), key, all));
+  PackContents pack = DecodePack(key, bytes);
+  contents.damage = pack.damage;
+  for (PackContents::Member& member : pack.members) {
+    LS_CO_ASSIGN(WalHeader header, DecodeWalHeader(member.bytes.span(), member.bytes.size(), member.location));
+    contents.objects.push_back(WalContents::Object{std::move(member.location), std::move(header)});
+  }
+  co_return contents;
 }
 
 Task<Status> ReadObjects(FsckJob& job) {

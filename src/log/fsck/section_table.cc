@@ -6,6 +6,7 @@
 #include "base/invariant.h"
 #include "base/try.h"
 #include "format/legacy_format.h"
+#include "format/pack.h"
 
 namespace lakestream {
 
@@ -22,13 +23,14 @@ std::uint64_t Word(std::int64_t number) { return static_cast<std::uint64_t>(numb
 
 std::uint64_t SectionTable::ObjectHash(std::string_view name) {
   Hash64 hash;
-  hash.Add(name);
+  hash.Add(ObjectOfLocation(name));
   return hash.End();
 }
 
 SectionTable::Section SectionTable::Of(std::string_view object, const WalSection& section,
                                        std::uint64_t region_bytes) {
   Hash64 hash;
+  hash.Add(object);  // tells the members of a pack apart
   hash.Add(Word(section.log.value()));
   hash.Add(region_bytes);
   hash.Add(section.entries.size());
@@ -49,6 +51,7 @@ Result<SectionTable::Section> SectionTable::Of(LogId log, const EntryIndexValue&
   }
   LS_ASSIGN(const std::vector<std::int32_t> ends, DecodeEntryOffsets(index, record_key));
   Hash64 hash;
+  hash.Add(index.location);
   hash.Add(Word(log.value()));
   hash.Add(Word(index.file_size));
   hash.Add(Word(index.entry_count));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "format/pack.h"
 #include "format/cleaning_record.h"
 #include "log/holds/pin_checker.h"
 #include "log/gc/candidate_list.h"
@@ -48,6 +49,7 @@ Task<Result<std::optional<WallTime>>> CandidateSince(MetadataStore& meta, OpCont
 
 Task<Result<ObjectOutlook>> ExplainObject(CollectorParts parts, const CollectorOptions& options, OpContext context,
                                           std::string object) {
+  object.resize(ObjectOfLocation(object).size());
   const std::optional<RootedName> name = RootedName::Parse(object);
   if (!name) {
     co_return InvalidArgument("the object must be given as wal/KEY or compacted/KEY").With("object", object);

@@ -20,7 +20,7 @@ constexpr std::size_t kHourPrefixSize = sizeof("yyyy/MM/dd/HH") - 1;
 std::string HourPrefix(WallTime time) { return WalObjectName(time, "", false).substr(0, kHourPrefixSize); }
 
 std::optional<WallTime> HourOf(const std::string& key) {
-  if (!IsWalObjectName(key)) return std::nullopt;
+  if (!IsWalObjectName(key) && !IsPackName(key)) return std::nullopt;
   const auto number = [&key](std::size_t at, std::size_t digits) { return std::stoi(key.substr(at, digits)); };
   if (number(0, 4) < 1970 || number(0, 4) > 2200) return std::nullopt;
   const std::chrono::year_month_day day = std::chrono::year(number(0, 4)) / number(5, 2) / number(8, 2);

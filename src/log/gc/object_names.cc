@@ -5,6 +5,7 @@
 #include "base/hash64.h"
 #include "format/cleaning_record.h"
 #include "format/collection_records.h"
+#include "format/pack.h"
 #include "log/writer/wal_name.h"
 
 namespace lakestream {
@@ -60,14 +61,16 @@ std::optional<RootedName> RootedName::Parse(std::string_view text) {
 std::optional<std::uint64_t> ReferenceOf(ObjectRoot root, std::string_view key) {
   // Of a pass that ended early; nothing ever names it.
   if (IsCollectionProbeName(key)) return HashOf("probe", key);
-  if (root == ObjectRoot::kWal) return IsWalObjectName(key) ? std::optional(ReferenceOfLocation(key)) : std::nullopt;
+  if (root == ObjectRoot::kWal) {
+    return IsWalObjectName(key) || IsPackName(key) ? std::optional(ReferenceOfLocation(key)) : std::nullopt;
+  }
   if (LogOfSegment(key) && std::count(key.begin(), key.end(), '/') == 2) return HashOf("segment", key);
   if (!IsOurFile(key)) return std::nullopt;
   const std::string_view name = key.substr(key.rfind('/') + 1);
   return HashOf("file", WithoutEnd(WithoutEnd(name, kParquet), kCompanion));
 }
 
-std::uint64_t ReferenceOfLocation(std::string_view location) { return HashOf("wal", location); }
+std::uint64_t ReferenceOfLocation(std::string_view location) { return HashOf("wal", ObjectOfLocation(location)); }
 
 std::uint64_t ReferenceOfFile(std::string_view parquet_name) {
   return HashOf("file", WithoutEnd(parquet_name, kParquet));

@@ -15,6 +15,8 @@ constexpr Duration kBacklogScanTimeout = std::chrono::seconds(2);
 constexpr std::int64_t kAllowanceDivisor = 8;
 /// With this much room beyond the largest reserve, the backlog need not be measured.
 constexpr Room kAmpleRoom{std::int64_t{1} << 30, 10'000};
+/// Four times what may await packing.
+constexpr std::int64_t kMinRoomToStage = std::int64_t{128} << 20;
 /// An index record, or the rest of a file's last block.
 constexpr std::int64_t kBytesPerObject = 4096;
 
@@ -37,7 +39,11 @@ class DiskGuard::WalStore final : public ForwardingObjectStore {
 
   Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) override {
     const Room cost = guard_.CostOf(static_cast<std::int64_t>(bytes.size()));
-    if (!guard_.TryDraw(cost)) LS_CO_TRY(co_await guard_.Admit(context, cost));
+    if (!guard_.TryDraw(cost)) {
+      const Status admitted = co_await guard_.Admit(context, cost);
+      if (admitted.code() == StatusCode::kResourceExhausted) ++guard_.refused_puts_;
+      LS_CO_TRY(admitted);
+    }
     const Status put = co_await inner().Put(std::move(context), std::move(key), std::move(bytes), mode);
     guard_.Release(cost);
     co_return put;
@@ -116,6 +122,17 @@ void DiskGuard::Release(const Room& cost) {
   in_flight_.inodes -= cost.inodes;
 }
 
+Task<bool> DiskGuard::HasRoomToStage(OpContext context, std::int64_t bytes) {
+  if (directories_.empty()) co_return true;
+  const Room cost{bytes + kBytesPerObject, 0};
+  if (!TryDraw(cost)) {
+    const Status admitted = co_await Admit(std::move(context), cost);
+    if (!admitted.ok()) co_return false;
+  }
+  Release(cost);
+  co_return room_to_stage_;
+}
+
 Task<std::vector<Volume>> DiskGuard::Volumes() {
   return RunBlocking(runtime_, [directories = directories_] { return ReadVolumes(directories); });
 }
@@ -150,7 +167,6 @@ Task<Status> DiskGuard::Admit(OpContext context, Room cost) {
     }
   }
   if (measure) co_await Measure(std::move(context), volumes, cost);
-  if (!last_->refusal.ok()) ++refused_puts_;
   co_return last_->refusal;
 }
 
@@ -177,6 +193,7 @@ Task<void> DiskGuard::Measure(OpContext context, const std::vector<Volume>& volu
     found.refuse_until = now + std::max(kVolumePollInterval, 10 * (now - started));
   }
   last_ = found;
+  room_to_stage_ = found.room.bytes >= kMinRoomToStage;
   const MutexLock lock(mutex_);
   allowance_ = Room();
   if (!fits) co_return;

@@ -32,6 +32,9 @@ class DiskGuard {
   /// For the compactor.
   ObjectStore& compacted() { return *compacted_; }
 
+  /// Draws on the writer's allowance. False also where room is short, since the metadata's file never shrinks.
+  Task<bool> HasRoomToStage(OpContext context, std::int64_t bytes);
+
   /// Blocks.
   DiskStats stats() const { return DiskStats{ReadVolumes(directories_), refused_puts_}; }
 
@@ -65,6 +68,7 @@ class DiskGuard {
   ObjectStore* wal_;
   ObjectStore* compacted_;
   std::atomic<std::int64_t> refused_puts_ = 0;
+  std::atomic<bool> room_to_stage_ = false;  ///< as last measured
   std::atomic<std::int64_t> compacted_bytes_in_flight_ = 0;
 
   AsyncMutex measuring_;

@@ -2,7 +2,7 @@ lakestream_library(log_upkeep
   SOURCES due_logs.cc failing_logs.cc job_loop.cc log_groups.cc maintenance.cc membership.cc rounds.cc stream_cache.cc upkeep.cc
     wal_survey.cc stored_default.cc cleaning_job.cc
   DEPS base format log_catalog log_compactor log_deployment log_gc log_retention log_space meta model runtime
-  PRIVATE_DEPS fmt::fmt)
+  PRIVATE_DEPS fmt::fmt log_fsck log_staging)
 
 lakestream_test(log_upkeep
   SOURCES failing_logs_test.cc job_loop_test.cc log_groups_test.cc maintenance_test.cc

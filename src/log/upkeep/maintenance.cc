@@ -15,6 +15,7 @@
 #include "base/try.h"
 #include "log/compactor/shard_watch.h"
 #include "log/space/reserve.h"
+#include "log/staging/pack_store.h"
 #include "log/upkeep/cleaning_job.h"
 #include "log/upkeep/due_logs.h"
 #include "log/upkeep/failing_logs.h"
@@ -32,6 +33,8 @@ constexpr Duration kShutdownTimeout = std::chrono::seconds(10);
 constexpr Duration kMinCollectionDeadline = std::chrono::hours(6);
 constexpr Duration kShardTimeout = std::chrono::seconds(5);
 constexpr int kCollectedRecordsPerSecond = 20;
+constexpr Duration kPackingInterval = std::chrono::seconds(60);
+constexpr Duration kPackingTimeout = std::chrono::minutes(5);
 
 // With a short grace period, these intervals add up to the time until space is free (docs/internals/gc.md).
 constexpr Duration kGracePoll = std::chrono::seconds(10);
@@ -94,6 +97,8 @@ struct Maintenance::Impl {
   Impl(MaintenanceParts parts, const UpkeepOptions& options)
       : runtime(parts.runtime),
         meta(parts.meta),
+        sessions(parts.sessions),
+        pack_store(parts.pack_store),
         grace(parts.grace),
         compactor(std::move(parts.compactor)),
         retainer(std::move(parts.retainer)),
@@ -112,6 +117,7 @@ struct Maintenance::Impl {
       cleaning.emplace(runtime, meta, streams, std::move(parts.cleaner), options.compact_every);
       AddJob("key_compaction", Every(options.compact_every), &Impl::Clean);
     }
+    if (pack_store != nullptr) AddJob("packing", Every(kPackingInterval), &Impl::Pack);
     AddJob("retention", Every(options.retain_every), &Impl::Retain);
     AddJob("collection", Every(options.collect_every.value_or(UsualCollectionPause(grace))), &Impl::Collect);
   }
@@ -126,6 +132,7 @@ struct Maintenance::Impl {
 
   Task<Result<model::PassEnd>> Compact(OpContext context, const JobLoop& job);
   Task<Result<model::PassEnd>> Clean(OpContext context, const JobLoop& job);
+  Task<Result<model::PassEnd>> Pack(OpContext context, const JobLoop& job);
   void Report(const NamedLog& log, const CompactionOutcome& outcome);
   void NoteCollected(const CollectionReport& report);
   Task<Result<model::PassEnd>> Retain(OpContext context, const JobLoop& job);
@@ -141,6 +148,8 @@ struct Maintenance::Impl {
 
   Runtime& runtime;
   MetadataStore& meta;
+  MetadataStore& sessions;
+  ObjectStore* const pack_store;
   const Duration grace;
   std::unique_ptr<Compactor> compactor;  ///< null if another family of compactors is in charge
   const std::unique_ptr<Retainer> retainer;
@@ -204,6 +213,14 @@ void Maintenance::Impl::Report(const NamedLog& log, const CompactionOutcome& out
         LogLevel::kWarning, "unreadable entries were quarantined and will not be compacted",
         WithLog(Corrupt(one.reason), log).With("from", one.range.start.value()).With("to", one.range.end.value()));
   }
+}
+
+Task<Result<model::PassEnd>> Maintenance::Impl::Pack(OpContext context, const JobLoop& job) {
+  const MonotonicTime started = runtime.Now();
+  LS_CO_ASSIGN(const int packs,
+               co_await PackLeftovers(runtime, meta, sessions, *pack_store, context.WithDeadline(started + kPackingTimeout)));
+  LogPass(packs > 0, job, runtime.Now() - started, fmt::format("packs={}", packs));
+  co_return model::PassEnd::kDone;
 }
 
 Task<Status> Maintenance::Impl::ExpediteIfDue(OpContext context) {

@@ -22,6 +22,7 @@ struct MaintenanceParts {
   /// With a short grace period, everything is compacted early while one of their volumes is nearly full.
   StoreDirectories directories = {};
   std::unique_ptr<LogCleaner> cleaner = nullptr;  ///< null: no compaction by key
+  ObjectStore* pack_store = nullptr;              ///< the WAL root, if the metadata store can hold staged records
 };
 
 /// Adapt the options of a job to running in the background.

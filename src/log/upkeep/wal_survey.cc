@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/try.h"
 #include "format/collection_records.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
+#include "format/pack.h"
 #include "format/wal_object.h"
+#include "log/fsck/object_check.h"
 
 namespace lakestream {
 namespace {
@@ -19,6 +22,8 @@ constexpr int kSurveyPageSize = 1000;
 constexpr std::int64_t kMinSurveyedAgeMs = 30'000;
 /// The index records of one object are not all created in the same millisecond.
 constexpr std::int64_t kCreationSpreadMs = 1000;
+/// A pack counts by its first member. The others count a little, for their index records.
+constexpr double kObjectsPerMember = 0.125;
 constexpr std::uint64_t kFirstHeaderBytes = 4096;
 constexpr std::size_t kMaxCachedSections = 4'000'000;
 
@@ -45,8 +50,13 @@ struct WalSurvey::Scan {
     if (!index.ok()) return;
     const auto [place, is_first] = logs.try_emplace(key->log);
     Log& log = place->second;
-    if (is_first) log = Log{key->end.value() > index->message_count, record.created_ms, index->location, 0};
+    if (is_first) {
+      log = Log{key->end.value() > index->message_count, record.created_ms, std::string(ObjectOfLocation(index->location)), 0};
+    }
     if (index->file_type != FileType::kRaw) return;
+    if (const std::optional<PackMember> member = PackMember::Parse(index->location)) {
+      return AddMember(log, *member, *index, record.created_ms);
+    }
     if (index->entry_size_bytes >= index->file_size) {
       log.objects += 1;
       return;
@@ -59,12 +69,23 @@ struct WalSurvey::Scan {
     object.referenced_bytes += index->entry_size_bytes;
   }
 
+  /// Only the pack itself can tell whether all of it is referenced.
+  void AddMember(Log& log, const PackMember& member, const EntryIndexValue& index, std::int64_t created_ms) {
+    const double share = static_cast<double>(index.entry_size_bytes + 1) / static_cast<double>(index.file_size + 1);
+    log.objects += member.frame_offset() == 0 ? share : share * kObjectsPerMember;
+    if (std::cmp_greater_equal(shared.size(), 2 * kMaxReferencedObjects) && !shared.contains(member.pack)) return;
+    SharedObject& pack = shared[member.pack];
+    pack.created_ms = std::max(pack.created_ms, created_ms);
+    pack.payload_bytes = std::numeric_limits<std::int64_t>::max();
+  }
+
   /// True if the log was deleted, or if it was trimmed and now starts after the object.
   bool IsDead(LogId id, const std::string& name, const SharedObject& object) const {
     const auto found = logs.find(id);
     if (found == logs.end()) return true;
     const Log& log = found->second;
-    return log.trimmed && log.first_created_ms >= object.created_ms - kCreationSpreadMs && log.first_object != name;
+    const std::int64_t spread_ms = name.ends_with(kPackSuffix) ? 2 * kCreationSpreadMs : kCreationSpreadMs;
+    return log.trimmed && log.first_created_ms >= object.created_ms - spread_ms && log.first_object != name;
   }
 
   /// The logs that reference at least half of the average, if all together reference too many objects.
@@ -101,6 +122,14 @@ Task<Status> WalSurvey::ScanIndex(OpContext context, Scan* scan) {
 
 Task<Result<std::vector<LogId>>> WalSurvey::ReadLogsOf(OpContext context, std::string object,
                                                        std::int64_t payload_bytes) {
+  if (object.ends_with(kPackSuffix)) {
+    LS_CO_ASSIGN(const WalContents pack, co_await FetchWalContents(wal_, context, object, 0));
+    std::set<LogId> logs;
+    for (const WalContents::Object& member : pack.objects) {
+      for (const WalSection& section : member.header.index.sections) logs.insert(section.log);
+    }
+    co_return std::vector<LogId>(logs.begin(), logs.end());
+  }
   ByteRange range{0, kFirstHeaderBytes};
   LS_CO_ASSIGN(Buffer bytes, co_await wal_.Get(context, object, range));
   if (bytes.size() < sizeof(std::int32_t)) co_return Corrupt("the WAL object is truncated");

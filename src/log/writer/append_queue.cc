@@ -10,22 +10,35 @@ namespace lakestream {
 void AppendQueue::Count(OfLog& of_log, std::int64_t entries, std::int64_t bytes) {
   of_log.counts.entries += entries;
   of_log.counts.bytes += bytes;
-  Counts& total = of_log.blocked ? blocked_ : ready_;
+  Counts& total = of_log.blocked ? blocked_ : of_log.staged ? staged_ : ready_;
   total.entries += entries;
   total.bytes += bytes;
 }
 
+void AppendQueue::Unlist(Logs::iterator of_log) {
+  OfLog& state = of_log->second;
+  if (state.ready_turn) (state.staged ? staged_logs_ : ready_logs_).erase(std::pair(*state.ready_turn, of_log->first));
+  state.ready_turn.reset();
+}
+
+void AppendQueue::SetStaged(Logs::iterator of_log, bool staged) {
+  Unlist(of_log);
+  const Counts counts = of_log->second.counts;
+  Count(of_log->second, -counts.entries, -counts.bytes);
+  of_log->second.staged = staged;
+  Count(of_log->second, counts.entries, counts.bytes);
+}
+
 void AppendQueue::Settle(Logs::iterator of_log) {
   OfLog& state = of_log->second;
-  if (state.ready_turn) ready_logs_.erase(std::pair(*state.ready_turn, of_log->first));
-  state.ready_turn.reset();
+  Unlist(of_log);
   if (state.blocked) return;
   if (state.counts.entries == 0) {
     spare_log_.Erase(logs_, of_log);
     return;
   }
   state.ready_turn = state.FirstTurn();
-  ready_logs_.emplace(*state.ready_turn, of_log->first);
+  (state.staged ? staged_logs_ : ready_logs_).emplace(*state.ready_turn, of_log->first);
 }
 
 MonotonicTime AppendQueue::oldest_ready() const {
@@ -39,14 +52,16 @@ bool AppendQueue::HasUpTo(LogId log, std::uint64_t turn) const {
   return of_log != logs_.end() && of_log->second.counts.entries > 0 && of_log->second.FirstTurn() <= turn;
 }
 
-void AppendQueue::Add(PendingAppendPtr append) {
+void AppendQueue::Add(PendingAppendPtr append, bool staged) {
   const LogId log = append->request.log;
   const auto bytes = static_cast<std::int64_t>(append->request.payload.size());
   const auto of_log = spare_log_.FindOrAdd(logs_, log);
   of_log->second.appends.push_back(std::move(append));
   const bool first = of_log->second.counts.entries == 0;
+  const bool moves = first || (of_log->second.staged && !staged);
+  if (moves) SetStaged(of_log, staged);
   Count(of_log->second, 1, bytes);
-  if (first) Settle(of_log);
+  if (moves) Settle(of_log);
 }
 
 bool AppendQueue::Remove(const PendingAppendPtr& append) {
@@ -68,6 +83,7 @@ void AppendQueue::AddSection(SectionPtr section, MonotonicTime now) {
   const std::int64_t bytes = section->bytes;
   of_log->second.section = std::move(section);
   of_log->second.section_queued_at = now;
+  SetStaged(of_log, false);
   Count(of_log->second, entries, bytes);
   Settle(of_log);
 }
@@ -133,6 +149,20 @@ std::vector<SectionPtr> AppendQueue::TakeObject(std::int64_t target_bytes) {
   }
   for (const SectionPtr& section : sections) Settle(logs_.find(section->log));
   std::sort(sections.begin(), sections.end(), [](const SectionPtr& a, const SectionPtr& b) { return a->log < b->log; });
+  return sections;
+}
+
+std::vector<SectionPtr> AppendQueue::TakeStaged(std::int64_t target_bytes, const std::function<bool(LogId)>& is_free) {
+  std::vector<SectionPtr> sections;
+  std::int64_t bytes = 0;
+  for (const auto& [turn, log] : staged_logs_) {
+    if (bytes >= target_bytes) break;
+    if (!is_free(log)) continue;
+    sections.push_back(TakeSection(logs_.at(log), log, target_bytes - bytes));
+    bytes += sections.back()->bytes;
+  }
+  for (const SectionPtr& section : sections) Settle(logs_.find(section->log));
+  std::ranges::sort(sections, {}, [](const SectionPtr& section) { return section->log; });
   return sections;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,7 +16,8 @@ namespace lakestream {
 /// Appends and sections that wait for an object, by log. Guarded by the writer's mutex.
 class AppendQueue {
  public:
-  void Add(PendingAppendPtr append);
+  /// A log waits for a staged flush while everything that it has queued is `staged`, and otherwise for an object.
+  void Add(PendingAppendPtr append, bool staged = false);
   /// Takes it out again; false when it is in a section already.
   bool Remove(const PendingAppendPtr& append);
   /// Puts back a section that needs a new object, before everything else of its log.
@@ -36,6 +38,12 @@ class AppendQueue {
   MonotonicTime oldest_ready() const;
   /// Requires: ready_logs() > 0.
   LogId oldest_ready_log() const { return ready_logs_.begin()->second; }
+  /// The same for a staged flush. The `ready` figures leave these logs out.
+  std::int64_t staged_entries() const { return staged_.entries; }
+  std::int64_t staged_bytes() const { return staged_.bytes; }
+  std::int64_t staged_logs() const { return static_cast<std::int64_t>(staged_logs_.size()); }
+  /// Requires: staged_logs() > 0.
+  MonotonicTime oldest_staged() const { return logs_.at(staged_logs_.begin()->second).appends.front()->queued_at; }
   bool empty() const { return logs_.empty(); }
   /// Whether an append to `log` with a turn of at most `turn` is queued.
   bool HasUpTo(LogId log, std::uint64_t turn) const;
@@ -45,6 +53,9 @@ class AppendQueue {
   /// by up to an eighth to avoid leaving a small remainder. A log gives one section at most, so what it has behind a
   /// section of its own stays queued.
   std::vector<SectionPtr> TakeObject(std::int64_t target_bytes);
+  /// Takes the sections of one staged object from the logs that `is_free` accepts, in log-id order. It ends with the
+  /// entry that takes it to `target_bytes`.
+  std::vector<SectionPtr> TakeStaged(std::int64_t target_bytes, const std::function<bool(LogId)>& is_free);
 
   /// Takes out the appends of a log that come from one of these callers, from `first_turn` on.
   std::vector<PendingAppendPtr> TakeByCaller(LogId log, const std::set<CallerId>& callers, std::uint64_t first_turn = 0);
@@ -62,7 +73,8 @@ class AppendQueue {
     MonotonicTime section_queued_at{};
     Counts counts;
     bool blocked = false;
-    std::optional<std::uint64_t> ready_turn;  ///< its key in ready_logs_
+    bool staged = false;
+    std::optional<std::uint64_t> ready_turn;  ///< its key in ready_logs_ or staged_logs_
 
     /// Requires: counts.entries > 0.
     std::uint64_t FirstTurn() const { return (section ? section->entries.front() : appends.front())->turn; }
@@ -72,14 +84,19 @@ class AppendQueue {
   void Count(OfLog& of_log, std::int64_t entries, std::int64_t bytes);
   void Settle(Logs::iterator of_log);
   void SetBlocked(Logs::iterator of_log, bool blocked);
+  /// Settle must follow.
+  void SetStaged(Logs::iterator of_log, bool staged);
+  void Unlist(Logs::iterator of_log);
   /// Stops once the section has `enough_bytes`.
   SectionPtr TakeSection(OfLog& of_log, LogId log, std::int64_t enough_bytes);
 
   Logs logs_;
   SpareNode<Logs> spare_log_;
   std::set<std::pair<std::uint64_t, LogId>> ready_logs_;  ///< by the turn of their first append
+  std::set<std::pair<std::uint64_t, LogId>> staged_logs_;
   std::set<LogId> blocked_logs_;
   Counts ready_;
+  Counts staged_;
   Counts blocked_;
 };
 

@@ -52,6 +52,11 @@ class FlushPacer {
   }
   /// Unplanned PUTs count like any other; the debt slows the flushes that follow.
   void ChargePuts(int count, MonotonicTime now) { put_tokens_.Take(count, now); }
+  /// A staged flush takes no slot and no PUT token.
+  MonotonicTime IndexReady(std::int64_t logs, MonotonicTime now) const {
+    return index_tokens_.ReadyAt(static_cast<double>(logs), now);
+  }
+  void ChargeIndexPuts(std::size_t count, MonotonicTime now) { index_tokens_.Take(static_cast<double>(count), now); }
   void EndPut() { --puts_in_flight_; }
   int puts_in_flight() const { return puts_in_flight_; }
 

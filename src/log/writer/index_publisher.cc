@@ -173,6 +173,7 @@ void LogWriter::Parts::ContinueLocked(LogId log) {
     spare_log.Erase(logs, state);
   }
   if (options.free_object_bytes > 0 && queue.ready_entries() > 0) KickFlusherLocked();
+  if (staged_in_flight == 0 && queue.staged_entries() > 0) KickFlusherLocked();
   AdmitLocked();
 }
 
@@ -228,6 +229,7 @@ void LogWriter::Parts::IssueReadyLocked(std::span<const LogId> candidates) {
   };
   // One call per shard: a call returns only when all of its puts have.
   std::map<ShardId, Batch> batches;
+  std::vector<SectionPtr> staged;
   for (const LogId log : candidates) {
     const SectionPtr section = NextToIssueLocked(log);
     if (!section) continue;
@@ -242,12 +244,17 @@ void LogWriter::Parts::IssueReadyLocked(std::span<const LogId> candidates) {
       section->end_before = std::max(logs[log].known_end, section->lease.known_end().value_or(Offset()));
       if (!section->first_issued_at) section->first_issued_at = runtime.Now();
       health.OnRequest(section->shard, runtime.Now());
+      if (section->object->pack_owner != nullptr) {
+        staged.push_back(section);
+        continue;
+      }
       Batch& batch = batches[section->shard];
       batch.requests.push_back(IndexPutLocked(section));
       batch.sections.push_back(section);
     }
   }
   for (auto& [shard, batch] : batches) gate.Spawn(Publish(std::move(batch.sections), std::move(batch.requests)));
+  if (!staged.empty()) IssueStagedLocked(std::move(staged));
 }
 
 Duration LogWriter::Parts::TimeFor(const Section& section, Duration usual) const {
@@ -283,10 +290,14 @@ SequencedPutRequest LogWriter::Parts::IndexPutLocked(const SectionPtr& section) 
   return request;
 }
 
-Task<void> LogWriter::Parts::Publish(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests) {
+OpContext LogWriter::Parts::IndexPutContext(const std::vector<SectionPtr>& sections) const {
   Duration deadline = options.times.index_deadline;
   for (const SectionPtr& section : sections) deadline = TimeFor(*section, deadline);
-  const OpContext context = CallContext(deadline);
+  return CallContext(deadline);
+}
+
+Task<void> LogWriter::Parts::Publish(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests) {
+  const OpContext context = IndexPutContext(sections);
   std::vector<Result<SequencedPutAnswer>> answers = co_await meta.SequencedPut(context, std::move(requests));
   LS_INVARIANT(answers.size() == sections.size(), "each sequenced put has its answer");
   const bool unanswered = runtime.Now() >= context.deadline;

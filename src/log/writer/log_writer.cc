@@ -15,6 +15,14 @@ namespace {
 /// How long after its deadline a put that the server has received may still be applied (docs/adr/0014).
 constexpr Duration kLatePutMargin = std::chrono::seconds(1);
 
+/// What is not packed by then stays staged, and is as safe.
+constexpr Duration kMaxPackDrainTime = std::chrono::seconds(2);
+
+bool CanStage(const MetadataStore& meta) {
+  const MetadataCapabilities capabilities = meta.capabilities();
+  return capabilities.staging && capabilities.guarded_writes && meta.ShardPartitions().size() == 1;
+}
+
 Status CheckOptions(const WriterOptions& o) {
   const auto refuse = [](std::string_view why) { return InvalidArgument(why); };
   if (o.max_entry_bytes < 1 || o.max_entry_bytes > std::int64_t{1} << 30) {
@@ -41,6 +49,11 @@ Status CheckOptions(const WriterOptions& o) {
   if (o.put_attempt_timeout < Duration::zero()) return refuse("put_attempt_timeout must be non-negative");
   if (o.free_object_bytes < 0) return refuse("free_object_bytes must be non-negative");
   if (o.owned_put_deadline <= Duration::zero()) return refuse("owned_put_deadline must be positive");
+  const StagingOptions& staging = o.staging;
+  if (staging.max_object_bytes < 1 || staging.max_object_bytes > std::int64_t{1} << 20) {
+    return refuse("staging_object_bytes must be between 1 and 2^20");
+  }
+  if (!(staging.commits_per_second >= 0)) return refuse("staging_commits_per_second must be non-negative");
   return OkStatus();
 }
 
@@ -61,14 +74,17 @@ LogWriter::Parts::Parts(Runtime& r, MetadataStore& m, ObjectStore& w, LeaseKeepe
       leases(l),
       options(o),
       hooks(std::move(h)),
+      stages(o.staging.enabled.value_or(false) && CanStage(m)),
       callbacks(r.executor),
       uploader(r, w, o, gate,
                [this] {
                  const std::lock_guard lock(mutex);
                  pacer.ChargePuts(1, runtime.Now());
                }),
+      packer(r, m, w, o, gate, stop.get_token()),
       admission(o.max_queued_bytes, queue),
       pacer(o, r.Now()),
+      staging_budget(o.staging, r.Now()),
       flusher_kick(std::in_place, r.executor),
       gate(r) {}
 
@@ -118,7 +134,13 @@ void LogWriter::Parts::EnqueueLocked(PendingAppendPtr append) {
   const std::int64_t bytes_before = queue.ready_bytes();
   const MonotonicTime now = runtime.Now();
   append->queued_at = now;
-  queue.Add(std::move(append));
+  const bool staged = ShouldStageLocked(*append, now);
+  queue.Add(std::move(append), staged);
+  if (queue.ready_entries() == entries_before && staged) {
+    gatherer.OnQueued(admission.used(), now);
+    if (staged_in_flight == 0 && (!staged_flush_waits || gatherer.Completes(queue.staged_entries()))) KickFlusherLocked();
+    return;
+  }
   const bool full = queue.ready_bytes() >= options.target_object_bytes;
   const bool filled = full && bytes_before < options.target_object_bytes;
   const bool urgent = full && admission.under_pressure() && pacer.puts_in_flight() < options.max_puts_in_flight;
@@ -158,11 +180,7 @@ Task<Status> LogWriter::Parts::WaitUntil(OpContext context, std::function<bool()
   }
 }
 
-void LogWriter::Parts::StartFlushLocked(const model::FlushDecision& decision) {
-  FlushTimes times;
-  times.queued = queue.oldest_ready();
-  times.started = runtime.Now();
-  std::vector<SectionPtr> sections = queue.TakeObject(options.target_object_bytes);
+std::size_t LogWriter::Parts::OpenSectionsLocked(const std::vector<SectionPtr>& sections, MonotonicTime now) {
   std::map<ShardId, std::size_t> puts;
   std::size_t busiest = 0;
   for (const SectionPtr& section : sections) {
@@ -172,28 +190,39 @@ void LogWriter::Parts::StartFlushLocked(const model::FlushDecision& decision) {
     // A section that moves to a new object keeps its place in the order.
     if (section->objects++ == 0) order.push_back(section);
     Section& head = *order.front();
-    if (head.first_issued_at && times.started - *head.first_issued_at >= kStallTime) {
+    if (head.first_issued_at && now - *head.first_issued_at >= kStallTime) {
       head.stalled = true;
       UpdateBlockedLocked(section->log);
     }
   }
   for (const auto& [shard, count] : puts) {
-    if (health.Check(shard, times.started)) UpdateSuspectsLocked();
+    if (health.Check(shard, now)) UpdateSuspectsLocked();
   }
-  pacer.StartFlush(decision, sections.size(), busiest, times.started);
   gatherer.OnFlush(admission.used());
   if (admission.backlog() > 0) AdmitLocked();
-  gate.Spawn(WriteFlush(std::move(sections), times));
+  return busiest;
+}
+
+void LogWriter::Parts::StartFlushLocked(const model::FlushDecision& decision) {
+  FlushTimes times;
+  times.queued = queue.oldest_ready();
+  times.started = runtime.Now();
+  std::vector<SectionPtr> sections = queue.TakeObject(options.target_object_bytes);
+  const std::size_t busiest = OpenSectionsLocked(sections, times.started);
+  pacer.StartFlush(decision, sections.size(), busiest, times.started);
+  gate.Spawn(WriteFlush(std::move(sections), times, FlushKind::kObject));
 }
 
 Task<void> LogWriter::Parts::Flusher() {
   using Kind = model::FlushDecision::Kind;
   while (true) {
     model::FlushDecision decision;
+    std::optional<MonotonicTime> staged_at;
     {
       const std::lock_guard lock(mutex);
       if (stopped) co_return;
       if (flusher_kick->IsSet()) flusher_kick.emplace(runtime.executor);
+      staged_at = StartStagedFlushLocked();
       model::FlushSituation situation;
       situation.now = runtime.Now();
       situation.put_time = uploader.stats().put_time;
@@ -215,6 +244,7 @@ Task<void> LogWriter::Parts::Flusher() {
     if (decision.kind == Kind::kStart) continue;
     OpContext until;
     if (decision.kind == Kind::kAwaitTime) until = until.WithDeadline(decision.at);
+    if (staged_at) until = until.WithDeadline(*staged_at);
     // Kicked or not, the situation is looked at again.
     (void)co_await flusher_kick->WaitFor(until);
   }
@@ -444,10 +474,11 @@ Task<Status> LogWriter::Stop(OpContext context) {
     parts->AdmitLocked();
     parts->KickFlusherLocked();
   }
-  Task<Status> idle = parts->WaitUntil(std::move(context), [&parts] {
+  Task<Status> idle = parts->WaitUntil(context, [&parts] {
     return parts->queue.empty() && parts->logs.empty() && parts->pacer.puts_in_flight() == 0;
   });
   const Status outcome = co_await idle;
+  if (parts->stages) co_await parts->packer.Drain(context.WithDeadline(parts->runtime.Now() + kMaxPackDrainTime));
   {
     const std::lock_guard lock(parts->mutex);
     // First, so that what is abandoned makes room for nothing.
@@ -466,9 +497,11 @@ WriterStats LogWriter::stats() const {
   const std::lock_guard lock(parts_->mutex);
   WriterStats stats = parts_->stats;
   const UploadStats uploads = parts_->uploader.stats();
-  stats.objects = uploads.objects;
-  stats.object_bytes = uploads.bytes;
-  stats.object_retries = uploads.retries;
+  const PackerStats packs = parts_->packer.stats();
+  stats.objects = uploads.objects + packs.packs;
+  stats.object_bytes = uploads.bytes + packs.pack_bytes;
+  stats.object_retries = uploads.retries + packs.retries;
+  stats.unpacked_bytes = packs.unpacked_bytes;
   stats.hedged_puts = uploads.hedges;
   stats.hedge_wins = uploads.hedge_wins;
   stats.put_timeouts = uploads.timeouts;

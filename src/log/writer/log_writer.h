@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "base/histogram.h"
 #include "lakestream/buffer.h"
@@ -61,18 +62,25 @@ struct WriterHooks {
   /// done. Used to refuse log IDs that were never allocated.
   std::function<Task<Status>(OpContext, LogId)> check_log;
   WrittenObjectHook on_written;
+  /// Logs of one group share a part of the staging budget. Nothing: the log is not staged. Must not block.
+  std::function<std::optional<std::int64_t>(LogId)> staging_group;
+  /// Whether this many bytes may be staged now. If not, they go to an ordinary object.
+  std::function<Task<bool>(OpContext, std::int64_t)> has_room_to_stage;
 };
 
 struct WriterStats {
   std::int64_t entries = 0;        ///< acknowledged
   std::int64_t bytes = 0;          ///< their payload
   std::int64_t failed_entries = 0; ///< of flushes, that were not acknowledged
-  std::int64_t objects = 0;        ///< WAL objects written
+  std::int64_t objects = 0;        ///< WAL objects and packs written
   std::int64_t object_bytes = 0;   ///< their bytes
   std::int64_t object_retries = 0; ///< tries beyond the first of an object
   std::int64_t hedged_puts = 0;    ///< second PUTs started because the first was slow
   std::int64_t hedge_wins = 0;     ///< those that finished first
   std::int64_t put_timeouts = 0;   ///< attempts abandoned at their timeout
+  std::int64_t staged_objects = 0;
+  std::int64_t staged_bytes = 0;
+  std::int64_t unpacked_bytes = 0;  ///< right now: staged, and not yet in the WAL root
   std::int64_t index_puts = 0;     ///< index records committed
   std::int64_t rewritten_sections = 0;  ///< moved to a new object because the old one grew too old
   std::int64_t unknown_sections = 0;

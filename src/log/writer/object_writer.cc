@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "base/try.h"
 #include "log/writer/writer_parts.h"
 
 namespace lakestream {
@@ -37,6 +38,25 @@ std::vector<SectionPtr> TakeIsolated(std::vector<SectionPtr>& sections) {
 
 }  // namespace
 
+Result<BufferChain> EncodeObject(const std::vector<SectionPtr>& sections, WalObject& object) {
+  std::int64_t size = 0;
+  std::vector<WalSection> layout;
+  for (const SectionPtr& section : sections) {
+    LayOut(section, size);
+    layout.push_back(std::move(section->layout));
+  }
+  const Result<Buffer> header = EncodeWalHeader(layout);
+  for (std::size_t i = 0; i < sections.size(); ++i) sections[i]->layout = std::move(layout[i]);
+  LS_TRY(header.status());
+  BufferChain bytes(*header);
+  for (const SectionPtr& section : sections) {
+    for (const PendingAppendPtr& append : section->entries) bytes.Append(append->request.payload);
+  }
+  object.payload_bytes = size;
+  object.only_section = layout.size() == 1;
+  return bytes;
+}
+
 Task<void> LogWriter::Parts::WriteObjects(std::vector<SectionPtr> sections, FlushTimes times) {
   std::vector<SectionPtr> isolated;
   {
@@ -58,22 +78,10 @@ Task<void> LogWriter::Parts::WriteObject(std::vector<SectionPtr> sections, Flush
   object->times = times;
   Status outcome;
   if (!sections.empty()) {
-    std::int64_t size = 0;
-    std::vector<WalSection> layout;
-    for (const SectionPtr& section : sections) {
-      LayOut(section, size);
-      layout.push_back(std::move(section->layout));
-    }
-    const Result<Buffer> header = EncodeWalHeader(layout);
-    for (std::size_t i = 0; i < sections.size(); ++i) sections[i]->layout = std::move(layout[i]);
-    outcome = header.status();
+    const Result<BufferChain> encoded = EncodeObject(sections, *object);
+    outcome = encoded.status();
     if (outcome.ok()) {
-      BufferChain bytes(*header);
-      for (const SectionPtr& section : sections) {
-        for (const PendingAppendPtr& append : section->entries) bytes.Append(append->request.payload);
-      }
-      object->payload_bytes = size;
-      object->only_section = layout.size() == 1;
+      const BufferChain& bytes = *encoded;
       Result<UploadedObject> uploaded = co_await uploader.Upload(CallContext(options.put_deadline), bytes);
       outcome = uploaded.status();
       if (uploaded.ok()) {

@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "format/wal_object.h"
 #include "log/lease/lease_keeper.h"
+#include "log/writer/packer.h"
 #include "log/writer/pending_append.h"
 #include "model/age.h"
 #include "model/section_state.h"
@@ -29,6 +30,7 @@ struct WalObject {
   FlushTimes times;
   std::int64_t payload_bytes = 0;  ///< of the whole payload region
   bool only_section = false;
+  std::shared_ptr<Packer::Owner> pack_owner;  ///< set if it is staged; it is then durable with its index records
 };
 
 /// One log's part of a flush. Changed under the writer's mutex; the lease only while nothing is issued.

@@ -123,7 +123,7 @@ Task<void> LogWriter::Parts::LeaseShard(std::shared_ptr<LeaseGroup> group, Flush
   co_await WriteObjects(group->sections, times);
 }
 
-Task<void> LogWriter::Parts::WriteFlush(std::vector<SectionPtr> sections, FlushTimes times) {
+Task<void> LogWriter::Parts::WriteFlush(std::vector<SectionPtr> sections, FlushTimes times, FlushKind kind) {
   std::vector<SectionPtr> leased = std::move(sections);
   std::vector<std::shared_ptr<LeaseGroup>> groups;
   std::vector<std::shared_ptr<LeaseGroup>> awaited;
@@ -164,6 +164,7 @@ Task<void> LogWriter::Parts::WriteFlush(std::vector<SectionPtr> sections, FlushT
     AdmitLocked();
     std::ranges::sort(leased, {}, [](const SectionPtr& section) { return section->log; });
   }
+  if (kind == FlushKind::kStaged) co_return co_await StageSections(std::move(leased), times);
   co_await WriteObjects(std::move(leased), times);
 }
 

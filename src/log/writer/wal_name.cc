@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "format/pack.h"
+
 namespace lakestream {
 
 namespace {
@@ -34,6 +36,10 @@ bool IsWalObjectName(std::string_view name) {
   const std::string_view time = name.substr(0, name.size() - kUuidForm.size());
   return (HasForm(time, "0000/00/00/00/0000-") || HasForm(time, "0000/00/00/00/00/00/")) &&
          HasForm(name.substr(time.size()), kUuidForm);
+}
+
+bool IsPackName(std::string_view name) {
+  return name.ends_with(kPackSuffix) && IsWalObjectName(name.substr(0, name.size() - kPackSuffix.size()));
 }
 
 }  // namespace lakestream

@@ -14,5 +14,7 @@ std::string WalObjectName(WallTime wall, std::string_view uuid, bool embedded);
 
 /// Whether a name has one of the two forms, with a UUID in lower case.
 bool IsWalObjectName(std::string_view name);
+/// Whether it is such a name followed by ".pack".
+bool IsPackName(std::string_view name);
 
 }  // namespace lakestream

@@ -15,8 +15,10 @@
 #include "log/writer/flush_pacer.h"
 #include "log/writer/in_doubt_put.h"
 #include "log/writer/log_writer.h"
+#include "log/writer/packer.h"
 #include "log/writer/section.h"
 #include "log/writer/shard_health.h"
+#include "log/writer/staging_budget.h"
 #include "log/writer/wal_uploader.h"
 #include "log/writer/window_gatherer.h"
 #include "runtime/gate.h"
@@ -26,6 +28,11 @@ namespace lakestream {
 inline Status NotDoneBehind(LogId log) {
   return Unavailable("an earlier append of the same caller to this log failed").With("log", log.value());
 }
+
+/// Lays the sections out, in log-id order, and returns the bytes of their object. Sets the object's sizes.
+Result<BufferChain> EncodeObject(const std::vector<SectionPtr>& sections, WalObject& object);
+
+enum class FlushKind : std::uint8_t { kObject, kStaged };
 
 /// The writer's state and the coroutines that move it. An append goes through: admission -> queue (log_writer.cc) ->
 /// lease (section_leases.cc) -> section in an object (object_writer.cc) -> index put, answer, settling
@@ -47,8 +54,11 @@ struct LogWriter::Parts {
   LeaseKeeper& leases;
   const WriterOptions options;
   const WriterHooks hooks;
+  const bool stages;
+  std::stop_source stop;
   AnswerQueue callbacks;
   WalUploader uploader;
+  Packer packer;
   Histogram queue_time;
   Histogram put_time_seen;
   Histogram index_time;
@@ -60,6 +70,11 @@ struct LogWriter::Parts {
   AdmissionQueue admission;
   FlushPacer pacer;
   WindowGatherer gatherer;  ///< only delays objects of free_object_bytes or more
+  StagingBudget staging_budget;
+  int staged_in_flight = 0;         ///< staged flushes and commits; the next flush waits for them
+  bool staged_flush_waits = false;  ///< the flusher has a timer for one
+  Duration staged_commit_time{};    ///< moving average
+  MonotonicTime staging_paused_until = MonotonicTime::min();
   std::map<LogId, LogState> logs;
   SpareNode<std::map<LogId, LogState>> spare_log;
   ShardHealth health;
@@ -73,7 +88,6 @@ struct LogWriter::Parts {
   bool stopped = false;
   WriterStats stats;
 
-  std::stop_source stop;
   Gate gate;  ///< last, so that it goes first: its tasks use everything above
 
   model::Moment Now() const { return model::Moment{runtime.clock.Wall(), runtime.clock.Boot()}; }
@@ -113,11 +127,13 @@ struct LogWriter::Parts {
   Task<Status> WaitUntil(OpContext context, std::function<bool()> done);
   Task<void> Flusher();
   void StartFlushLocked(const model::FlushDecision& decision);
+  /// Gives the sections of a flush their places in their logs. Returns how many the busiest shard has.
+  std::size_t OpenSectionsLocked(const std::vector<SectionPtr>& sections, MonotonicTime now);
   void AbandonAllLocked();
 
   // section_leases.cc
-  /// Leases, and then WriteObjects.
-  Task<void> WriteFlush(std::vector<SectionPtr> sections, FlushTimes times);
+  /// Leases, and then WriteObjects or StageSections.
+  Task<void> WriteFlush(std::vector<SectionPtr> sections, FlushTimes times, FlushKind kind);
   Task<void> LeaseShard(std::shared_ptr<LeaseGroup> group, FlushTimes times);
   /// Each section gets a lease with a known end, or fails. Returns an error if the shard served none of them.
   Task<Status> LeaseSections(std::vector<SectionPtr> sections);
@@ -130,6 +146,18 @@ struct LogWriter::Parts {
   Task<void> WriteObject(std::vector<SectionPtr> sections, FlushTimes times);
   void EndPutLocked(const std::shared_ptr<WalObject>& object, const std::vector<SectionPtr>& sections,
                     const Status& outcome);
+
+  // staged_writer.cc
+  bool ShouldStageLocked(const PendingAppend& append, MonotonicTime now);
+  /// Starts one if it can. Returns when to look again, if it only waits for time to pass.
+  std::optional<MonotonicTime> StartStagedFlushLocked();
+  /// Sections that cannot be staged after all get an ordinary object.
+  Task<void> StageSections(std::vector<SectionPtr> sections, FlushTimes times);
+  /// Requires: the sections have just been issued, in log-id order, and have the same pack owner.
+  void IssueStagedLocked(std::vector<SectionPtr> sections);
+  Task<void> PublishStaged(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests, BufferChain bytes,
+                           Packer::Slot slot);
+  void EndStagedLocked();
 
   // index_publisher.cc
   /// Moves a section by one event and does what the table says. `why` is for those whose append fails.
@@ -147,6 +175,7 @@ struct LogWriter::Parts {
   SectionPtr NextToIssueLocked(LogId log);
   bool MayPublish(const WalObject& object) const;
   SequencedPutRequest IndexPutLocked(const SectionPtr& section);
+  OpContext IndexPutContext(const std::vector<SectionPtr>& sections) const;
   Task<void> Publish(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests);
   Task<void> TakeAnswer(SectionPtr section, Result<SequencedPutAnswer> answer, bool unanswered);
   Task<void> TakeCommitted(SectionPtr section, CommittedRecord record);

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/mutex.h"
+#include "format/pack.h"
+#include "log/reader/recency_map.h"
+#include "log/reader/single_flight.h"
+#include "meta/metadata_store.h"
+#include "objstore/object_store.h"
+#include "runtime/runtime.h"
+
+namespace lakestream {
+
+/// The WAL root, in which the location of a pack's member can be read like an object: from its staged record while that
+/// exists, and then from its pack. Every such read is verified. Packs are fetched in blocks, which are cached, because
+/// their members are small and mostly read in order. Thread safety: any thread.
+class StagedObjectStore final : public ForwardingObjectStore {
+ public:
+  StagedObjectStore(Runtime& runtime, MetadataStore& meta, ObjectStore& wal)
+      : ForwardingObjectStore(wal), runtime_(runtime), meta_(meta), inline_(runtime), fetches_(runtime, &inline_) {}
+
+  Task<Result<Buffer>> Get(OpContext context, std::string key, ByteRange range) override;
+  Task<Result<ObjectTail>> GetTail(OpContext context, std::string key, std::uint64_t length) override;
+  /// A member has no modification time.
+  Task<Result<ObjectInfo>> Head(OpContext context, std::string key) override;
+
+ private:
+  Task<Result<Buffer>> GetOfMember(OpContext context, PackMember member, ByteRange range);
+  Task<Result<ObjectInfo>> HeadOfMember(OpContext context, PackMember member);
+  Task<Result<Buffer>> ReadMember(OpContext context, PackMember member);
+  Task<Result<Buffer>> ReadFromPack(OpContext context, PackMember member);
+  Task<Result<Buffer>> ReadThroughBlocks(OpContext context, PackMember member);
+  Task<Result<Buffer>> FetchBlock(OpContext context, std::string pack, std::uint64_t block);
+  std::optional<Buffer> Cached(const std::string& key);
+  void Keep(const std::string& key, Buffer bytes);
+  void Forget(const std::string& key);
+
+  Runtime& runtime_;
+  MetadataStore& meta_;
+  BackgroundTasks inline_;  ///< never started: it only lets a read leave the stuck fetch of a more patient one
+  SingleFlight<Buffer> fetches_;
+
+  Mutex mutex_;
+  RecencyMap<std::string, Buffer> cache_ LS_GUARDED_BY(mutex_);  ///< blocks of packs, and large staged members
+  std::uint64_t cached_bytes_ LS_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace lakestream

@@ -1,0 +1,167 @@
+// Steps A2 and A3 in one commit: a small object is staged in the metadata store with its index records (docs/adr/0054).
+
+#include <algorithm>
+#include <utility>
+
+#include "base/invariant.h"
+#include "log/staging/staged_keys.h"
+#include "log/writer/writer_parts.h"
+
+namespace lakestream {
+namespace {
+
+constexpr Duration kStagingCallTime = std::chrono::seconds(5);
+/// After the metadata store had no room for a staged record.
+constexpr Duration kStoreFullPause = std::chrono::seconds(10);
+/// After the disk had none, or the session could not be registered.
+constexpr Duration kSpillPause = std::chrono::seconds(1);
+
+Packer::Commit CommitOf(const std::vector<Result<SequencedPutAnswer>>& answers) {
+  Packer::Commit commit = Packer::Commit::kFailed;
+  for (const Result<SequencedPutAnswer>& answer : answers) {
+    if (answer.status().code() == StatusCode::kIndeterminate) return Packer::Commit::kInDoubt;
+    if (answer.ok()) commit = Packer::Commit::kStored;
+  }
+  return commit;
+}
+
+}  // namespace
+
+bool LogWriter::Parts::ShouldStageLocked(const PendingAppend& append, MonotonicTime now) {
+  if (!stages || now < staging_paused_until || !packer.HasRoom()) return false;
+  const LogId log = append.request.log;
+  const std::optional<std::int64_t> group = hooks.staging_group ? hooks.staging_group(log) : log.value();
+  const auto bytes = static_cast<std::int64_t>(append.request.payload.size());
+  return group && staging_budget.Admit(*group, bytes, queue.staged_bytes(), now);
+}
+
+std::optional<MonotonicTime> LogWriter::Parts::StartStagedFlushLocked() {
+  staged_flush_waits = false;
+  if (staged_in_flight > 0 || queue.staged_entries() == 0) return std::nullopt;
+  FlushTimes times;
+  times.queued = queue.oldest_staged();
+  times.started = runtime.Now();
+  if (!stopping) {
+    const MonotonicTime indexable =
+        std::min(pacer.IndexReady(queue.staged_logs(), times.started), times.queued + options.linger_max_busy);
+    const MonotonicTime gathered =
+        gatherer.HoldUntil(queue.staged_entries(), false, staged_commit_time, times.started).value_or(times.started);
+    const MonotonicTime start = std::max({indexable, gathered, staging_budget.CommitReady(times.started)});
+    staged_flush_waits = start > times.started;
+    if (staged_flush_waits) return start;
+  }
+  // A log commits one section at a time, so one that is busy would hold up the others.
+  std::vector<SectionPtr> sections =
+      queue.TakeStaged(options.staging.max_object_bytes, [this](LogId log) { return !logs.contains(log); });
+  if (sections.empty()) return std::nullopt;
+  const std::size_t busiest = OpenSectionsLocked(sections, times.started);
+  pacer.ChargeIndexPuts(busiest, times.started);
+  staging_budget.StartCommit(times.started);
+  ++staged_in_flight;
+  gate.Spawn(WriteFlush(std::move(sections), times, FlushKind::kStaged));
+  return std::nullopt;
+}
+
+void LogWriter::Parts::EndStagedLocked() {
+  if (--staged_in_flight == 0 && queue.staged_entries() > 0) KickFlusherLocked();
+}
+
+Task<void> LogWriter::Parts::StageSections(std::vector<SectionPtr> sections, FlushTimes times) {
+  std::shared_ptr<MetadataSession> session;
+  std::int64_t bytes = 0;
+  {
+    const std::lock_guard lock(mutex);
+    for (const SectionPtr& section : sections) {
+      if (section->ended) continue;
+      session = section->lease.session();
+      bytes += section->bytes + StagingBudget::kEntryBytes * std::ssize(section->entries);
+    }
+  }
+  // Stands in for the object, which is built when the index puts are sent.
+  auto pending = std::make_shared<WalObject>();
+  pending->times = times;
+  pending->begun = Now();
+  const bool fits = session != nullptr && bytes <= 3 * options.staging.max_object_bytes && packer.HasRoom();
+  bool has_room = fits;
+  if (fits && hooks.has_room_to_stage) has_room = co_await hooks.has_room_to_stage(CallContext(kStagingCallTime), bytes);
+  if (has_room) {
+    const Result<std::shared_ptr<Packer::Owner>> owner = co_await packer.OwnerFor(CallContext(kStagingCallTime), session);
+    if (owner.ok()) pending->pack_owner = *owner;
+  }
+
+  const std::lock_guard lock(mutex);
+  if (fits && pending->pack_owner == nullptr) staging_paused_until = runtime.Now() + kSpillPause;
+  std::vector<SectionPtr> spilled;
+  std::vector<LogId> candidates;
+  for (const SectionPtr& section : sections) {
+    if (section->ended) continue;
+    if (pending->pack_owner == nullptr || section->lease.Isolated() || section->lease.session() != session) {
+      spilled.push_back(section);
+    } else {
+      section->object = pending;
+      candidates.push_back(section->log);
+    }
+  }
+  if (!spilled.empty()) {
+    pacer.SplitFlush(1, runtime.Now());
+    gate.Spawn(WriteObjects(std::move(spilled), times));
+  }
+  IssueReadyLocked(candidates);
+  EndStagedLocked();
+}
+
+void LogWriter::Parts::IssueStagedLocked(std::vector<SectionPtr> sections) {
+  // A put that is sent again gets a new member, since the pack of the last one may have been written.
+  auto object = std::make_shared<WalObject>(*sections.front()->object);
+  const Result<BufferChain> bytes = EncodeObject(sections, *object);
+  LS_INVARIANT(bytes.ok(), "a staged object is far below the limits of the format");
+  Packer::Slot slot = packer.Reserve(object->pack_owner, bytes->size());
+  object->name = slot.member.Location();
+  object->times.durable = runtime.Now();
+  queue_time.Record(object->times.started - object->times.queued);
+  std::vector<SequencedPutRequest> requests;
+  requests.reserve(sections.size());
+  for (const SectionPtr& section : sections) {
+    section->object = object;
+    requests.push_back(IndexPutLocked(section));
+  }
+  ++staged_in_flight;
+  gate.Spawn(PublishStaged(std::move(sections), std::move(requests), *bytes, std::move(slot)));
+}
+
+Task<void> LogWriter::Parts::PublishStaged(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests,
+                                           BufferChain bytes, Packer::Slot slot) {
+  const MonotonicTime started = runtime.Now();
+  auto record = std::make_shared<StagedRecord>();
+  record->key = StagedKey(slot.member);
+  record->value = FramePackMember(bytes);
+  for (SequencedPutRequest& request : requests) request.staged = record;
+  if (hooks.on_written) {
+    hooks.on_written(slot.member.Location(), BufferChain(record->value.Slice(kPackFrameBytes, slot.member.length)));
+  }
+  const OpContext context = IndexPutContext(sections);
+  std::vector<Result<SequencedPutAnswer>> answers = co_await meta.SequencedPut(context, std::move(requests));
+  LS_INVARIANT(answers.size() == sections.size(), "each sequenced put has its answer");
+  const MonotonicTime answered = runtime.Now();
+  const Packer::Commit commit = CommitOf(answers);
+  packer.Finish(slot, record->value, commit);
+  bool store_is_full = false;
+  for (std::size_t i = 0; i < sections.size(); ++i) {
+    if (answers[i].status().code() == StatusCode::kResourceExhausted) {
+      store_is_full = true;
+      answers[i] = answers[i].status().As(StatusCode::kPreconditionFailed);  // moves the section to an ordinary object
+    }
+    // All before the next flush starts, so that it finds their logs free.
+    co_await TakeAnswer(sections[i], std::move(answers[i]), answered >= context.deadline);
+  }
+  const std::lock_guard lock(mutex);
+  if (store_is_full) staging_paused_until = answered + kStoreFullPause;
+  if (commit == Packer::Commit::kStored) {
+    ++stats.staged_objects;
+    stats.staged_bytes += static_cast<std::int64_t>(slot.member.length);
+    staged_commit_time += (answered - started - staged_commit_time) / 8;
+  }
+  EndStagedLocked();
+}
+
+}  // namespace lakestream
