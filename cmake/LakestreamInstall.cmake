@@ -3,7 +3,7 @@
 
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
-find_package(ArrowParquet 18 QUIET REQUIRED)
+find_package(ArrowParquet 21 QUIET REQUIRED)
 
 # Builds everything that is installed, without the tests.
 add_custom_target(lakestream_installables)

@@ -15,12 +15,13 @@ constexpr std::size_t kBlocksAhead = 3;
 }  // namespace
 
 BlockReader::BlockReader(Runtime& runtime, StreamScanner& scanner, HeaderScreen& screen, const TableSchema& schema,
-                         bool evolves, std::function<bool()> should_stop)
+                         std::function<bool()> should_stop)
     : runtime_(runtime),
       scanner_(scanner),
       screen_(screen),
       writers_(schema.writers),
-      builder_(schema, evolves),
+      key_writers_(schema.key_writers),
+      builder_(schema),
       should_stop_(std::move(should_stop)) {}
 
 BlockReader::~BlockReader() {
@@ -37,6 +38,10 @@ Status BlockReader::FillBlock() {
     if (writers_ != nullptr && record.value) {
       const std::string_view named = schema::SchemaNamedBy(*record.value, record.headers, false);
       if (writers_->NeedsLoad(named)) LS_TRY(Wait(writers_->Load(OpContext(), named)));
+    }
+    if (key_writers_ != nullptr && record.key) {
+      const std::string_view named = schema::SchemaNamedBy(*record.key, record.headers, true);
+      if (key_writers_->NeedsLoad(named)) LS_TRY(Wait(key_writers_->Load(OpContext(), named)));
     }
     switch (screen_.Screen(record)) {
       case HeaderScreen::Verdict::kDecode: LS_TRY(builder_.Add(scanner_.partition(), record)); break;

@@ -26,8 +26,7 @@ class BlockReader {
   };
 
   /// `runtime`, `scanner` and `screen` outlive this. `should_stop` is called after each block and ends the scan early.
-  /// `evolves`: as for RowBlockBuilder.
-  BlockReader(Runtime& runtime, StreamScanner& scanner, HeaderScreen& screen, const TableSchema& schema, bool evolves,
+  BlockReader(Runtime& runtime, StreamScanner& scanner, HeaderScreen& screen, const TableSchema& schema,
               std::function<bool()> should_stop);
   /// Waits for the blocks that are being parsed.
   ~BlockReader();
@@ -59,6 +58,7 @@ class BlockReader {
   StreamScanner& scanner_;
   HeaderScreen& screen_;
   const std::shared_ptr<schema::WriterSchemas> writers_;
+  const std::shared_ptr<schema::WriterSchemas> key_writers_;
   RowBlockBuilder builder_;
   const std::function<bool()> should_stop_;
   std::deque<Pending> ahead_;

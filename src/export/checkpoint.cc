@@ -10,7 +10,7 @@
 namespace lakestream {
 namespace {
 
-constexpr std::int64_t kLatestCheckpointVersion = 4;
+constexpr std::int64_t kLatestCheckpointVersion = 5;
 
 bool NeedsVersion2(const std::vector<TableColumn>& columns, ValueFormat format) {
   return std::ranges::any_of(columns, [format](const TableColumn& column) {
@@ -22,11 +22,50 @@ bool NeedsVersion2(const std::vector<TableColumn>& columns, ValueFormat format) 
 /// The lowest that is enough, so that an earlier release can continue an export unless it would misread records.
 std::int64_t CheckpointVersion(const ExportCheckpoint& checkpoint) {
   const TableSchema& schema = checkpoint.schema;
+  if (schema.native_types) return 5;
   const auto has_order = [](const TableColumn& column) { return column.date_order != DateOrder::kIso; };
   if (std::ranges::any_of(schema.columns, has_order)) return 4;
   if (schema.format == ValueFormat::kSchema) return 3;
   const bool new_state = !schema.dialect.quoting || !checkpoint.header_changes.empty();
   return new_state || NeedsVersion2(schema.columns, schema.format) ? 2 : 1;
+}
+
+void AddStrings(std::string_view name, const std::vector<std::string>& strings, JsonValue& json) {
+  JsonValue array = JsonValue::Array();
+  for (const std::string& text : strings) array.Append(JsonValue::String(text));
+  if (!strings.empty()) json.Add(name, std::move(array));
+}
+
+void AddTableDetails(const TableColumn& column, JsonValue& json) {
+  if (column.is_map) json.Add("map", JsonValue::Bool(true));
+  if (column.settled) json.Add("settled", JsonValue::Bool(true));
+  if (column.placeholder) json.Add("placeholder", JsonValue::Bool(true));
+  if (!column.label.empty()) json.Add("label", JsonValue::String(column.label));
+  AddStrings("aliases", column.aliases, json);
+  AddStrings("numbers", column.numbers, json);
+  if (column.named_by != 0) json.Add("named_by", JsonValue::Int(column.named_by));
+}
+
+Status TakeStrings(JsonFields& fields, std::string_view name, std::vector<std::string>& strings) {
+  LS_ASSIGN(const std::vector<JsonValue> items, fields.TakeArray(name));
+  for (const JsonValue& item : items) strings.push_back(item.text);
+  return OkStatus();
+}
+
+/// Requires: the column has its type and children.
+Status TakeTableDetails(JsonFields& fields, TableColumn& column) {
+  LS_ASSIGN(column.is_map, fields.TakeOptionalBool("map", false));
+  if (column.is_map && (column.type != ColumnType::kList || column.children[0].children.size() != 2)) {
+    return fields.Fail("a map is not a list of keys and values", "map");
+  }
+  LS_ASSIGN(column.settled, fields.TakeOptionalBool("settled", false));
+  LS_ASSIGN(column.placeholder, fields.TakeOptionalBool("placeholder", false));
+  LS_ASSIGN(const std::optional<std::string> label, fields.TakeOptionalString("label"));
+  column.label = label.value_or("");
+  LS_ASSIGN(const std::optional<std::int64_t> named_by, fields.TakeOptionalInt("named_by", 0, INT32_MAX));
+  column.named_by = static_cast<std::int32_t>(named_by.value_or(0));
+  LS_TRY(TakeStrings(fields, "aliases", column.aliases));
+  return TakeStrings(fields, "numbers", column.numbers);
 }
 
 JsonValue EncodeColumns(const std::vector<TableColumn>& columns) {
@@ -46,6 +85,7 @@ JsonValue EncodeColumns(const std::vector<TableColumn>& columns) {
     if (column.date_order != DateOrder::kIso) {
       json.Add("date_order", JsonValue::String(DateOrderName(column.date_order)));
     }
+    AddTableDetails(column, json);
     if (!column.children.empty()) json.Add("columns", EncodeColumns(column.children));
     array.Append(std::move(json));
   }
@@ -93,6 +133,7 @@ Result<std::vector<TableColumn>> TakeColumns(JsonFields& parent, ValueFormat for
     if (type == ColumnType::kStruct ? children == 0 : children != (type == ColumnType::kList ? 1 : 0)) {
       return fields.Fail("nested columns do not match the column type", "columns");
     }
+    LS_TRY(TakeTableDetails(fields, column));
   }
   return columns;
 }
@@ -108,6 +149,7 @@ Result<TableSchema> TakeSchema(JsonFields& fields) {
   if (schema.columns.empty() ? format == ValueFormat::kCsv : untyped) {
     return fields.Fail("the columns do not match the value format", "columns");
   }
+  LS_ASSIGN(schema.native_types, fields.TakeOptionalBool("native_types", false));
   if (format != ValueFormat::kCsv) return schema;
   LS_ASSIGN(const std::string delimiter, fields.TakeString("delimiter"));
   if (delimiter.size() != 1) return fields.Fail("the delimiter is not one character", "delimiter");
@@ -155,6 +197,8 @@ std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint) {
     for (const std::int64_t bound : checkpoint.header_changes.Bounds()) bounds.Append(JsonValue::Int(bound));
     json.Add("header_changes", std::move(bounds));
   }
+  if (schema.native_types) json.Add("native_types", JsonValue::Bool(true));
+  if (checkpoint.parse_errors > 0) json.Add("parse_errors", JsonValue::Int(checkpoint.parse_errors));
   if (checkpoint.restore) json.Add("restore", JsonValue::String(*checkpoint.restore));
   JsonValue partitions = JsonValue::Array();
   for (const PartitionProgress& progress : checkpoint.partitions) {
@@ -180,6 +224,8 @@ Result<ExportCheckpoint> DecodeExportCheckpoint(std::string_view text, std::stri
   LS_ASSIGN(checkpoint.schema, TakeSchema(fields));
   LS_ASSIGN(checkpoint.header_changes, TakeHeaderChanges(fields));
   LS_ASSIGN(checkpoint.restore, fields.TakeOptionalString("restore"));
+  LS_ASSIGN(const std::optional<std::int64_t> errors, fields.TakeOptionalInt("parse_errors", 0, INT64_MAX / 2));
+  checkpoint.parse_errors = errors.value_or(0);
   LS_ASSIGN(const std::vector<JsonValue> partitions, fields.TakeArray("partitions"));
   if (partitions.empty()) return fields.Fail("the checkpoint has no partitions", "partitions");
   const auto is_count = [](const JsonValue& n) { return n.kind == JsonValue::Kind::kInt && n.integer >= 0; };

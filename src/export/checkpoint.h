@@ -35,6 +35,7 @@ struct ExportCheckpoint {
   HeaderChanges header_changes = {};  ///< CSV only.
   /// The ID of the deployment's last restore when the records were read, or empty. Earlier releases do not record it.
   std::optional<std::string> restore = {};
+  std::int64_t parse_errors = 0;  ///< Of a table: the rows that were added with one. Earlier releases do not count.
 };
 
 std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint);

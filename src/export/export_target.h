@@ -48,11 +48,14 @@ class ExportTarget {
   virtual Result<ExportState> Load() = 0;
   /// Starts the commit that follows `state`, with the schema and the offsets of `start`. Does no I/O.
   virtual std::unique_ptr<ExportBatch> StartBatch(const ExportState& state, const ExportCheckpoint& start) = 0;
-  /// True for an Iceberg table: a later commit may have more columns.
+  /// True for an Iceberg table: a later commit may have other columns.
   virtual bool evolves() const = 0;
-  /// Gives the columns that `grown` adds to `known` the types that they already have in the destination, if any.
-  /// Errors: as Load. Requires: no batch is open.
-  virtual Status AdoptColumnTypes(const TableSchema& /*known*/, TableSchema& /*grown*/) { return OkStatus(); }
+  /// Prepares the destination for batches with the schema `grown`, which follows `known`. That may take a commit, which
+  /// is reflected in `state`. `grown` is adjusted where the destination has or needs another type or name.
+  /// Errors: as Load and ExportBatch::Commit, but never indeterminate. Requires: no batch is open.
+  virtual Status Evolve(ExportState& /*state*/, const TableSchema& /*known*/, TableSchema& /*grown*/) {
+    return OkStatus();
+  }
 };
 
 }  // namespace lakestream

@@ -89,17 +89,34 @@ Status Exporter::TryExport() {
   checkpoint.restore = restore_;
   if (!state_->checkpoint) {
     if (target_.evolves()) LS_TRY(NoteWhereLogsBegin(stream.logs, checkpoint));
-    LS_ASSIGN(std::optional<TableSchema> schema, ChooseSchema(binding, checkpoint.partitions, ranges));
-    if (!schema) {
+    LS_ASSIGN(std::optional<TableSchema> chosen, ChooseSchema(binding, checkpoint.partitions, ranges));
+    if (!chosen) {
       totals_.awaits_data = std::ranges::any_of(ranges, [](const LogRange& r) { return r.first < r.end; });
       return OkStatus();
     }
-    checkpoint.schema = *std::move(schema);
-    if (target_.evolves()) AdaptNamesForIceberg(checkpoint.schema);
+    checkpoint.schema = *std::move(chosen);
+    if (target_.evolves()) AdaptNamesForIceberg(TableSchema(), checkpoint.schema);
   }
+  TableSchema& schema = checkpoint.schema;
+  schema.evolves = target_.evolves();
+  LS_TRY(ApplyTableTypes(schema));
   // After the ranges, so that the registry has the schema of every record in them.
-  if (checkpoint.schema.format == ValueFormat::kSchema) checkpoint.schema.writers = NewWriterSchemas();
+  if (schema.format == ValueFormat::kSchema) schema.writers = NewWriterSchemas();
+  if (schema.native_types && !options_.key_subject.empty()) {
+    schema.key_writers = std::make_shared<schema::WriterSchemas>(*options_.registry, options_.key_subject);
+  }
   return CopyRecords(binding, std::move(checkpoint), ranges);
+}
+
+Status Exporter::ApplyTableTypes(TableSchema& schema) {
+  if (options_.table_types.empty() || (schema.format != ValueFormat::kJson && schema.format != ValueFormat::kSchema)) {
+    return OkStatus();
+  }
+  const TableSchema known = schema;
+  LS_ASSIGN(const bool changed, DeclareTypes(options_.table_types, &schema));
+  if (!changed) return OkStatus();
+  AdaptNamesForIceberg(known, schema);
+  return target_.Evolve(*state_, known, schema);
 }
 
 std::shared_ptr<schema::WriterSchemas> Exporter::NewWriterSchemas() const {
@@ -109,6 +126,7 @@ std::shared_ptr<schema::WriterSchemas> Exporter::NewWriterSchemas() const {
 Result<std::optional<TableSchema>> Exporter::SchemaFromRegistry(const StreamSample& sample) const {
   TableSchema table;
   table.format = ValueFormat::kSchema;
+  table.evolves = table.native_types = target_.evolves();
   table.writers = NewWriterSchemas();
   ColumnGrowth growth;
   for (const SampledRecord& record : sample.records) {
@@ -120,6 +138,7 @@ Result<std::optional<TableSchema>> Exporter::SchemaFromRegistry(const StreamSamp
     if (options_.unattended) return std::optional<TableSchema>();
     return InvalidArgument("no sampled record has a schema in the registry; export the values as binary");
   }
+  if (table.evolves) return std::optional(std::move(table));
   // The columns of a plain export are fixed, so they must also suit the records after the sample.
   LS_ASSIGN(const auto later_versions, Wait(table.writers->LoadLaterVersions(OpContext())));
   for (const auto& later : later_versions) growth.AddLaterVersion(*later, &table);
@@ -169,9 +188,12 @@ Status Exporter::NoteWhereLogsBegin(const std::vector<LogId>& logs, ExportCheckp
 
 Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const std::vector<PartitionProgress>& start,
                                                           std::vector<LogRange> ranges) const {
-  const SchemaRequest& request = options_.schema;
+  SchemaRequest request = options_.schema;
+  // So that a timestamp gets the unit that the sample suggests.
+  request.types.insert(request.types.end(), options_.table_types.begin(), options_.table_types.end());
   TableSchema untyped;
   untyped.format = request.format.value_or(ValueFormat::kBinary);
+  untyped.native_types = target_.evolves() && untyped.format == ValueFormat::kSchema;
   if (untyped.format == ValueFormat::kBinary || untyped.format == ValueFormat::kText) {
     return std::optional<TableSchema>(std::move(untyped));
   }
@@ -241,7 +263,7 @@ Status Exporter::WriteFiles(Binding binding, HeaderScreen& screen, ExportCheckpo
 Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, ExportCheckpoint& checkpoint,
                                        const std::vector<LogRange>& ranges) {
   StreamScanner scanner(storage_, binding, ScanOrder::kFastest, checkpoint.partitions, ranges);
-  BlockReader blocks(runtime_, scanner, screen, checkpoint.schema, target_.evolves(), [this] { return ShouldStop(); });
+  BlockReader blocks(runtime_, scanner, screen, checkpoint.schema, [this] { return ShouldStop(); });
   std::int64_t earlier_gap = 0;
   for (std::size_t p = 0; p < ranges.size(); ++p) {
     earlier_gap += std::max<std::int64_t>(ranges[p].first - checkpoint.partitions[p].next, 0);
@@ -250,6 +272,7 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
   std::int64_t superseded = 0;
   std::int64_t overtaken = 0;
   std::optional<TableSchema> grown;
+  ColumnGrowth growth;
   // The records read before an error are still committed: after a drop they exist nowhere else.
   while (!blocks.done() && !grown) {
     const std::unique_ptr<ExportBatch> batch = target_.StartBatch(*state_, checkpoint);
@@ -261,7 +284,7 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
       LS_ASSIGN(const bool oversized, blocks.NextIsOversized());
       if (!batch->Accepts(oversized)) break;
       LS_ASSIGN(BlockReader::Block block, blocks.Next());
-      if (target_.evolves()) grown = GrowSchema(checkpoint.schema, block.rows);
+      if (target_.evolves()) grown = GrowSchema(checkpoint.schema, block.rows, growth);
       if (grown) break;
       counts += block.rows.counts;
       LS_TRY(batch->Append(std::move(block.rows)));
@@ -278,6 +301,7 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
     if (counts.rows == 0 && !advanced && (state_->checkpoint || grown || !blocks.read_error().ok())) break;
     if (blocks.done() && blocks.read_error().ok() && !ShouldStop())
       checkpoint.header_changes.KeepLast(kHeaderChangesKept);
+    if (target_.evolves()) checkpoint.parse_errors += counts.parse_errors;
     LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before, overtaken - overtaken_before));
     totals_.superseded += superseded - superseded_before;
   }
@@ -286,7 +310,7 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
     LS_TRY(blocks.read_error());
     return false;
   }
-  LS_TRY(target_.AdoptColumnTypes(checkpoint.schema, *grown));
+  LS_TRY(target_.Evolve(*state_, checkpoint.schema, *grown));
   checkpoint.schema = *std::move(grown);
   return true;
 }
@@ -302,6 +326,7 @@ Status Exporter::Commit(ExportBatch& batch, ExportCheckpoint checkpoint, const R
   if (!state_->checkpoint) totals_.created_schema = checkpoint.schema;
   state_ = ExportState{state_->commits + 1, std::move(checkpoint)};
   state_->checkpoint->schema.writers = nullptr;
+  state_->checkpoint->schema.key_writers = nullptr;
   totals_.counts += counts;
   totals_.commits += 1;
   totals_.files += written.files;

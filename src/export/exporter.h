@@ -37,6 +37,10 @@ struct ExporterOptions {
   std::string only_subject = {};
   /// Admits further subjects beside `only_subject`.
   std::function<bool(std::string_view)> also_subject = nullptr;
+  /// If set, a table decodes the keys that have a schema in this subject.
+  std::string key_subject = {};
+  /// Unlike those of `schema`, they also apply to an existing table, whose columns are converted.
+  std::vector<RequestedType> table_types = {};
 };
 
 /// What one exporter has committed.
@@ -55,7 +59,7 @@ struct ExportTotals {
   std::optional<std::int64_t> late_header_ms;
   bool awaits_data = false;  ///< Nothing was written, because the stream's records give no columns yet.
   std::optional<TableSchema> created_schema;  ///< Set if the export's first file is among the files.
-  std::optional<TableSchema> grown_schema;    ///< Set if columns were added.
+  std::optional<TableSchema> grown_schema;    ///< Set if columns were added or changed.
 };
 
 /// Copies a stream into Parquet files with one row per record, exactly once (docs/reference/export.md). Any number of
@@ -88,10 +92,11 @@ class Exporter {
                                                   std::vector<LogRange> ranges) const;
   Result<std::optional<TableSchema>> SchemaFromRegistry(const StreamSample& sample) const;
   std::shared_ptr<schema::WriterSchemas> NewWriterSchemas() const;
+  Status ApplyTableTypes(TableSchema& schema);
   Status CopyRecords(Binding binding, ExportCheckpoint checkpoint, const std::vector<LogRange>& ranges);
   Status WriteFiles(Binding binding, HeaderScreen& screen, ExportCheckpoint checkpoint,
                     const std::vector<LogRange>& ranges);
-  /// Returns true if it stopped before a record that needs more columns, and added them to the checkpoint.
+  /// Returns true if it stopped before a record that needs other columns, and gave them to the checkpoint.
   Result<bool> WriteWithSchema(Binding binding, HeaderScreen& screen, ExportCheckpoint& checkpoint,
                                const std::vector<LogRange>& ranges);
   Status Commit(ExportBatch& batch, ExportCheckpoint checkpoint, const RowCounts& counts, std::int64_t trimmed,

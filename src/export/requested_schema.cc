@@ -79,13 +79,14 @@ TableColumn* TakeKnownColumn(std::vector<TableColumn>& columns, bool nested, std
 class ColumnFinder {
  public:
   ColumnFinder(TableSchema* schema, bool create)
-      : schema_(schema), json_(schema->format == ValueFormat::kJson), create_(create) {}
+      : schema_(schema), json_(schema->format != ValueFormat::kCsv), create_(create) {}
 
   /// Returns null if there is no such column.
   Result<TableColumn*> Find(std::string_view path) {
     LS_ASSIGN(TableColumn * column, TakeField(&schema_->columns, &path));
     for (int depth = 1; column != nullptr && !path.empty(); ++depth) {
       if (depth == kMaxNestingDepth) return InvalidArgument("the path is nested too deeply");
+      if (column->is_map) return InvalidArgument("a part of a map cannot be given a type");
       const bool element = path.starts_with("[]");
       if (!element && path.front() != '.') return InvalidArgument("the path must have a dot or [] after []");
       // `items.price` is short for `items[].price`.
@@ -93,7 +94,7 @@ class ColumnFinder {
       if (column->type != parent) {
         if (!create_) return static_cast<TableColumn*>(nullptr);
         if (column->declared) return InvalidArgument("a field and a part of it cannot both be given a type");
-        *column = TableColumn{column->field, column->name, parent, {}};
+        SetColumnType(*column, TableColumn{"", "", parent, {}});
         if (element) column->children.push_back({"element", "element", ColumnType::kString, {}});
       }
       column->declared = column->declared || create_;
@@ -123,7 +124,13 @@ class ColumnFinder {
       return InvalidArgument("the object has a field whose name differs only in case");
     }
     columns->push_back({field, field, ColumnType::kString, {}});
-    if (top_level) AssignColumnNames(columns);
+    if (top_level && schema_->evolves) {
+      // The columns of a table keep their names.
+      columns->back().name.clear();
+      columns->back().name = FreeColumnName(field, *columns, true);
+    } else if (top_level) {
+      AssignColumnNames(columns);
+    }
     return &columns->back();
   }
 
@@ -169,8 +176,7 @@ Result<RequestedType> ParseRequestedType(std::string_view text) {
   }
   const ColumnType type = FindColumnType(name).value_or(ColumnType::kStruct);
   const bool stray_arguments = open != std::string::npos && type != ColumnType::kDecimal && !IsTimestamp(type);
-  if (type == ColumnType::kList || type == ColumnType::kStruct || type == ColumnType::kBinary || stray_arguments ||
-      equals == 0 || !IsUtf8(text)) {
+  if (type > ColumnType::kTimestampTz || stray_arguments || equals == 0 || !IsUtf8(text)) {
     return InvalidArgument(
         "must be COLUMN=TYPE, where TYPE is string, int64, double, decimal(P,S), boolean, date, timestamp or "
         "timestamptz");
@@ -195,10 +201,20 @@ Status ApplyRequestedType(const RequestedType& requested, TableSchema* schema) {
     return InvalidArgument("a field and a part of it cannot both be given a type").With("column", requested.path);
   }
   const DateOrder inferred_order = column->date_order;
-  *column = TableColumn{column->field, column->name, requested.type, {}, requested.precision, requested.scale};
+  SetColumnType(*column, TableColumn{"", "", requested.type, {}, requested.precision, requested.scale});
   if (requested.type == ColumnType::kDate || IsTimestamp(requested.type)) column->date_order = inferred_order;
   DeclareColumn(requested, column);
   return OkStatus();
+}
+
+Result<bool> DeclareTypes(const std::vector<RequestedType>& types, TableSchema* schema) {
+  bool changed = false;
+  for (const RequestedType& type : types) {
+    if (ConfirmExistingType(type, schema).ok()) continue;
+    LS_TRY(ApplyRequestedType(type, schema));
+    changed = true;
+  }
+  return changed;
 }
 
 Status ConfirmExistingSchema(const SchemaRequest& request, TableSchema* schema) {

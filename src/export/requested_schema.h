@@ -34,6 +34,10 @@ Result<RequestedType> ParseRequestedType(std::string_view text);
 /// Errors: invalid_argument.
 Status ApplyRequestedType(const RequestedType& requested, TableSchema* schema);
 
+/// Applies the types that a table's `schema` does not have yet, and returns whether there were any.
+/// Errors: invalid_argument.
+Result<bool> DeclareTypes(const std::vector<RequestedType>& types, TableSchema* schema);
+
 /// Checks `request` against the schema of an existing export, and marks what it confirms as no longer a guess.
 /// Errors: invalid_argument.
 Status ConfirmExistingSchema(const SchemaRequest& request, TableSchema* schema);

@@ -4,12 +4,15 @@
 #include <array>
 #include <set>
 
+#include "format/json.h"
+
 namespace lakestream {
 namespace {
 
 constexpr std::array<std::string_view, 5> kValueFormatNames = {"binary", "text", "json", "csv", "schema"};
-constexpr std::array<std::string_view, 11> kColumnTypeNames = {
-    "string", "int64", "double", "decimal", "boolean", "date", "timestamp", "timestamptz", "list", "struct", "binary"};
+constexpr std::array<std::string_view, 14> kColumnTypeNames = {
+    "string",      "int64", "double", "decimal", "boolean", "date", "timestamp",
+    "timestamptz", "list",  "struct", "binary",  "float",   "time", "uuid"};
 constexpr std::array<std::string_view, 5> kEpochUnitNames = {"", "s", "ms", "us", "ns"};
 constexpr std::array<std::string_view, 4> kDateOrderNames = {"", "ymd", "dmy", "mdy"};
 
@@ -47,12 +50,29 @@ std::optional<DateOrder> FindDateOrder(std::string_view name) {
 }
 
 std::string DescribeType(const TableColumn& column) {
-  const std::string name(ColumnTypeName(column.type));
+  const std::string name(column.is_map ? "map" : ColumnTypeName(column.type));
   if (column.type == ColumnType::kDecimal) {
     return name + "(" + std::to_string(column.precision) + "," + std::to_string(column.scale) + ")";
   }
   return column.epoch_unit == EpochUnit::kNone ? name
                                                : name + "(" + std::string(EpochUnitName(column.epoch_unit)) + ")";
+}
+
+void SetColumnType(TableColumn& column, const TableColumn& like) {
+  column.type = like.type;
+  column.children = like.children;
+  column.precision = like.precision;
+  column.scale = like.scale;
+  column.epoch_unit = like.epoch_unit;
+  column.epoch_unit_guessed = like.epoch_unit_guessed;
+  column.date_order = like.date_order;
+  column.is_map = like.is_map;
+  column.placeholder = like.placeholder;
+}
+
+TableColumn WideDecimalColumn() {
+  constexpr int kScale = 18;
+  return TableColumn{"", "", ColumnType::kDecimal, {}, kMaxDecimalDigits, kScale};
 }
 
 bool HasTypedColumn(const std::vector<TableColumn>& columns) {
@@ -92,6 +112,35 @@ void AssignColumnNames(std::vector<TableColumn>* columns) {
       column.name = base + "_" + std::to_string(n);
     }
   }
+}
+
+std::string FreeColumnName(std::string base, const std::vector<TableColumn>& siblings, bool top_level) {
+  if (base.empty()) base = "column";
+  if (top_level) {
+    std::vector<TableColumn> alone = {TableColumn{base, base, ColumnType::kString, {}}};
+    AssignColumnNames(&alone);
+    base = alone[0].name;
+  }
+  std::set<std::string> taken;
+  for (const TableColumn& sibling : siblings) taken.insert(AsciiLowercase(sibling.name));
+  std::string name = base;
+  for (int n = 2; taken.contains(AsciiLowercase(name)); ++n) name = base + "_" + std::to_string(n);
+  return name;
+}
+
+std::size_t OwnMetadataBytes(const TableColumn& column) {
+  constexpr std::size_t kBytesBesideName = 64;
+  const auto size = [](const std::string& text) { return DumpJson(JsonValue::String(text)).size(); };
+  std::size_t bytes = kBytesBesideName + size(column.field) + column.label.size();
+  for (const std::string& alias : column.aliases) bytes += size(alias);
+  for (const std::string& number : column.numbers) bytes += size(number);
+  return bytes;
+}
+
+std::size_t MetadataBytes(const std::vector<TableColumn>& columns) {
+  std::size_t bytes = 0;
+  for (const TableColumn& column : columns) bytes += OwnMetadataBytes(column) + MetadataBytes(column.children);
+  return bytes;
 }
 
 }  // namespace lakestream

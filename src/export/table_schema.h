@@ -27,7 +27,11 @@ enum class ColumnType : std::uint8_t {
   kTimestampTz,  ///< an instant, in UTC
   kList,
   kStruct,
-  kBinary,  ///< only from a registry's schema
+  // Only from a registry's schema.
+  kBinary,
+  kFloat,
+  kTime,
+  kUuid,
 };
 
 /// What a number in a timestamp column counts since 1970.
@@ -40,6 +44,7 @@ inline constexpr int kMaxDecimalDigits = 38;
 inline constexpr int kDefaultDecimalScale = 9;
 
 inline bool HoldsBytes(ColumnType type) { return type == ColumnType::kString || type == ColumnType::kBinary; }
+inline bool IsNested(ColumnType type) { return type == ColumnType::kList || type == ColumnType::kStruct; }
 inline bool IsTimestamp(ColumnType type) { return type == ColumnType::kTimestamp || type == ColumnType::kTimestampTz; }
 inline bool IsValidDecimalType(int precision, int scale) {
   return precision >= 1 && precision <= kMaxDecimalDigits && scale >= 0 && scale <= precision;
@@ -56,7 +61,7 @@ std::optional<ColumnType> FindColumnType(std::string_view name);
 
 /// A column parsed from record values.
 struct TableColumn {
-  std::string field;  ///< The name in the records.
+  std::string field;  ///< The name in the records; the first one, if a registry's schema has renamed it.
   std::string name;   ///< The name in the table. It differs from `field` where that would be ambiguous.
   ColumnType type = ColumnType::kString;
   std::vector<TableColumn> children;  ///< The element of a list, or the fields of a struct.
@@ -67,7 +72,27 @@ struct TableColumn {
   EpochUnit epoch_unit = EpochUnit::kNone;  ///< Of a timestamp. kNone: numbers are errors.
   bool epoch_unit_guessed = false;          ///< Numbers whose size suggests another unit are errors.
   DateOrder date_order = DateOrder::kIso;   ///< Of a date or a timestamp.
+
+  // In tables only.
+  bool is_map = false;       ///< Of a list, whose element is a struct of a key and a value.
+  bool settled = false;      ///< The type cannot be widened.
+  bool placeholder = false;  ///< JSON text of a record that has no fields yet.
+  /// The field's latest name in a registry's schemas, if that is not `field`.
+  std::string label = {};
+  std::vector<std::string> aliases = {};  ///< Its other names there.
+  std::vector<std::string> numbers = {};  ///< MESSAGE=NUMBER for each Protobuf message that has it.
+  std::int32_t named_by = 0;              ///< The highest ID of a Protobuf schema that has it.
+
+  const std::string& latest_name() const { return label.empty() ? field : label; }
 };
+
+/// The `field` of the column for decoded keys.
+inline constexpr std::string_view kKeyField = "\001key";
+
+/// Gives `column` the type of `like`, and keeps what identifies it.
+void SetColumnType(TableColumn& column, const TableColumn& like);
+/// The type for numbers that neither int64 nor double holds. It has room for every 64-bit integer.
+TableColumn WideDecimalColumn();
 
 /// The type as --type spells it, such as decimal(12,2).
 std::string DescribeType(const TableColumn& column);
@@ -88,8 +113,13 @@ struct TableSchema {
   bool decimal_comma = false;
   std::string header_line;      ///< Empty if there is none.
   bool header_guessed = false;  ///< The header line could be data, so its repetitions get a row with an error.
+  /// For kSchema only: it uses maps, floats, times and UUIDs, and decodes keys. Tables of earlier releases do not.
+  bool native_types = false;
+  /// Not stored: the columns are a table's, which can gain columns and widen them.
+  bool evolves = false;
   /// For kSchema only, and not stored: where decoders find the schemas of records (decode/schema_columns.h).
   std::shared_ptr<schema::WriterSchemas> writers = nullptr;
+  std::shared_ptr<schema::WriterSchemas> key_writers = nullptr;  ///< Null unless keys are decoded.
 };
 
 /// Whether any top-level column is not a string.
@@ -105,6 +135,15 @@ std::size_t CountLeafColumns(const std::vector<TableColumn>& columns);
 
 /// Sets the names of top-level columns so that they differ, ignoring case, from each other and from the fixed columns.
 void AssignColumnNames(std::vector<TableColumn>* columns);
+
+/// `base`, with a suffix if engines could not tell it from one of `siblings` or, at the top level, a fixed column.
+std::string FreeColumnName(std::string base, const std::vector<TableColumn>& siblings, bool top_level);
+
+/// A table's metadata holds a schema for each snapshot, and producers choose the names.
+inline constexpr std::size_t kMaxTableSchemaBytes = std::size_t{128} << 10;
+/// What a column takes of that, without its children.
+std::size_t OwnMetadataBytes(const TableColumn& column);
+std::size_t MetadataBytes(const std::vector<TableColumn>& columns);
 
 std::string AsciiLowercase(std::string_view text);
 

@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "export/requested_schema.h"
 #include "export/table/partition_rows.h"
+#include "iceberg/column_changes.h"
 #include "iceberg/data_writer.h"
 #include "iceberg/upkeep.h"
 #include "runtime/wait.h"
@@ -23,15 +24,30 @@ constexpr std::int64_t kMaxPendingBytes = std::int64_t{16} << 20;
 constexpr std::size_t kMaxPartitionsAtOnce = 128;
 constexpr std::size_t kMaxFilesPerCommit = 256;
 
+std::string EncodeIfPresent(const ExportState& state) {
+  return state.checkpoint ? EncodeExportCheckpoint(*state.checkpoint) : "";
+}
+
+Status CheckPosition(const Table& table, const std::string& checkpoint) {
+  const std::string loaded = table.exists() ? EncodeExportCheckpoint(table.checkpoint()) : "";
+  return loaded == checkpoint ? OkStatus() : AlreadyExists("another writer has committed to the table");
+}
+
+/// Makes the commits that a move or a rollback calls for, provided that the table is at `checkpoint`.
+Status CatchUp(Table& table, const std::string& checkpoint, std::int64_t file_bytes) {
+  LS_TRY(CheckPosition(table, checkpoint));
+  if (!table.exists()) return OkStatus();
+  LS_TRY(Relocate(table));
+  LS_TRY(ConvertAfterRollback(table, file_bytes));
+  return CheckPosition(table, checkpoint);
+}
+
 /// Rows stream into one open file while they belong to its partition. The others are collected and then written
 /// partition by partition, so neither memory nor the number of open files depends on how values are spread.
 class TableBatch final : public ExportBatch {
  public:
   TableBatch(Table& table, const TableTargetOptions& options, const ExportState& state, ExportCheckpoint start)
-      : table_(table),
-        options_(options),
-        expected_(state.checkpoint ? EncodeExportCheckpoint(*state.checkpoint) : ""),
-        start_(std::move(start)) {}
+      : table_(table), options_(options), expected_(EncodeIfPresent(state)), start_(std::move(start)) {}
 
   Status Append(RowBlock block) override {
     if (fields_.empty()) fields_ = DescribeFields(block);
@@ -60,7 +76,7 @@ class TableBatch final : public ExportBatch {
     draft.missing_records = missing;
     const auto files = static_cast<std::int64_t>(writer_->file_count());
     LS_TRY(table_.WriteManifests(std::move(writer_->files()), /*settled=*/false, draft));
-    LS_TRY(CheckUnchanged(/*prepared=*/true));
+    LS_TRY(CheckUnchanged());
     LS_TRY(Wait(table_.Commit(draft, checkpoint)));
     return Written{files, draft.added_bytes};
   }
@@ -72,18 +88,14 @@ class TableBatch final : public ExportBatch {
   };
 
   /// Any commit may load a later version of the table, with another writer's rows. New columns store `start_`.
-  Status CheckUnchanged(bool prepared) const {
-    const std::string loaded = table_.exists() ? EncodeExportCheckpoint(table_.checkpoint()) : "";
-    if (loaded == expected_ || (prepared && loaded == EncodeExportCheckpoint(start_))) return OkStatus();
-    return AlreadyExists("another writer has committed to the table");
+  Status CheckUnchanged() const {
+    return CheckPosition(table_, expected_).ok() ? OkStatus() : CheckPosition(table_, EncodeExportCheckpoint(start_));
   }
 
   Status Prepare() {
     if (writer_) return OkStatus();
     LS_TRY(Wait(table_.Refresh()));
-    LS_TRY(CheckUnchanged(/*prepared=*/false));
-    if (table_.exists()) LS_TRY(Relocate(table_));
-    LS_TRY(CheckUnchanged(/*prepared=*/false));
+    LS_TRY(CatchUp(table_, expected_, options_.file_bytes));
     LS_TRY(Wait(table_.PrepareColumns(fields_, start_, options_.partitioning.value_or(ByTimestamp(false)))));
     LS_TRY(PreparePartitioning());
     const std::int64_t schema_id = Member(table_.metadata().schema(), "schema-id").integer;
@@ -196,11 +208,12 @@ void AdoptType(const JsonValue& type, const TableColumn* known, TableColumn& col
     if (column.type == ColumnType::kList) {
       AdoptType(Member(type, "element"), children.empty() ? nullptr : &children.front(), column.children.front());
     }
-  } else if (known == nullptr) {
+  } else if (known == nullptr && !column.declared) {
     std::string name = type.text == "long" ? "int64" : type.text;
     std::erase(name, ' ');
     if (const Result<RequestedType> scalar = ParseRequestedType("column=" + name); scalar.ok()) {
       column = TableColumn{column.field, column.name, scalar->type, {}, scalar->precision, scalar->scale};
+      column.settled = true;
     }
   }
 }
@@ -226,11 +239,20 @@ Result<ExportState> TableTarget::Load() {
       .With("location", table_.files().location());
 }
 
-// JSON has no types of its own, so a column that another engine has added decides how its field is parsed.
-Status TableTarget::AdoptColumnTypes(const TableSchema& known, TableSchema& grown) {
-  if (grown.format != ValueFormat::kJson) return OkStatus();
+Status TableTarget::Evolve(ExportState& state, const TableSchema& known, TableSchema& grown) {
+  const std::string expected = EncodeIfPresent(state);
   LS_TRY(Wait(table_.Refresh()));
-  if (table_.exists()) AdoptFieldTypes(table_.metadata().schema(), known.columns, grown.columns);
+  LS_TRY(CatchUp(table_, expected, options_.file_bytes));
+  if (!table_.exists()) return OkStatus();
+  // JSON has no types of its own, so a column that another engine has added decides how its field is parsed.
+  if (grown.format == ValueFormat::kJson) AdoptFieldTypes(table_.metadata().schema(), known.columns, grown.columns);
+  const std::int64_t commit = table_.last_commit();
+  LS_TRY(ChangeColumns(table_, options_.file_bytes, grown));
+  if (table_.last_commit() == commit) return OkStatus();
+  ExportCheckpoint stored = *state.checkpoint;
+  stored.schema = grown;
+  LS_TRY(CheckPosition(table_, EncodeExportCheckpoint(stored)));
+  state = ExportState{table_.last_commit(), table_.checkpoint()};
   return OkStatus();
 }
 

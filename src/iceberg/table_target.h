@@ -26,7 +26,7 @@ class TableTarget final : public ExportTarget {
   Result<ExportState> Load() override;
   std::unique_ptr<ExportBatch> StartBatch(const ExportState& state, const ExportCheckpoint& start) override;
   bool evolves() const override { return true; }
-  Status AdoptColumnTypes(const TableSchema& known, TableSchema& grown) override;
+  Status Evolve(ExportState& state, const TableSchema& known, TableSchema& grown) override;
 
  private:
   Table& table_;

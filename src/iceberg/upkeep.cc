@@ -11,6 +11,7 @@
 #include "base/invariant.h"
 #include "base/logging.h"
 #include "base/try.h"
+#include "iceberg/column_changes.h"
 #include "iceberg/data_writer.h"
 #include "iceberg/row_retention.h"
 #include "runtime/wait.h"
@@ -286,6 +287,7 @@ Result<bool> TableUpkeep::Run(Table& table, bool thorough) {
   const auto run = [&]() -> Status {
     const bool resumed = std::exchange(more_, false);
     LS_TRY(Relocate(table));
+    LS_TRY(ConvertAfterRollback(table, file_bytes_));
     if (thorough) LS_TRY(Wait(table.catalog().Repair(table.metadata())));
     const std::int64_t commit = table.last_commit();
     // A failed merge must not stop the sweep, which may free the space that it lacks.

@@ -29,7 +29,8 @@ std::optional<TableConfig> ParseTableConfig(const std::map<std::string, std::str
                      *ParsePartitioning(text("lakestream.table.partitioning")),
                      millis("lakestream.table.max.wait.ms"),
                      limit("lakestream.table.retention.ms"),
-                     limit("lakestream.table.snapshot.age.ms")};
+                     limit("lakestream.table.snapshot.age.ms"),
+                     *ParseTableTypes(text("lakestream.table.types"))};
 }
 
 }  // namespace lakestream::model

@@ -19,6 +19,7 @@ struct TableConfig {
   std::int64_t wait_ms = 0;
   std::optional<std::int64_t> row_retention_ms = {};
   std::optional<std::int64_t> snapshot_age_ms = {};
+  std::vector<std::string> types = {};  ///< Each is FIELD=TYPE.
 
   friend bool operator==(const TableConfig&, const TableConfig&) = default;
 };

@@ -50,6 +50,8 @@ constexpr auto kRows = std::to_array<TopicConfigDefinition>({
      "How long the table keeps a row after adding it; -1 for no limit."},
     {"lakestream.table.snapshot.age.ms", "", "-1", {kLong, -1}, kGateway,
      "How long the table keeps a snapshot; -1 for a day, and 5 days for the newest 100."},
+    {"lakestream.table.types", "", "", {}, kGateway,
+     "Types of the table's columns, as a list of FIELD=TYPE. Other types are inferred, or come from the registry."},
     {"leader.replication.throttled.replicas", "", "", {kList}},
     {"local.retention.bytes", "log.local.retention.bytes", "-2", {kLong, -2}},
     {"local.retention.ms", "log.local.retention.ms", "-2", {kLong, -2}},
@@ -103,6 +105,7 @@ const TopicConfigDefinition* FindTopicConfig(std::string_view name) {
 Result<std::string> NormalizeTopicConfig(const TopicConfigDefinition& definition, std::string_view value) {
   Result<std::string> normal = NormalizeConfig(definition.syntax, value);
   if (normal.ok() && definition.name == "lakestream.table.partitioning") LS_TRY(ParsePartitioning(*normal).status());
+  if (normal.ok() && definition.name == "lakestream.table.types") LS_TRY(ParseTableTypes(*normal).status());
   // Kafka takes any negative limit as "none"; maintenance takes only -1.
   if (normal.ok() && definition.use == TopicConfigDefinition::Use::kRetention && normal->starts_with('-')) {
     return std::string("-1");

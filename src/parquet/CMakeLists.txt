@@ -1,5 +1,5 @@
 # Arrow's own headers are called <parquet/...> too: none of this folder's may have the name of one of them.
-find_package(ArrowParquet 18 REQUIRED)
+find_package(ArrowParquet 21 REQUIRED)
 
 # A library of its own keeps Arrow's headers out of the reader's unity build.
 lakestream_library(parquet_fallback

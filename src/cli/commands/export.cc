@@ -60,6 +60,7 @@ class ExportCommand {
                             [this] { return signals_.received() != 0; }};
     schema::RegistryReader registry(environment_.runtime(), deployment->metadata());
     options.registry = &registry;
+    options.key_subject = name_ + "-key";
     Exporter exporter(environment_.runtime(), environment_.catalog(), *target_, std::move(options));
     for (bool first = true;; first = false) {
       const Status status = exporter.ExportAvailable();

@@ -1,4 +1,4 @@
-find_package(ArrowParquet 18 REQUIRED)
+find_package(ArrowParquet 21 REQUIRED)
 
 # Only the benchmark calls this. It is here because Arrow's headers stay out of bench/.
 lakestream_library(export_baseline

@@ -15,7 +15,7 @@ constexpr std::size_t kMaxErrorPathBytes = 200;
 
 std::size_t WordsPerCell(ColumnType type) {
   if (HoldsBytes(type) || type == ColumnType::kList || type == ColumnType::kStruct) return 0;
-  return type == ColumnType::kDecimal ? 2 : 1;
+  return type == ColumnType::kDecimal || type == ColumnType::kUuid ? 2 : 1;
 }
 
 /// 02134 and +4930123 are codes, unless the user says that the column holds numbers.
@@ -126,7 +126,7 @@ void ColumnValues::AppendNull() {
     for (ColumnValues& child : children) child.AppendNull();
   } else {
     words.push_back(0);
-    if (column->type == ColumnType::kDecimal) words.push_back(0);
+    if (column->type == ColumnType::kDecimal || column->type == ColumnType::kUuid) words.push_back(0);
   }
 }
 

@@ -45,8 +45,8 @@ struct ColumnValues {
 
   const TableColumn* column;
   std::vector<std::uint8_t> valid;  ///< 0 for null, 1 otherwise
-  /// Of other scalars than strings: the integer, the bits of the double, 0 or 1, days or microseconds. A decimal has
-  /// two.
+  /// Of other scalars than strings: the integer, the bits of the double, 0 or 1, days or microseconds. A float has
+  /// those of a double. A decimal and a UUID have two.
   std::vector<std::int64_t> words;
   std::vector<std::int32_t> offsets;  ///< Of strings and lists: 0, then where each cell ends.
   std::string bytes;

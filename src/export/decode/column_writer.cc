@@ -3,9 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <charconv>
+#include <optional>
 #include <utility>
 
+#include "export/decode/field_identity.h"
 #include "export/decode/schema_columns.h"
+#include "export/decode/time_text.h"
 
 namespace lakestream {
 namespace {
@@ -22,25 +26,55 @@ void PadColumns(std::vector<ColumnValues>& columns, std::size_t row) {
   }
 }
 
+/// Reads the 36 characters of a UUID. Nothing if `text` is not one.
+std::optional<std::array<char, 16>> ParseUuidText(std::string_view text) {
+  std::array<char, 16> bytes{};
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    if (i == 4 || i == 6 || i == 8 || i == 10) {
+      if (!text.starts_with('-')) return std::nullopt;
+      text.remove_prefix(1);
+    }
+    unsigned char byte = 0;
+    if (text.size() < 2 || std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2) {
+      return std::nullopt;
+    }
+    bytes[i] = static_cast<char>(byte);
+    text.remove_prefix(2);
+  }
+  return text.empty() ? std::optional(bytes) : std::nullopt;
+}
+
+/// In microseconds, if the annotation counts time in another unit.
+Int128 InColumnUnit(schema::Annotation annotation, std::int64_t value) {
+  using enum schema::Annotation;
+  if (annotation == kMillisOfDay || annotation == kLocalMillis || annotation == kUtcMillis) return Int128{value} * 1000;
+  if (annotation == kNanosOfDay || annotation == kLocalNanos) return value / 1000 - (value % 1000 < 0 ? 1 : 0);
+  return value;
+}
+
 }  // namespace
 
-ColumnWriter::ColumnWriter(const schema::Type& type, const std::vector<TableColumn>& columns,
-                           std::vector<ColumnValues>& values)
-    : values_(values), root_has_members_(HasMembers(type.WithoutNull())) {
+ColumnWriter::ColumnWriter(const schema::Type& type, const TableSchema& table, std::vector<ColumnValues>& values,
+                           bool of_key)
+    : table_(table), values_(values), root_has_members_(HasMembers(type.WithoutNull()) && !of_key) {
   if (root_has_members_) {
-    BindMembers(type.WithoutNull(), columns, values, root_);
-  } else if (const std::size_t index = FindColumnFor(kWholeValueField, type, columns); index < columns.size()) {
-    Bind(type.WithoutNull(), values[index], root_);
+    BindMembers(type.WithoutNull(), table.columns, values, root_);
+    return;
   }
+  const std::size_t index = FindColumnFor(of_key ? kKeyField : kWholeValueField, type, table.columns, table);
+  if (index < values.size()) Bind(type.WithoutNull(), values[index], root_);
 }
 
 void ColumnWriter::BindMembers(const schema::Type& type, const std::vector<TableColumn>& columns,
                                std::vector<ColumnValues>& values, Slot& slot) {
   slot.children.resize(type.fields.size());
+  std::vector<TableColumn> identities(table_.evolves ? type.fields.size() : 0);
+  for (std::size_t i = 0; i < identities.size(); ++i) SetFieldIdentity(type, type.fields[i], identities[i]);
+  const std::vector<std::string> keys = ResolveFields(identities, columns);
   std::vector<bool> bound(columns.size());
   for (std::size_t i = 0; i < type.fields.size(); ++i) {
     const schema::Field& field = type.fields[i];
-    const std::size_t index = FindColumnFor(field.name, *field.type, columns);
+    const std::size_t index = FindColumnFor(table_.evolves ? keys[i] : field.name, *field.type, columns, table_);
     if (index == columns.size() || bound[index]) continue;
     bound[index] = true;
     Bind(field.type->WithoutNull(), values[index], slot.children[i]);
@@ -50,6 +84,11 @@ void ColumnWriter::BindMembers(const schema::Type& type, const std::vector<Table
 void ColumnWriter::Bind(const schema::Type& type, ColumnValues& values, Slot& slot) {
   const TableColumn& column = *values.column;
   slot.values = &values;
+  slot.natural = ColumnTypeFor(type, table_.native_types);
+  // Times are also checked against the range that engines read.
+  slot.converts = table_.evolves &&
+                  (slot.natural != column.type || type.scale != column.scale || column.type == ColumnType::kDate ||
+                   IsTimestamp(column.type) || column.type == ColumnType::kTime || column.type == ColumnType::kUuid);
   slot.limit = 1;
   for (int digit = 0; digit < column.precision; ++digit) slot.limit *= 10;
   if (column.type == ColumnType::kList)
@@ -110,6 +149,45 @@ void ColumnWriter::AppendWord(std::int64_t word) {
   values->valid.push_back(1);
 }
 
+void ColumnWriter::Convert(const Cell& cell) {
+  if (!AppendCell(cell, *current_->values)) Misfit();
+}
+
+void ColumnWriter::ConvertText(std::string_view text) {
+  if (current_->natural == ColumnType::kUuid) {
+    if (const auto uuid = ParseUuidText(text)) {
+      return Convert({.type = ColumnType::kUuid, .bytes = std::string_view(uuid->data(), uuid->size())});
+    }
+  } else if (current_->natural == ColumnType::kTimestampTz) {
+    const std::optional<TimeText> time = ParseTimeText(text);
+    if (time && time->type == ColumnType::kTimestampTz) return Convert({time->type, time->micros});
+  }
+  Convert({.type = ColumnType::kString, .bytes = text});
+}
+
+void ColumnWriter::AppendBytes(std::string_view bytes) {
+  if (ColumnValues* const values = Target()) values->AppendString(bytes);
+}
+
+// Parquet cannot store a null key, and engines fail on a repeated one.
+void ColumnWriter::FinishMap(ColumnValues& map) {
+  const ColumnValues& keys = map.children[0].children[0];
+  const std::size_t width = keys.size() == 0 ? 0 : keys.words.size() / keys.size() * sizeof(std::int64_t);
+  const char* const words = reinterpret_cast<const char*>(keys.words.data());
+  keys_.clear();
+  bool valid = true;
+  for (auto i = static_cast<std::size_t>(map.offsets.back()); i < keys.size(); ++i) {
+    valid = valid && keys.valid[i] != 0;
+    if (width > 0) keys_.emplace_back(words + i * width, width);
+    if (width == 0) keys_.emplace_back(keys.bytes.data() + keys.offsets[i], keys.bytes.data() + keys.offsets[i + 1]);
+  }
+  std::ranges::sort(keys_);
+  if (valid && std::ranges::adjacent_find(keys_) == keys_.end()) return map.FinishCell();
+  Problem("has a repeated or invalid key");
+  map.Truncate(map.size());
+  map.Reject();
+}
+
 void ColumnWriter::Null() {
   if (json_.open()) return json_.Null();
   if (!frames_.empty() && !HasMembers(*frames_.back().type)) Charge(current_->leaves);
@@ -117,15 +195,20 @@ void ColumnWriter::Null() {
 }
 
 void ColumnWriter::Integer(const schema::Type& type, std::int64_t value) {
-  return json_.open() ? json_.Integer(type, value) : AppendWord(value);
+  if (json_.open()) return json_.Integer(type, value);
+  if (!current_->converts) return AppendWord(value);
+  Convert({current_->natural, table_.native_types ? InColumnUnit(type.annotation, value) : value});
 }
 
 void ColumnWriter::Real(const schema::Type& type, double value) {
-  return json_.open() ? json_.Real(type, value) : AppendWord(std::bit_cast<std::int64_t>(value));
+  if (json_.open()) return json_.Real(type, value);
+  if (current_->converts) return Convert({.type = current_->natural, .real = value});
+  AppendWord(std::bit_cast<std::int64_t>(value));
 }
 
 void ColumnWriter::Decimal(const schema::Type& type, __int128 value) {
   if (json_.open()) return json_.Decimal(type, value);
+  if (current_->converts) return Convert({ColumnType::kDecimal, value, type.scale});
   if (current_->values == nullptr || value >= current_->limit || value <= -current_->limit) return Misfit();
   const auto halves = std::bit_cast<std::array<std::int64_t, 2>>(value);
   current_->values->words.push_back(halves[0]);
@@ -142,16 +225,22 @@ void ColumnWriter::WideDecimal(const schema::Type& type, std::string_view bytes)
 void ColumnWriter::Time(const schema::Type& type, std::int64_t seconds, std::int64_t nanos) {
   if (json_.open()) return json_.Time(type, seconds, nanos);
   const __int128 micros = static_cast<__int128>(seconds) * 1'000'000 + nanos / 1000;
+  if (current_->converts) return Convert({current_->natural, micros});
   const auto word = static_cast<std::int64_t>(micros);
   return word == micros ? AppendWord(word) : Misfit();
 }
 
-void ColumnWriter::Text(std::string_view text) { return json_.open() ? json_.Text(text) : Binary(text); }
+void ColumnWriter::Text(std::string_view text) {
+  if (json_.open()) return json_.Text(text);
+  Charge(static_cast<std::int64_t>(text.size() / kBytesPerCell));
+  return current_->converts ? ConvertText(text) : AppendBytes(text);
+}
 
 void ColumnWriter::Binary(std::string_view bytes) {
   if (json_.open()) return json_.Binary(bytes);
   Charge(static_cast<std::int64_t>(bytes.size() / kBytesPerCell));
-  if (ColumnValues* const values = Target()) values->AppendString(bytes);
+  if (!current_->converts) return AppendBytes(bytes);
+  Convert({.type = current_->natural == ColumnType::kUuid ? ColumnType::kUuid : ColumnType::kBinary, .bytes = bytes});
 }
 
 void ColumnWriter::Begin(const schema::Type& type) {
@@ -191,6 +280,7 @@ void ColumnWriter::End() {
   frames_.pop_back();
   ColumnValues* const values = current_->values;
   if (values == nullptr) return;
+  if (values->column->is_map && !overflowed()) return FinishMap(*values);
   if (values->column->type == ColumnType::kStruct) PadColumns(values->children, values->size());
   values->FinishCell();
 }

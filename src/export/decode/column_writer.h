@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "export/decode/cell_conversion.h"
 #include "export/decode/column_values.h"
 #include "schema/json_writer.h"
 #include "schema/value_visitor.h"
@@ -13,8 +14,9 @@ namespace lakestream {
 /// Appends records of one type to columns, as a decoder reports them. Not thread-safe.
 class ColumnWriter final : public schema::ValueVisitor {
  public:
-  /// All three outlive this. `values` are those of `columns`.
-  ColumnWriter(const schema::Type& type, const std::vector<TableColumn>& columns, std::vector<ColumnValues>& values);
+  /// All three outlive this. `values` are those of the table's columns.
+  ColumnWriter(const schema::Type& type, const TableSchema& table, std::vector<ColumnValues>& values,
+               bool of_key = false);
 
   void StartRow(std::size_t record_bytes);
   /// True if the row has too many cells, and is incomplete.
@@ -41,7 +43,9 @@ class ColumnWriter final : public schema::ValueVisitor {
     ColumnValues* values = nullptr;  // null if there is no column
     std::vector<Slot> children;      // for each member, or for the element
     std::int64_t leaves = 1;
-    __int128 limit = 0;  // above the magnitude of a decimal
+    __int128 limit = 0;                        // above the magnitude of a decimal
+    ColumnType natural = ColumnType::kString;  // of the values, which need not be the column's
+    bool converts = false;                     // they must pass through AppendCell
   };
   struct Frame {
     Slot* slot = nullptr;
@@ -49,14 +53,19 @@ class ColumnWriter final : public schema::ValueVisitor {
     std::size_t member = 0;  // one more than the index
   };
 
-  static void Bind(const schema::Type& type, ColumnValues& values, Slot& slot);
-  static void BindMembers(const schema::Type& type, const std::vector<TableColumn>& columns,
-                          std::vector<ColumnValues>& values, Slot& slot);
+  void Bind(const schema::Type& type, ColumnValues& values, Slot& slot);
+  void BindMembers(const schema::Type& type, const std::vector<TableColumn>& columns, std::vector<ColumnValues>& values,
+                   Slot& slot);
   ColumnValues* Target();
   void AppendWord(std::int64_t word);
+  void Convert(const Cell& cell);
+  void ConvertText(std::string_view text);
+  void AppendBytes(std::string_view bytes);
+  void FinishMap(ColumnValues& map);
   void Misfit();
   void Charge(std::int64_t cells);
 
+  const TableSchema& table_;
   std::vector<ColumnValues>& values_;
   const bool root_has_members_;
   Slot root_;
@@ -65,6 +74,7 @@ class ColumnWriter final : public schema::ValueVisitor {
   std::vector<Frame> frames_;
   schema::JsonWriter json_;  // takes over inside a value that has a string column, or none
   std::string discarded_;
+  std::vector<std::string_view> keys_;  // of the map that is being finished
   std::size_t row_ = 0;
   std::int64_t cells_left_ = 0;
   std::string error_;

@@ -22,7 +22,8 @@ void CheckRowCount(const std::vector<ColumnValues>& columns, std::size_t cells) 
       LS_INVARIANT(values.offsets.size() == cells + 1, "every cell has an end");
       CheckRowCount(values.children, static_cast<std::size_t>(values.offsets.back()));
     } else {
-      LS_INVARIANT(values.words.size() == cells * (type == ColumnType::kDecimal ? 2 : 1), "every cell has a value");
+      LS_INVARIANT(values.words.size() == cells * (type == ColumnType::kDecimal || type == ColumnType::kUuid ? 2 : 1),
+                   "every cell has a value");
     }
   }
 }
@@ -39,11 +40,12 @@ void FuzzOne(ByteSpan input) {
     const Result<schema::FramedRecord> record = schema::OpenFrame(**parsed, value);
     if (!record.ok()) continue;
     TableSchema table;
+    table.evolves = table.native_types = input.size() % 2 == 0;
     AddColumnsForType(*record->type, &table);
     LS_INVARIANT(CountLeafColumns(table.columns) <= kMaxTableColumns, "the columns are bounded");
     LS_INVARIANT(!AddColumnsForType(*record->type, &table), "a type needs its columns only once");
     std::vector<ColumnValues> columns(table.columns.begin(), table.columns.end());
-    ColumnWriter writer(*record->type, table.columns, columns);
+    ColumnWriter writer(*record->type, table, columns);
     writer.StartRow(value.size());
     const bool decoded = schema::BodyDecoder().Decode(language, *record, writer).ok() && !writer.overflowed();
     if (FuzzAnswer(schema::LanguageName(language).data(), decoded)) {

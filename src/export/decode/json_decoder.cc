@@ -5,7 +5,7 @@ namespace {
 
 class JsonDecoder final : public RowDecoder {
  public:
-  JsonDecoder(const TableSchema& schema, bool evolves) : RowDecoder(schema), reader_({}, evolves) {}
+  explicit JsonDecoder(const TableSchema& schema) : RowDecoder(schema), reader_({}, schema.evolves) {}
   std::string AppendRow(std::string_view value) override { return reader_.AppendRow(value, columns()); }
 
  private:
@@ -95,7 +95,7 @@ void JsonRowReader::ReadValue(ColumnValues& values, const Path& path, std::span<
     reader_.Finish(token, &values.bytes);
   } else if (type == ColumnType::kStruct && token == JsonToken::kObject) {
     ReadMembers(values.children, &path);
-  } else if (type == ColumnType::kList && token == JsonToken::kArray) {
+  } else if (type == ColumnType::kList && token == JsonToken::kArray && !values.column->is_map) {
     return ReadList(values, path, later_fields);
   } else {
     return ReadScalar(token, values, path, later_fields);
@@ -112,7 +112,7 @@ void JsonRowReader::ReadList(ColumnValues& values, const Path& path, std::span<C
   while (reader_.NextElement()) ReadValue(values.children[0], element, {});
   values.FinishCell();
   if (non_integers_ == non_integers) return;
-  // A list with fractions goes into its field's second column as a whole (schema_growth.h).
+  // Where an earlier release gave the field a second column, a list with fractions goes into that as a whole.
   for (ColumnValues& other : later_fields) {
     if (other.column->field != values.column->field || other.column->type != ColumnType::kList) continue;
     if (other.size() != row || !reader_.Rewind(start)) return;
@@ -133,7 +133,7 @@ void JsonRowReader::ReadScalar(JsonToken token, ColumnValues& values, const Path
   const Fit fit = scalar ? values.AppendScalar(reader_.text(), ScalarNotation{'.', true}) : Fit::kNone;
   if (fit == Fit::kExact) return;
   if (token == JsonToken::kNumber && column.type == ColumnType::kInt64 && hidden_.empty()) {
-    // A table gives an integer field a second column when fractions appear (schema_growth.h).
+    // Earlier releases gave an integer field a second column when fractions appeared.
     for (ColumnValues& other : later_fields) {
       if (other.column->field != column.field || other.size() != values.size()) continue;
       const Fit other_fit = other.AppendScalar(reader_.text(), ScalarNotation{'.', true});
@@ -151,9 +151,7 @@ void JsonRowReader::Note(const Path& path, std::string_view problem) {
   if (error_.empty()) error_ = FieldError(path.ToString(), problem);
 }
 
-std::unique_ptr<RowDecoder> MakeJsonDecoder(const TableSchema& schema, bool evolves) {
-  return std::make_unique<JsonDecoder>(schema, evolves);
-}
+std::unique_ptr<RowDecoder> MakeJsonDecoder(const TableSchema& schema) { return std::make_unique<JsonDecoder>(schema); }
 
 bool SkipJsonValue(JsonReader& reader, JsonToken token, int depth) {
   bool empty = true;

@@ -43,7 +43,7 @@ class JsonRowReader {
   std::unordered_map<const ColumnValues*, std::unordered_map<std::string_view, std::size_t>> field_indexes_;
 };
 
-std::unique_ptr<RowDecoder> MakeJsonDecoder(const TableSchema& schema, bool evolves = false);
+std::unique_ptr<RowDecoder> MakeJsonDecoder(const TableSchema& schema);
 
 /// Reads the rest of the value that `token` began. Returns whether it is empty: null, [], or an object of such values.
 bool SkipJsonValue(JsonReader& reader, JsonToken token, int depth = 0);

@@ -24,9 +24,12 @@ class RowDecoder {
   void AppendNullRow();
 
   std::vector<ColumnValues>& columns() { return columns_; }
+  /// For a registry's schemas: the first value of each type so far.
+  std::vector<std::string>& samples() { return samples_; }
 
  private:
   std::vector<ColumnValues> columns_;
+  std::vector<std::string> samples_;
 };
 
 /// Requires: the format is neither binary nor text. `schema` outlives the result.

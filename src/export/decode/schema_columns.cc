@@ -4,21 +4,24 @@
 #include <string>
 #include <utility>
 
+#include "export/decode/field_identity.h"
 #include "schema/framed_record.h"
 #include "schema/store/writer_schemas.h"
 
 namespace lakestream {
 namespace {
 
+using schema::Annotation;
 using schema::Kind;
 using schema::Logical;
 using schema::Type;
 
+constexpr int kInt64Digits = 19;
 constexpr int kUint64Digits = 20;
 // Types can repeat each other, so a small schema can describe a huge tree.
 constexpr int kMaxStepsPerField = 4 * kMaxTableColumns;
 
-ColumnType ColumnTypeFor(const Type& type) {
+ColumnType PlainTypeFor(const Type& type) {
   switch (type.logical) {
     case Logical::kDecimal: return type.scale > schema::kMaxDecimalDigits ? ColumnType::kBinary : ColumnType::kDecimal;
     case Logical::kDate: return ColumnType::kDate;
@@ -53,13 +56,17 @@ TableColumn TextColumnFor(const std::string& field) { return TableColumn{field, 
 /// Describes the columns that a type would have in an empty table.
 class ColumnDesigner {
  public:
+  explicit ColumnDesigner(const TableSchema& table) : table_(table) {}
+
   std::vector<TableColumn> Members(const Type& type) {
     std::vector<TableColumn> columns;
     path_.push_back(&type);
     for (const schema::Field& field : type.fields) {
       if (path_.size() == 1) steps_ = 0;
       if (++steps_ > kMaxStepsPerField || columns.size() > kMaxTableColumns) break;
-      if (field.type->WithoutNull().kind != Kind::kNull) columns.push_back(Design(field.name, *field.type));
+      if (field.type->WithoutNull().kind == Kind::kNull) continue;
+      columns.push_back(Design(field.name, *field.type));
+      if (table_.evolves) SetFieldIdentity(type, field, columns.back());
     }
     path_.pop_back();
     return columns;
@@ -67,7 +74,7 @@ class ColumnDesigner {
 
   TableColumn Design(const std::string& field, const Type& nullable) {
     const Type& type = nullable.WithoutNull();
-    TableColumn column{field, field, ColumnTypeFor(type), {}};
+    TableColumn column{field, field, ColumnTypeFor(type, table_.native_types), {}};
     if (column.type == ColumnType::kDecimal) {
       column.precision =
           type.logical == Logical::kDecimal ? std::min(type.precision, schema::kMaxDecimalDigits) : kUint64Digits;
@@ -83,52 +90,78 @@ class ColumnDesigner {
       path_.push_back(&type);
       column.children.push_back(Design("element", *type.element));
       path_.pop_back();
+      column.is_map = table_.native_types && type.kind == Kind::kMap && column.children[0].children.size() == 2;
     }
-    return column.children.empty() || steps_ > kMaxStepsPerField ? TextColumnFor(field) : std::move(column);
+    if (!column.children.empty() && steps_ <= kMaxStepsPerField) return column;
+    column = TextColumnFor(field);
+    column.placeholder = table_.evolves && type.kind == Kind::kRecord && type.fields.empty();
+    return column;
   }
 
  private:
+  const TableSchema& table_;
   std::vector<const Type*> path_;
   int steps_ = 0;
 };
 
-bool CanBecome(const TableColumn& column, const TableColumn& wanted) {
-  return column.type == wanted.type && column.scale == wanted.scale &&
-         (column.type != ColumnType::kList || CanBecome(column.children[0], wanted.children[0]));
+/// With `widening`, also if the column's type must change for that.
+bool CanBecome(const TableColumn& column, const TableColumn& wanted, bool widening) {
+  if (column.is_map != wanted.is_map) return false;
+  if (column.is_map) {
+    const std::vector<TableColumn>& has = column.children[0].children;
+    const std::vector<TableColumn>& needs = wanted.children[0].children;
+    return CanBecome(has[0], needs[0], false) && CanBecome(has[1], needs[1], widening);
+  }
+  if (column.type == ColumnType::kList && wanted.type == ColumnType::kList) {
+    return CanBecome(column.children[0], wanted.children[0], widening);
+  }
+  if (column.type == wanted.type && column.scale == wanted.scale) return true;
+  if (!widening) return false;
+  if (column.type == ColumnType::kStruct) return wanted.placeholder;
+  if (column.declared && column.type == ColumnType::kString) return true;
+  if (wanted.type == ColumnType::kStruct) return column.placeholder && !column.settled;
+  return !IsNested(column.type) && !IsNested(wanted.type);
 }
 
-std::string FreeColumnName(const TableColumn& column, const std::vector<TableColumn>& siblings, bool top_level) {
-  std::vector<TableColumn> alone = {TextColumnFor(column.field.empty() ? "column" : column.field)};
-  if (top_level) AssignColumnNames(&alone);
-  std::string base = alone[0].name;
-  if (std::ranges::find(siblings, column.field, &TableColumn::field) != siblings.end()) {
-    base.append("_").append(ColumnTypeName(column.type));
-  }
-  std::set<std::string> taken;
-  for (const TableColumn& sibling : siblings) taken.insert(AsciiLowercase(sibling.name));
-  std::string name = base;
-  for (int n = 2; taken.contains(AsciiLowercase(name)); ++n) name = base + "_" + std::to_string(n);
-  return name;
+/// A scalar type for the values of both.
+TableColumn JoinScalars(const TableColumn& a, const TableColumn& b) {
+  using enum ColumnType;
+  const auto both_among = [&](std::initializer_list<ColumnType> types) {
+    return std::ranges::count(types, a.type) > 0 && std::ranges::count(types, b.type) > 0;
+  };
+  TableColumn joined{"", "", a.type == kBinary || b.type == kBinary ? kBinary : kString, {}};
+  if (a.type == b.type && a.type != kDecimal) return a;
+  if (both_among({kInt64, kFloat, kDouble})) joined.type = kDouble;
+  if (both_among({kDate, kTimestamp})) joined.type = kTimestamp;
+  if (!both_among({kInt64, kDecimal})) return joined;
+  const auto whole = [](const TableColumn& c) { return c.type == kInt64 ? kInt64Digits : c.precision - c.scale; };
+  const int scale = std::max(a.scale, b.scale);
+  const int precision = std::max(whole(a), whole(b)) + scale;
+  return precision > kMaxDecimalDigits ? joined : TableColumn{"", "", kDecimal, {}, precision, scale};
 }
 
 class ColumnMerger {
  public:
-  explicit ColumnMerger(std::size_t leaves) : room_(kMaxTableColumns - std::min(leaves, kMaxTableColumns)) {}
+  ColumnMerger(const TableSchema& table, std::int32_t schema_id)
+      : evolves_(table.evolves),
+        schema_id_(schema_id),
+        room_(kMaxTableColumns - std::min(CountLeafColumns(table.columns), kMaxTableColumns)) {}
 
   bool changed() const { return changed_; }
 
   void Merge(std::vector<TableColumn> wanted, bool top_level, std::vector<TableColumn>& columns) {
+    if (evolves_) FollowIdentities(wanted, top_level, columns);
     for (TableColumn& column : wanted) {
-      const auto matches = [&column](const TableColumn& c) { return c.field == column.field && CanBecome(c, column); };
-      auto found = std::ranges::find_if(columns, matches);
+      auto found = FindColumn(column, columns);
       if (found == columns.end() && CountLeafColumns(column.children) > room_) {
-        column = TextColumnFor(column.field);
-        found = std::ranges::find_if(columns, matches);
+        SetColumnType(column, TextColumnFor(""));
+        found = FindColumn(column, columns);
       }
       if (found != columns.end()) {
         Widen(std::move(column), *found);
       } else if (room_ > 0) {
-        column.name = FreeColumnName(column, columns, top_level);
+        column.name = NameFor(column, columns, top_level);
+        if (!column.numbers.empty()) column.named_by = schema_id_;
         std::vector<TableColumn> children = std::exchange(column.children, {});
         if (children.empty()) --room_;
         Merge(std::move(children), false, column.children);
@@ -139,62 +172,134 @@ class ColumnMerger {
   }
 
  private:
-  void Widen(TableColumn wanted, TableColumn& column) {
-    changed_ = changed_ || wanted.precision > column.precision;
-    column.precision = std::max(column.precision, wanted.precision);
-    Merge(std::move(wanted.children), false, column.children);
+  static std::string NameFor(const TableColumn& column, const std::vector<TableColumn>& siblings, bool top_level) {
+    std::string base = FreeColumnName(column.field == kKeyField ? "decoded_key" : column.latest_name(), {}, top_level);
+    if (std::ranges::find(siblings, column.field, &TableColumn::field) != siblings.end()) {
+      base.append("_").append(ColumnTypeName(column.type));
+    }
+    return FreeColumnName(base, siblings, top_level);
   }
 
+  /// Gives each of `wanted` the `field` of its columns, and renames those whose field has a new name.
+  void FollowIdentities(std::vector<TableColumn>& wanted, bool top_level, std::vector<TableColumn>& columns) {
+    const std::vector<std::string> keys = ResolveFields(wanted, columns);
+    std::vector<TableColumn*> renamed;
+    for (std::size_t i = 0; i < wanted.size(); ++i) {
+      if (const auto known = std::ranges::find(columns, keys[i], &TableColumn::field); known != columns.end()) {
+        const std::string before = known->latest_name();
+        changed_ = LearnIdentity(wanted[i], schema_id_, *known) || changed_;
+        if (known->latest_name() != before) renamed.push_back(&*known);
+      }
+      if (keys[i] != wanted[i].field) wanted[i].label = std::exchange(wanted[i].field, keys[i]);
+    }
+    // Two fields may exchange their names.
+    for (TableColumn* const column : renamed) column->name.clear();
+    for (TableColumn* const column : renamed) column->name = FreeColumnName(column->latest_name(), columns, top_level);
+  }
+
+  std::vector<TableColumn>::iterator FindColumn(const TableColumn& wanted, std::vector<TableColumn>& columns) const {
+    const auto find = [&](bool widening) {
+      return std::ranges::find_if(
+          columns, [&](const TableColumn& c) { return c.field == wanted.field && CanBecome(c, wanted, widening); });
+    };
+    const auto exact = find(false);
+    return exact == columns.end() && evolves_ ? find(true) : exact;
+  }
+
+  void Widen(TableColumn wanted, TableColumn& column) {
+    if (column.placeholder && wanted.type == ColumnType::kStruct) {
+      if (CountLeafColumns(wanted.children) > room_) return;
+      SetColumnType(column, TableColumn{"", "", ColumnType::kStruct, {}});
+      ++room_;
+    }
+    if (IsNested(column.type)) return Merge(std::move(wanted.children), false, column.children);
+    const TableColumn joined = JoinScalars(column, wanted);
+    const bool same_type = joined.type == column.type && joined.scale == column.scale;
+    if (column.declared || (same_type ? joined.precision == column.precision : column.settled)) return;
+    SetColumnType(column, joined);
+    changed_ = true;
+  }
+
+  const bool evolves_;
+  const std::int32_t schema_id_;
   std::size_t room_;
   bool changed_ = false;
 };
 
-/// 0 if the column cannot hold the type; otherwise higher for fewer levels of JSON text.
-int RateColumn(const Type& nullable, const TableColumn& column) {
+/// 0 if the column cannot hold the type; otherwise higher for fewer conversions and levels of JSON text.
+int RateColumn(const Type& nullable, const TableColumn& column, const TableSchema& table) {
   const Type& type = nullable.WithoutNull();
-  const ColumnType wanted = ColumnTypeFor(type);
+  const ColumnType wanted = ColumnTypeFor(type, table.native_types);
   // Earlier releases gave a wide decimal a column of bytes.
   if (type.precision > schema::kMaxDecimalDigits && column.type == ColumnType::kBinary) return 1;
-  if (wanted != column.type) {
-    return column.type == ColumnType::kString && (wanted == ColumnType::kStruct || wanted == ColumnType::kList) ? 1 : 0;
+  if (IsNested(wanted) && wanted != column.type) return column.type == ColumnType::kString ? 1 : 0;
+  if (wanted != ColumnType::kList) {
+    if (wanted == column.type && column.scale == type.scale) return 2;
+    return table.evolves && !IsNested(column.type) ? 1 : 0;
   }
-  if (wanted != ColumnType::kList) return column.scale == type.scale ? 2 : 0;
-  const int element = RateColumn(*type.element, column.children[0]);
-  return element == 0 ? 0 : element + 1;
+  if (!column.is_map) {
+    const int element = RateColumn(*type.element, column.children[0], table);
+    return element == 0 ? 0 : element + 1;
+  }
+  if (type.kind != Kind::kMap || type.element->fields.size() != 2) return 0;
+  const auto rate = [&](std::size_t i) {
+    return RateColumn(*type.element->fields[i].type, column.children[0].children[i], table);
+  };
+  const int value = rate(0) == 2 ? rate(1) : 0;
+  return value == 0 ? 0 : value + 2;
 }
 
 }  // namespace
 
-std::size_t FindColumnFor(std::string_view field, const Type& type, const std::vector<TableColumn>& columns) {
+ColumnType ColumnTypeFor(const Type& type, bool native_types) {
+  if (!native_types) return PlainTypeFor(type);
+  switch (type.annotation) {
+    case Annotation::kUuid: return ColumnType::kUuid;
+    case Annotation::kDays: return ColumnType::kDate;
+    case Annotation::kMillisOfDay:
+    case Annotation::kMicrosOfDay:
+    case Annotation::kNanosOfDay: return ColumnType::kTime;
+    case Annotation::kLocalMillis:
+    case Annotation::kLocalMicros:
+    case Annotation::kLocalNanos: return ColumnType::kTimestamp;
+    case Annotation::kUtcMillis:
+    case Annotation::kZonedText: return ColumnType::kTimestampTz;
+    case Annotation::kNone: break;
+  }
+  return type.kind == Kind::kFloat ? ColumnType::kFloat : PlainTypeFor(type);
+}
+
+std::size_t FindColumnFor(std::string_view field, const Type& type, const std::vector<TableColumn>& columns,
+                          const TableSchema& table) {
   std::size_t best = columns.size();
   int best_rating = 0;
   for (std::size_t i = 0; i < columns.size(); ++i) {
-    const int rating = columns[i].field == field ? RateColumn(type, columns[i]) : 0;
+    const int rating = columns[i].field == field ? RateColumn(type, columns[i], table) : 0;
     if (rating > best_rating) best = i;
     best_rating = std::max(best_rating, rating);
   }
   return best;
 }
 
-bool AddColumnsForType(const Type& type, TableSchema* table) {
+bool AddColumnsForType(const Type& type, TableSchema* table, bool of_key, std::int32_t schema_id) {
   std::vector<TableColumn> wanted;
-  if (HasMembers(type.WithoutNull())) {
-    wanted = ColumnDesigner().Members(type.WithoutNull());
+  if (HasMembers(type.WithoutNull()) && !of_key) {
+    wanted = ColumnDesigner(*table).Members(type.WithoutNull());
   } else {
-    wanted.push_back(ColumnDesigner().Design(std::string(kWholeValueField), type));
+    wanted.push_back(ColumnDesigner(*table).Design(std::string(of_key ? kKeyField : kWholeValueField), type));
   }
-  ColumnMerger merger(CountLeafColumns(table->columns));
+  ColumnMerger merger(*table, schema_id);
   merger.Merge(std::move(wanted), true, table->columns);
   return merger.changed();
 }
 
-bool ColumnGrowth::Add(std::string_view value, TableSchema* table) {
-  const Result<std::shared_ptr<const schema::Schema>> writer = table->writers->Find(value);
+bool ColumnGrowth::Add(std::string_view value, TableSchema* table, bool of_key) {
+  const auto writer = (of_key ? table->key_writers : table->writers)->Find(value);
   if (!writer.ok()) return false;
   const Result<schema::FramedRecord> record = schema::OpenFrame(**writer, value);
-  if (!record.ok() || !seen_.insert(record->type).second) return false;
+  if (!record.ok() || !(of_key ? seen_keys_ : seen_).insert(record->type).second) return false;
   owners_.insert(*writer);
-  return AddColumnsForType(*record->type, table);
+  return AddColumnsForType(*record->type, table, of_key, std::max(schema::SchemaIdOf(value).value_or(0), 0));
 }
 
 bool ColumnGrowth::AddLaterVersion(const schema::Schema& later, TableSchema* table) const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <set>
 #include <string_view>
@@ -21,17 +22,17 @@ inline constexpr std::string_view kWholeValueField = "value";
 
 /// Adds what `table` lacks for records of `type`, as far as kMaxTableColumns allows. Returns whether it changed.
 ///
-/// Existing columns keep their names, order and types, except that a decimal's precision may grow; Iceberg allows all
-/// of that. New columns, also nested ones, go after their siblings. A field whose type has changed gets another column
-/// with the same `field` and another `name`.
-bool AddColumnsForType(const schema::Type& type, TableSchema* table);
+/// Existing columns keep their order. New columns, also nested ones, go after their siblings. If the table `evolves`,
+/// a column follows its field's name, and a scalar is widened to a type that holds both. Otherwise only a decimal's
+/// precision may grow. A field whose type has changed beyond that gets another column with the same `field`.
+bool AddColumnsForType(const schema::Type& type, TableSchema* table, bool of_key = false, std::int32_t schema_id = 0);
 
 /// Applies AddColumnsForType to the type of each record. Not thread-safe.
 class ColumnGrowth {
  public:
   /// Cheap for a type that it has seen. Records without a loaded schema change nothing. Requires: `table->writers` is
   /// set, and `table` has every change of the earlier calls.
-  bool Add(std::string_view value, TableSchema* table);
+  bool Add(std::string_view value, TableSchema* table, bool of_key = false);
   /// Adds the types of a later version of a schema that Add has seen.
   bool AddLaterVersion(const schema::Schema& later, TableSchema* table) const;
   /// Whether Add has met a record with a schema, even one without fields.
@@ -39,7 +40,8 @@ class ColumnGrowth {
 
  private:
   std::set<const schema::Type*> seen_;
-  std::set<std::shared_ptr<const schema::Schema>> owners_;  // of seen_
+  std::set<const schema::Type*> seen_keys_;
+  std::set<std::shared_ptr<const schema::Schema>> owners_;  // of both
 };
 
 /// Whether values of `type` have members, which become a struct or the table's own columns.
@@ -48,7 +50,11 @@ inline bool HasMembers(const schema::Type& type) {
          (type.kind == schema::Kind::kUnion && type.element == nullptr);
 }
 
+/// The type of a new column for values of `type`, which is not a union with null.
+ColumnType ColumnTypeFor(const schema::Type& type, bool native_types);
+
 /// The index of the column for a field, or columns.size() if none can hold its values.
-std::size_t FindColumnFor(std::string_view field, const schema::Type& type, const std::vector<TableColumn>& columns);
+std::size_t FindColumnFor(std::string_view field, const schema::Type& type, const std::vector<TableColumn>& columns,
+                          const TableSchema& table);
 
 }  // namespace lakestream

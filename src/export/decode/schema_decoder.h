@@ -6,7 +6,8 @@
 
 namespace lakestream {
 
-/// Decodes each record with the schema that it names in `schema.writers`.
-std::unique_ptr<RowDecoder> MakeSchemaDecoder(const TableSchema& schema);
+/// Decodes each record with the schema that it names in `schema.writers`. With `of_key` that is
+/// `schema.key_writers`, and a key with no schema there is null.
+std::unique_ptr<RowDecoder> MakeSchemaDecoder(const TableSchema& schema, bool of_key = false);
 
 }  // namespace lakestream

@@ -64,7 +64,7 @@ TEST(ColumnWriter, FlagsOnlyValuesWithoutAColumn) {
   std::vector<ColumnValues> values(table.columns.begin(), table.columns.end());
   const auto later = AvroRecord(
       R"({"name":"b","type":["null","int"]},{"name":"a","type":"long"},{"name":"next","type":["null","R"]})");
-  ColumnWriter writer(*later->root, table.columns, values);
+  ColumnWriter writer(*later->root, table, values);
   const auto append = [&](std::string_view bytes) {
     writer.StartRow(bytes.size());
     EXPECT_TRUE(schema::DecodeAvro(*later->root, &bytes, writer).ok());

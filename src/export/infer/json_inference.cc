@@ -8,6 +8,7 @@
 
 #include "export/decode/json_reader.h"
 #include "export/decode/time_text.h"
+#include "export/infer/json_growth.h"
 #include "export/infer/type_votes.h"
 
 namespace lakestream {
@@ -18,7 +19,6 @@ class JsonShape {
  public:
   /// Reads the rest of the value that `token` began.
   void Add(JsonReader& reader, JsonToken token, int depth) {
-    has_value_ |= token != JsonToken::kNull && token != JsonToken::kError;
     if (depth == kMaxNestingDepth && (token == JsonToken::kArray || token == JsonToken::kObject)) {
       votes_.RequireString();
       return reader.Finish(token);
@@ -47,14 +47,11 @@ class JsonShape {
 
   bool has_fields() const { return !fields_.empty(); }
 
-  /// With `typed_only`, leaves out the fields whose values do not show their type.
-  std::vector<TableColumn> Fields(bool typed_only) const {
+  std::vector<TableColumn> Fields() const {
     std::vector<const std::string*> names(fields_.size());
     for (const auto& [name, index] : field_indexes_) names[index] = &name;
     std::vector<TableColumn> columns;
-    for (std::size_t i = 0; i < fields_.size(); ++i) {
-      if (!typed_only || fields_[i].ShowsType()) columns.push_back(fields_[i].ToColumn(*names[i], typed_only));
-    }
+    for (std::size_t i = 0; i < fields_.size(); ++i) columns.push_back(fields_[i].ToColumn(*names[i]));
     return columns;
   }
 
@@ -85,23 +82,15 @@ class JsonShape {
     return !names.empty() && names.size() <= kMaxStructFields;
   }
 
-  bool ShowsType() const {
-    const ColumnType type = votes_.Winner();
-    if (type == ColumnType::kList) return element_[0].ShowsType();
-    if (type != ColumnType::kStruct || (has_fields() && !FitsStruct())) return has_value_;
-    return std::ranges::any_of(fields_, &JsonShape::ShowsType);
-  }
-
-  TableColumn ToColumn(const std::string& field, bool typed_only) const {
+  TableColumn ToColumn(const std::string& field) const {
     TableColumn column = votes_.ToColumn(field);
     if (column.type == ColumnType::kStruct && !FitsStruct()) column.type = ColumnType::kString;
-    if (column.type == ColumnType::kStruct) column.children = Fields(typed_only);
-    if (column.type == ColumnType::kList) column.children.push_back(element_[0].ToColumn("element", typed_only));
+    if (column.type == ColumnType::kStruct) column.children = Fields();
+    if (column.type == ColumnType::kList) column.children.push_back(element_[0].ToColumn("element"));
     return column;
   }
 
   TypeVotes votes_;
-  bool has_value_ = false;
   std::vector<JsonShape> element_;  // of arrays; at most one
   std::vector<JsonShape> fields_;   // in order of first appearance
   std::map<std::string, std::size_t, std::less<>> field_indexes_;
@@ -127,7 +116,13 @@ Result<std::optional<TableSchema>> InferJsonSchema(const SchemaRequest& request,
   }
   TableSchema schema;
   schema.format = ValueFormat::kJson;
-  schema.columns = shape.Fields(sample.evolves);
+  if (sample.evolves) {
+    std::vector<std::string_view> values;
+    for (const SampledRecord& record : sample.records) values.emplace_back(record.value);
+    GrowJsonColumns(values, schema.columns);
+  } else {
+    schema.columns = shape.Fields();
+  }
   if (!shape.has_fields() && request.types.empty() && !first_error.empty()) {
     return InvalidArgument(
                "no sampled value is a JSON object with fields; each record must hold one whole object, so before "

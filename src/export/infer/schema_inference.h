@@ -26,7 +26,7 @@ struct SampledRecord {
 struct StreamSample {
   bool partitioned = false;            ///< The stream has several partitions.
   std::vector<SampledRecord> records;  ///< By partition, then by offset.
-  /// Columns can be added later, so a field that has only had null, [] or {} gets none yet.
+  /// The columns are a table's, so those of JSON follow GrowJsonColumns.
   bool evolves = false;
 };
 

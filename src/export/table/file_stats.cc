@@ -31,7 +31,7 @@ bool BoundLess(parquet::Type::type type, const std::string& a, const std::string
     case parquet::Type::INT64: return PlainLess<std::int64_t>(a, b);
     case parquet::Type::FLOAT: return PlainLess<float>(a, b);
     case parquet::Type::DOUBLE: return PlainLess<double>(a, b);
-    // Only decimals have this type. They are big-endian and signed.
+    // Only decimals get bounds of this type. They are big-endian and signed.
     case parquet::Type::FIXED_LEN_BYTE_ARRAY: return a[0] == b[0] ? a < b : PlainLess<std::int8_t>(a, b);
     default: return a < b;
   }
@@ -81,6 +81,7 @@ ColumnStats StatsOfColumn(const parquet::FileMetaData& file, int index) {
   ColumnStats stats{column.schema_node()->field_id(), bytes, file.num_rows(), {}, {}, {}};
   if (counted) stats.nulls = nulls;
   if (!counted || !bounded || !bounds) return stats;
+  if (type == parquet::Type::FIXED_LEN_BYTE_ARRAY && !column.logical_type()->is_decimal()) return stats;
   if (column.logical_type()->is_decimal()) {
     ToDecimalBound(type, bounds->first);
     ToDecimalBound(type, bounds->second);

@@ -3,19 +3,22 @@
 #include <arrow/array/array_binary.h>
 #include <arrow/array/array_primitive.h>
 #include <arrow/array/builder_primitive.h>
+#include <arrow/array/util.h>
+#include <arrow/extension_type.h>
 #include <arrow/io/memory.h>
 #include <arrow/record_batch.h>
 #include <arrow/table.h>
 #include <arrow/util/byte_size.h>
-#include <arrow/util/key_value_metadata.h>
 #include <parquet/arrow/reader.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "base/try.h"
+#include "export/table/arrow_fields.h"
 #include "export/table/arrow_status.h"
 #include "export/table/memory_pool.h"
+#include "export/table/value_decoder.h"
 
 namespace lakestream {
 namespace {
@@ -33,6 +36,7 @@ std::string IcebergTypeOf(const arrow::DataType& type) {
     case arrow::Type::DOUBLE: return "double";
     case arrow::Type::DATE32: return "date";
     case arrow::Type::TIME64: return "time";
+    case arrow::Type::EXTENSION: return "uuid";
     case arrow::Type::STRING: return "string";
     case arrow::Type::STRUCT: return "struct";
     case arrow::Type::LIST: return "list";
@@ -47,10 +51,6 @@ std::string IcebergTypeOf(const arrow::DataType& type) {
   }
 }
 
-const arrow::FieldVector& PartsOf(const arrow::DataType& type) {
-  return type.id() == arrow::Type::MAP ? type.field(0)->type()->fields() : type.fields();
-}
-
 std::vector<TableField> DescribeArrowFields(const arrow::FieldVector& fields) {
   std::vector<TableField> described;
   for (const auto& field : fields) {
@@ -61,17 +61,17 @@ std::vector<TableField> DescribeArrowFields(const arrow::FieldVector& fields) {
   return described;
 }
 
-arrow::FieldVector WithIds(arrow::FieldVector fields, const std::vector<TableField>& ids) {
-  for (std::size_t i = 0; i < fields.size(); ++i) {
-    std::shared_ptr<arrow::DataType> type = fields[i]->type();
-    const arrow::FieldVector parts = WithIds(PartsOf(*type), ids[i].children);
-    if (type->id() == arrow::Type::STRUCT) type = arrow::struct_(parts);
-    if (type->id() == arrow::Type::LIST) type = arrow::list(parts[0]);
-    if (type->id() == arrow::Type::MAP) type = std::make_shared<arrow::MapType>(parts[0], parts[1]);
-    fields[i] = arrow::field(fields[i]->name(), type, fields[i]->nullable(),
-                             arrow::key_value_metadata({"PARQUET:field_id"}, {std::to_string(ids[i].id)}));
-  }
-  return fields;
+/// Arrow has no builder for an extension type, which a UUID is.
+std::shared_ptr<arrow::DataType> StorageTypeOf(const std::shared_ptr<arrow::DataType>& type) {
+  if (type->id() == arrow::Type::EXTENSION) return static_cast<const arrow::ExtensionType&>(*type).storage_type();
+  arrow::FieldVector parts = PartsOf(*type);
+  for (auto& part : parts) part = part->WithType(StorageTypeOf(part->type()));
+  return WithParts(type, parts);
+}
+
+void CopyTypes(const arrow::ArrayData& from, arrow::ArrayData& to) {
+  to.type = from.type;
+  for (std::size_t i = 0; i < to.child_data.size(); ++i) CopyTypes(*from.child_data[i], *to.child_data[i]);
 }
 
 arrow::Status NullExtremeTimestamps(std::shared_ptr<arrow::Array>* column) {
@@ -89,9 +89,12 @@ arrow::Status NullExtremeTimestamps(std::shared_ptr<arrow::Array>* column) {
 arrow::Status CopyRuns(const arrow::RecordBatch& batch, std::span<const RowRun> runs, arrow::ArrayVector* columns) {
   for (const auto& data : batch.column_data()) {
     const arrow::ArraySpan source(*data);
-    ARROW_ASSIGN_OR_RAISE(const auto builder, arrow::MakeBuilder(data->type, ExportMemoryPool()));
+    ARROW_ASSIGN_OR_RAISE(const auto builder, arrow::MakeBuilder(StorageTypeOf(data->type), ExportMemoryPool()));
     for (const RowRun& run : runs) ARROW_RETURN_NOT_OK(builder->AppendArraySlice(source, run.start, run.rows));
-    ARROW_RETURN_NOT_OK(builder->Finish(&columns->emplace_back()));
+    std::shared_ptr<arrow::ArrayData> copy;
+    ARROW_RETURN_NOT_OK(builder->FinishInternal(&copy));
+    CopyTypes(*data, *copy);
+    columns->push_back(arrow::MakeArray(copy));
   }
   return arrow::Status::OK();
 }
@@ -104,6 +107,7 @@ arrow::Result<std::unique_ptr<parquet::arrow::FileReader>> OpenTableFile(const B
   ARROW_RETURN_NOT_OK(builder.Open(std::make_shared<arrow::io::BufferReader>(bytes), properties));
   parquet::ArrowReaderProperties arrow_properties;
   arrow_properties.set_pre_buffer(false);
+  arrow_properties.set_arrow_extensions_enabled(true);
   return builder.memory_pool(ExportMemoryPool())->properties(arrow_properties)->Build();
 }
 
@@ -126,10 +130,17 @@ std::vector<TableField> DescribeFields(const RowBlock& block) {
   return DescribeArrowFields(block.batch->schema()->fields());
 }
 
+TableField DescribeColumn(const TableColumn& column) {
+  TableSchema schema;
+  schema.format = ValueFormat::kJson;
+  schema.columns = {column};
+  return DescribeArrowFields(ValueFields(schema)).front();
+}
+
 Result<RowBlock> ToIcebergRows(RowBlock block, const std::vector<TableField>& fields) {
   arrow::ArrayVector columns = block.batch->columns();
   LS_TRY(FromArrow(NullExtremeTimestamps(&columns[kTimestampColumn])));
-  block.batch = arrow::RecordBatch::Make(arrow::schema(WithIds(block.batch->schema()->fields(), fields)),
+  block.batch = arrow::RecordBatch::Make(arrow::schema(WithFieldIds(block.batch->schema()->fields(), fields)),
                                          block.batch->num_rows(), std::move(columns));
   return block;
 }
@@ -150,11 +161,9 @@ std::int64_t BlockBytes(const RowBlock& block) { return arrow::util::TotalBuffer
 
 std::vector<std::string_view> UnparsedValues(const RowBlock& block) {
   const auto raw = std::static_pointer_cast<arrow::BinaryArray>(block.batch->column(block.batch->num_columns() - 2));
-  const auto source =
-      block.framed_values == nullptr ? raw : std::static_pointer_cast<arrow::BinaryArray>(block.framed_values);
   std::vector<std::string_view> values;
   for (std::int64_t row = 0; row < raw->length(); ++row) {
-    if (raw->IsValid(row)) values.push_back(source->GetView(row));
+    if (raw->IsValid(row)) values.push_back(raw->GetView(row));
   }
   return values;
 }

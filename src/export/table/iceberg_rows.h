@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -25,6 +24,7 @@ struct TableField {
 
 /// The columns of a block, without IDs.
 std::vector<TableField> DescribeFields(const RowBlock& block);
+TableField DescribeColumn(const TableColumn& column);
 
 /// Gives the columns the IDs of `fields`, which come from DescribeFields. Timestamps outside the years 1 to 9999
 /// become null, since engines cannot represent their partitions.

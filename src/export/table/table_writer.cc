@@ -70,7 +70,7 @@ arrow::Status AppendErrorColumns(const arrow::BinaryArray& values, DecodedValues
   };
   for (const auto& [row, message] : decoded->errors) {
     ARROW_RETURN_NOT_OK(pad_to(row));
-    ARROW_RETURN_NOT_OK(raw.Append(values.GetView(row)));
+    ARROW_RETURN_NOT_OK(values.IsNull(row) ? raw.AppendNull() : raw.Append(values.GetView(row)));
     ARROW_RETURN_NOT_OK(messages.Append(message));
   }
   ARROW_RETURN_NOT_OK(pad_to(values.length()));
@@ -95,23 +95,31 @@ bool OverflowsDictionary(const arrow::ArrayData& column) {
   return std::ranges::unique(sample).size() < kSampleRepeats;
 }
 
-bool ColumnHasNan(const std::shared_ptr<arrow::ArrayData>& column) {
-  if (column->type->id() == arrow::Type::STRUCT) return std::ranges::any_of(column->child_data, ColumnHasNan);
-  if (column->type->id() != arrow::Type::DOUBLE) return false;
-  const auto* const values = column->GetValues<double>(1);
-  for (std::int64_t row = 0; row < column->length; ++row) {
-    if (std::isnan(values[row]) && column->IsValid(row)) return true;
+template <class Real>
+bool RealsHaveNan(const arrow::ArrayData& column) {
+  const auto* const values = column.GetValues<Real>(1);
+  for (std::int64_t row = 0; row < column.length; ++row) {
+    if (std::isnan(values[row]) && column.IsValid(row)) return true;
   }
   return false;
 }
 
-void DisableStatisticsOfDoubles(const arrow::FieldVector& fields, const std::string& prefix,
-                                parquet::WriterProperties::Builder& builder) {
+bool ColumnHasNan(const std::shared_ptr<arrow::ArrayData>& column) {
+  const arrow::Type::type type = column->type->id();
+  if (type == arrow::Type::STRUCT) return std::ranges::any_of(column->child_data, ColumnHasNan);
+  return type == arrow::Type::FLOAT ? RealsHaveNan<float>(*column)
+                                    : type == arrow::Type::DOUBLE && RealsHaveNan<double>(*column);
+}
+
+/// Java compares UUIDs as signed numbers, against Parquet's order, and Iceberg 1.9 cannot read their dictionaries.
+void DisableWhatMisleads(const arrow::FieldVector& fields, const std::string& prefix, bool nan,
+                         parquet::WriterProperties::Builder& builder) {
   for (const auto& field : fields) {
-    const arrow::DataType& type = *field->type();
-    if (type.id() == arrow::Type::DOUBLE) builder.disable_statistics(prefix + field->name());
-    if (type.id() == arrow::Type::STRUCT)
-      DisableStatisticsOfDoubles(type.fields(), prefix + field->name() + ".", builder);
+    const arrow::Type::type type = field->type()->id();
+    const std::string path = prefix + field->name();
+    if (type == arrow::Type::EXTENSION) builder.disable_dictionary(path)->disable_statistics(path);
+    if (nan && arrow::is_floating(type)) builder.disable_statistics(path);
+    if (type == arrow::Type::STRUCT) DisableWhatMisleads(field->type()->fields(), path + ".", nan, builder);
   }
 }
 
@@ -145,7 +153,7 @@ std::shared_ptr<parquet::WriterProperties> TableFileProperties(const RowBlock& f
       if (arrow::is_primitive(field->type()->id())) builder.enable_statistics(field->name());
     }
   }
-  if (for_iceberg && HasNan(first)) DisableStatisticsOfDoubles(first.batch->schema()->fields(), "", builder);
+  if (for_iceberg) DisableWhatMisleads(first.batch->schema()->fields(), "", HasNan(first), builder);
   return builder.build();
 }
 
@@ -170,15 +178,18 @@ arrow::Result<std::shared_ptr<arrow::BinaryArray>> JoinSchemaHeaders(
 struct SealedBlock {
   arrow::Result<RowBlock> Parse() const {
     ARROW_ASSIGN_OR_RAISE(const auto framed, JoinSchemaHeaders(*values, schema_headers));
-    ARROW_ASSIGN_OR_RAISE(DecodedValues decoded,
-                          DecodeValues(*schema, framed != nullptr ? framed : values, flagged, evolves));
+    ARROW_ASSIGN_OR_RAISE(DecodedValues decoded, DecodeValues(*schema, framed != nullptr ? framed : values, flagged));
+    RowBlock block;
+    block.value_samples = std::move(decoded.samples);
+    if (schema->key_writers != nullptr && keys->null_count() < keys->length()) {
+      ARROW_ASSIGN_OR_RAISE(const auto framed_keys, JoinSchemaHeaders(*keys, key_schema_headers));
+      block.key_samples = DecodeKeys(*schema, framed_keys != nullptr ? *framed_keys : *keys, decoded);
+    }
     if (schema->format != ValueFormat::kBinary) ARROW_RETURN_NOT_OK(AppendErrorColumns(*values, &decoded));
     arrow::ArrayVector columns = {partitions, offsets, timestamps, keys, headers};
     columns.insert(columns.end(), decoded.columns.begin(), decoded.columns.end());
-    RowBlock block;
     block.batch = arrow::RecordBatch::Make(arrow_schema, values->length(), std::move(columns));
     block.oversized = oversized;
-    block.framed_values = framed;
     block.counts.rows = values->length();
     block.counts.parse_errors = static_cast<std::int64_t>(decoded.errors.size());
     block.counts.header_lines = header_lines;
@@ -195,14 +206,14 @@ struct SealedBlock {
   std::shared_ptr<arrow::Int32Array> partitions;
   std::shared_ptr<arrow::Int64Array> offsets;
   std::shared_ptr<arrow::Array> timestamps;
-  std::shared_ptr<arrow::Array> keys;
+  std::shared_ptr<arrow::BinaryArray> keys;
   std::shared_ptr<arrow::Array> headers;
   std::shared_ptr<arrow::BinaryArray> values;
   std::map<std::int64_t, std::string> schema_headers;
+  std::map<std::int64_t, std::string> key_schema_headers;
   RowErrors flagged;
   std::int64_t header_lines = 0;
   bool oversized = false;
-  bool evolves = false;
 };
 
 }  // namespace
@@ -272,6 +283,8 @@ struct RowBlockBuilder::Impl {
     if (schema->format == ValueFormat::kSchema) {
       const std::string_view named = lakestream::schema::SchemaHeaderOf(record.headers, false);
       if (!named.empty()) schema_headers.emplace(offsets.length(), named);
+      const std::string_view of_key = lakestream::schema::SchemaHeaderOf(record.headers, true);
+      if (!of_key.empty()) key_schema_headers.emplace(offsets.length(), of_key);
     }
     ARROW_RETURN_NOT_OK(headers.Append());
     for (const kafka::RecordHeader& header : record.headers) {
@@ -286,9 +299,9 @@ struct RowBlockBuilder::Impl {
 
   arrow::Status Seal(SealedBlock* block) {
     block->schema = schema;
-    block->evolves = evolves;
     block->arrow_schema = arrow_schema;
     block->schema_headers = std::exchange(schema_headers, {});
+    block->key_schema_headers = std::exchange(key_schema_headers, {});
     block->flagged = std::exchange(flagged, RowErrors());
     block->header_lines = std::exchange(header_lines, 0);
     block->oversized = std::exchange(bytes, 0) > kOversizedBlockBytes;
@@ -312,7 +325,8 @@ struct RowBlockBuilder::Impl {
   arrow::TimestampBuilder timestamps{TimestampType(), pool};
   arrow::BinaryBuilder keys{pool};
   arrow::BinaryBuilder values{pool};
-  std::map<std::int64_t, std::string> schema_headers;  // by row
+  std::map<std::int64_t, std::string> schema_headers;      // by row
+  std::map<std::int64_t, std::string> key_schema_headers;  // likewise
   const std::shared_ptr<arrow::StringBuilder> header_keys = std::make_shared<arrow::StringBuilder>(pool);
   const std::shared_ptr<arrow::BinaryBuilder> header_values = std::make_shared<arrow::BinaryBuilder>(pool);
   const std::shared_ptr<arrow::StructBuilder> header_structs = std::make_shared<arrow::StructBuilder>(
@@ -323,12 +337,9 @@ struct RowBlockBuilder::Impl {
   std::int64_t header_lines = 0;
   std::int64_t reserved_rows = 0;  // in partitions, offsets, timestamps and values
   std::int64_t previous_rows = 0;
-  bool evolves = false;
 };
 
-RowBlockBuilder::RowBlockBuilder(const TableSchema& schema, bool evolves) : impl_(std::make_unique<Impl>(schema)) {
-  impl_->evolves = evolves;
-}
+RowBlockBuilder::RowBlockBuilder(const TableSchema& schema) : impl_(std::make_unique<Impl>(schema)) {}
 RowBlockBuilder::~RowBlockBuilder() = default;
 
 Status RowBlockBuilder::Add(int partition, const kafka::Record& record) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "export/table/file_stats.h"
 #include "export/table_schema.h"
@@ -13,7 +14,6 @@
 #include "lakestream/status.h"
 
 namespace arrow {
-class Array;
 class RecordBatch;
 }  // namespace arrow
 
@@ -36,8 +36,9 @@ struct RowBlock {
   std::shared_ptr<arrow::RecordBatch> batch;
   RowCounts counts;
   bool oversized = false;  ///< As RowBlockBuilder::oversized.
-  /// Null unless a header names the schema of a value. Then the values, each after that header.
-  std::shared_ptr<arrow::Array> framed_values = nullptr;
+  /// In a table that follows a registry: a framed value, and a framed key, of each type among the records.
+  std::vector<std::string> value_samples = {};
+  std::vector<std::string> key_samples = {};
 };
 
 /// Parquet's bounds leave NaN out, so engines that prune by them would miss its row. Looks into structs, not lists.
@@ -49,8 +50,7 @@ class RowBlockBuilder {
   /// Parses the values of a block. May be called on any thread, also after the builder is destroyed.
   using Parse = std::function<Result<RowBlock>()>;
 
-  /// In a table that `evolves`, a JSON field has no column while it is empty, and that is no error.
-  explicit RowBlockBuilder(const TableSchema& schema, bool evolves = false);
+  explicit RowBlockBuilder(const TableSchema& schema);
   ~RowBlockBuilder();
 
   /// Copies the record.
@@ -77,7 +77,7 @@ class TableFileWriter {
  public:
   /// A row group ends once its rows took `row_group_bytes` in memory before encoding. A file `for_iceberg` stores
   /// decimals of up to 18 digits as integers, and has only the encodings of Iceberg's own writer. If its first block
-  /// has a NaN, its doubles have no statistics.
+  /// has a NaN, its floats and doubles have no statistics.
   explicit TableFileWriter(std::int64_t row_group_bytes, bool for_iceberg = false);
   ~TableFileWriter();
 

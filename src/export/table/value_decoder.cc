@@ -3,15 +3,18 @@
 #include <arrow/array/builder_binary.h>
 #include <arrow/array/util.h>
 #include <arrow/buffer.h>
+#include <arrow/extension/uuid.h>
 #include <arrow/type.h>
 #include <arrow/util/utf8.h>
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 #include <vector>
 
 #include "export/decode/json_decoder.h"
 #include "export/decode/row_decoder.h"
+#include "export/decode/schema_decoder.h"
 #include "export/decode/value_text.h"
 #include "export/table/memory_pool.h"
 
@@ -37,7 +40,14 @@ std::shared_ptr<arrow::DataType> ArrowTypeOf(const TableColumn& column) {
     case ColumnType::kDate: return arrow::date32();
     case ColumnType::kTimestamp: return arrow::timestamp(arrow::TimeUnit::MICRO);
     case ColumnType::kTimestampTz: return arrow::timestamp(arrow::TimeUnit::MICRO, "UTC");
-    case ColumnType::kList: return arrow::list(ArrowTypeOf(column.children[0]));
+    case ColumnType::kFloat: return arrow::float32();
+    case ColumnType::kTime: return arrow::time64(arrow::TimeUnit::MICRO);
+    case ColumnType::kUuid: return arrow::extension::uuid();
+    case ColumnType::kList: {
+      const TableColumn& element = column.children[0];
+      return column.is_map ? arrow::map(ArrowTypeOf(element.children[0]), ArrowTypeOf(element.children[1]))
+                           : arrow::list(ArrowTypeOf(element));
+    }
     case ColumnType::kStruct: return arrow::struct_(ArrowFieldsOf(column.children));
   }
   return arrow::utf8();
@@ -79,6 +89,41 @@ std::shared_ptr<arrow::Buffer> PackBits(const std::vector<Flag>& flags) {
   return arrow::Buffer::FromVector(std::move(bits));
 }
 
+/// A table has no columns for values until one of them has usable fields.
+DecodedValues DecodeWithoutColumns(const arrow::BinaryArray& values) {
+  DecodedValues decoded;
+  JsonReader reader;
+  for (std::int64_t row = 0; row < values.length(); ++row) {
+    if (values.IsNull(row)) continue;
+    reader.Open(values.GetView(row));
+    const bool empty = SkipJsonValue(reader, JsonToken::kObject);
+    const std::string error = reader.Close();
+    if (!error.empty() || !empty)
+      decoded.errors.emplace(row, error.empty() ? "no field of the value has a column" : error);
+  }
+  return decoded;
+}
+
+DecodedValues DecodeRows(const TableSchema& schema, const arrow::BinaryArray& values, const RowErrors& flagged) {
+  if (schema.format == ValueFormat::kJson && schema.columns.empty()) return DecodeWithoutColumns(values);
+  DecodedValues decoded{{}, flagged};
+  const std::unique_ptr<RowDecoder> decoder = MakeRowDecoder(schema);
+  for (ColumnValues& column : decoder->columns()) column.Reserve(static_cast<std::size_t>(values.length()));
+  for (std::int64_t row = 0; row < values.length(); ++row) {
+    if (values.IsNull(row) || flagged.contains(row)) {
+      decoder->AppendNullRow();
+      continue;
+    }
+    std::string error = decoder->AppendRow(values.GetView(row));
+    if (!error.empty()) decoded.errors.emplace(row, std::move(error));
+  }
+  for (ColumnValues& column : decoder->columns()) decoded.columns.push_back(arrow::MakeArray(MoveToArrow(column)));
+  decoded.samples = std::move(decoder->samples());
+  return decoded;
+}
+
+}  // namespace
+
 std::shared_ptr<arrow::ArrayData> MoveToArrow(ColumnValues& values) {
   const auto length = static_cast<std::int64_t>(values.size());
   const std::int64_t nulls = std::ranges::count(values.valid, 0);
@@ -95,48 +140,35 @@ std::shared_ptr<arrow::ArrayData> MoveToArrow(ColumnValues& values) {
     case ColumnType::kDate:
       buffers.push_back(arrow::Buffer::FromVector(std::vector<std::int32_t>(values.words.begin(), values.words.end())));
       break;
+    case ColumnType::kFloat: {
+      std::vector<float> floats;
+      for (const std::int64_t word : values.words) floats.push_back(static_cast<float>(std::bit_cast<double>(word)));
+      buffers.push_back(arrow::Buffer::FromVector(std::move(floats)));
+      break;
+    }
     default: buffers.push_back(arrow::Buffer::FromVector(std::move(values.words)));
   }
   arrow::ArrayDataVector children;
   for (ColumnValues& child : values.children) children.push_back(MoveToArrow(child));
-  return arrow::ArrayData::Make(ArrowTypeOf(*values.column), length, std::move(buffers), std::move(children), nulls);
+  const std::shared_ptr<arrow::DataType> type = ArrowTypeOf(*values.column);
+  if (values.column->is_map) children[0]->type = type->field(0)->type();
+  return arrow::ArrayData::Make(type, length, std::move(buffers), std::move(children), nulls);
 }
 
-/// A table has no columns for values until one of them has usable fields.
-DecodedValues DecodeWithoutColumns(const arrow::BinaryArray& values) {
-  DecodedValues decoded;
-  JsonReader reader;
-  for (std::int64_t row = 0; row < values.length(); ++row) {
-    if (values.IsNull(row)) continue;
-    reader.Open(values.GetView(row));
-    const bool empty = SkipJsonValue(reader, JsonToken::kObject);
-    const std::string error = reader.Close();
-    if (!error.empty() || !empty)
-      decoded.errors.emplace(row, error.empty() ? "no field of the value has a column" : error);
+std::vector<std::string> DecodeKeys(const TableSchema& schema, const arrow::BinaryArray& keys, DecodedValues& decoded) {
+  TableSchema own = schema;
+  std::erase_if(own.columns, [](const TableColumn& column) { return column.field != kKeyField; });
+  const std::unique_ptr<RowDecoder> decoder = MakeSchemaDecoder(own, /*of_key=*/true);
+  for (std::int64_t row = 0; row < keys.length(); ++row) {
+    const std::string error = decoder->AppendRow(keys.IsNull(row) ? std::string_view() : keys.GetView(row));
+    if (!error.empty()) decoded.errors.emplace(row, "in the key, " + error);
   }
-  return decoded;
-}
-
-DecodedValues DecodeRows(const TableSchema& schema, const arrow::BinaryArray& values, const RowErrors& flagged,
-                         bool evolves) {
-  if (schema.format == ValueFormat::kJson && schema.columns.empty()) return DecodeWithoutColumns(values);
-  DecodedValues decoded{{}, flagged};
-  const std::unique_ptr<RowDecoder> decoder =
-      schema.format == ValueFormat::kJson ? MakeJsonDecoder(schema, evolves) : MakeRowDecoder(schema);
-  for (ColumnValues& column : decoder->columns()) column.Reserve(static_cast<std::size_t>(values.length()));
-  for (std::int64_t row = 0; row < values.length(); ++row) {
-    if (values.IsNull(row) || flagged.contains(row)) {
-      decoder->AppendNullRow();
-      continue;
-    }
-    std::string error = decoder->AppendRow(values.GetView(row));
-    if (!error.empty()) decoded.errors.emplace(row, std::move(error));
+  auto next = decoder->columns().begin();
+  for (std::size_t i = 0; i < schema.columns.size(); ++i) {
+    if (schema.columns[i].field == kKeyField) decoded.columns[i] = arrow::MakeArray(MoveToArrow(*next++));
   }
-  for (ColumnValues& column : decoder->columns()) decoded.columns.push_back(arrow::MakeArray(MoveToArrow(column)));
-  return decoded;
+  return std::move(decoder->samples());
 }
-
-}  // namespace
 
 arrow::FieldVector ValueFields(const TableSchema& schema) {
   if (schema.format == ValueFormat::kBinary) return {arrow::field("value", arrow::binary())};
@@ -145,12 +177,13 @@ arrow::FieldVector ValueFields(const TableSchema& schema) {
 }
 
 arrow::Result<DecodedValues> DecodeValues(const TableSchema& schema, const std::shared_ptr<arrow::BinaryArray>& values,
-                                          const RowErrors& flagged, bool evolves) {
+                                          const RowErrors& flagged) {
   arrow::util::InitializeUTF8();
   DecodedValues decoded;
   if (values->length() == 0) {
     for (const auto& field : ValueFields(schema)) {
-      ARROW_ASSIGN_OR_RAISE(decoded.columns.emplace_back(), arrow::MakeEmptyArray(field->type(), ExportMemoryPool()));
+      ARROW_ASSIGN_OR_RAISE(decoded.columns.emplace_back(),
+                            arrow::MakeArrayOfNull(field->type(), 0, ExportMemoryPool()));
     }
     return decoded;
   }
@@ -159,7 +192,7 @@ arrow::Result<DecodedValues> DecodeValues(const TableSchema& schema, const std::
     case ValueFormat::kText: return DecodeText(*values);
     case ValueFormat::kSchema:
     case ValueFormat::kJson:
-    case ValueFormat::kCsv: return DecodeRows(schema, *values, flagged, evolves);
+    case ValueFormat::kCsv: return DecodeRows(schema, *values, flagged);
   }
   decoded.columns.push_back(values);
   return decoded;

@@ -8,7 +8,9 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "export/decode/column_values.h"
 #include "export/table_schema.h"
 
 namespace lakestream {
@@ -19,14 +21,22 @@ using RowErrors = std::map<std::int64_t, std::string>;
 struct DecodedValues {
   arrow::ArrayVector columns;  ///< One for each of ValueFields, with one row for each value.
   RowErrors errors;
+  std::vector<std::string> samples = {};  ///< As RowDecoder::samples.
 };
 
 /// The columns that values become.
 arrow::FieldVector ValueFields(const TableSchema& schema);
 
 /// Turns `values` into Arrow's arrays. A null value gives null columns and no error. CSV and JSON rows that are in
-/// `flagged` get null columns and that error. `evolves`: as for RowBlockBuilder.
+/// `flagged` get null columns and that error.
 arrow::Result<DecodedValues> DecodeValues(const TableSchema& schema, const std::shared_ptr<arrow::BinaryArray>& values,
-                                          const RowErrors& flagged, bool evolves);
+                                          const RowErrors& flagged);
+
+/// Fills in the columns of `decoded` that are for keys, and adds to its errors. Returns the samples of the keys.
+/// Requires: `schema.key_writers` is set.
+std::vector<std::string> DecodeKeys(const TableSchema& schema, const arrow::BinaryArray& keys, DecodedValues& decoded);
+
+/// Takes the cells out of `values`.
+std::shared_ptr<arrow::ArrayData> MoveToArrow(ColumnValues& values);
 
 }  // namespace lakestream

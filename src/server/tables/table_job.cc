@@ -140,6 +140,10 @@ Status TableJob::Open(const TableRecord& record, const std::optional<model::Tabl
   options.schema.format = FindValueFormat(config->format);
   options.should_stop = [this] { return ShouldYield(); };
   options.unattended = true;
+  options.key_subject = topic_ + "-key";
+  for (const std::string& type : config->types) {
+    LS_ASSIGN(options.table_types.emplace_back(), ParseRequestedType(type));
+  }
   options.registry = &context_.registry;
   // Otherwise a producer could see any subject's field names, by sending its ID.
   if (context_.settings.authorizes) options.only_subject = topic_ + "-value";

@@ -1,0 +1,135 @@
+#include "export/decode/cell_conversion.h"
+
+#include <array>
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <cstring>
+#include <string>
+
+#include "export/decode/time_text.h"
+#include "export/decode/value_text.h"
+#include "schema/json_writer.h"
+
+namespace lakestream {
+namespace {
+
+bool IsInRange(ColumnType type, Int128 number) {
+  constexpr Int128 kYear1 = -719'162;
+  constexpr Int128 kYear10000 = 2'932'897;
+  if (type == ColumnType::kTime) return number >= 0 && number < kMicrosPerDay;
+  if (type == ColumnType::kDate) return number >= kYear1 && number < kYear10000;
+  if (IsTimestamp(type)) return number >= kYear1 * kMicrosPerDay && number < kYear10000 * kMicrosPerDay;
+  return number == static_cast<std::int64_t>(number);
+}
+
+/// Whole numbers are written as an integer column would write them.
+std::string RealCellText(double real) {
+  constexpr double kMaxWhole = 1e18;
+  if (!std::isfinite(real)) return std::isnan(real) ? "NaN" : real < 0 ? "-Infinity" : "Infinity";
+  std::array<char, 32> text{};
+  char* const last = text.data() + text.size();
+  const bool whole = std::abs(real) < kMaxWhole && real == std::trunc(real);
+  return std::string(text.data(), whole ? std::to_chars(text.data(), last, real, std::chars_format::fixed).ptr
+                                        : std::to_chars(text.data(), last, real).ptr);
+}
+
+std::string UuidCellText(std::string_view bytes) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  std::string text;
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    if (i == 4 || i == 6 || i == 8 || i == 10) text += '-';
+    text.append(1, kHex[(bytes[i] >> 4) & 15]).append(1, kHex[bytes[i] & 15]);
+  }
+  return text;
+}
+
+/// In ISO 8601. Requires: IsInRange.
+std::string TimeCellText(const Cell& cell) {
+  constexpr std::int64_t kMicros = 1'000'000;
+  constexpr std::size_t kDateBytes = 10;
+  const auto micros = static_cast<std::int64_t>(cell.number) * (cell.type == ColumnType::kDate ? kMicrosPerDay : 1);
+  const std::int64_t fraction = (micros % kMicros + kMicros) % kMicros;
+  schema::Type type;
+  type.logical = cell.type == ColumnType::kTimestampTz ? schema::Logical::kTimestamp : schema::Logical::kNone;
+  std::string quoted;
+  schema::JsonWriter writer;
+  writer.Reset(&quoted);
+  writer.Time(type, (micros - fraction) / kMicros, fraction * 1000);
+  std::string text = quoted.substr(1, quoted.size() - 2);
+  if (cell.type == ColumnType::kDate) text.resize(kDateBytes);
+  if (cell.type == ColumnType::kTime) text.erase(0, kDateBytes + 1);
+  return text;
+}
+
+/// Without the zeros that end a fraction, which depend on the column's scale.
+std::string DecimalCellText(Int128 number, int scale) {
+  for (; scale > 0 && number % 10 == 0; --scale) number /= 10;
+  if (scale == 0 && IsInRange(ColumnType::kInt64, number)) return std::to_string(static_cast<std::int64_t>(number));
+  schema::Type type;
+  type.scale = scale;
+  std::string text;
+  schema::JsonWriter writer;
+  writer.Reset(&text);
+  writer.Decimal(type, number);
+  return text;
+}
+
+std::string CellText(const Cell& cell) {
+  switch (cell.type) {
+    case ColumnType::kString:
+    case ColumnType::kBinary: return std::string(cell.bytes);
+    case ColumnType::kUuid: return UuidCellText(cell.bytes);
+    case ColumnType::kBoolean: return cell.number != 0 ? "true" : "false";
+    case ColumnType::kFloat:
+    case ColumnType::kDouble: return RealCellText(cell.real);
+    case ColumnType::kInt64:
+    case ColumnType::kDecimal: return DecimalCellText(cell.number, cell.scale);
+    default: return IsInRange(cell.type, cell.number) ? TimeCellText(cell) : DecimalCellText(cell.number, 0);
+  }
+}
+
+bool AppendWordCell(std::int64_t word, ColumnValues& values) {
+  values.words.push_back(word);
+  values.valid.push_back(1);
+  return true;
+}
+
+}  // namespace
+
+bool AppendCell(const Cell& cell, ColumnValues& values) {
+  using enum ColumnType;
+  const ColumnType type = values.column->type;
+  if (HoldsBytes(type)) {
+    if (type == kString && cell.type == kBinary && !IsUtf8Value(cell.bytes)) return false;
+    values.AppendString(CellText(cell));
+    return true;
+  }
+  if (IsNested(type)) {
+    if (type != kStruct || cell.type != kString || cell.bytes != "{}") return false;
+    for (ColumnValues& child : values.children) child.AppendNull();
+    values.FinishCell();
+    return true;
+  }
+  if (type == kUuid && cell.type == kUuid) {
+    std::array<std::int64_t, 2> halves{};
+    std::memcpy(halves.data(), cell.bytes.data(), sizeof(halves));
+    values.words.push_back(halves[0]);
+    return AppendWordCell(halves[1], values);
+  }
+  if (cell.type == kFloat ? type == kFloat || type == kDouble : cell.type == kDouble && type == kDouble) {
+    return AppendWordCell(std::bit_cast<std::int64_t>(cell.real), values);
+  }
+  const bool counts_time = cell.type == kDate || cell.type == kTime || IsTimestamp(cell.type);
+  if (type != kDecimal && (type == cell.type || (type == kInt64 && counts_time))) {
+    return IsInRange(type, cell.number) && AppendWordCell(static_cast<std::int64_t>(cell.number), values);
+  }
+  // As a number, it could be taken for a time in another unit.
+  if (counts_time && !IsInRange(cell.type, cell.number)) return false;
+  const std::size_t cells = values.size();
+  if (values.AppendScalar(CellText(cell), ScalarNotation{'.', true}) == Fit::kExact) return true;
+  values.Truncate(cells);
+  return false;
+}
+
+}  // namespace lakestream

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <string_view>
+
+#include "export/decode/column_values.h"
+
+// One rule converts a value for a column of another type, whether it comes from a record or from a file that is being
+// rewritten. So a row is the same whether its column was widened before or after it was added.
+
+namespace lakestream {
+
+/// A scalar that is not null.
+struct Cell {
+  ColumnType type = ColumnType::kString;
+  Int128 number = 0;            ///< An integer, 0 or 1, days, microseconds, or a decimal without its point.
+  int scale = 0;                ///< Of a decimal.
+  double real = 0;              ///< Of a float or a double.
+  std::string_view bytes = {};  ///< Of a string or a binary; the 16 of a UUID.
+};
+
+/// Appends nothing and returns false unless the column holds the value exactly. A date or timestamp column holds the
+/// years 1 to 9999. A string column takes every scalar as text, and a struct takes the text {}.
+bool AppendCell(const Cell& cell, ColumnValues& values);
+
+}  // namespace lakestream

@@ -1,0 +1,205 @@
+#include "export/infer/json_growth.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "export/decode/json_reader.h"
+#include "export/decode/number_text.h"
+#include "export/decode/time_text.h"
+#include "export/infer/schema_inference.h"
+
+namespace lakestream {
+namespace {
+
+TableColumn ColumnOfType(ColumnType type) { return TableColumn{"", "", type, {}}; }
+
+/// Up to 17 digits are what some programs print of a double, although fewer would do.
+bool HasMoreDigitsThanDouble(const NumberText& number) {
+  constexpr std::size_t kDoubleDigits = 17;
+  const std::string digits = std::string(number.whole).append(number.fraction);
+  const std::size_t first = digits.find_first_not_of('0');
+  return first != std::string::npos && digits.find_last_not_of('0') - first >= kDoubleDigits;
+}
+
+/// The first of int64, double and the wide decimal, from `least` on, that suits a number. Nothing if none does.
+std::optional<TableColumn> NumberColumnFor(std::string_view text, ColumnType least) {
+  NumberText number;
+  if (!ParseNumberText(text, '.', &number)) return ColumnOfType(ColumnType::kDouble);  // NaN or infinite
+  if (least == ColumnType::kInt64 && NumberToInt64(number)) return ColumnOfType(ColumnType::kInt64);
+  double real = 0;
+  const Fit fit = NumberToDouble(number, &real);
+  if (fit == Fit::kNone || (fit == Fit::kApproximate && HasMoreDigitsThanDouble(number))) {
+    TableColumn wide = WideDecimalColumn();
+    Int128 scaled = 0;
+    if (ScaleNumber(number, wide.scale, wide.precision, &scaled) == Fit::kExact) return wide;
+  }
+  return fit == Fit::kNone ? std::nullopt : std::optional(ColumnOfType(ColumnType::kDouble));
+}
+
+/// Earlier releases gave a field of integers a second column for other numbers. Such a pair stays as it is.
+void SettlePairs(std::vector<TableColumn>& columns) {
+  std::multiset<std::string_view> fields;
+  for (const TableColumn& column : columns) fields.insert(column.field);
+  for (TableColumn& column : columns) {
+    TableColumn* leaf = &column;
+    while (leaf->type == ColumnType::kList) leaf = leaf->children.data();
+    if (fields.count(column.field) > 1) leaf->settled = true;
+    SettlePairs(leaf->children);
+  }
+}
+
+class JsonGrowth {
+ public:
+  explicit JsonGrowth(const std::vector<TableColumn>& columns)
+      : room_{kMaxTableColumns - std::min(CountLeafColumns(columns), kMaxTableColumns),
+              kMaxTableSchemaBytes - std::min(MetadataBytes(columns), kMaxTableSchemaBytes)} {}
+
+  /// Requires: `value` is a valid object.
+  void Add(std::string_view value, std::vector<TableColumn>& columns) {
+    reader_.Open(value);
+    AddMembers(columns, 0);
+  }
+
+  bool changed() const { return changed_; }
+  bool lacked_columns() const { return lacked_columns_; }
+
+ private:
+  /// What new columns may still take.
+  struct Room {
+    std::size_t leaves = 0;
+    std::size_t bytes = 0;
+  };
+
+  /// Returns false if a struct had no room for a member.
+  bool AddMembers(std::vector<TableColumn>& columns, int depth) {
+    bool complete = true;
+    for (std::size_t index = 0; reader_.NextMember(); ++index) {
+      if (index >= columns.size() || columns[index].field != reader_.text()) {
+        const auto found = std::ranges::find(columns, reader_.text(), &TableColumn::field);
+        index = static_cast<std::size_t>(found - columns.begin());
+      }
+      if (index < columns.size()) {
+        Widen(columns[index], reader_.Next(), depth + 1);
+      } else if (depth > 0 && columns.size() >= kMaxStructFields) {
+        reader_.Finish(reader_.Next());
+        complete = false;
+      } else if (std::string field(reader_.text()); auto column = Design(std::move(field), reader_.Next(), depth + 1)) {
+        column->name = FreeColumnName(column->field, columns, depth == 0);
+        columns.push_back(*std::move(column));
+        changed_ = true;
+      }
+    }
+    return complete;
+  }
+
+  /// The column for a field's first value, which `token` began. Nothing if that shows no type, or there is no room.
+  std::optional<TableColumn> Design(std::string field, JsonToken token, int depth) {
+    TableColumn column{std::move(field), "element", ColumnType::kString, {}};
+    const std::size_t bytes = token == JsonToken::kNull ? 0 : OwnMetadataBytes(column);
+    if (token == JsonToken::kNull || room_.leaves == 0 || bytes > room_.bytes) {
+      lacked_columns_ = lacked_columns_ || (token != JsonToken::kNull && room_.leaves == 0);
+      reader_.Finish(token);
+      return std::nullopt;
+    }
+    room_.bytes -= bytes;
+    const Room before = room_;
+    if (token == JsonToken::kArray && depth < kMaxNestingDepth) {
+      column.type = ColumnType::kList;
+      AddElements(column.children, depth);
+    } else if (token == JsonToken::kObject && depth < kMaxNestingDepth) {
+      column.type = ColumnType::kStruct;
+      if (!AddMembers(column.children, depth)) {
+        SetColumnType(column, ColumnOfType(ColumnType::kString));
+        room_ = before;
+      }
+    } else {
+      SetColumnType(column, FirstScalarType(token));
+      reader_.Finish(token);
+    }
+    if (!IsNested(column.type)) --room_.leaves;
+    if (!IsNested(column.type) || !column.children.empty()) return column;
+    room_.bytes += bytes;
+    return std::nullopt;
+  }
+
+  TableColumn FirstScalarType(JsonToken token) const {
+    if (token == JsonToken::kBoolean) return ColumnOfType(ColumnType::kBoolean);
+    if (token == JsonToken::kNumber) {
+      return NumberColumnFor(reader_.text(), ColumnType::kInt64).value_or(ColumnOfType(ColumnType::kString));
+    }
+    return ColumnOfType(TypeOfText(token));
+  }
+
+  ColumnType TypeOfText(JsonToken token) const {
+    const std::optional<TimeText> time = token == JsonToken::kString ? ParseTimeText(reader_.text()) : std::nullopt;
+    return time ? time->type : ColumnType::kString;
+  }
+
+  void AddElements(std::vector<TableColumn>& element, int depth) {
+    while (reader_.NextElement()) {
+      if (!element.empty()) {
+        Widen(element[0], reader_.Next(), depth + 1);
+      } else if (std::optional<TableColumn> first = Design("element", reader_.Next(), depth + 1)) {
+        element.push_back(*std::move(first));
+      }
+    }
+  }
+
+  void Widen(TableColumn& column, JsonToken token, int depth) {
+    if (column.type == ColumnType::kList && token == JsonToken::kArray) return AddElements(column.children, depth);
+    if (column.type == ColumnType::kStruct && token == JsonToken::kObject) {
+      AddMembers(column.children, depth);
+      return;
+    }
+    const bool fixed = column.declared || column.settled || token == JsonToken::kNull;
+    const std::optional<TableColumn> wider = fixed ? std::nullopt : WiderType(column.type, token);
+    if (wider && wider->type != column.type) {
+      SetColumnType(column, *wider);
+      changed_ = true;
+    }
+    reader_.Finish(token);
+  }
+
+  // Only a date can become text again as it was written. And one stray string must not turn numbers into text.
+  std::optional<TableColumn> WiderType(ColumnType type, JsonToken token) const {
+    if (type == ColumnType::kDate) {
+      const ColumnType found = TypeOfText(token);
+      return ColumnOfType(found == ColumnType::kTimestampTz ? ColumnType::kString : found);
+    }
+    if (token != JsonToken::kNumber || (type != ColumnType::kInt64 && type != ColumnType::kDouble)) return std::nullopt;
+    return NumberColumnFor(reader_.text(), type);
+  }
+
+  JsonReader reader_;
+  Room room_;
+  bool changed_ = false;
+  bool lacked_columns_ = false;
+};
+
+/// Such a value must not keep the others from getting columns.
+bool HasTooManyFields(std::string_view value) {
+  if (std::cmp_less_equal(std::ranges::count(value, ':'), kMaxTableColumns)) return false;
+  std::vector<TableColumn> own;
+  JsonGrowth alone(own);
+  alone.Add(value, own);
+  return alone.lacked_columns();
+}
+
+}  // namespace
+
+bool GrowJsonColumns(std::span<const std::string_view> values, std::vector<TableColumn>& columns) {
+  SettlePairs(columns);
+  JsonGrowth growth(columns);
+  JsonReader reader;
+  for (const std::string_view value : values) {
+    reader.Open(value);
+    reader.Finish(JsonToken::kObject);
+    if (reader.Close().empty() && !HasTooManyFields(value)) growth.Add(value, columns);
+  }
+  return growth.changed();
+}
+
+}  // namespace lakestream

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "export/table_schema.h"
+
+namespace lakestream {
+
+/// Adds and widens the columns of a table for JSON `values`, and returns whether it did. It takes one value after the
+/// other, so the result does not depend on how they are divided among calls. docs/reference/table-columns.md gives the
+/// rules. New columns go after their siblings.
+bool GrowJsonColumns(std::span<const std::string_view> values, std::vector<TableColumn>& columns);
+
+}  // namespace lakestream

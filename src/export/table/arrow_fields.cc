@@ -1,0 +1,53 @@
+#include "export/table/arrow_fields.h"
+
+#include <arrow/type.h>
+#include <arrow/util/key_value_metadata.h>
+
+#include <charconv>
+#include <string>
+
+namespace lakestream {
+namespace {
+
+constexpr const char* kFieldIdKey = "PARQUET:field_id";
+
+}  // namespace
+
+const arrow::FieldVector& PartsOf(const arrow::DataType& type) {
+  return type.id() == arrow::Type::MAP ? type.field(0)->type()->fields() : type.fields();
+}
+
+std::shared_ptr<arrow::DataType> WithParts(const std::shared_ptr<arrow::DataType>& type,
+                                           const arrow::FieldVector& parts) {
+  switch (type->id()) {
+    case arrow::Type::STRUCT: return arrow::struct_(parts);
+    case arrow::Type::LIST: return arrow::list(parts[0]);
+    case arrow::Type::LARGE_LIST: return arrow::large_list(parts[0]);
+    case arrow::Type::MAP: return std::make_shared<arrow::MapType>(parts[0], parts[1]);
+    default: return type;
+  }
+}
+
+int FieldIdOf(const arrow::Field& field) {
+  const int index = field.metadata() == nullptr ? -1 : field.metadata()->FindKey(kFieldIdKey);
+  if (index < 0) return 0;
+  const std::string& text = field.metadata()->value(index);
+  int id = 0;
+  std::from_chars(text.data(), text.data() + text.size(), id);
+  return id;
+}
+
+std::shared_ptr<arrow::Field> WithFieldId(const std::shared_ptr<arrow::Field>& field, int id) {
+  return field->WithMetadata(arrow::key_value_metadata({kFieldIdKey}, {std::to_string(id)}));
+}
+
+arrow::FieldVector WithFieldIds(arrow::FieldVector fields, const std::vector<TableField>& ids) {
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const std::shared_ptr<arrow::DataType> type = fields[i]->type();
+    const arrow::FieldVector parts = WithFieldIds(PartsOf(*type), ids[i].children);
+    fields[i] = WithFieldId(fields[i]->WithType(WithParts(type, parts)), ids[i].id);
+  }
+  return fields;
+}
+
+}  // namespace lakestream

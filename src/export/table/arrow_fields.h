@@ -1,0 +1,24 @@
+#pragma once
+
+#include <arrow/type_fwd.h>
+
+#include <memory>
+#include <vector>
+
+#include "export/table/iceberg_rows.h"
+
+namespace lakestream {
+
+/// The fields of a struct, the element of a list, or a map's key and value.
+const arrow::FieldVector& PartsOf(const arrow::DataType& type);
+/// A type of the same kind with other `parts`.
+std::shared_ptr<arrow::DataType> WithParts(const std::shared_ptr<arrow::DataType>& type,
+                                           const arrow::FieldVector& parts);
+
+/// Its ID in Parquet and Iceberg, or 0.
+int FieldIdOf(const arrow::Field& field);
+std::shared_ptr<arrow::Field> WithFieldId(const std::shared_ptr<arrow::Field>& field, int id);
+/// `fields` with the IDs of `ids`, nested ones included. Requires: both have the same structure.
+arrow::FieldVector WithFieldIds(arrow::FieldVector fields, const std::vector<TableField>& ids);
+
+}  // namespace lakestream

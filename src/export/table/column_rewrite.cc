@@ -1,0 +1,102 @@
+#include "export/table/column_rewrite.h"
+
+#include <arrow/array/array_base.h>
+#include <arrow/array/util.h>
+#include <arrow/record_batch.h>
+#include <arrow/type.h>
+
+#include <utility>
+
+#include "export/table/arrow_cells.h"
+#include "export/table/arrow_fields.h"
+#include "export/table/value_decoder.h"
+
+namespace lakestream {
+namespace {
+
+using FieldPtr = std::shared_ptr<arrow::Field>;
+using DataPtr = std::shared_ptr<arrow::ArrayData>;
+
+/// Replaces a nested column by one whose parts `change` has seen. Stops if that returns false.
+template <class Change>
+bool ChangeParts(FieldPtr& field, DataPtr& data, Change change) {
+  arrow::FieldVector parts = PartsOf(*field->type());
+  const bool map = field->type()->id() == arrow::Type::MAP;
+  data = data->Copy();
+  if (map) data->child_data[0] = data->child_data[0]->Copy();
+  arrow::ArrayData& parent = map ? *data->child_data[0] : *data;
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    if (!change(i, parts[i], parent.child_data[i])) return false;
+  }
+  field = field->WithType(WithParts(field->type(), parts));
+  data->type = field->type();
+  if (map) parent.type = data->type->field(0)->type();
+  return true;
+}
+
+bool ConvertField(const TableField& ids, const TableColumn& column, FieldPtr& field, DataPtr& data) {
+  const arrow::Type::type type = field->type()->id();
+  const bool list = type == arrow::Type::LIST || type == arrow::Type::LARGE_LIST;
+  if (column.type == ColumnType::kList && (column.is_map ? type == arrow::Type::MAP : list)) {
+    const std::vector<TableColumn>& parts = column.is_map ? column.children[0].children : column.children;
+    field = WithFieldId(field, ids.id);
+    return ChangeParts(field, data, [&](std::size_t i, FieldPtr& part, DataPtr& cells) {
+      return ConvertField(ids.children[i], parts[i], part, cells);
+    });
+  }
+  const std::shared_ptr<arrow::Array> array = arrow::MakeArray(data);
+  ColumnValues values(column);
+  values.Reserve(static_cast<std::size_t>(array->length()));
+  for (std::int64_t row = 0; row < array->length(); ++row) {
+    if (array->IsNull(row)) {
+      values.AppendNull();
+    } else if (const std::optional<Cell> cell = CellAt(*array, row); !cell || !AppendCell(*cell, values)) {
+      return false;
+    }
+  }
+  data = MoveToArrow(values);
+  field = WithFieldIds({field->WithType(data->type)}, {ids}).front();
+  return true;
+}
+
+int ConvertWithin(const ColumnConversions& conversions, FieldPtr& field, DataPtr& data) {
+  if (const auto found = conversions.find(FieldIdOf(*field)); found != conversions.end()) {
+    return ConvertField(found->second.field, found->second.column, field, data) ? 0 : found->first;
+  }
+  int failed = 0;
+  if (field->type()->num_fields() == 0) return failed;
+  ChangeParts(field, data, [&](std::size_t /*index*/, FieldPtr& part, DataPtr& cells) {
+    failed = ConvertWithin(conversions, part, cells);
+    return failed == 0;
+  });
+  return failed;
+}
+
+}  // namespace
+
+int ConvertColumns(const ColumnConversions& conversions, RowBlock& block) {
+  arrow::FieldVector fields = block.batch->schema()->fields();
+  arrow::ArrayDataVector columns = block.batch->column_data();
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    if (const int failed = ConvertWithin(conversions, fields[i], columns[i]); failed != 0) return failed;
+  }
+  block.batch = arrow::RecordBatch::Make(arrow::schema(std::move(fields)), block.batch->num_rows(), std::move(columns));
+  return 0;
+}
+
+Status ReadPositionDeletes(const RowBlock& block,
+                           const std::function<void(std::string_view file, std::int64_t row)>& take) {
+  const std::shared_ptr<arrow::Array> files = block.batch->GetColumnByName("file_path");
+  const std::shared_ptr<arrow::Array> rows = block.batch->GetColumnByName("pos");
+  const Status invalid = Corrupt("a file of position deletes lacks paths or positions");
+  if (files == nullptr || rows == nullptr || files->null_count() > 0 || rows->null_count() > 0) return invalid;
+  for (std::int64_t i = 0; i < files->length(); ++i) {
+    const std::optional<Cell> file = CellAt(*files, i);
+    const std::optional<Cell> row = CellAt(*rows, i);
+    if (!file || !row || !HoldsBytes(file->type) || row->type != ColumnType::kInt64) return invalid;
+    take(file->bytes, static_cast<std::int64_t>(row->number));
+  }
+  return OkStatus();
+}
+
+}  // namespace lakestream

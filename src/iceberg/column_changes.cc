@@ -1,0 +1,268 @@
+#include "iceberg/column_changes.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "format/log_records.h"
+#include "iceberg/file_rewrite.h"
+#include "runtime/wait.h"
+
+namespace lakestream::iceberg {
+namespace {
+
+/// From the ID that a field had to the one that it has now.
+using ReplacedFields = std::map<int, int>;
+
+ReplacedFields ReplacedFieldsOf(const TableMetadata& metadata) {
+  ReplacedFields replaced;
+  const std::string& text = Member(metadata.properties(), kReplacedProperty).text;
+  if (text.empty()) return replaced;
+  const Result<JsonValue> json = ParseJson(text, metadata.file);
+  if (!json.ok()) return replaced;
+  for (const JsonMember& pair : json->members) {
+    replaced[static_cast<int>(ParseDecimal(pair.name).value_or(0))] = static_cast<int>(pair.value.integer);
+  }
+  return replaced;
+}
+
+std::string ReplacedFieldsAfter(const TableMetadata& metadata, const ColumnConversions& conversions) {
+  ReplacedFields replaced = ReplacedFieldsOf(metadata);
+  for (const auto& [id, conversion] : conversions) replaced[id] = id;
+  JsonValue json = JsonValue::Object();
+  for (const auto& [was, is] : replaced) {
+    const auto next = conversions.find(is);
+    json.Add(std::to_string(was), JsonValue::Int(next == conversions.end() ? is : next->second.field.id));
+  }
+  return replaced.empty() ? "" : DumpJson(json);
+}
+
+/// As Member, but to be changed.
+JsonValue& MemberSlot(JsonValue& object, std::string_view name) {
+  const auto found = std::ranges::find(object.members, name, &JsonMember::name);
+  return found != object.members.end() ? found->value : object.Add(name, JsonValue()).members.back().value;
+}
+
+JsonValue* FieldNamed(JsonValue& parent, const std::string& name) {
+  if (parent.Find("fields") == nullptr) return nullptr;
+  for (JsonValue& field : MemberSlot(parent, "fields").items) {
+    if (Member(field, "name").text == name) return &field;
+  }
+  return nullptr;
+}
+
+/// The element of a list, or the value of a map.
+template <class Column>
+Column& ContentOf(Column& list) {
+  return list.is_map ? list.children[0].children[1] : list.children[0];
+}
+
+/// The type of that, in the `type` of `list`. Null if another engine has put something else there.
+JsonValue* ContentTypeOf(JsonValue* type, const TableColumn& list) {
+  const char* const role = list.is_map ? "value" : "element";
+  return type == nullptr || type->Find(role) == nullptr ? nullptr : &MemberSlot(*type, role);
+}
+
+/// The IDs that `column` has in the struct `parent`, or gets there.
+Result<ColumnConversion> ConversionTo(const TableColumn& column, JsonValue& parent, std::int64_t& last_id) {
+  std::vector<TableField> fields = {DescribeColumn(column)};
+  LS_TRY(BindFields(fields, parent, last_id));
+  return ColumnConversion{std::move(fields[0]), column};
+}
+
+/// Applies the differences between two versions of our columns to a table's schema.
+class ColumnChange {
+ public:
+  /// What is within the lists and maps of a field that gets a new ID.
+  struct Leaf {
+    const TableColumn* before = nullptr;
+    TableColumn* after = nullptr;
+    std::string column;
+  };
+
+  explicit ColumnChange(const TableMetadata& metadata)
+      : schema(metadata.schema()), last_id(Member(metadata.json, "last-column-id").integer) {
+    for (const JsonValue& spec : Member(metadata.json, "partition-specs").items) {
+      for (const JsonValue& field : Member(spec, "fields").items) partition_names_.insert(Member(field, "name").text);
+    }
+  }
+
+  Status Apply(JsonValue& parent, const std::vector<TableColumn>& before, std::vector<TableColumn>& after) {
+    Rename(parent, before, after);
+    for (std::size_t i = 0; i < std::min(before.size(), after.size()); ++i) {
+      JsonValue* const field = FieldNamed(parent, after[i].name);
+      if (field == nullptr) continue;
+      Leaf leaf{&before[i], &after[i], after[i].name};
+      JsonValue* type = &MemberSlot(*field, "type");
+      while (leaf.before->type == ColumnType::kList && leaf.after->type == ColumnType::kList) {
+        type = ContentTypeOf(type, *leaf.before);
+        leaf.before = &ContentOf(*leaf.before);
+        leaf.after = &ContentOf(*leaf.after);
+      }
+      if (type == nullptr) continue;
+      if (leaf.before->type == ColumnType::kStruct && leaf.after->type == ColumnType::kStruct) {
+        LS_TRY(Apply(*type, leaf.before->children, leaf.after->children));
+      } else if (!IsPromotion(*leaf.before, *leaf.after)) {
+        const auto id = static_cast<int>(Member(*field, "id").integer);
+        MemberSlot(*field, "id") = JsonValue::Int(++last_id);
+        MemberSlot(*field, "type") = JsonValue();
+        LS_ASSIGN(conversions[id], ConversionTo(after[i], parent, last_id));
+        leaves[id] = std::move(leaf);
+      }
+    }
+    return OkStatus();
+  }
+
+  JsonValue schema;
+  std::int64_t last_id;
+  ColumnConversions conversions;
+  std::map<int, Leaf> leaves;  ///< For each of those.
+
+ private:
+  /// BindFields makes these changes, which need no new files.
+  static bool IsPromotion(const TableColumn& before, const TableColumn& after) {
+    if (before.type == ColumnType::kFloat && after.type == ColumnType::kDouble) return true;
+    return before.type == after.type && before.scale == after.scale && before.precision <= after.precision;
+  }
+
+  void Rename(JsonValue& parent, const std::vector<TableColumn>& before, std::vector<TableColumn>& after) {
+    // Names may be exchanged, so all old ones are given up first.
+    std::vector<std::pair<JsonValue*, TableColumn*>> named;
+    for (std::size_t i = 0; i < after.size(); ++i) {
+      if (i >= before.size()) {
+        named.emplace_back(nullptr, &after[i]);
+      } else if (before[i].name != after[i].name) {
+        named.emplace_back(FieldNamed(parent, before[i].name), &after[i]);
+      }
+    }
+    for (const auto& [field, column] : named) {
+      if (field != nullptr) MemberSlot(*field, "name").text.clear();
+    }
+    for (const auto& [field, column] : named) {
+      // A new column may be one that another engine has added. No other can have the name of a partition field.
+      const auto is_taken = [&, is_new = field == nullptr](const std::string& name) {
+        return FieldNamed(parent, name) != nullptr ? !is_new : &parent == &schema && partition_names_.contains(name);
+      };
+      while (is_taken(column->name)) column->name = FreeColumnName(column->name, after, &parent == &schema);
+      if (field != nullptr) MemberSlot(*field, "name").text = column->name;
+    }
+  }
+
+  std::set<std::string> partition_names_;
+};
+
+/// Chooses what a column becomes instead.
+Status Retreat(const Table& table, const RewriteObstacle& obstacle, const ColumnChange::Leaf& leaf) {
+  TableColumn& column = *leaf.after;
+  const Status reason = obstacle.reason.With("table", table.files().location())
+                            .With("column", leaf.column)
+                            .With("type", DescribeType(column));
+  if (column.declared) {
+    return PreconditionFailed("a column cannot get its declared type; correct lakestream.table.types")
+        .With("reason", reason.message());
+  }
+  const bool json = table.checkpoint().schema.format == ValueFormat::kJson;
+  if (obstacle.inexact && json && column.type == ColumnType::kDouble) {
+    SetColumnType(column, WideDecimalColumn());
+  } else if (obstacle.inexact && !json && !HoldsBytes(column.type) && !IsNested(column.type)) {
+    SetColumnType(column, TableColumn());
+  } else {
+    LogMessage(LogLevel::kWarning, "cannot widen a column, so values that do not fit it are parse errors", reason);
+    SetColumnType(column, *leaf.before);
+    column.settled = true;
+  }
+  return OkStatus();
+}
+
+/// No rows are in doubt, and the caller loads the table again.
+Status CommitColumns(Table& table, const SnapshotDraft& draft, const ExportCheckpoint& checkpoint) {
+  const Status status = Wait(table.Commit(draft, checkpoint));
+  return status.code() == StatusCode::kIndeterminate ? status.As(StatusCode::kAlreadyExists) : status;
+}
+
+/// Adds a conversion from each former ID of `columns`, which are in the struct `parent`.
+Status AddFormerFields(JsonValue& parent, const std::vector<TableColumn>& columns, const ReplacedFields& replaced,
+                       ColumnConversions& conversions) {
+  for (const TableColumn& column : columns) {
+    JsonValue* const field = FieldNamed(parent, column.name);
+    if (field == nullptr) continue;
+    const std::int64_t id = Member(*field, "id").integer;
+    JsonValue* type = &MemberSlot(*field, "type");
+    const TableColumn* leaf = &column;
+    for (; leaf->type == ColumnType::kList; leaf = &ContentOf(*leaf)) type = ContentTypeOf(type, *leaf);
+    if (type != nullptr) LS_TRY(AddFormerFields(*type, leaf->children, replaced, conversions));
+    for (const auto& [was, is] : replaced) {
+      if (is != id) continue;
+      std::int64_t unused = INT32_MAX / 2;  // for a part that the table's schema does not have yet
+      LS_ASSIGN(conversions[was], ConversionTo(column, parent, unused));
+    }
+  }
+  return OkStatus();
+}
+
+bool HasReplacedField(const JsonValue& type, const ReplacedFields& replaced) {
+  const auto has = [&replaced](const JsonValue& field) {
+    return replaced.contains(static_cast<int>(Member(field, "id").integer)) ||
+           HasReplacedField(Member(field, "type"), replaced);
+  };
+  if (std::ranges::any_of(Member(type, "fields").items, has)) return true;
+  const JsonValue* const content = type.Find(type.Find("element") != nullptr ? "element" : "value");
+  return content != nullptr && HasReplacedField(*content, replaced);
+}
+
+/// Whether the last of our snapshots in the current one's history was written with a field that was replaced since.
+bool MayHaveReplacedFields(const TableMetadata& metadata, const ReplacedFields& replaced) {
+  const JsonValue* snapshot = metadata.current_snapshot();
+  for (std::size_t steps = 0; snapshot != nullptr && steps < metadata.snapshots().size(); ++steps) {
+    if (NumberIn(Member(*snapshot, "summary"), kCommitProperty)) {
+      const JsonValue* const schema =
+          FindById(Member(metadata.json, "schemas"), "schema-id", Member(*snapshot, "schema-id").integer);
+      return schema != nullptr && HasReplacedField(*schema, replaced);
+    }
+    snapshot = metadata.FindSnapshot(Member(*snapshot, "parent-snapshot-id"));
+  }
+  return false;
+}
+
+}  // namespace
+
+Status ChangeColumns(Table& table, std::int64_t file_bytes, TableSchema& grown) {
+  for (;;) {
+    ColumnChange change(table.metadata());
+    LS_TRY(change.Apply(change.schema, table.checkpoint().schema.columns, grown.columns));
+    if (change.schema == table.metadata().schema()) return OkStatus();
+    MemberSlot(change.schema, "schema-id") = JsonValue::Int(table.NextSchemaId());
+    SnapshotDraft draft = table.NewSnapshot(/*replaces=*/true);
+    draft.columns =
+        SchemaDraft{change.schema, change.last_id, ReplacedFieldsAfter(table.metadata(), change.conversions)};
+    LS_ASSIGN(const RewriteObstacle obstacle, RewriteFiles(table, change.conversions, file_bytes, draft));
+    if (obstacle.reason.ok()) {
+      ExportCheckpoint checkpoint = table.checkpoint();
+      checkpoint.schema = grown;
+      return CommitColumns(table, draft, checkpoint);
+    }
+    for (const auto& [id, leaf] : change.leaves) {
+      if (obstacle.field_id == 0 || obstacle.field_id == id) LS_TRY(Retreat(table, obstacle, leaf));
+    }
+  }
+}
+
+Status ConvertAfterRollback(Table& table, std::int64_t file_bytes) {
+  const ReplacedFields replaced = ReplacedFieldsOf(table.metadata());
+  if (replaced.empty() || !MayHaveReplacedFields(table.metadata(), replaced)) return OkStatus();
+  JsonValue schema = table.metadata().schema();
+  ColumnConversions conversions;
+  LS_TRY(AddFormerFields(schema, table.checkpoint().schema.columns, replaced, conversions));
+  SnapshotDraft draft = table.NewSnapshot(/*replaces=*/true);
+  LS_ASSIGN(const RewriteObstacle obstacle, RewriteFiles(table, conversions, file_bytes, draft));
+  if (obstacle.reason.ok()) return CommitColumns(table, draft, table.checkpoint());
+  return PreconditionFailed("the table was rolled back to before a column was widened, and cannot be converted again")
+      .With("reason", obstacle.reason.message());
+}
+
+}  // namespace lakestream::iceberg
