@@ -55,7 +55,8 @@ void CloseAllSessions() {
   Check(failure);
 }
 
-nb::object OpenSession(const nb::bytes& location, bool create, bool read_only, bool maintenance, int threads, bool staging) {
+nb::object OpenSession(const nb::bytes& location, bool create, bool read_only, bool maintenance, int threads,
+                       bool staging) {
   OpenOptions options;
   options.create_if_missing = create;
   options.read_only = read_only;

@@ -80,7 +80,8 @@ PackContents DecodePack(const std::string& name, const Buffer& pack) {
   for (std::size_t at = bytes.find_first_not_of('\0'); at != std::string_view::npos;) {
     const std::optional<std::uint64_t> length = FramedLength(bytes.substr(at));
     if (!length) {
-      if (contents.damage.ok()) contents.damage = Corrupt("a frame of a pack is damaged").With("object", name).With("offset", at);
+      if (contents.damage.ok())
+        contents.damage = Corrupt("a frame of a pack is damaged").With("object", name).With("offset", at);
       break;
     }
     const PackMember member{name, at + kPackFrameBytes, *length};

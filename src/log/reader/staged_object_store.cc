@@ -84,7 +84,8 @@ Task<Result<Buffer>> StagedObjectStore::ReadThroughBlocks(OpContext context, Pac
     at += taken;
   }
   // Copied, so that a small member does not keep its block in memory.
-  co_return MemberInFrame(frame.parts().size() == 1 ? Buffer::CopyOf(frame.parts().front().span()) : frame.Flatten(), member);
+  co_return MemberInFrame(frame.parts().size() == 1 ? Buffer::CopyOf(frame.parts().front().span()) : frame.Flatten(),
+                          member);
 }
 
 Task<Result<Buffer>> StagedObjectStore::ReadFromPack(OpContext context, PackMember member) {
@@ -136,7 +137,8 @@ Task<Result<ObjectInfo>> StagedObjectStore::HeadOfMember(OpContext context, Pack
 
 Task<Result<Buffer>> StagedObjectStore::Get(OpContext context, std::string key, ByteRange range) {
   std::optional<PackMember> member = PackMember::Parse(key);
-  return member ? GetOfMember(std::move(context), *std::move(member), range) : inner().Get(std::move(context), std::move(key), range);
+  return member ? GetOfMember(std::move(context), *std::move(member), range)
+                : inner().Get(std::move(context), std::move(key), range);
 }
 
 Task<Result<ObjectTail>> StagedObjectStore::GetTail(OpContext context, std::string key, std::uint64_t length) {
@@ -146,7 +148,8 @@ Task<Result<ObjectTail>> StagedObjectStore::GetTail(OpContext context, std::stri
 
 Task<Result<ObjectInfo>> StagedObjectStore::Head(OpContext context, std::string key) {
   std::optional<PackMember> member = PackMember::Parse(key);
-  return member ? HeadOfMember(std::move(context), *std::move(member)) : inner().Head(std::move(context), std::move(key));
+  return member ? HeadOfMember(std::move(context), *std::move(member))
+                : inner().Head(std::move(context), std::move(key));
 }
 
 }  // namespace lakestream

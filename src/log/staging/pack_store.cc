@@ -93,7 +93,9 @@ Task<Status> WritePack(ObjectStore& wal, OpContext context, std::string pack, co
   LS_CO_ASSIGN(const Buffer existing, co_await wal.Get(std::move(context), pack, all));
   for (const auto& [offset, frame] : frames) {
     if (offset < existing.size() && existing.text().substr(offset, frame.size()) == frame.text()) continue;
-    co_return Corrupt("the pack exists with other members, so its records stay staged").With("object", pack).With("offset", offset);
+    co_return Corrupt("the pack exists with other members, so its records stay staged")
+        .With("object", pack)
+        .With("offset", offset);
   }
   co_return OkStatus();
 }
@@ -109,7 +111,8 @@ Task<Result<int>> PackLeftovers(Runtime& runtime, MetadataStore& meta, MetadataS
                                 OpContext context) {
   std::shared_ptr<MetadataSession> session;
   Result<int> packed = co_await PackEachLeftover(meta, sessions, wal, std::move(context), &session);
-  if (session != nullptr) (void)co_await session->Close(OpContext().WithDeadline(runtime.Now() + kLeftoverCloseTimeout));
+  if (session != nullptr)
+    (void)co_await session->Close(OpContext().WithDeadline(runtime.Now() + kLeftoverCloseTimeout));
   co_return packed;
 }
 

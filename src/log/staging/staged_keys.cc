@@ -25,7 +25,9 @@ std::string_view OwnerOfPack(std::string_view pack) {
   return pack.size() < tail ? std::string_view() : pack.substr(pack.size() - tail, kPackOwnerIdBytes);
 }
 
-std::string StagedKey(const PackMember& member) { return fmt::format("{}@{:010}", StagedPrefix(member.pack), member.offset); }
+std::string StagedKey(const PackMember& member) {
+  return fmt::format("{}@{:010}", StagedPrefix(member.pack), member.offset);
+}
 
 std::optional<PackMember> MemberOfStagedKey(std::string_view key) {
   if (!key.starts_with(kStagedKeyPrefix)) return std::nullopt;

@@ -9,7 +9,8 @@ namespace lakestream {
 
 void StagingGroups::Remember(const StreamMetadata& stream) {
   const auto property = stream.properties.find(std::string(kStagingProperty));
-  const bool excluded = property != stream.properties.end() && model::Uppercase(model::TrimSpace(property->second)) != "TRUE";
+  const bool excluded =
+      property != stream.properties.end() && model::Uppercase(model::TrimSpace(property->second)) != "TRUE";
   const std::int64_t loaded = stream.revision.value_or(0);
   const MutexLock lock(mutex_);
   if (groups_.size() >= kMaxGroupedLogs) groups_.clear();

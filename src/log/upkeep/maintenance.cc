@@ -217,8 +217,8 @@ void Maintenance::Impl::Report(const NamedLog& log, const CompactionOutcome& out
 
 Task<Result<model::PassEnd>> Maintenance::Impl::Pack(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
-  LS_CO_ASSIGN(const int packs,
-               co_await PackLeftovers(runtime, meta, sessions, *pack_store, context.WithDeadline(started + kPackingTimeout)));
+  LS_CO_ASSIGN(const int packs, co_await PackLeftovers(runtime, meta, sessions, *pack_store,
+                                                       context.WithDeadline(started + kPackingTimeout)));
   LogPass(packs > 0, job, runtime.Now() - started, fmt::format("packs={}", packs));
   co_return model::PassEnd::kDone;
 }

@@ -51,7 +51,8 @@ struct WalSurvey::Scan {
     const auto [place, is_first] = logs.try_emplace(key->log);
     Log& log = place->second;
     if (is_first) {
-      log = Log{key->end.value() > index->message_count, record.created_ms, std::string(ObjectOfLocation(index->location)), 0};
+      log = Log{key->end.value() > index->message_count, record.created_ms,
+                std::string(ObjectOfLocation(index->location)), 0};
     }
     if (index->file_type != FileType::kRaw) return;
     if (const std::optional<PackMember> member = PackMember::Parse(index->location)) {

@@ -60,7 +60,8 @@ Packer::Packer(Runtime& runtime, MetadataStore& meta, ObjectStore& wal, const Wr
       gate_(gate),
       until_stopped_(OpContext().WithCancel(std::move(stop))) {}
 
-Task<Result<std::shared_ptr<Packer::Owner>>> Packer::OwnerFor(OpContext context, std::shared_ptr<MetadataSession> session) {
+Task<Result<std::shared_ptr<Packer::Owner>>> Packer::OwnerFor(OpContext context,
+                                                              std::shared_ptr<MetadataSession> session) {
   {
     const MutexLock lock(mutex_);
     if (owner_ != nullptr && owner_->session == session) co_return owner_;
@@ -68,8 +69,8 @@ Task<Result<std::shared_ptr<Packer::Owner>>> Packer::OwnerFor(OpContext context,
   auto owner = std::make_shared<Owner>();
   owner->session = session;
   owner->id = runtime_.random.Uuid().substr(0, kPackOwnerIdBytes);
-  const Result<WriteAnswer> created =
-      co_await meta_.CreateEphemeral(std::move(context), StagedPartition(), PackOwnerKey(owner->id), Buffer(), std::move(session));
+  const Result<WriteAnswer> created = co_await meta_.CreateEphemeral(
+      std::move(context), StagedPartition(), PackOwnerKey(owner->id), Buffer(), std::move(session));
   LS_CO_TRY(created.status());
   const MutexLock lock(mutex_);
   owner_ = owner;

@@ -83,9 +83,11 @@ Task<void> LogWriter::Parts::StageSections(std::vector<SectionPtr> sections, Flu
   pending->begun = Now();
   const bool fits = session != nullptr && bytes <= 3 * options.staging.max_object_bytes && packer.HasRoom();
   bool has_room = fits;
-  if (fits && hooks.has_room_to_stage) has_room = co_await hooks.has_room_to_stage(CallContext(kStagingCallTime), bytes);
+  if (fits && hooks.has_room_to_stage)
+    has_room = co_await hooks.has_room_to_stage(CallContext(kStagingCallTime), bytes);
   if (has_room) {
-    const Result<std::shared_ptr<Packer::Owner>> owner = co_await packer.OwnerFor(CallContext(kStagingCallTime), session);
+    const Result<std::shared_ptr<Packer::Owner>> owner =
+        co_await packer.OwnerFor(CallContext(kStagingCallTime), session);
     if (owner.ok()) pending->pack_owner = *owner;
   }
 

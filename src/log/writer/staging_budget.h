@@ -15,7 +15,9 @@ namespace lakestream {
 class StagingBudget {
  public:
   StagingBudget(const StagingOptions& options, MonotonicTime now)
-      : max_object_bytes_(options.max_object_bytes), rate_(static_cast<double>(options.bytes_per_second)), window_start_(now) {
+      : max_object_bytes_(options.max_object_bytes),
+        rate_(static_cast<double>(options.bytes_per_second)),
+        window_start_(now) {
     if (rate_ > 0) bytes_.emplace(rate_, rate_, now);
     if (options.commits_per_second > 0) commits_.emplace(options.commits_per_second, kCommitBurst, now);
   }
@@ -32,7 +34,8 @@ class StagingBudget {
     if (group.commit != commits_started_) group.since_commit = 0;
     group.commit = commits_started_;
     const std::int64_t bytes = payload_bytes + kEntryBytes;
-    const bool small = group.since_commit + bytes <= max_object_bytes_ && queued_bytes <= kQueuedObjects * max_object_bytes_;
+    const bool small =
+        group.since_commit + bytes <= max_object_bytes_ && queued_bytes <= kQueuedObjects * max_object_bytes_;
     if (!small || !Affords(group, static_cast<double>(bytes), now)) {
       // What it staged next would only wait behind its object.
       group.spills_until = now + kSpillTime;
