@@ -70,9 +70,9 @@ class FaultTestCase(CommandTestCase):
         self.assertIn("held\n", iter(psql.stdout.readline, ""))
         return psql.stdin
 
-    def write_as_first_release(self, server, token=-7):
+    def write_as_first_release(self, server, token=-7, generation=None):
         """Puts a record with the calls of release 3d721661."""
-        generation = server.sql("select generation from lakestream.store")
+        generation = generation or server.sql("select generation from lakestream.store")
         server.sql(
             f"select lakestream.open_token({token})",
             f"call lakestream.write({generation}, 0, {token}, 0, '{{}}', '{{0}}', '{{0}}', '{{\\\\001/old/key}}', "

@@ -1,0 +1,118 @@
+"""Records that are staged in PostgreSQL: rollbacks, copies, a full table, and the upgrade from layout 1."""
+
+import json
+import subprocess
+import unittest
+
+from fault_case import TRUSTING, FaultTestCase
+
+from harness import wait_until  # isort: skip
+
+
+class StagingTestCase(FaultTestCase):
+    def staged(self, server=None):
+        return int((server or self.primary).sql("select count(*) from lakestream.staged"))
+
+    def staged_commits(self):
+        return int(self.primary.sql("select coalesce(sum(commits), 0) from lakestream.writers where id > 0"))
+
+    def packs(self):
+        return list(self.tmp.glob("data/wal/**/*.pack"))
+
+    def die_before_the_pack(self, *values):
+        """Leaves acknowledged records that exist only in the database, however soon the gateway packs them."""
+        self.primary.sql(
+            "create function keep() returns trigger language plpgsql as 'begin return null; end'",
+            "create trigger keep before delete on lakestream.staged for each row execute function keep()",
+        )
+        gateway = self.serve()
+        for value in values:
+            self.store(gateway, value)
+        gateway.kill()
+        self.primary.sql("drop trigger keep on lakestream.staged", "update lakestream.sessions set expires = now()")
+        for pack in self.packs():
+            pack.unlink()
+        self.assertEqual(self.staged(), len(values))
+
+    def assert_continues(self, *values):
+        """A new gateway packs what the dead one left."""
+        self.assertEqual(self.records(), list(values))
+        self.assertEqual(json.loads(self.on(self.lake, "fsck", "--deep", "--json"))["damage"], 0)
+        self.assertEqual(self.store(self.serve(), "next"), len(values))
+        self.assertEqual(self.records(), [*values, "next"])
+
+
+class StagedRecords(StagingTestCase):
+    def test_survive_a_failover(self):
+        standby = self.add_standby()
+        self.primary.set_synchronous(True)
+        self.use(standby, self.primary, tables=TRUSTING)
+        self.die_before_the_pack("b", "c")
+        self.primary.kill()
+        standby.promote()
+        self.assert_continues("a", "b", "c")
+
+    def test_are_in_a_backup(self):
+        self.die_before_the_pack("b", "c")
+        self.on(self.lake, "backup", self.tmp / "copy")
+        self.primary.sql("set client_min_messages = error; drop schema lakestream cascade")
+        for pack in self.packs():
+            pack.unlink()
+        self.lakestream("restore", self.tmp / "copy", "--to", self.lake)
+        self.assert_continues("a", "b", "c")
+
+    def test_are_in_a_dump(self):
+        self.die_before_the_pack("b", "c")
+        programs, admin = self.primary.require(), f"postgres://admin@{self.primary.address}/lake"
+        dump = subprocess.check_output([programs / "pg_dump", "--clean", "-n", "lakestream", admin])
+        subprocess.run([programs / "psql", "-Xq", admin], input=dump, stdout=subprocess.DEVNULL, check=True)
+        self.assert_refused("a dump was loaded")
+        self.lakestream("restore", "--in-place", "--to", self.lake)
+        self.assert_continues("a", "b", "c")
+
+    def test_are_counted_by_a_witness(self):
+        gateway = self.serve()
+        self.store(gateway, "b")
+        gateway.stop()
+        self.assertEqual((self.staged(), len(self.packs())), (0, 1))
+        self.primary.sql("update lakestream.writers set commits = 0 where id > 0")
+        self.assert_refused("commits are missing")
+
+    def test_give_way_to_objects_while_the_table_is_full(self):
+        gateway = self.serve()
+        self.store(gateway, "b")
+        wait_until(lambda: self.staged() == 0)
+        self.primary.sql("update lakestream.store set max_staged_bytes = -1")
+        self.assertEqual([self.produce(gateway, value).base_offset for value in "cd"], [2, 3])
+        gateway.stop()
+        self.assertEqual((self.records(), len(self.packs())), (["a", "b", "c", "d"], 1))
+
+
+class FirstLayout(StagingTestCase):
+    def layout(self):
+        return int(self.primary.sql("select layout from lakestream.store"))
+
+    def test_stages_only_after_the_upgrade_which_fences_earlier_releases(self):
+        self.assertEqual(self.layout(), 2)
+        self.primary.sql("update lakestream.store set layout = 1")
+        gateway = self.serve()
+        self.store(gateway, "b")
+        self.write_as_first_release(self.primary)
+        self.assertIn(f"pid={gateway.process.pid}", self.on(self.lake, "upgrade", status=1))
+        gateway.stop()
+        self.on(self.lake, "backup", self.tmp / "copy")
+        self.primary.sql("set client_min_messages = error; drop schema lakestream cascade")
+        self.lakestream("restore", self.tmp / "copy", "--to", self.lake)
+        self.assertEqual((self.layout(), self.packs()), (1, []))
+
+        generation = self.primary.sql("select generation from lakestream.store")
+        self.on(self.lake, "upgrade")
+        with self.assertRaises(subprocess.CalledProcessError):
+            self.write_as_first_release(self.primary, generation=generation)
+        self.assertIn("LS002", self.primary.log())
+        self.store(self.serve(), "c")
+        self.assertEqual((self.layout(), self.staged_commits(), self.records()), (2, 1, ["a", "b", "c"]))
+
+
+if __name__ == "__main__":
+    unittest.main()
