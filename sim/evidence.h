@@ -243,6 +243,8 @@ struct Evidence {
   /// Everything below is compacted at the end, of each log that nobody deletes.
   std::map<LogId, Offset> compactable;
   Duration settle_time{};  ///< younger records stay as they are; 0: where clocks do not agree, an age says nothing
+  /// Where writers stage without gateways: when each staged key was first in a pack.
+  std::optional<std::map<std::string, Place>> packed;
   // Where something is collected.
   std::vector<ObjectEvent> objects;
   std::vector<CollectedEvent> collected;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "format/log_records.h"
+#include "log/staging/staged_keys.h"
 #include "log/writer/wal_name.h"
 #include "sim/object_entries.h"
 
@@ -29,6 +30,11 @@ ObjectWatch::ObjectWatch(Evidence& evidence, std::function<Moment()> next, bool 
   wal.Observe([this](const std::string& key, const Buffer* bytes) {
     if (collects_) Note(next_(), "wal/" + key, bytes);
     if (bytes != nullptr && IsWalObjectName(key)) evidence_.wal_entries[key] = ReadWalObject(key, *bytes);
+    if (bytes == nullptr || !IsPackName(key) || !evidence_.packed) return;
+    const Place place = next_().place;
+    for (const PackContents::Member& member : DecodePack(key, *bytes).members) {
+      evidence_.packed->emplace(StagedKey(*PackMember::Parse(member.location)), place);
+    }
   });
   compacted.Observe([this](const std::string& key, const Buffer* bytes) {
     using Kind = CompactedEvent::Kind;

@@ -117,6 +117,19 @@ void FitCollection(Plan& plan) {
   plan.chaos.suspends = 0;
 }
 
+/// Limits so small that flushes keep changing between staging and objects.
+void DrawStaging(Plan& plan, Random& random) {
+  plan.shards = 1;
+  StagingOptions& staging = plan.writer.staging;
+  staging.enabled = true;
+  staging.pack_age = Spread(random, milliseconds(200), seconds(5));
+  if (OneIn(random, 2)) staging.max_object_bytes = Spread(random, 100, 2000);
+  if (OneIn(random, 3)) staging.bytes_per_second = Spread(random, 200, 5000);
+  if (OneIn(random, 3)) staging.commits_per_second = static_cast<double>(Spread(random, 20, 500));
+  if (OneIn(random, 2)) staging.pack_bytes = Spread(random, 1, 4000);
+  if (OneIn(random, 3)) staging.max_unpacked_bytes = Spread(random, 1, 8000);
+}
+
 }  // namespace
 
 void DrawCollection(Plan& plan, Random& random) {
@@ -266,6 +279,7 @@ Plan MakePlan(const Scenario& scenario, Random& random, unsigned troubles) {
   plan.retries = OneIn(random, 2) || plan.retries;
   if (plan.barrier_percent == 0 && OneIn(random, 3)) plan.barrier_percent = OneIn(random, 2) ? 20 : 100;
   if (plan.nasty && OneIn(random, 4)) plan.writer.free_object_bytes = Spread(random, 1, 500);
+  if (plan.staging) DrawStaging(plan, random);
   return plan;
 }
 

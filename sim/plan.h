@@ -114,6 +114,7 @@ struct Plan {
   std::int64_t max_payload = 200;
   int max_records = 3;
   int shards = 4;
+  bool staging = false;         ///< writers stage, so there is one shard; requires `guarded`
   bool shard_outages = false;   ///< one metadata shard after another fails
   bool watch_installs = false;  ///< requires that nothing but compactors changes or deletes index records
   int barrier_percent = 0;      ///< of the barriers succeed

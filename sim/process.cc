@@ -5,6 +5,8 @@
 #include "base/invariant.h"
 #include "format/collection_records.h"
 #include "format/index_key.h"
+#include "log/reader/staged_object_store.h"
+#include "log/staging/staged_keys.h"
 #include "meta/wrap/metadata_op.h"
 #include "objstore/wrap/object_op.h"
 #include "sim/compacted_key.h"
@@ -122,15 +124,26 @@ class Process::WatchedMetadata final : public ForwardingMetadataStore {
   }
   Task<std::vector<Result<SequencedPutAnswer>>> SequencedPut(OpContext context,
                                                              std::vector<SequencedPutRequest> requests) override {
+    // The commit of a staged object stands for its PUT.
+    std::string member;
+    if (!requests.empty() && requests.front().staged != nullptr) member = NoteStaged(*requests.front().staged);
     std::vector<Result<SequencedPutAnswer>> answers =
         co_await ForwardingMetadataStore::SequencedPut(std::move(context), std::move(requests));
     std::size_t done = 0;
     for (const Result<SequencedPutAnswer>& answer : answers) done += answer.ok() ? 1 : 0;
     observer_.OnBatch(done, answers.size() - done);
+    if (!member.empty()) observer_.OnObjectAnswered(member, done > 0);
     co_return answers;
   }
 
  private:
+  /// Returns its location. The retrying store may send it again.
+  std::string NoteStaged(const StagedRecord& record) {
+    PackMember member = *MemberOfStagedKey(record.key);
+    member.length = record.value.size() - kPackFrameBytes;
+    if (staged_.insert(record.key).second) observer_.OnObjectPut(process_, member.Location(), member.length);
+    return member.Location();
+  }
   void WatchIndexUpdate(const std::string& key, WriteGuard& guard) {
     const Result<IndexKey> index = IndexKey::Decode(key);
     if (!index.ok()) return;
@@ -144,6 +157,7 @@ class Process::WatchedMetadata final : public ForwardingMetadataStore {
   Runtime& far_;
   const std::string process_;
   Observer& observer_;
+  std::set<std::string> staged_;
 };
 
 Process::Process(SimScheduler& scheduler, Far& far, const Plan& plan, std::string name, int life, Observer& observer)
@@ -194,6 +208,7 @@ Process::Process(SimScheduler& scheduler, Far& far, const Plan& plan, std::strin
   watched_ = std::make_unique<WatchedObjects>(*faulty_objects_, title_, observer);
   damaged_ = std::make_unique<DamagedReads>(*faulty_objects_, objects_, [&observer] { observer.OnDamage(); });
   if (plan.retries) retried_reads_ = std::make_unique<RetryObjectStore>(runtime, *damaged_, plan.object_retries);
+  if (plan.staging) staged_reads_ = std::make_unique<StagedObjectStore>(runtime, *engine_meta_, objects());
   faulty_compacted_ =
       std::make_unique<FaultObjectStore>(runtime, compacted_, compacted_faults_, far.runtime, far.compacted);
   watched_compacted_ = std::make_unique<WatchedCompacted>(*faulty_compacted_, title_, observer);
@@ -240,6 +255,7 @@ Process::~Process() {
 }
 
 ObjectStore& Process::objects() {
+  if (staged_reads_) return *staged_reads_;
   if (retried_reads_) return *retried_reads_;
   return *damaged_;
 }

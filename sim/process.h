@@ -173,6 +173,7 @@ class Process {
   std::unique_ptr<WatchedObjects> watched_;
   std::unique_ptr<DamagedReads> damaged_;
   std::unique_ptr<RetryObjectStore> retried_reads_;  ///< null where the plan repeats nothing
+  std::unique_ptr<ObjectStore> staged_reads_;        ///< null where nothing is staged
   std::unique_ptr<RetryObjectStore> collected_;  ///< the objects as a collector sees them
   std::unique_ptr<FaultObjectStore> faulty_compacted_;
   std::unique_ptr<WatchedCompacted> watched_compacted_;

@@ -11,13 +11,18 @@
 #include "format/log_records.h"
 #include "format/wal_object.h"
 #include "log/deployment/owner_marker.h"
+#include "log/reader/staged_object_store.h"
+#include "log/staging/staged_keys.h"
 #include "log/writer/testing/append.h"
+#include "log/writer/wal_name.h"
 #include "sim/catalog_clients.h"
 #include "sim/clients.h"
 #include "sim/collection_clients.h"
 #include "sim/compaction_clients.h"
 #include "sim/final_record.h"
 #include "sim/gateway/cluster.h"
+#include "sim/object_entries.h"
+#include "sim/packing_clients.h"
 #include "sim/troubles.h"
 
 namespace lakestream::sim {
@@ -55,10 +60,12 @@ World::World(SimScheduler& scheduler, const Plan& plan)
   for (int i = 0; i < plan.logs; ++i) logs_.push_back(LogId(first + i));
   WatchStore();
   evidence_.retention = plan.retention;
-  if (plan.compactors == 0 && !plan.collects) return;
+  const bool maintains = plan.compactors > 0 || plan.collects;
+  if (plan.staging && !plan.gateways) evidence_.packed.emplace();
+  if (!maintains && !evidence_.packed) return;
   const auto next = [this] { return ObjectWatch::Moment{NextPlace(), scheduler_.Now()}; };
   object_watch_.emplace(evidence_, next, plan.collects, far_.objects, far_.compacted);
-  if (plan.chaos.clocks == 0 && !plan.hard_trims) evidence_.settle_time = plan.compactor.plan.settle_time;
+  if (maintains && plan.chaos.clocks == 0 && !plan.hard_trims) evidence_.settle_time = plan.compactor.plan.settle_time;
 }
 
 World::~World() {
@@ -70,6 +77,11 @@ void World::WatchStore() {
   far_.backend->Observe([this](const MetadataChange& change) {
     const bool heartbeat = change.record.key.starts_with("/heartbeat/");
     if (heartbeat) return;
+    if (std::optional<PackMember> member = MemberOfStagedKey(change.record.key); member && !change.removed) {
+      member->length = change.record.value.size() - kPackFrameBytes;
+      const std::string location = member->Location();
+      evidence_.wal_entries[location] = ReadWalObject(location, change.record.value.Slice(kPackFrameBytes, member->length));
+    }
     LogChange of_log = LogChange::Of(change);
     const bool alive = far_.backend->SessionAlive(change.removed ? change.record.session : OwnerBefore(of_log));
     evidence_.store.push_back(
@@ -86,7 +98,7 @@ std::string World::OwnerBefore(const LogChange& change) {
 }
 
 void World::OnObjectPut(const std::string& process, const std::string& object, std::uint64_t bytes) {
-  if (IsCollectionProbeName(object) || IsOwnerMarkerKey(object)) return;
+  if (IsCollectionProbeName(object) || IsOwnerMarkerKey(object) || IsPackName(object)) return;
   PutEvent put{NextPlace(), scheduler_.Now(), process, object};
   put.bytes = static_cast<std::int64_t>(bytes);
   evidence_.puts.push_back(std::move(put));
@@ -111,7 +123,7 @@ void World::OnUpload(const std::string& process, const std::string& object) {
 }
 
 void World::OnLatePut(const std::string& process, const std::string& object, const BufferChain& bytes) {
-  if (IsCollectionProbeName(object) || IsOwnerMarkerKey(object)) return;
+  if (IsCollectionProbeName(object) || IsOwnerMarkerKey(object) || IsPackName(object)) return;
   LatePut late{NextPlace(), process, object, {}};
   const Buffer whole = bytes.Flatten();
   const Result<WalHeader> header = DecodeWalHeader(whole.span(), whole.size(), object);
@@ -319,6 +331,7 @@ void World::StartClients(Process& process) {
   if (plan_.collects) start(RunCollector(*this, process, client++));
   for (int i = 0; i < plan_.retainers; ++i) start(RunRetainer(*this, process, client++));
   for (int i = 0; i < plan_.holders; ++i) start(RunHolder(*this, process, client++));
+  if (plan_.staging && !plan_.gateways) start(RunPacker(*this, process, client++));
 }
 
 void World::Run() {
@@ -334,6 +347,7 @@ void World::Run() {
   if (plan_.lost_registrations) gate_.Spawn(LoseRegistrations(*this));
   TroubledPhase();
   RestPhase();
+  if (plan_.staging) PackAll(*this);
   if (plan_.catalogers > 0) CheckStreams(*this);
   if (plan_.holders > 0) ReleaseHolds(*this);
   if (plan_.compactors > 0) CompactAll(*this);
@@ -560,14 +574,15 @@ void World::CollectFinal() {
   options.deep = true;
   options.times = plan_.writer.times;
   PlainLogHomes homes;
-  const FsckStores stores{far_.meta, far_.objects, far_.compacted, homes};
+  StagedObjectStore objects(far_.runtime, far_.meta, far_.objects);
+  const FsckStores stores{far_.meta, objects, far_.compacted, homes};
   Task<Status> checking = Check(far_.runtime, stores, OpContext(), options, logs_, &evidence_.final_damage);
   const Status checked = scheduler_.Run(std::move(checking));
   if (!checked.ok()) evidence_.stuck.push_back("fsck cannot be finished at the end: " + checked.ToString());
   const auto fetch_from = [this](ObjectStore& store) {
     return [this, &store](const std::string& key) { return scheduler_.Run(store.Get(OpContext(), key, ByteRange())); };
   };
-  const FetchObject wal = fetch_from(far_.objects);
+  const FetchObject wal = fetch_from(objects);
   const FetchObject compacted = fetch_from(far_.compacted);
   for (const LogId log : logs_) evidence_.final[log];
   for (const MetadataRecord& record : far_.backend->Dump()) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "format/pack.h"
 #include "sim/properties/log_view.h"
 
 namespace lakestream::sim {
@@ -11,7 +12,7 @@ std::vector<std::string> NameView::NamedIn(const LogChange& change) {
   const auto add = [&](const std::string& file) {
     for (const std::string& key : ObjectsOf(change.log, file)) objects.push_back("compacted/" + key);
   };
-  if (change.index && !change.index->parquet) objects.push_back("wal/" + change.index->object);
+  if (change.index && !change.index->parquet) objects.push_back("wal/" + std::string(ObjectOfLocation(change.index->object)));
   if (change.index) {
     for (const CompactedFile& file : change.index->files) add(file.name);
   }

@@ -43,7 +43,6 @@ struct Packer::Pack {
   int commits_in_flight = 0;
   bool sealed = false;
   bool any_stored = false;
-  bool in_doubt = false;
   bool written = false;
   Event due;
   Event quiet;  ///< sealed, and no commit is in flight
@@ -105,19 +104,15 @@ Packer::Slot Packer::Reserve(const std::shared_ptr<Owner>& owner, std::uint64_t 
   return slot;
 }
 
-void Packer::Finish(const Slot& slot, Buffer frame, Commit commit) {
+void Packer::Finish(const Slot& slot, Buffer frame, bool may_be_stored) {
   const MutexLock lock(mutex_);
   Pack& pack = *slot.pack;
   pack.frames.emplace(slot.member.frame_offset(), std::move(frame));
-  pack.any_stored |= commit != Commit::kFailed;
-  pack.in_doubt |= commit == Commit::kInDoubt;
+  pack.any_stored |= may_be_stored;
   if (--pack.commits_in_flight == 0 && pack.sealed) pack.quiet.Set();
 }
 
 Task<Status> Packer::Attempt(OpContext context, Pack* pack) {
-  // A commit that came after the deletion would leave its record behind for as long as the session lasts.
-  if (pack->in_doubt) LS_CO_TRY(co_await meta_.Barrier(context, StagedPartition()));
-  pack->in_doubt = false;
   if (!pack->written) {
     const Status written = co_await WritePack(wal_, context, pack->name, pack->frames);
     const MutexLock lock(mutex_);
@@ -127,6 +122,7 @@ Task<Status> Packer::Attempt(OpContext context, Pack* pack) {
     ++stats_.packs;
     stats_.pack_bytes += static_cast<std::int64_t>(pack->bytes);
   }
+  // With guarded writes, a commit that is in doubt is final before this takes effect.
   co_return co_await DeleteStagedRecords(meta_, std::move(context), pack->name, pack->session);
 }
 

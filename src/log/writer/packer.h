@@ -33,7 +33,6 @@ class Packer {
     std::shared_ptr<Pack> pack;
     PackMember member;
   };
-  enum class Commit : std::uint8_t { kFailed, kStored, kInDoubt };
 
   /// Packs are written by tasks in `gate`, which end when `stop` is requested.
   Packer(Runtime& runtime, MetadataStore& meta, ObjectStore& wal, const WriterOptions& options, Gate& gate,
@@ -45,7 +44,7 @@ class Packer {
   bool HasRoom() const;
   /// The pack is not written before Finish is called for the slot.
   Slot Reserve(const std::shared_ptr<Owner>& owner, std::uint64_t member_bytes);
-  void Finish(const Slot& slot, Buffer frame, Commit commit);
+  void Finish(const Slot& slot, Buffer frame, bool may_be_stored);
   /// Writes all packs now. What is not written when the context ends stays staged, for maintenance.
   Task<void> Drain(OpContext context);
   PackerStats stats() const;

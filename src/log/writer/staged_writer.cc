@@ -16,13 +16,8 @@ constexpr Duration kStoreFullPause = std::chrono::seconds(10);
 /// After the disk had none, or the session could not be registered.
 constexpr Duration kSpillPause = std::chrono::seconds(1);
 
-Packer::Commit CommitOf(const std::vector<Result<SequencedPutAnswer>>& answers) {
-  Packer::Commit commit = Packer::Commit::kFailed;
-  for (const Result<SequencedPutAnswer>& answer : answers) {
-    if (answer.status().code() == StatusCode::kIndeterminate) return Packer::Commit::kInDoubt;
-    if (answer.ok()) commit = Packer::Commit::kStored;
-  }
-  return commit;
+bool MayBeStored(const Result<SequencedPutAnswer>& answer) {
+  return answer.ok() || answer.status().code() == StatusCode::kIndeterminate;
 }
 
 }  // namespace
@@ -145,8 +140,8 @@ Task<void> LogWriter::Parts::PublishStaged(std::vector<SectionPtr> sections, std
   std::vector<Result<SequencedPutAnswer>> answers = co_await meta.SequencedPut(context, std::move(requests));
   LS_INVARIANT(answers.size() == sections.size(), "each sequenced put has its answer");
   const MonotonicTime answered = runtime.Now();
-  const Packer::Commit commit = CommitOf(answers);
-  packer.Finish(slot, record->value, commit);
+  const bool stored = std::ranges::any_of(answers, &Result<SequencedPutAnswer>::ok);
+  packer.Finish(slot, record->value, std::ranges::any_of(answers, MayBeStored));
   bool store_is_full = false;
   for (std::size_t i = 0; i < sections.size(); ++i) {
     if (answers[i].status().code() == StatusCode::kResourceExhausted) {
@@ -158,7 +153,7 @@ Task<void> LogWriter::Parts::PublishStaged(std::vector<SectionPtr> sections, std
   }
   const std::lock_guard lock(mutex);
   if (store_is_full) staging_paused_until = answered + kStoreFullPause;
-  if (commit == Packer::Commit::kStored) {
+  if (stored) {
     ++stats.staged_objects;
     stats.staged_bytes += static_cast<std::int64_t>(slot.member.length);
     staged_commit_time += (answered - started - staged_commit_time) / 8;
