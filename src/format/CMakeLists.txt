@@ -15,7 +15,7 @@ lakestream_test(format
   DEPS format codec base)
 
 foreach(target catalog_keys catalog_records collection_records compaction_record companion deployment_record entry_index file_index index_key json
-    key_segment log_records log_start_record row_metadata wal_object)
+    key_segment log_records log_start_record pack row_metadata wal_object)
   lakestream_fuzz(${target} DEPS format codec)
 endforeach()
 lakestream_fuzz(transaction_records DEPS format codec)

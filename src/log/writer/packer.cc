@@ -137,8 +137,10 @@ Task<void> Packer::Run(std::shared_ptr<Pack> pack) {
   for (int retry = 0; running.ok() && pack->any_stored; ++retry) {
     const Duration timeout = kFirstPackTimeout * (1 << std::min(retry, kMaxPackTimeoutDoublings));
     const Status status = co_await Attempt(until_stopped_.WithDeadline(runtime_.Now() + timeout), pack.get());
-    // Maintenance finishes for a session that has ended.
-    if (status.ok() || status.code() == StatusCode::kFenced || until_stopped_.cancel.stop_requested()) break;
+    // Maintenance finishes for a session that has ended. Its pack lacks the frames of failed commits.
+    const bool taken_over = status.code() == StatusCode::kFenced ||
+                            (status.code() == StatusCode::kCorrupt && !pack->session->ProvablyAlive());
+    if (status.ok() || taken_over || until_stopped_.cancel.stop_requested()) break;
     if (retry % kPackFailuresPerWarning == 1) {
       LogMessage(LogLevel::kWarning, "a pack cannot be written; its records stay in the metadata store", status);
     }

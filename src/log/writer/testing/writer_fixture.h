@@ -21,6 +21,8 @@ namespace lakestream {
 /// A writer in virtual time, on a store with S3's latencies.
 class WriterFixture : public ::testing::Test {
  protected:
+  explicit WriterFixture(int shards = MemoryMetadataOptions().shards) : meta_store_(rt(), MemoryMetadataOptions{shards}) {}
+
   struct Submitted final : AppendCallback {
     void OnAppendDone(Result<LogEntryHeader> done) override {
       EXPECT_FALSE(result.has_value()) << "called twice";
@@ -72,7 +74,7 @@ class WriterFixture : public ::testing::Test {
   static Buffer Bytes(std::size_t size) { return Buffer(std::string(size, 'x')); }
 
   SimScheduler scheduler_{11};
-  MemoryMetadataStore meta_store_{rt()};
+  MemoryMetadataStore meta_store_;
   MetadataFaultPlan meta_faults_{rt()};
   FaultMetadataStore meta_{rt(), meta_store_, meta_faults_};
   MemoryObjectStore objects_{rt()};

@@ -1,0 +1,257 @@
+// Staging, from the append to the pack and back. All times are virtual, so the figures are exact.
+
+#include <algorithm>
+#include <map>
+
+#include "format/entry_index.h"
+#include "format/index_key.h"
+#include "log/reader/staged_object_store.h"
+#include "log/staging/pack_store.h"
+#include "log/staging/staged_keys.h"
+#include "log/writer/testing/writer_fixture.h"
+#include "log/writer/wal_name.h"
+
+namespace lakestream {
+namespace {
+
+using namespace std::chrono_literals;
+
+class StagingTest : public WriterFixture {
+ protected:
+  StagingTest() : WriterFixture(1) {
+    options_.put_hedge_fraction = 0;
+    options_.staging.enabled = true;
+  }
+
+  void Append(std::int64_t log, std::string payload) {
+    const SubmittedPtr append = Submit(log, Buffer(std::move(payload)));
+    Drain(log);
+    ASSERT_EQ(append->code(), StatusCode::kOk);
+  }
+
+  /// Of each index record of the log.
+  std::vector<std::string> Locations(std::int64_t log) {
+    std::vector<std::string> locations;
+    for (const MetadataRecord& record : meta_store_.backend()->Dump()) {
+      if (IsIndexKeyOf(record.key, LogId(log)))
+        locations.push_back(DecodeEntryIndex(record.value.span(), record.key)->location);
+    }
+    return locations;
+  }
+
+  /// As a process without caches reads them.
+  std::vector<std::string> Payloads(std::int64_t log) {
+    StagedObjectStore store(rt(), meta_store_, objects_);
+    std::vector<std::string> payloads;
+    for (const std::string& location : Locations(log)) {
+      const Result<Buffer> object = scheduler_.Run(store.Get(OpContext(), location, ByteRange()));
+      if (!object.ok()) {
+        payloads.emplace_back(StatusCodeName(object.status().code()));
+        continue;
+      }
+      const Result<WalHeader> header = DecodeWalHeader(object->span(), object->size(), location);
+      for (const WalEntry& entry : header->index.Find(LogId(log))->entries) {
+        payloads.emplace_back(object->text().substr(header->header_size + entry.payload_offset, entry.payload_size));
+      }
+    }
+    return payloads;
+  }
+
+  std::vector<MetadataRecord> Staged() {
+    std::vector<MetadataRecord> records = meta_store_.backend()->Dump();
+    std::erase_if(records, [](const MetadataRecord& record) { return !record.key.starts_with(kStagedKeyPrefix); });
+    return records;
+  }
+  std::vector<ObjectInfo> Objects() { return scheduler_.Run(objects_.List(OpContext(), "", "", 10'000))->objects; }
+  Result<int> PackWhatIsLeft() {
+    return scheduler_.Run(PackLeftovers(rt(), meta_store_, meta_store_, objects_, OpContext()));
+  }
+  void EndSessions() { meta_store_.backend()->ExpireClient(meta_store_.client_id()); }
+  void Overwrite(const std::string& key, std::string bytes) {
+    ASSERT_TRUE(
+        scheduler_.Run(objects_.Put(OpContext(), key, BufferChain(Buffer(std::move(bytes))), PutMode::kOverwrite))
+            .ok());
+  }
+
+  using Texts = std::vector<std::string>;
+  WriterOptions options_ = RemoteWriterOptions();
+};
+
+TEST_F(StagingTest, AnAppendWaitsForNoPutAndIsPackedLater) {
+  Open(options_);
+  const SubmittedPtr first = Submit(1, Buffer::CopyOf("a"));
+  Drain(1);
+  EXPECT_LT(first->latency, 1ms);
+  Append(1, "b");
+  Append(2, "c");
+  EXPECT_TRUE(Objects().empty());
+  EXPECT_EQ(Payloads(1), (Texts{"a", "b"}));
+
+  RunFor(2s);
+  ASSERT_EQ(Objects().size(), 1U);
+  EXPECT_TRUE(IsPackName(Objects().front().key));
+  EXPECT_TRUE(Staged().empty());
+  EXPECT_EQ(Payloads(1), (Texts{"a", "b"}));
+  EXPECT_EQ(Payloads(2), Texts{"c"});
+  EXPECT_EQ(writer_->stats().staged_objects, 3);
+  EXPECT_EQ(writer_->stats().unpacked_bytes, 0);
+}
+
+TEST_F(StagingTest, ItIsOffUnlessTurnedOn) {
+  Open(RemoteWriterOptions());
+  Append(1, "a");
+  EXPECT_TRUE(IsWalObjectName(Locations(1).at(0)));
+}
+
+TEST_F(StagingTest, LargeAndExcludedAppendsGetObjectsAndKeepTheirOrder) {
+  WriterHooks hooks;
+  hooks.staging_group = [](LogId log) { return log == LogId(2) ? std::nullopt : std::optional(log.value()); };
+  Open(options_, std::move(hooks));
+  const std::string large(600 << 10, 'x');
+  Append(1, "a");
+  Submit(1, Buffer::CopyOf(large));
+  RunFor(1ms);
+  Submit(1, Buffer::CopyOf("b"));
+  Append(2, "secret");
+  RunFor(1s);
+  Append(1, "c");
+  EXPECT_EQ(Payloads(1), (Texts{"a", large, "b", "c"}));
+  EXPECT_TRUE(IsWalObjectName(Locations(1).at(1)));
+  EXPECT_TRUE(PackMember::Parse(Locations(1).back()));
+  EXPECT_TRUE(IsWalObjectName(Locations(2).at(0)));
+}
+
+TEST_F(StagingTest, ABusyStreamStaysWithinTheBudgetAndDoesNotSlowAQuietOne) {
+  constexpr std::int64_t kBudget = 1 << 20;
+  options_.staging.bytes_per_second = kBudget;
+  Open(options_);
+  std::vector<SubmittedPtr> quiet;
+  for (int i = 0; i < 1000; ++i) {
+    Submit(1, Bytes(100 << 10));
+    quiet.push_back(Submit(2, Bytes(200)));
+    RunFor(10ms);
+  }
+  Drain(1);
+  EXPECT_LT(writer_->stats().staged_bytes, 13 * kBudget);
+  EXPECT_GT(writer_->stats().staged_bytes, 5 * kBudget);
+  for (const SubmittedPtr& append : quiet) ASSERT_LT(append->latency, 5ms);
+}
+
+TEST_F(StagingTest, WithoutTheObjectStoreStagedBytesAreBounded) {
+  options_.staging.max_unpacked_bytes = 10'000;
+  Open(options_);
+  faults_.Always(ObjectOp::kPut, "", Fault::FailUnavailable());
+  for (int i = 0; i < 10; ++i) Append(1, std::string(1000, 'x'));
+  const SubmittedPtr refused = Submit(1, Bytes(1000));
+  Drain(1);
+  EXPECT_NE(refused->code(), StatusCode::kOk);
+  EXPECT_EQ(Staged().size(), 10U);
+
+  faults_.Heal();
+  RunFor(10s);
+  EXPECT_TRUE(Staged().empty());
+  EXPECT_EQ(Payloads(1).size(), 10U);
+}
+
+TEST_F(StagingTest, AFullMetadataStoreSendsTheAppendToAnObject) {
+  Open(options_);
+  meta_faults_.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::Fail(ResourceExhausted("no room")));
+  Append(1, "a");
+  Append(1, "b");
+  EXPECT_TRUE(std::ranges::all_of(Locations(1), IsWalObjectName));
+  RunFor(11s);
+  EXPECT_EQ(Objects().size(), 2U) << "a pack without a stored member is not written";
+  Append(1, "c");
+  EXPECT_TRUE(PackMember::Parse(Locations(1).back()));
+}
+
+TEST_F(StagingTest, APackWaitsForItsCommitsAndHoldsThoseInDoubt) {
+  Open(options_);
+  Append(1, "a");
+  meta_faults_.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::Delay(3s));
+  Append(1, "b");
+  RunFor(2s);
+  meta_faults_.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::LoseAnswer());
+  faults_.OnNext(ObjectOp::kPut, "", Fault::LoseAnswer());
+  Append(1, "c");
+  RunFor(5s);
+  EXPECT_TRUE(Staged().empty());
+  EXPECT_EQ(Objects().size(), 2U);
+  EXPECT_EQ(Payloads(1), (Texts{"a", "b", "c"}));
+}
+
+TEST_F(StagingTest, MaintenancePacksOnlyWhatAnEndedSessionLeft) {
+  Open(options_);
+  faults_.Always(ObjectOp::kPut, "", Fault::FailUnavailable());
+  Append(1, "a");
+  meta_faults_.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::FailUnavailable());  // leaves a gap
+  Append(1, "b");
+  EXPECT_EQ(*PackWhatIsLeft(), 0);
+  EndSessions();
+  EXPECT_EQ(*PackWhatIsLeft(), 1);
+  EXPECT_TRUE(Staged().empty());
+  EXPECT_EQ(Payloads(1), (Texts{"a", "b"}));
+  const std::string pack = Objects().at(0).key;
+  const PackContents contents = DecodePack(pack, *scheduler_.Run(objects_.Get(OpContext(), pack, ByteRange())));
+  EXPECT_TRUE(contents.damage.ok());
+  EXPECT_EQ(contents.members.size(), 2U);
+
+  // The owner's own copy also has the member of the failed commit, which no longer matters.
+  faults_.Heal();
+  RunFor(10s);
+  EXPECT_EQ(writer_->stats().unpacked_bytes, 0);
+}
+
+TEST_F(StagingTest, RecordsStayIfTheirPackExistsWithoutThem) {
+  Open(options_);
+  Append(1, "a");
+  Append(1, "b");
+  Overwrite(PackMember::Parse(Locations(1).at(0))->pack, std::string(Staged().at(0).value.text()));
+  RunFor(10s);
+  EndSessions();
+  EXPECT_EQ(PackWhatIsLeft().status().code(), StatusCode::kCorrupt);
+  EXPECT_EQ(Staged().size(), 2U);
+  EXPECT_EQ(Payloads(1), (Texts{"a", "b"}));
+}
+
+TEST_F(StagingTest, ADamagedMemberIsReportedAndSparesTheOthers) {
+  Open(options_);
+  for (const char* payload : {"a", "b", "c"}) Append(1, payload);
+  RunFor(2s);
+  const PackMember second = *PackMember::Parse(Locations(1).at(1));
+  std::string bytes(scheduler_.Run(objects_.Get(OpContext(), second.pack, ByteRange()))->text());
+  bytes[second.end() - 1] ^= 1;
+  Overwrite(second.pack, bytes);
+  EXPECT_EQ(Payloads(1), (Texts{"a", "corrupt", "c"}));
+}
+
+TEST_F(StagingTest, MembersAreReadAcrossTheBlocksOfALargePack) {
+  Open(options_);
+  Texts payloads;
+  for (char c = 'a'; c < 'k'; ++c) Append(1, payloads.emplace_back(300 << 10, c));
+  RunFor(2s);
+  EXPECT_EQ(Objects().size(), 1U);
+  EXPECT_TRUE(Payloads(1) == payloads);
+}
+
+TEST_F(StagingTest, AThousandLogsShareFewCommits) {
+  Open(options_);
+  for (int round = 0; round < 2; ++round) {
+    for (int log = 0; log < 1000; ++log) Submit(log, Buffer(std::to_string(log)));
+    RunFor(10ms);
+  }
+  EXPECT_EQ(writer_->stats().entries, 2000);
+  EXPECT_LE(writer_->stats().staged_objects, 4);
+  EXPECT_EQ(Payloads(999), (Texts{"999", "999"}));
+}
+
+TEST_F(StagingTest, AStoppingWriterLeavesNothingStaged) {
+  Open(options_);
+  Submit(1, Buffer::CopyOf("a"));
+  ASSERT_TRUE(scheduler_.Run(writer_->Stop(OpContext())).ok());
+  EXPECT_TRUE(Staged().empty());
+  EXPECT_EQ(Payloads(1), Texts{"a"});
+}
+
+}  // namespace
+}  // namespace lakestream

@@ -1,0 +1,123 @@
+"""Staging as a gateway does it by default, and the commands that meet staged records and packs."""
+
+import json
+import os
+import shutil
+import unittest
+
+import producing as p
+import wire
+from harness import GatewayTest, wait_until
+
+STAGED = "lakestream_writer_staged_objects_total"
+UNPACKED = "lakestream_writer_unpacked_bytes"
+
+
+class Staging(GatewayTest):
+    def produce(self, gateway, topic, values):
+        with wire.Connection(gateway.address) as connection:
+            for value in values:
+                self.assertEqual(p.produce(connection, topic, wire.batch([value.encode()])).error_code, p.NONE)
+
+    def with_topic(self, configs=None, **options):
+        gateway = self.gateway(**options)
+        with wire.Connection(gateway.address) as connection:
+            p.create_topic(connection, "t", configs=configs)
+        return gateway
+
+    def packs(self):
+        return sorted((self.tmp / "data/wal").rglob("*.pack"))
+
+    def staged_keys(self, gateway):
+        listing = gateway.run("inspect", "meta", "--keys", "/lakestream/staged/").stdout
+        return [line for line in listing.splitlines() if ".pack@" in line]
+
+    def killed_with_staged_records(self):
+        """Returns the dead gateway and its values. A loaded machine may need several tries to beat the pack."""
+        gateway, values = self.with_topic(), []
+        for _ in range(10):
+            values += [str(len(values) + i) for i in range(20)]
+            self.produce(gateway, "t", values[-20:])
+            gateway.kill()
+            if self.staged_keys(gateway):
+                return gateway, values
+            gateway.start()
+        self.fail("nothing was ever staged")
+
+    def expect_whole(self, gateway, values):
+        self.assertEqual(gateway.run("read", "t").stdout.split(), values)
+        report = gateway.run("fsck", "--deep")
+        self.assertNotIn("foreign", report.stdout)
+
+    def test_small_batches_share_packs_that_every_command_understands(self):
+        gateway = self.with_topic()
+        values = [str(i) for i in range(200)]
+        self.produce(gateway, "t", values)
+        wait_until(lambda: gateway.metrics()[STAGED] == len(values) and gateway.metrics()[UNPACKED] == 0)
+        self.assertEqual(self.staged_keys(gateway), [])
+        self.expect_whole(gateway, values)
+
+        keys = [str(pack.relative_to(self.tmp / "data/wal")) for pack in self.packs()]
+        members = [m for key in keys for m in json.loads(gateway.run("inspect", "wal", key, "--json").stdout)["members"]]
+        self.assertEqual(len(members), len(values))
+        one = json.loads(gateway.run("inspect", "wal", members[-1]["location"], "--json").stdout)
+        self.assertEqual(one["sections"], members[-1]["sections"])
+
+        gateway.stop()
+        gateway.run("compact", "--now")
+        for pack in self.packs():
+            pack.unlink()
+        self.expect_whole(gateway, values)
+
+    def test_what_a_killed_gateway_staged_is_read_and_then_packed(self):
+        gateway, values = self.killed_with_staged_records()
+        self.expect_whole(gateway, values)
+        gateway.start()
+        wait_until(lambda: not self.staged_keys(gateway), 120)
+        self.expect_whole(gateway, values)
+
+    def test_a_backup_holds_staged_records_and_a_restore_reports_later_ones(self):
+        gateway, values = self.killed_with_staged_records()
+        gateway.run("backup", self.tmp / "backup")
+        gateway.start()
+        wait_until(lambda: not self.staged_keys(gateway), 120)
+        self.produce(gateway, "t", ["later", "and later"])
+        gateway.stop()
+
+        shutil.rmtree(self.tmp / "data/meta")
+        report = gateway.run("restore", self.tmp / "backup", "--json", check=False)
+        self.assertEqual(json.loads(report.stdout.splitlines()[-1])["lost_entries"], 2, report.stdout)
+        self.assertTrue(self.staged_keys(gateway))
+        gateway.start()
+        wait_until(lambda: not self.staged_keys(gateway), 120)
+        self.assertEqual(gateway.run("read", "t").stdout.split(), values)
+
+    def test_fsck_finds_a_lost_pack(self):
+        gateway = self.with_topic()
+        self.produce(gateway, "t", ["a"])
+        gateway.stop()
+        (pack,) = self.packs()
+        pack.unlink()
+        report = gateway.run("fsck", check=False)
+        self.assertNotEqual(report.returncode, 0)
+        self.assertIn(pack.name, report.stdout)
+
+    def test_a_topic_or_the_configuration_turns_it_off(self):
+        gateway = self.with_topic({"lakestream.staging": "false"})
+        self.produce(gateway, "t", ["a"])
+        gateway.run("append", "t", "--staging", input="b\n")
+        gateway.run("stream", "create", "u", "--binding", "kafka")
+        gateway.run("append", "u", input="c\n")
+        gateway.stop()
+        turned_off = self.gateway(env={**os.environ, "LAKESTREAM_WRITER_STAGING": "false"})
+        self.produce(turned_off, "u", ["d"])
+        turned_off.stop()
+        self.assertEqual(self.packs(), [])
+
+        gateway.run("append", "u", "--staging", input="e\n")
+        self.assertEqual(len(self.packs()), 1)
+        self.assertEqual(gateway.run("read", "u").stdout.split(), ["c", "d", "e"])
+
+
+if __name__ == "__main__":
+    unittest.main()
