@@ -10,7 +10,7 @@ lakestream_library(format
 lakestream_test(format
   SOURCES catalog_records_test.cc collection_holds_test.cc collection_records_test.cc compaction_record_test.cc companion_test.cc
     companion_fixtures_test.cc deployment_record_test.cc entry_index_test.cc file_index_test.cc fixtures_test.cc
-    hardening_test.cc index_key_test.cc json_test.cc log_isolation_test.cc log_records_test.cc metadata_record_test.cc packed_numbers_test.cc
+    hardening_test.cc index_key_test.cc json_test.cc log_isolation_test.cc log_records_test.cc metadata_record_test.cc pack_test.cc packed_numbers_test.cc
     restore_points_test.cc row_metadata_test.cc topic_record_test.cc wal_object_test.cc
   DEPS format codec base)
 

@@ -58,7 +58,8 @@ class Staging(GatewayTest):
         self.expect_whole(gateway, values)
 
         keys = [str(pack.relative_to(self.tmp / "data/wal")) for pack in self.packs()]
-        members = [m for key in keys for m in json.loads(gateway.run("inspect", "wal", key, "--json").stdout)["members"]]
+        packs = [json.loads(gateway.run("inspect", "wal", key, "--json").stdout) for key in keys]
+        members = [member for pack in packs for member in pack["members"]]
         self.assertEqual(len(members), len(values))
         one = json.loads(gateway.run("inspect", "wal", members[-1]["location"], "--json").stdout)
         self.assertEqual(one["sections"], members[-1]["sections"])
