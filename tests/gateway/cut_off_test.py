@@ -15,6 +15,8 @@ PARTITIONS, TIMEOUT = 6, 120
 
 
 class OwnRouteTestCase(GatewayTest):
+    staging = "true"
+
     def setUp(self):
         super().setUp()
         self.minio = self.enterContext(Minio())
@@ -27,7 +29,7 @@ class OwnRouteTestCase(GatewayTest):
         route = self.enterContext(S3Proxy(self.minio.endpoint))
         roots = "".join(f'{root} = "{self.minio.url(root, route.endpoint)}"\n' for root in ("wal", "compacted"))
         configuration = self.tmp / f"{route.endpoint.rpartition(':')[2]}.toml"
-        configuration.write_text(f'metadata = "{self.metadata_url()}"\n{roots}')
+        configuration.write_text(f'metadata = "{self.metadata_url()}"\n{roots}[writer]\nstaging = {self.staging}\n')
         gateway = self.gateway(
             deployment=configuration,
             env=self.minio.environment(),
@@ -82,7 +84,10 @@ class CutOffZone(OwnRouteTestCase):
         lost.route.stall()
         send("cut off")
         finish()
-        self.assertEqual((p.metric(lost, "withdrawn"), p.metric(lost, "group_slots")), (1, 0))
+        # With staging, the clients have noticed nothing so far.
+        wait_until(lambda: (p.metric(lost, "withdrawn"), p.metric(lost, "group_slots")) == (1, 0), TIMEOUT)
+        send("withdrawn")
+        finish()
         self.assertRaisesRegex(OSError, "503", lost.get, "/health")
         self.assertEqual(p.produce(self.connect(lost), "t", wire.batch([b"no"])).error_code, p.NOT_LEADER)
         self.assertEqual(t.fetch(self.connect(lost), "t").error_code, p.NOT_LEADER)
@@ -98,6 +103,10 @@ class CutOffZone(OwnRouteTestCase):
             stored = t.committed(self.connect(lost), "t", partition=partition)
             for name in (b"idempotent", b"transactional"):
                 self.assertEqual([v for v in stored if v.startswith(name)], [v for v in expected if v.startswith(name)])
+
+
+class CutOffZoneWithoutStaging(CutOffZone):
+    staging = "false"
 
 
 class CutOffCluster(OwnRouteTestCase):

@@ -15,7 +15,7 @@ from harness import kcat, wait_until
 from kafka_calls import EARLIEST, MAX_TIMESTAMP, TOPIC, ClientTestCase, partitions_of
 from keyed_records import consume, keyed_batch, last_batch, survivors, workload, write
 from producing import CORRUPT_MESSAGE
-from space_test import released_command
+from space_test import create_with_release, released_command
 
 sys.path[1:1] = map(str, wheels.installed("pyarrow").glob("lib/python3*/site-packages"))
 OFFSET_OUT_OF_RANGE = 1
@@ -430,6 +430,10 @@ class CompactionOptIn(KeyCompactionTestCase):
 
 
 class CompactionUpgradeDeep(KeyCompactionTestCase):
+    def gateway(self, **options):
+        create_with_release(self.tmp / "data")
+        return super().gateway(**options)
+
     def test_an_earlier_release_delays_it_and_then_refuses_the_partition(self):
         def released():
             with mock.patch.object(harness, "LAKESTREAM", released_command()):

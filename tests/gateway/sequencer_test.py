@@ -14,7 +14,9 @@ from harness import GatewayTest, wait_until
 import confluent_kafka  # isort: skip
 
 # One PUT is allowed; later appends stay queued until they fill an object.
-STALLED_WRITER = '[writer]\nput_budget_per_second = 0.001\nlinger_max = "1000s"\ntarget_object_bytes = 100000\n'
+STALLED_WRITER = (
+    '[writer]\nstaging = false\nput_budget_per_second = 0.001\nlinger_max = "1000s"\ntarget_object_bytes = 100000\n'
+)
 
 
 class SequencerTest(GatewayTest):

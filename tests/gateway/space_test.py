@@ -53,6 +53,12 @@ def released_command():
     return str(command)
 
 
+def create_with_release(deployment):
+    """That release refuses the layout of a deployment that this one creates."""
+    if not deployment.exists():
+        subprocess.run([released_command(), "stream", "create", "steady", "--deployment", deployment], check=True)
+
+
 class SpaceTestCase(GatewayTest):
     def setUp(self):
         super().setUp()
@@ -158,7 +164,8 @@ class DefaultSettingsDeep(SpaceTestCase):
         self.free_shared_objects(gateway, [gateway])
 
     def test_the_earlier_release_writes_reads_and_collects_meanwhile(self):
-        self.command("stream", "create", "steady")
+        create_with_release(self.data)
+        self.grace("30s", "--force")
         released = released_command()
         with mock.patch.object(harness, "LAKESTREAM", released):
             old = self.gateway()

@@ -34,7 +34,7 @@ from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import ForbiddenError, OAuthError, UnauthorizedError
 from s3_proxy import S3Proxy
 from s3_server import Minio
-from space_test import released_command
+from space_test import create_with_release, released_command
 
 TABLES = "/iceberg/v1/namespaces/default/tables"
 
@@ -547,6 +547,10 @@ class KeyCompaction(KeyCompactionTestCase):
 
 
 class KeyCompactionDeep(KeyCompactionTestCase):
+    def gateway(self, **options):
+        create_with_release(self.tmp / "data")
+        return super().gateway(**options)
+
     def test_a_log_that_begins_within_a_batch_is_read_from_there(self):
         batch = [(1, key, b"v", []) for key in (b"a", b"b", b"b", b"b", b"b", b"b")]
         history = write(self.connection, "t", [(batch, 0), *last_batch()])
