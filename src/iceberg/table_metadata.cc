@@ -42,9 +42,12 @@ Status BindField(TableField& field, JsonValue& type, std::int64_t& last_id) {
     if (needs->first > has->first) type = JsonValue::String(field.type);
     return OkStatus();
   }
-  if (found == "float" && field.type == "double") {
+  const auto promotes = [](std::string_view from, std::string_view to) {
+    return (from == "float" && to == "double") || (from == "int" && to == "long");
+  };
+  if (promotes(found, field.type)) {
     type = JsonValue::String(field.type);
-  } else if (found != field.type && (found != "double" || field.type != "float")) {
+  } else if (found != field.type && !promotes(field.type, found)) {
     return PreconditionFailed("a column of the table has another type than its records need; rename or drop it")
         .With("column", field.name)
         .With("needed", field.type);

@@ -26,6 +26,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from harness import wait_until
 from producing import create_topic, metric
+from pyiceberg.types import FloatType, IntegerType, LongType
 from s3_server import Minio
 
 Request = collections.namedtuple("Request", "method path headers body")
@@ -134,6 +135,25 @@ class OutsideCatalogs(GatewayTableTestCase):
         self.assertIn("has a table of this name in another location", self.refusal(options))
         self.table = self.minio.url(self.namespace)
         self.assertIn("in a local folder", self.refusal([*options[:3], self.namespace + ".local"]))
+
+    def test_another_engines_narrow_columns_are_promoted_and_keep_their_ids(self):
+        options = self.options(self.forward)
+        self.create()
+        self.append([{"id": 1}])
+        self.export("--value", "json", *options)
+        with self.load().update_schema() as update:
+            update.add_column("count", IntegerType(), doc="how many")
+            update.add_column("ratio", FloatType())
+            update.add_column("unused", IntegerType())
+            update.update_column("partition", LongType())
+        before = self.load().schema().find_field("count")
+        self.append([{"count": 2**40, "ratio": 1}, {"count": 1, "ratio": 0.1}])
+        self.assertEqual(self.export(*options)["parse_errors"], 0)
+        table = self.load()
+        self.assertEqual(tables.rows(table, "count", "ratio"), [(None, None), (2**40, 1.0), (1, 0.1)])
+        after = table.schema().find_field("count")
+        self.assertEqual((after.field_id, after.doc), (before.field_id, "how many"))
+        self.assertEqual(table.schema().find_type("unused"), IntegerType())
 
     def test_a_recreated_topic_takes_the_name_but_not_the_files(self):
         gateway = self.serve_with(lambda request: self.forward(request, f"file://{self.tmp}/warehouse"))
