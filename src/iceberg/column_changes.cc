@@ -16,7 +16,7 @@
 namespace lakestream::iceberg {
 namespace {
 
-/// From the ID that a field had to the one that it has now.
+/// From the ID that a field had to the one that it has now, or to 0 if a rebuild has dropped it.
 using ReplacedFields = std::map<int, int>;
 
 ReplacedFields ReplacedFieldsOf(const TableMetadata& metadata) {
@@ -31,13 +31,13 @@ ReplacedFields ReplacedFieldsOf(const TableMetadata& metadata) {
   return replaced;
 }
 
-std::string ReplacedFieldsAfter(const TableMetadata& metadata, const ColumnConversions& conversions) {
+std::string ReplacedFieldsAfter(const TableMetadata& metadata, const ReplacedFields& more) {
   ReplacedFields replaced = ReplacedFieldsOf(metadata);
-  for (const auto& [id, conversion] : conversions) replaced[id] = id;
+  for (const auto& [was, is] : more) replaced[was] = was;
   JsonValue json = JsonValue::Object();
   for (const auto& [was, is] : replaced) {
-    const auto next = conversions.find(is);
-    json.Add(std::to_string(was), JsonValue::Int(next == conversions.end() ? is : next->second.field.id));
+    const auto next = more.find(is);
+    json.Add(std::to_string(was), JsonValue::Int(next == more.end() ? is : next->second));
   }
   return replaced.empty() ? "" : DumpJson(json);
 }
@@ -229,7 +229,66 @@ bool MayHaveReplacedFields(const TableMetadata& metadata, const ReplacedFields& 
   return false;
 }
 
+const TableField* FieldWithName(const std::vector<TableField>& fields, const std::string& name) {
+  const auto found = std::ranges::find(fields, name, &TableField::name);
+  return found == fields.end() ? nullptr : &*found;
+}
+
+/// The fields of a struct do not count.
+bool HasSameType(const TableField& a, const TableField& b) {
+  return a.type == b.type && (a.type == "struct" || std::ranges::equal(a.children, b.children, HasSameType));
+}
+
+/// Removes the fields of the struct `parent` that `wanted` does not have with their type, and adds them to `dropped`.
+Status DropFields(JsonValue& parent, const std::vector<TableField>& earlier, const std::vector<TableField>& wanted,
+                  ReplacedFields& dropped) {
+  if (parent.Find("fields") == nullptr) return OkStatus();
+  std::vector<JsonValue>& fields = MemberSlot(parent, "fields").items;
+  for (JsonValue& field : fields) {
+    const std::string name = Member(field, "name").text;
+    const TableField* was = FieldWithName(earlier, name);
+    if (was == nullptr) {
+      return PreconditionFailed("the table has a column of another engine, whose values would be lost; drop it first")
+          .With("column", name);
+    }
+    const TableField* is = FieldWithName(wanted, name);
+    if (is != nullptr && !HasSameType(*was, *is)) is = nullptr;
+    if (is == nullptr) dropped[was->id] = 0;
+    JsonValue* type = &MemberSlot(field, "type");
+    while (was->type == "list" || was->type == "map") {
+      type = &MemberSlot(*type, was->type == "list" ? "element" : "value");
+      was = &was->children.back();
+      if (is != nullptr) is = &is->children.back();
+    }
+    const std::vector<TableField> none;
+    LS_TRY(DropFields(*type, was->children, is == nullptr ? none : is->children, dropped));
+  }
+  std::erase_if(fields,
+                [&](const JsonValue& f) { return dropped.contains(static_cast<int>(Member(f, "id").integer)); });
+  return OkStatus();
+}
+
 }  // namespace
+
+Result<SchemaDraft> ReplaceColumns(const Table& table, const std::vector<TableField>& earlier,
+                                   std::vector<TableField>& fields) {
+  const TableMetadata& metadata = table.metadata();
+  SchemaDraft draft{metadata.schema(), Member(metadata.json, "last-column-id").integer, ""};
+  ReplacedFields dropped;
+  LS_TRY(DropFields(draft.schema, earlier, fields, dropped));
+  for (const auto& [id, zero] : dropped) {
+    const JsonValue* const field = FindStructField(metadata.schema(), id);
+    if (field == nullptr || !IsSourceField(metadata, id)) continue;
+    return PreconditionFailed(
+               "partitions, a sort order or a key depend on a column that would change; declare its present type in "
+               "lakestream.table.types")
+        .With("column", Member(*field, "name").text);
+  }
+  LS_TRY(BindFields(fields, draft.schema, draft.last_column_id));
+  if (draft.schema != metadata.schema()) MemberSlot(draft.schema, "schema-id") = JsonValue::Int(table.NextSchemaId());
+  draft.replaced_fields = ReplacedFieldsAfter(metadata, dropped);
+  return draft;
+}
 
 Status ChangeColumns(Table& table, std::int64_t file_bytes, TableSchema& grown) {
   for (;;) {
@@ -237,9 +296,10 @@ Status ChangeColumns(Table& table, std::int64_t file_bytes, TableSchema& grown) 
     LS_TRY(change.Apply(change.schema, table.checkpoint().schema.columns, grown.columns));
     if (change.schema == table.metadata().schema()) return OkStatus();
     MemberSlot(change.schema, "schema-id") = JsonValue::Int(table.NextSchemaId());
+    ReplacedFields replaced;
+    for (const auto& [id, conversion] : change.conversions) replaced[id] = conversion.field.id;
     SnapshotDraft draft = table.NewSnapshot(/*replaces=*/true);
-    draft.columns =
-        SchemaDraft{change.schema, change.last_id, ReplacedFieldsAfter(table.metadata(), change.conversions)};
+    draft.columns = SchemaDraft{change.schema, change.last_id, ReplacedFieldsAfter(table.metadata(), replaced)};
     LS_ASSIGN(const RewriteObstacle obstacle, RewriteFiles(table, change.conversions, file_bytes, draft));
     if (obstacle.reason.ok()) {
       ExportCheckpoint checkpoint = table.checkpoint();
@@ -255,6 +315,11 @@ Status ChangeColumns(Table& table, std::int64_t file_bytes, TableSchema& grown) 
 Status ConvertAfterRollback(Table& table, std::int64_t file_bytes) {
   const ReplacedFields replaced = ReplacedFieldsOf(table.metadata());
   if (replaced.empty() || !MayHaveReplacedFields(table.metadata(), replaced)) return OkStatus();
+  ReplacedFields dropped = replaced;
+  std::erase_if(dropped, [](const auto& pair) { return pair.second != 0; });
+  if (MayHaveReplacedFields(table.metadata(), dropped)) {
+    return PreconditionFailed("the table was rolled back to before it was rebuilt; make a later snapshot current");
+  }
   JsonValue schema = table.metadata().schema();
   ColumnConversions conversions;
   LS_TRY(AddFormerFields(schema, table.checkpoint().schema.columns, replaced, conversions));

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "export/table_schema.h"
 #include "iceberg/table.h"
@@ -15,6 +16,12 @@ namespace lakestream::iceberg {
 /// another one in `grown`, or is settled there with its old one. Errors also: precondition_failed, if that type was
 /// declared.
 Status ChangeColumns(Table& table, std::int64_t file_bytes, TableSchema& grown);
+
+/// The table's schema for `fields`, whose IDs it sets. A column keeps its ID if its name and type stay, and the others
+/// are dropped. `earlier` are the columns that we have written, with their IDs.
+/// Errors: precondition_failed, if the table has a column of another engine, or one to be dropped is needed.
+Result<SchemaDraft> ReplaceColumns(const Table& table, const std::vector<TableField>& earlier,
+                                   std::vector<TableField>& fields);
 
 /// A rollback brings back files from before a change of types, but not their schema. This converts them again, so it
 /// must precede any other commit. Errors also: precondition_failed, if it cannot.

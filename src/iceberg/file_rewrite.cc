@@ -15,16 +15,6 @@
 namespace lakestream::iceberg {
 namespace {
 
-/// Whether a partition spec, a sort order or the table's key refers to the field, which must then keep its ID.
-bool IsSourceField(const TableMetadata& metadata, int id) {
-  for (const char* kind : {"partition-specs", "sort-orders"}) {
-    for (const JsonValue& each : Member(metadata.json, kind).items) {
-      if (FindById(Member(each, "fields"), "source-id", id) != nullptr) return true;
-    }
-  }
-  return std::ranges::count(Member(metadata.schema(), "identifier-field-ids").items, id, &JsonValue::integer) > 0;
-}
-
 class FileRewriter {
  public:
   FileRewriter(const Table& table, const ColumnConversions& conversions, std::int64_t file_bytes, SnapshotDraft& draft)

@@ -137,6 +137,15 @@ std::optional<std::vector<std::string>> PartitionTypes(const JsonValue& spec, co
   return types;
 }
 
+bool IsSourceField(const TableMetadata& metadata, int id) {
+  for (const char* kind : {"partition-specs", "sort-orders"}) {
+    for (const JsonValue& each : Member(metadata.json, kind).items) {
+      if (FindById(Member(each, "fields"), "source-id", id) != nullptr) return true;
+    }
+  }
+  return std::ranges::count(Member(metadata.schema(), "identifier-field-ids").items, id, &JsonValue::integer) > 0;
+}
+
 std::optional<std::int64_t> PartitionEnd(const JsonValue& spec, const PartitionKey& key) {
   constexpr std::int64_t kMillisPerHour = 3'600'000;
   const std::vector<JsonValue>& fields = Member(spec, "fields").items;

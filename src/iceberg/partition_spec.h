@@ -38,6 +38,9 @@ std::vector<PartitionSource> SourcesOf(const JsonValue& spec);
 /// The types of a spec's values. Nothing if a column is gone, or a PartitionValue cannot hold its type.
 std::optional<std::vector<std::string>> PartitionTypes(const JsonValue& spec, const JsonValue& schema);
 
+/// Whether a partition spec, a sort order or the table's key refers to the field, which must then keep its ID.
+bool IsSourceField(const TableMetadata& metadata, int id);
+
 /// When the day or hour of a partition ends, in milliseconds since 1970. Nothing if it has neither.
 std::optional<std::int64_t> PartitionEnd(const JsonValue& spec, const PartitionKey& key);
 

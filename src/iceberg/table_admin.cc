@@ -5,16 +5,20 @@
 #include <unordered_map>
 #include <utility>
 
+#include "api/engine_access.h"
 #include "base/bucket_service.h"
 #include "base/half_done.h"
 #include "base/try.h"
 #include "export/divergence.h"
+#include "iceberg/reserve_guard.h"
 #include "iceberg/upkeep.h"
 #include "lakestream/topic.h"
 #include "log/backup/root_copy.h"
+#include "log/deployment/deployment.h"
 #include "log/trim/table_offset.h"
 #include "model/table_config.h"
 #include "runtime/wait.h"
+#include "schema/store/registry_reader.h"
 
 namespace lakestream::iceberg {
 namespace {
@@ -64,6 +68,42 @@ Status FinishDrop(TopicTables& tables, MetadataStore& meta, const TableRecord& r
   return Wait(DeleteTableRecord(meta, OpContext(), record));
 }
 
+/// Sets how long gateways leave the table alone. That only spares a rebuild their commits; it is safe without.
+Status PauseTable(MetadataStore& meta, const TableRecord& table, std::int64_t until_ms) {
+  constexpr int kMaxAttempts = 5;
+  for (int attempts = 1;; ++attempts) {
+    LS_ASSIGN(TableRecord record, Wait(ReadTableRecord(meta, OpContext(), table.topic, table.topic_id)));
+    if (record.state == TableRecord::State::kDropping || record.folder != table.folder) {
+      return PreconditionFailed("the table is being dropped");
+    }
+    record.paused_until_ms = until_ms;
+    const Status written = Wait(WriteTableRecord(meta, OpContext(), record));
+    if (written.code() != StatusCode::kPreconditionFailed || attempts == kMaxAttempts) return written;
+  }
+}
+
+Result<RebuildTotals> RebuildOnce(Runtime& runtime, TopicTables& tables, const StreamCatalog& catalog,
+                                  MetadataStore& meta, const TableRecord& record, RebuildOptions options) {
+  LS_TRY(options.on_progress());
+  LS_ASSIGN(const std::optional<StreamMetadata> topic, LoadTopic(catalog, record));
+  // The configs also count while the topic asks for no table.
+  std::map<std::string, std::string> properties;
+  if (topic) properties = topic->properties;
+  properties["lakestream.table"] = "binary";
+  const model::TableConfig config = *model::ParseTableConfig(properties);
+  options.partitioning = config.partitioning;
+  for (const std::string& type : config.types) {
+    LS_ASSIGN(options.types.emplace_back(), ParseRequestedType(type));
+  }
+  ReserveGuard reserve(runtime, meta, DeploymentOf(catalog).options());
+  LS_ASSIGN(const std::unique_ptr<Table> table, tables.Open(record, OpContext(), &reserve));
+  table->set_retention({config.row_retention_ms, config.snapshot_age_ms});
+  LS_TRY(Wait(table->Refresh()));
+  if (!table->exists()) return NotFound("the table is missing").With("location", table->files().location());
+  schema::RegistryReader registry(runtime, meta);
+  return RebuildTable(*table, catalog, topic ? &*topic : nullptr, registry, options);
+}
+
 /// Hides the version hint, which is the only file of a table that changes.
 class ImmutableFiles final : public ForwardingObjectStore {
  public:
@@ -89,6 +129,7 @@ Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& ca
   TableSummary summary;
   summary.location = table->files().location();
   summary.missing_records = NumberIn(table->metadata().properties(), kMissingProperty).value_or(0);
+  summary.parse_errors = table->checkpoint().parse_errors;
   LS_ASSIGN(const std::vector<ManifestFile> manifests, Wait(table->CurrentManifests()));
   for (const ManifestFile& manifest : manifests) {
     if (manifest.content != 0) continue;
@@ -183,6 +224,30 @@ Status DropTable(TopicTables& tables, const StreamCatalog& catalog, MetadataStor
     LS_TRY(Wait(WriteTableRecord(meta, OpContext(), record)));
   }
   return HalfDone(FinishDrop(tables, meta, record, topic ? topic->logs : std::vector<LogId>()));
+}
+
+Result<RebuildTotals> RebuildTopicTable(Runtime& runtime, TopicTables& tables, const StreamCatalog& catalog,
+                                        MetadataStore& meta, const TableRecord& record) {
+  constexpr std::int64_t kPauseMs = 60'000;
+  constexpr int kMaxAttempts = 4;
+  if (!tables.Owns(record)) return PreconditionFailed("the table belongs to the original of this deployment");
+  std::int64_t renew_at_ms = 0;
+  RebuildOptions options;
+  options.topic = record.topic;
+  options.on_progress = [&] {
+    const std::int64_t now_ms = ToMillis(runtime.clock.Wall());
+    if (now_ms < renew_at_ms) return OkStatus();
+    renew_at_ms = now_ms + kPauseMs / 4;
+    return PauseTable(meta, record, now_ms + kPauseMs);
+  };
+  for (int attempts = 1;; ++attempts) {
+    Result<RebuildTotals> totals = RebuildOnce(runtime, tables, catalog, meta, record, options);
+    // A round that a gateway has begun can still commit, and then delete what is being read or written.
+    const StatusCode code = totals.status().code();
+    if ((code == StatusCode::kAlreadyExists || code == StatusCode::kNotFound) && attempts < kMaxAttempts) continue;
+    (void)PauseTable(meta, record, 0);  // it also ends by itself
+    return totals;
+  }
 }
 
 struct TableMove::Copying {

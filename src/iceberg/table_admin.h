@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "iceberg/table_rebuild.h"
 #include "iceberg/topic_tables.h"
 #include "lakestream/catalog.h"
 
@@ -20,6 +21,7 @@ struct TableSummary {
   std::int64_t rows = 0;
   std::int64_t data_files = 0;
   std::int64_t missing_records = 0;  ///< Trimmed, or deleted with the topic, before they reached the table.
+  std::int64_t parse_errors = 0;     ///< Rows that were added with one.
   std::optional<std::int64_t> lag;   ///< In offsets. None if the topic was deleted, or the table has diverged.
   Status divergence;                 ///< Why the table no longer is a copy of its topic, with the remedy.
 };
@@ -46,6 +48,11 @@ Status CheckTableFiles(TopicTables& tables, const TableRecord& record, bool deep
 /// Deletes the table with its files. Repeat it after an error.
 /// Errors: precondition_failed, while the topic asks for a table; indeterminate, once it has begun.
 Status DropTable(TopicTables& tables, const StreamCatalog& catalog, MetadataStore& meta, TableRecord record);
+
+/// Runs RebuildTable with the configs of the table's topic, while gateways pause the table. It starts again a few times
+/// if somebody commits all the same. Errors: as RebuildTable.
+Result<RebuildTotals> RebuildTopicTable(Runtime& runtime, TopicTables& tables, const StreamCatalog& catalog,
+                                        MetadataStore& meta, const TableRecord& record);
 
 /// Takes the tables under the default root along when a deployment's objects move.
 class TableMove {

@@ -51,6 +51,8 @@ std::string EncodeTableRecord(const TableRecord& record) {
   if (!record.owner.empty()) json.Add("owner", JsonValue::String(record.owner));
   if (!record.next_owner.empty()) json.Add("next_owner", JsonValue::String(record.next_owner));
   if (record.topic_end > 0) json.Add("topic_end", JsonValue::Int(record.topic_end));
+  if (record.parse_errors > 0) json.Add("parse_errors", JsonValue::Int(record.parse_errors));
+  if (record.paused_until_ms > 0) json.Add("paused_until_ms", JsonValue::Int(record.paused_until_ms));
   if (record.catalog.uri.empty()) return DumpJson(json);
   return DumpJson(json.Add("catalog_uri", JsonValue::String(record.catalog.uri))
                       .Add("warehouse", JsonValue::String(record.catalog.warehouse))
@@ -76,8 +78,12 @@ Result<TableRecord> DecodeTableRecord(std::string_view text, std::string_view ke
   if (!IsTopicName(record.folder) || record.folder.find('-') == std::string::npos) {
     return fields.Fail("invalid table folder", "folder");
   }
-  LS_ASSIGN(const std::optional<std::int64_t> topic_end, fields.TakeOptionalInt("topic_end", 0));
-  record.topic_end = topic_end.value_or(0);
+  for (const auto& [name, value] :
+       {std::pair("topic_end", &record.topic_end), std::pair("parse_errors", &record.parse_errors),
+        std::pair("paused_until_ms", &record.paused_until_ms)}) {
+    LS_ASSIGN(const std::optional<std::int64_t> given, fields.TakeOptionalInt(name, 0));
+    *value = given.value_or(0);
+  }
   for (const auto& [name, value] :
        {std::pair("root", &record.root), std::pair("owner", &record.owner), std::pair("next_owner", &record.next_owner),
         std::pair("catalog_uri", &record.catalog.uri), std::pair("warehouse", &record.catalog.warehouse),

@@ -25,6 +25,8 @@ struct TableRecord {
   std::string owner;           ///< With a root: the compacted root of the deployment that made the table. May be empty.
   std::string next_owner;      ///< What `owner` becomes if the last move has switched. May be empty.
   std::int64_t topic_end = 0;  ///< The sum of the stable end offsets when the deletion of the topic began, or 0.
+  std::int64_t parse_errors = 0;     ///< A recent copy of the table's own count.
+  std::int64_t paused_until_ms = 0;  ///< Gateways leave the table to a rebuild until this time.
 
   // Not stored.
   std::int64_t version = -1;  ///< -1 for a record that does not exist yet.

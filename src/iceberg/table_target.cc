@@ -1,8 +1,6 @@
 #include "iceberg/table_target.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -10,19 +8,13 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "export/requested_schema.h"
-#include "export/table/partition_rows.h"
 #include "iceberg/column_changes.h"
-#include "iceberg/data_writer.h"
+#include "iceberg/partition_writer.h"
 #include "iceberg/upkeep.h"
 #include "runtime/wait.h"
 
 namespace lakestream::iceberg {
 namespace {
-
-constexpr std::int64_t kMaxPendingBytes = std::int64_t{16} << 20;
-// Producers choose the values, and must not get a file for each record.
-constexpr std::size_t kMaxPartitionsAtOnce = 128;
-constexpr std::size_t kMaxFilesPerCommit = 256;
 
 std::string EncodeIfPresent(const ExportState& state) {
   return state.checkpoint ? EncodeExportCheckpoint(*state.checkpoint) : "";
@@ -42,8 +34,6 @@ Status CatchUp(Table& table, const std::string& checkpoint, std::int64_t file_by
   return CheckPosition(table, checkpoint);
 }
 
-/// Rows stream into one open file while they belong to its partition. The others are collected and then written
-/// partition by partition, so neither memory nor the number of open files depends on how values are spread.
 class TableBatch final : public ExportBatch {
  public:
   TableBatch(Table& table, const TableTargetOptions& options, const ExportState& state, ExportCheckpoint start)
@@ -53,40 +43,26 @@ class TableBatch final : public ExportBatch {
     if (fields_.empty()) fields_ = DescribeFields(block);
     if (block.counts.rows == 0) return OkStatus();
     LS_TRY(Prepare());
-    LS_ASSIGN(block, ToIcebergRows(std::move(block), fields_));
-    PartitionedRows split = SplitByPartition(block, fields_, sources_);
-    const TablePartition last{spec_id_, split.last};
-    if (split.runs.size() == 1 && split.unfit.empty() && writer_->Continues(last)) {
-      return writer_->Write(last, std::move(block));
-    }
-    pending_bytes_ += BlockBytes(block) + split.bytes;
-    pending_.push_back({std::move(block), std::move(split)});
-    return pending_bytes_ >= kMaxPendingBytes ? WritePending(last.key) : OkStatus();
+    return writer_->Append(std::move(block));
   }
 
-  bool full() const override { return writer_ && (writer_->full() || writer_->file_count() >= kMaxFilesPerCommit); }
+  bool full() const override { return writer_ && writer_->full(); }
   bool Accepts(bool /*oversized*/) const override { return true; }
 
   Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t missing) override {
     LS_INVARIANT(!fields_.empty(), "a batch has its columns from a block before it is committed");
     LS_TRY(Prepare());
-    LS_TRY(WritePending(PartitionKey()));
-    LS_TRY(writer_->Close());
+    LS_ASSIGN(std::vector<ManifestEntry> written, writer_->Finish());
     SnapshotDraft draft = table_.NewSnapshot(/*replaces=*/false);
     draft.missing_records = missing;
-    const auto files = static_cast<std::int64_t>(writer_->file_count());
-    LS_TRY(table_.WriteManifests(std::move(writer_->files()), /*settled=*/false, draft));
+    const std::int64_t files = std::ssize(written);
+    LS_TRY(table_.WriteManifests(std::move(written), /*settled=*/false, draft));
     LS_TRY(CheckUnchanged());
     LS_TRY(Wait(table_.Commit(draft, checkpoint)));
     return Written{files, draft.added_bytes};
   }
 
  private:
-  struct PendingBlock {
-    RowBlock rows;
-    PartitionedRows split;
-  };
-
   /// Any commit may load a later version of the table, with another writer's rows. New columns store `start_`.
   Status CheckUnchanged() const {
     return CheckPosition(table_, expected_).ok() ? OkStatus() : CheckPosition(table_, EncodeExportCheckpoint(start_));
@@ -97,13 +73,15 @@ class TableBatch final : public ExportBatch {
     LS_TRY(Wait(table_.Refresh()));
     LS_TRY(CatchUp(table_, expected_, options_.file_bytes));
     LS_TRY(Wait(table_.PrepareColumns(fields_, start_, options_.partitioning.value_or(ByTimestamp(false)))));
-    LS_TRY(PreparePartitioning());
+    LS_ASSIGN(const std::int64_t spec_id, PreparePartitioning());
     const std::int64_t schema_id = Member(table_.metadata().schema(), "schema-id").integer;
-    writer_ = std::make_unique<DataWriter>(table_, "-s" + std::to_string(schema_id) + ".parquet", options_.file_bytes);
+    writer_ = std::make_unique<PartitionWriter>(table_, fields_, spec_id, "-s" + std::to_string(schema_id) + ".parquet",
+                                                options_.file_bytes);
     return OkStatus();
   }
 
-  Status PreparePartitioning() {
+  /// Returns the ID of the spec for our files.
+  Result<std::int64_t> PreparePartitioning() {
     const TableMetadata& metadata = table_.metadata();
     const JsonValue& default_id = Member(metadata.json, "default-spec-id");
     const auto is_default = [&](bool hourly) {
@@ -120,69 +98,7 @@ class TableBatch final : public ExportBatch {
     // A default that another engine has chosen stays, although our files have a spec of their own.
     const bool ours =
         NumberIn(metadata.properties(), kSpecProperty) == default_id.integer || is_default(false) || is_default(true);
-    LS_ASSIGN(spec_id_, Wait(table_.PrepareSpec(partitioning, options_.partitioning && ours)));
-    sources_ = SourcesOf(*table_.metadata().FindSpec(spec_id_));
-    return OkStatus();
-  }
-
-  /// The partitions with the most pending rows.
-  std::vector<const PartitionKey*> LargestPartitions() const {
-    const auto less = [](const PartitionKey* a, const PartitionKey* b) { return *a < *b; };
-    std::map<const PartitionKey*, std::int64_t, decltype(less)> rows;
-    for (const PendingBlock& block : pending_) {
-      for (const auto& [key, runs] : block.split.runs) {
-        std::int64_t& count = rows[&key];
-        for (const RowRun& run : runs) count += run.rows;
-      }
-    }
-    std::vector<std::pair<const PartitionKey*, std::int64_t>> sorted(rows.rbegin(), rows.rend());
-    std::ranges::stable_sort(sorted, std::greater<>(), [](const auto& each) { return each.second; });
-    sorted.resize(std::min(sorted.size(), kMaxPartitionsAtOnce));
-    std::vector<const PartitionKey*> keys;
-    for (const auto& [key, count] : sorted) keys.push_back(key);
-    return keys;
-  }
-
-  Status WriteRuns(const TablePartition& partition, const RowBlock& block, const std::vector<RowRun>& runs) {
-    LS_ASSIGN(RowBlock rows, TakeRows(block, runs));
-    return writer_->Write(partition, std::move(rows));
-  }
-
-  /// Writes the rows that belong to none of `own` into an unpartitioned file.
-  Status WriteRest(const std::set<TablePartition>& own) {
-    std::optional<TablePartition> rest;
-    for (const PendingBlock& block : pending_) {
-      std::vector<RowRun> runs = block.split.unfit;
-      for (const auto& [key, more] : block.split.runs) {
-        if (!own.contains({spec_id_, key})) runs.insert(runs.end(), more.begin(), more.end());
-      }
-      if (runs.empty()) continue;
-      std::ranges::sort(runs, {}, &RowRun::start);
-      if (!rest) {
-        LS_ASSIGN(rest.emplace().spec_id, Wait(table_.PrepareSpec(Partitioning(), /*make_default=*/false)));
-      }
-      LS_TRY(WriteRuns(*rest, block.rows, runs));
-    }
-    return OkStatus();
-  }
-
-  /// The file of `latest` is written last and stays open, since more of its rows are likely to follow.
-  Status WritePending(const PartitionKey& latest) {
-    std::set<TablePartition> own;
-    for (const PartitionKey* const key : LargestPartitions()) own.insert({spec_id_, *key});
-    LS_TRY(WriteRest(own));
-    std::vector<TablePartition> order(own.begin(), own.end());
-    std::ranges::stable_partition(order, [&](const TablePartition& each) { return each.key != latest; });
-    std::ranges::stable_partition(order, [&](const TablePartition& each) { return writer_->Continues(each); });
-    for (const TablePartition& partition : order) {
-      for (const PendingBlock& block : pending_) {
-        const auto runs = block.split.runs.find(partition.key);
-        if (runs != block.split.runs.end()) LS_TRY(WriteRuns(partition, block.rows, runs->second));
-      }
-    }
-    pending_.clear();
-    pending_bytes_ = 0;
-    return OkStatus();
+    return Wait(table_.PrepareSpec(partitioning, options_.partitioning && ours));
   }
 
   Table& table_;
@@ -190,11 +106,7 @@ class TableBatch final : public ExportBatch {
   const std::string expected_;
   const ExportCheckpoint start_;
   std::vector<TableField> fields_;
-  std::vector<PartitionSource> sources_;
-  std::int64_t spec_id_ = 0;
-  std::unique_ptr<DataWriter> writer_;
-  std::vector<PendingBlock> pending_;
-  std::int64_t pending_bytes_ = 0;
+  std::unique_ptr<PartitionWriter> writer_;
 };
 
 void AdoptFieldTypes(const JsonValue& parent, const std::vector<TableColumn>& known, std::vector<TableColumn>& columns);

@@ -103,7 +103,8 @@ class Operations(BrowserTestCase):
         wait_until(lambda: "produce_bytes_total" in api("history")[-1], 60)
         self.show(gateway, "overview", "1 record could not be parsed")
         self.assertRegex(self.browser.text(".y-axis span"), r"(\d\d+ K|M)iB/s")
-        self.show(gateway, "tables", "1 record could not be parsed")
+        self.show(gateway, "tables", "1 record could not be parsed", "Parse errors")
+        self.assertEqual(api("topics", tables=True, limit=1)["topics"][0]["table_parse_errors"], 1)
         self.show(gateway, "records", '{"name": "Müller"}', "256 4 bytes", topic="t", text="Müller", key="256")
 
     def test_a_problem_shows_its_reason(self):

@@ -17,6 +17,11 @@ struct TableListOptions {
   bool json = false;
 };
 
+struct TableRebuildOptions {
+  std::string name;
+  bool json = false;
+};
+
 struct TableDropOptions {
   std::string name;
 };
@@ -34,6 +39,7 @@ JsonValue DescribeTable(const iceberg::TableRecord& record, const Result<iceberg
       .Add("files", known(&iceberg::TableSummary::data_files))
       .Add("lag", summary.ok() && summary->lag ? JsonValue::Int(*summary->lag) : JsonValue::Null())
       .Add("missing", known(&iceberg::TableSummary::missing_records))
+      .Add("parse_errors", known(&iceberg::TableSummary::parse_errors))
       .Add("location", summary.ok() ? JsonValue::String(summary->location) : JsonValue::Null());
 }
 
@@ -71,6 +77,27 @@ Status DropNamedTable(Environment& environment, const TableDropOptions& options)
   return OkStatus();
 }
 
+Status RebuildNamedTable(Environment& environment, const TableRebuildOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  MetadataStore& meta = deployment->metadata();
+  LS_ASSIGN(const iceberg::TableRecord record, Wait(iceberg::FindTableRecord(meta, OpContext(), options.name)));
+  iceberg::TopicTables tables(environment.runtime(), deployment->options());
+  LS_ASSIGN(const iceberg::RebuildTotals totals,
+            iceberg::RebuildTopicTable(environment.runtime(), tables, environment.catalog(), meta, record));
+  environment.NoteChanged("the table was rebuilt");
+  JsonValue json = JsonValue::Object();
+  json.Add("table", JsonValue::String(record.name))
+      .Add("rows", JsonValue::Int(totals.rows))
+      .Add("from_topic", JsonValue::Int(totals.from_topic))
+      .Add("parse_errors", JsonValue::Int(totals.parse_errors));
+  environment.out().Write(options.json ? DumpJson(json) + "\n" : TreeText(json));
+  return OkStatus();
+}
+
+int RunTableRebuild(Environment& environment, const TableRebuildOptions& options) {
+  return Ended(RebuildNamedTable(environment, options));
+}
+
 int RunTableList(Environment& environment, const TableListOptions& options) {
   return Ended(PrintTables(environment, options));
 }
@@ -82,13 +109,23 @@ int RunTableDrop(Environment& environment, const TableDropOptions& options) {
 }  // namespace
 
 void DefineTable(Command& root) {
-  Command& table = root.Subcommand("table", "List or drop the Iceberg tables of topics");
+  Command& table = root.Subcommand("table", "List, rebuild or drop the Iceberg tables of topics");
   table.Examples("  lakestream stream set orders lakestream.table=json\n  lakestream table list\n");
 
   Command& list = table.Subcommand("list", "List tables with their rows, lag and location");
   list.Examples("  lakestream table list\n");
   list.Flag("--json", &list.Runs(RunTableList).json, "Print a JSON array");
   list.CommonFlags();
+
+  Command& rebuild = table.Subcommand("rebuild", "Give a table the columns that a new one would have");
+  rebuild.Details(
+      "Rows are made from their records where the topic still has them, and otherwise from the table. It stays "
+      "readable, and gets no new rows meanwhile. Nothing changes until the new files have been read back.");
+  rebuild.Examples("  lakestream table rebuild orders\n");
+  TableRebuildOptions& rebuilding = rebuild.Runs(RunTableRebuild);
+  rebuild.Text("NAME", &rebuilding.name, "The name shown by \"table list\"").Required();
+  rebuild.Flag("--json", &rebuilding.json, "Print a JSON object");
+  rebuild.CommonFlags();
 
   Command& drop = table.Subcommand("drop", "Permanently delete a table and its files");
   drop.Details(

@@ -75,6 +75,14 @@ std::string DecimalCellText(Int128 number, int scale) {
   return text;
 }
 
+bool AppendWordCell(std::int64_t word, ColumnValues& values) {
+  values.words.push_back(word);
+  values.valid.push_back(1);
+  return true;
+}
+
+}  // namespace
+
 std::string CellText(const Cell& cell) {
   switch (cell.type) {
     case ColumnType::kString:
@@ -88,14 +96,6 @@ std::string CellText(const Cell& cell) {
     default: return IsInRange(cell.type, cell.number) ? TimeCellText(cell) : DecimalCellText(cell.number, 0);
   }
 }
-
-bool AppendWordCell(std::int64_t word, ColumnValues& values) {
-  values.words.push_back(word);
-  values.valid.push_back(1);
-  return true;
-}
-
-}  // namespace
 
 bool AppendCell(const Cell& cell, ColumnValues& values) {
   using enum ColumnType;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "export/decode/column_values.h"
@@ -17,6 +18,9 @@ struct Cell {
   double real = 0;              ///< Of a float or a double.
   std::string_view bytes = {};  ///< Of a string or a binary; the 16 of a UUID.
 };
+
+/// The value as text that does not depend on which type held it. Times are in ISO 8601.
+std::string CellText(const Cell& cell);
 
 /// Appends nothing and returns false unless the column holds the value exactly. A date or timestamp column holds the
 /// years 1 to 9999. A string column takes every scalar as text, and a struct takes the text {}.

@@ -142,14 +142,20 @@ TableColumn JoinScalars(const TableColumn& a, const TableColumn& b) {
 
 class ColumnMerger {
  public:
-  ColumnMerger(const TableSchema& table, std::int32_t schema_id)
+  /// Unless the wanted columns are `distinct` fields, each is merged on its own.
+  ColumnMerger(const TableSchema& table, std::int32_t schema_id, bool distinct = true)
       : evolves_(table.evolves),
+        distinct_(distinct),
         schema_id_(schema_id),
         room_(kMaxTableColumns - std::min(CountLeafColumns(table.columns), kMaxTableColumns)) {}
 
   bool changed() const { return changed_; }
 
   void Merge(std::vector<TableColumn> wanted, bool top_level, std::vector<TableColumn>& columns) {
+    if (!distinct_ && wanted.size() > 1) {
+      for (TableColumn& column : wanted) Merge({std::move(column)}, top_level, columns);
+      return;
+    }
     if (evolves_) FollowIdentities(wanted, top_level, columns);
     for (TableColumn& column : wanted) {
       auto found = FindColumn(column, columns);
@@ -221,10 +227,19 @@ class ColumnMerger {
   }
 
   const bool evolves_;
+  const bool distinct_;
   const std::int32_t schema_id_;
   std::size_t room_;
   bool changed_ = false;
 };
+
+/// An earlier table's column as a field of a schema, which has only its latest name.
+TableColumn AsWanted(TableColumn column) {
+  if (!column.label.empty()) column.field = std::exchange(column.label, std::string());
+  column.declared = column.settled = false;
+  for (TableColumn& child : column.children) child = AsWanted(std::move(child));
+  return column;
+}
 
 /// 0 if the column cannot hold the type; otherwise higher for fewer conversions and levels of JSON text.
 int RateColumn(const Type& nullable, const TableColumn& column, const TableSchema& table) {
@@ -291,6 +306,22 @@ bool AddColumnsForType(const Type& type, TableSchema* table, bool of_key, std::i
   ColumnMerger merger(*table, schema_id);
   merger.Merge(std::move(wanted), true, table->columns);
   return merger.changed();
+}
+
+void AddColumnsOf(const std::vector<TableColumn>& earlier, TableSchema* table) {
+  ColumnMerger merger(*table, 0, /*distinct=*/false);
+  for (const TableColumn& column : earlier) merger.Merge({AsWanted(column)}, true, table->columns);
+}
+
+std::size_t FindColumnOf(const TableColumn& earlier, const std::vector<TableColumn>& columns) {
+  const std::string key = ResolveFields({AsWanted(earlier)}, columns).front();
+  for (const bool widening : {false, true}) {
+    const auto found = std::ranges::find_if(columns, [&](const TableColumn& column) {
+      return column.field == key && CanBecome(column, earlier, widening);
+    });
+    if (found != columns.end()) return static_cast<std::size_t>(found - columns.begin());
+  }
+  return columns.size();
 }
 
 bool ColumnGrowth::Add(std::string_view value, TableSchema* table, bool of_key) {

@@ -27,6 +27,11 @@ inline constexpr std::string_view kWholeValueField = "value";
 /// precision may grow. A field whose type has changed beyond that gets another column with the same `field`.
 bool AddColumnsForType(const schema::Type& type, TableSchema* table, bool of_key = false, std::int32_t schema_id = 0);
 
+/// The same for the values in the columns of an earlier table. Several of those may share one column of `table`.
+void AddColumnsOf(const std::vector<TableColumn>& earlier, TableSchema* table);
+/// The index of the column that AddColumnsOf has given to `earlier`, or columns.size().
+std::size_t FindColumnOf(const TableColumn& earlier, const std::vector<TableColumn>& columns);
+
 /// Applies AddColumnsForType to the type of each record. Not thread-safe.
 class ColumnGrowth {
  public:

@@ -12,7 +12,7 @@ lakestream_library(server_console_input
 lakestream_library(server_console
   SOURCES console_call.cc console_service.cc cluster_views.cc group_views.cc kafka_calls.cc metric_history.cc
     record_views.cc topic_views.cc
-  DEPS api log_deployment log_inspect model schema_store server_cluster server_console_input server_core server_groups
+  DEPS api iceberg_admin log_deployment log_inspect model schema_store server_cluster server_console_input server_core server_groups
     server_http server_monitor server_partition server_registry server_topics)
 target_sources(lakestream_server_console PRIVATE ${embedded})
 set_source_files_properties(${embedded} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)

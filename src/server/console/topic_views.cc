@@ -1,11 +1,13 @@
 // The list of topics, and the partitions of one.
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "api/engine_access.h"
 #include "base/try.h"
 #include "format/log_records.h"
+#include "iceberg/table_record.h"
 #include "log/deployment/deployment.h"
 #include "log/inspect/log_summary.h"
 #include "log/reader/segment_reader.h"
@@ -178,6 +180,13 @@ Task<Result<JsonValue>> ViewTopics(const ConsoleCall& call) {
   const Page page = call.PageOf(rows.size(), 200);
   const std::span<TopicRow> shown = std::span(rows).subspan(page.begin, page.end - page.begin);
   if (!by_size) LS_CO_TRY(co_await MeasureTopics(call, shown, tables));
+  std::map<std::string, std::int64_t> parse_errors;  // by topic ID
+  if (tables) {
+    LS_CO_ASSIGN(const auto records,
+                 co_await iceberg::ListTableRecords(call.state.gateway.metadata, call.op, std::string(),
+                                                    /*skip_unreadable=*/true));
+    for (const iceberg::TableRecord& record : records) parse_errors[record.topic_id] = record.parse_errors;
+  }
 
   JsonValue list = JsonValue::Array();
   for (const TopicRow& row : shown) {
@@ -189,7 +198,8 @@ Task<Result<JsonValue>> ViewTopics(const ConsoleCall& call) {
                     .Add("unreadable", JsonValue::Int(row.unreadable))
                     .Add("compact", JsonValue::Bool(row.topic->config.compact && MayDescribeConfigs(call, *row.topic)))
                     .Add("table", JsonValue::String(TableFormat(call, *row.topic)))
-                    .Add("table_lag", JsonValue::Int(row.table_lag)));
+                    .Add("table_lag", JsonValue::Int(row.table_lag))
+                    .Add("table_parse_errors", JsonValue::Int(parse_errors[row.topic->id_text])));
   }
   json.Add("topics", std::move(list));
   co_return json;

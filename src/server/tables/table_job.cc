@@ -37,6 +37,7 @@ Task<Status> TableJob::Run(TopicPtr topic, RoundOutcome& outcome) {
     co_return PreconditionFailed(
         "the topic's previous table is being dropped; run \"lakestream table drop\" to finish");
   }
+  if (ToMillis(gateway.runtime.clock.Wall()) < record->paused_until_ms) co_return OkStatus();
   // After a move or a rename. A copy would take a former root that is gone for its own.
   if (!record->owner.empty() && record->owner != context_.tables.Owner()) {
     const auto owns = [&] { return context_.tables.Owns(*record); };
@@ -192,7 +193,18 @@ Task<Status> TableJob::Export(TableRecord& record, RoundOutcome& outcome) {
   LS_CO_TRY(exported);
   outcome = RoundOutcome{!yielded_, yielded_};
   if (checkpoint == nullptr) co_return OkStatus();
+  LS_CO_TRY(co_await PublishParseErrors(record, checkpoint->parse_errors));
   co_return co_await PublishOffsets(checkpoint->partitions);
+}
+
+// The console of any gateway finds the count in the record, without loading the table.
+Task<Status> TableJob::PublishParseErrors(TableRecord& record, std::int64_t count) {
+  parse_errors_ = count;
+  if (std::exchange(record.parse_errors, count) == count) co_return OkStatus();
+  const bool current = record.version == record_version_;
+  const Status written = co_await iceberg::WriteTableRecord(context_.gateway.metadata, context_.op, record);
+  if (written.ok() && current) record_version_ = record.version;
+  co_return written.code() == StatusCode::kPreconditionFailed ? OkStatus() : written;
 }
 
 Task<Status> TableJob::PublishOffsets(const std::vector<PartitionProgress>& partitions) {

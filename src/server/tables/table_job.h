@@ -57,9 +57,15 @@ class TableJob {
   /// for a table; there is then only upkeep. `outcome` is also set after an error.
   Task<Status> Run(TopicPtr topic, RoundOutcome& outcome);
 
+  // Any thread.
+  const std::string& topic() const { return topic_; }
+  /// The table's rows with a parse error, as of the last round.
+  std::int64_t parse_errors() const { return parse_errors_; }
+
  private:
   Task<Result<iceberg::TableRecord>> CreateRecord(const Topic& topic);
   Task<Status> Export(iceberg::TableRecord& record, RoundOutcome& outcome);
+  Task<Status> PublishParseErrors(iceberg::TableRecord& record, std::int64_t count);
   Task<Status> PublishOffsets(const std::vector<PartitionProgress>& partitions);
   Task<Status> Maintain(bool thorough, RoundOutcome& outcome);
   /// Blocks.
@@ -81,6 +87,7 @@ class TableJob {
   bool upkeep_due_ = false;
   MonotonicTime next_thorough_upkeep_ = MonotonicTime::min();
   std::vector<Offset> published_;
+  std::atomic<std::int64_t> parse_errors_ = 0;
   std::optional<MonotonicTime> yield_at_;
   bool yielded_ = false;
 };

@@ -43,6 +43,19 @@ TableSettings ReadTableSettings(const Settings& settings) {
 
 bool HasTable(const TopicPtr& topic) { return topic != nullptr && model::ParseTableConfig(topic->stream.properties); }
 
+/// The topics with the most rows have a series each.
+void CollectParseErrors(std::vector<std::pair<std::int64_t, std::string>> rows, std::int64_t max_topics,
+                        MetricSink& sink) {
+  std::ranges::sort(rows, std::greater<>());
+  std::int64_t other = 0;
+  for (; std::ssize(rows) > max_topics; rows.pop_back()) other += rows.back().first;
+  rows.emplace_back(other, "(other)");
+  for (const auto& [count, topic] : rows) {
+    sink.Gauge("lakestream_gateway_table_parse_error_rows", "Rows that a table has got with a parse_error.",
+               static_cast<double>(count), {{"topic", topic}});
+  }
+}
+
 }  // namespace
 
 /// Performs what a TableSchedule decides.
@@ -107,7 +120,12 @@ class TablesService::Impl {
   void Collect(MetricSink& sink) const {
     MutexLock lock(mutex_);
     const TableSchedule::Health health = schedule_.HealthAt(runtime_.Now());
+    std::vector<std::pair<std::int64_t, std::string>> errors;
+    for (const auto& [id, job] : jobs_) {
+      if (job != nullptr && job->parse_errors() > 0) errors.emplace_back(job->parse_errors(), job->topic());
+    }
     lock.unlock();
+    CollectParseErrors(std::move(errors), gateway_.settings.Int("metrics.max.topics"), sink);
     sink.Gauge("lakestream_gateway_tables", "Tables that this gateway maintains.", static_cast<double>(health.tables));
     sink.Gauge("lakestream_gateway_failing_tables", "Tables whose last round failed.",
                static_cast<double>(health.failing));

@@ -37,6 +37,7 @@ export function tablesPage(page) {
     { title: "Records", sort: "records", kind: "number", cell: (row) =>
       count(row.unreadable ? -1 : row.records) },
     { title: "Not yet in the table", kind: "number", cell: (row) => count(row.unreadable ? -1 : row.table_lag) },
+    { title: "Parse errors", kind: "number", cell: (row) => count(row.table_parse_errors) },
   ];
   const list = listing(page, {
     search: "Search tables",

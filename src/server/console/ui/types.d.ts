@@ -38,6 +38,7 @@ interface TopicRow {
   compact: boolean;
   table: string;
   table_lag: number;
+  table_parse_errors: number;
 }
 
 interface PartitionRow {

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "export/table/iceberg_rows.h"
+
+namespace lakestream {
+
+/// Turns rows of a table's file back into records, for a new table whose topic no longer has them. Not thread-safe.
+class StoredRows {
+ public:
+  /// `fields` are the table's columns for `schema`, with their IDs. `schema` outlives the result.
+  /// Errors: corrupt, if the block does not have those types.
+  static Result<std::unique_ptr<StoredRows>> Open(RowBlock block, const TableSchema& schema,
+                                                  const std::vector<TableField>& fields);
+  ~StoredRows();
+
+  std::int64_t size() const;
+  int partition(std::int64_t row) const;
+  std::int64_t offset(std::int64_t row) const;
+  bool has_parse_error(std::int64_t row) const;
+
+  /// Valid until the next call. A JSON value is the original if the row has that, and is otherwise made from the
+  /// columns; text in them is taken for JSON where `target` has a column of another type. The format schema has no
+  /// value.
+  const kafka::Record& RecordAt(std::int64_t row, const TableSchema& target);
+
+  /// For the format schema: fills in `block`, which has the records of `rows`, with the values of their columns.
+  /// Errors: precondition_failed, if `target` cannot hold one of them.
+  Status CopyValues(std::span<const std::int64_t> rows, const TableSchema& target, RowBlock& block) const;
+
+ private:
+  struct Impl;
+  StoredRows();
+
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lakestream
