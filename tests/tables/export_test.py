@@ -195,42 +195,6 @@ class Export(TableTestCase):
             [(None, None, b'{"price": null, "xs": [null]}'), (2.0, [None, 3], None)],
         )
 
-    def test_fractions_in_an_integer_field_get_a_second_column(self):
-        self.create()
-        self.append([{"price": 10, "item": {"weight": 1}}])
-        self.export("--value", "json")
-        for records in ([{"price": 10.5, "item": {"weight": 0.25}}], [{"price": 2**60 + 1}, {"price": 1.5}]):
-            self.append(records)
-            self.assertEqual(self.export()["parse_errors"], 0)
-        self.assertEqual(
-            rows(load(self.table), "price", "price_2", "item"),
-            [
-                (10, None, {"weight": 1, "weight_2": None}),
-                (None, 10.5, {"weight": None, "weight_2": 0.25}),
-                (2**60 + 1, None, None),
-                (None, 1.5, None),
-            ],
-        )
-
-    def test_fractions_in_a_list_of_integers_get_a_second_column(self):
-        self.create()
-        self.append([{"xs": [1], "grid": [[1]]}])
-        self.export("--value", "json")
-        self.append([{"xs": [2, 2.5], "grid": [[1], [0.5]]}, {"xs": [3]}])
-        self.assertEqual(self.export()["parse_errors"], 0)
-        self.append(['{"xs": [0.5', {"xs": [0.5, "a"]}])
-        self.assertEqual(self.export()["parse_errors"], 2)
-        self.assertEqual(
-            rows(load(self.table), "xs", "xs_2", "grid", "grid_2"),
-            [
-                ([1], None, [[1]], None),
-                (None, [2.0, 2.5], None, [[1.0], [0.5]]),
-                ([3], None, None, None),
-                (None,) * 4,
-                (None, [0.5, None], None, None),
-            ],
-        )
-
     def test_an_oversized_value_does_not_keep_others_from_getting_columns(self):
         self.create()
         self.append([{"id": 0}])

@@ -33,12 +33,12 @@ class SchemaEvolution(RegistryTestCase):
         ]:
             produce(connection, "t", wire.batch([registry.register("t-value", schema).to_bytes(5, "big") + body]))
             gateway.run("export", "t", self.tmp / "table", "--iceberg", "--value", "schema")
-        names = ("n", "n_double", "price", "in", "parse_error")
+        names = ("n", "price", "in", "parse_error")
         self.assertEqual(
             [[row[name] for name in names] for row in rows(load(self.tmp / "table"))],
             [
-                [1, None, decimal.Decimal("1.5"), {"x": True, "y": None}, None],
-                [None, 1.5, decimal.Decimal("1234.5"), {"x": False, "y": b"\xff"}, None],
+                [1.0, decimal.Decimal("1.5"), {"x": True, "y": None}, None],
+                [1.5, decimal.Decimal("1234.5"), {"x": False, "y": b"\xff"}, None],
             ],
         )
 

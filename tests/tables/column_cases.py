@@ -1,0 +1,88 @@
+"""What the tests of a table's columns share."""
+
+import io
+import json
+import sys
+from pathlib import Path
+
+from gateway_test import GatewayTableTestCase, call, table_configs
+from tables import wheels
+
+# isort: split
+import wire
+from producing import create_topic, produce
+
+sys.path += map(str, wheels.installed("confluent-kafka[avro,protobuf,json]").glob("lib/python3*/site-packages"))
+
+import fastavro  # noqa: E402
+
+
+def avro_record(type_name="R", **fields):
+    """A field is a type, or a tuple of its type and its aliases."""
+    pairs = [(name, kind if isinstance(kind, tuple) else (kind,)) for name, kind in fields.items()]
+    full = [{"name": name, "type": kind, "aliases": aliases} for name, (kind, *aliases) in pairs]
+    return {"type": "record", "name": type_name, "fields": full}
+
+
+def logical(kind, name, **more):
+    return {"type": kind, "connect.name" if "." in name else "logicalType": name, **more}
+
+
+def types_of(table, *columns):
+    return [str(table.schema().find_field(name).field_type) for name in columns]
+
+
+def edit_checkpoint(location, edit):
+    """Changes the columns that a table's checkpoint records, as an earlier release would have left them."""
+    versions = Path(str(location).removeprefix("file://")).glob("metadata/v*.metadata.json")
+    current = max(versions, key=lambda path: int(path.name[1:].split(".")[0]))
+    metadata = json.loads(current.read_text())
+    checkpoint = json.loads(metadata["properties"]["lakestream.checkpoint"])
+    edit(checkpoint)
+    metadata["properties"]["lakestream.checkpoint"] = json.dumps(checkpoint)
+    current.unlink()
+    current.write_text(json.dumps(metadata))
+
+
+class TopicColumnsTestCase(GatewayTableTestCase):
+    """A gateway, whose tables get a commit for each call of `feed`."""
+
+    def setUp(self):
+        super().setUp()
+        self.sent = {}
+        self.start_gateway()
+
+    def start_gateway(self):
+        self.server = self.serve()
+        self.connection = self.connect(self.server)
+
+    def topic(self, name, value_format, **configs):
+        more = {f"lakestream.table.{key}": value for key, value in configs.items()}
+        create_topic(self.connection, name, configs=table_configs(value_format) | more)
+        self.sent[name] = 0
+
+    def feed(self, topic, *values, key=None, wait=True):
+        """A value that is not bytes is sent as JSON. Returns the table once it has them."""
+        encoded = [value if isinstance(value, bytes) else json.dumps(value).encode() for value in values]
+        self.assertEqual(produce(self.connection, topic, wire.batch(encoded, key=key)).error_code, 0)
+        self.sent[topic] += len(values)
+        return self.loaded(topic) if wait else None
+
+    def loaded(self, topic):
+        return self.await_table(self.server, topic, self.sent[topic])
+
+    def register(self, subject, schema, language="AVRO"):
+        """Returns the prefix of its records."""
+        call(self.server, f"/config/{subject}", "PUT", body={"compatibility": "NONE"})
+        body = {"schema": schema if isinstance(schema, str) else json.dumps(schema), "schemaType": language}
+        status, registered = call(self.server, f"/subjects/{subject}/versions", "POST", body=body)
+        self.assertEqual(status, 200, registered)
+        return b"\0" + registered["id"].to_bytes(4, "big")
+
+    def avro(self, subject, schema, value):
+        out = io.BytesIO()
+        fastavro.schemaless_writer(out, fastavro.parse_schema(schema), value)
+        return self.register(subject, schema) + out.getvalue()
+
+    def protobuf(self, subject, text, body, index=b"\0"):
+        return self.register(subject, 'syntax = "proto3"; ' + text, "PROTOBUF") + index + body
