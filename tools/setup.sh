@@ -80,6 +80,9 @@ wheels='
 run    pyarrow==26.0.1      headers and libraries of Arrow and Parquet, of which Debian has no package
 run    pyiceberg==0.12.0    reads Iceberg tables
 long   chdb==4.5.1          ClickHouse, likewise
+long   duckdb-extension-iceberg==1.5.5  DuckDB's signed build of it, with the DuckDB that it needs
+long   duckdb-extension-avro==1.5.5     likewise
+long   duckdb-extension-httpfs==1.5.5   likewise
 short  nanobind==3.1.0      binds the library for the Python package
 short  duckdb==2.0.1        reads the Parquet files of the tests
 short  polars==2.2.0        reads exported tables
@@ -109,6 +112,7 @@ long   flink==2.2.1          tests/compat/flink/pom.xml
 long   debezium==3.7.1       tests/compat/debezium/pom.xml
 long   avro==1.12.2          tests/gateway/registry/pom.xml
 long   spark==4.1.4          tests/tables/spark/pom.xml
+long   spark3==3.5.6         tests/tables/spark3/pom.xml
 test   kafka-clients==4.4.0  tests/gateway/schemas/pom.xml
 '
 

@@ -64,7 +64,7 @@ class TopicColumnsTestCase(GatewayTableTestCase):
     def feed(self, topic, *values, key=None, wait=True):
         """A value that is not bytes is sent as JSON. Returns the table once it has them."""
         encoded = [value if isinstance(value, bytes) else json.dumps(value).encode() for value in values]
-        self.assertEqual(produce(self.connection, topic, wire.batch(encoded, key=key)).error_code, 0)
+        self.assertEqual(produce(self.connection, topic, wire.batch(encoded, keys=[key] * len(values))).error_code, 0)
         self.sent[topic] += len(values)
         return self.loaded(topic) if wait else None
 

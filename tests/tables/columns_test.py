@@ -43,7 +43,9 @@ class RegistryColumns(TopicColumnsTestCase):
 
         first = version("long", "float", "string", decimal(4, 2), "int", "int")
         second = version("double", "double", "bytes", decimal(4, 3), "double", "string")
-        old = self.avro("t-value", first, {"n": 1, "f": 0.5, "b": "é", "d": Decimal("12.34"), "m": {"k": 1}, "other": 7})
+        old = self.avro(
+            "t-value", first, {"n": 1, "f": 0.5, "b": "é", "d": Decimal("12.34"), "m": {"k": 1}, "other": 7}
+        )
         new = {"n": 3.5, "f": 0.1, "b": b"\xff", "d": Decimal("1.234"), "m": {"k": 0.5}, "other": "x"}
         found = self.both_ways("t", [old, self.avro("t-value", second, new), old], *new)
         earlier = (1, 0.5, "é".encode(), Decimal("12.34"), [("k", 1)], "7")
@@ -56,7 +58,9 @@ class RegistryColumns(TopicColumnsTestCase):
         self.assertEqual(rows(table, "n"), [(str(2**60 + 1),), ("0.5",)])
 
     def test_avro_aliases_rename_a_column(self):
-        old = self.avro("t-value", avro_record(amount="long", box=avro_record("B", a="int")), {"amount": 1, "box": {"a": 1}})
+        old = self.avro(
+            "t-value", avro_record(amount="long", box=avro_record("B", a="int")), {"amount": 1, "box": {"a": 1}}
+        )
         renamed = avro_record(total=("long", "amount"), box=avro_record("B", b=("double", "a")), unset=["null", "int"])
         new = self.avro("t-value", renamed, {"total": 2, "box": {"b": 0.5}, "unset": None})
         one, two = (1, {"b": 1}, None), (2, {"b": 0.5}, None)
@@ -66,13 +70,17 @@ class RegistryColumns(TopicColumnsTestCase):
 
     def test_protobuf_fields_are_their_numbers(self):
         other = "message Other { string city = 1; } "
-        old = self.protobuf("t-value", "message M { int64 price = 1; P at = 3; } message P {}" + other, b"\x08\x0a\x1a\0")
+        old = self.protobuf(
+            "t-value", "message M { int64 price = 1; P at = 3; } message P {}" + other, b"\x08\x0a\x1a\0"
+        )
         moved = "message M { int64 old_price = 1; int64 price = 2; P at = 3; } message P { int64 n = 1; }" + other
         new = self.protobuf("t-value", moved, b"\x08\x14\x10\x63\x1a\x02\x08\x05")
         third = self.protobuf("t-value", moved, b"\x0a\x04Oslo", index=b"\x02\x04")
         one, two = (10, None, {"n": None}, None), (20, 99, {"n": 5}, None)
         columns = ("old_price", "price", "at", "city")
-        self.assertEqual(self.both_ways("t", [old, new, third, old], *columns), [one, two, (None, None, None, "Oslo"), one])
+        self.assertEqual(
+            self.both_ways("t", [old, new, third, old], *columns), [one, two, (None, None, None, "Oslo"), one]
+        )
         self.assertEqual(self.both_ways("late", [new, old, third], *columns)[:2], [two, one])
 
     def test_icebergs_own_types(self):
@@ -88,8 +96,18 @@ class RegistryColumns(TopicColumnsTestCase):
             "nano": (logical("long", "io.debezium.time.NanoTime"), 3_600 * 10**9, "time", one),
             "local": (logical("long", "io.debezium.time.Timestamp"), 1_704_067_200_005, "timestamp", moment),
             "fine": (logical("long", "io.debezium.time.MicroTimestamp"), 1_704_067_200_005_000, "timestamp", moment),
-            "zoned": (logical("string", "io.debezium.time.ZonedTimestamp"), "2024-01-01T01:00:00.005+01:00", "timestamptz", moment.replace(tzinfo=UTC)),
-            "connect": (logical("long", "org.apache.kafka.connect.data.Timestamp"), 1_704_067_200_005, "timestamptz", moment.replace(tzinfo=UTC)),
+            "zoned": (
+                logical("string", "io.debezium.time.ZonedTimestamp"),
+                "2024-01-01T01:00:00.005+01:00",
+                "timestamptz",
+                moment.replace(tzinfo=UTC),
+            ),
+            "connect": (
+                logical("long", "org.apache.kafka.connect.data.Timestamp"),
+                1_704_067_200_005,
+                "timestamptz",
+                moment.replace(tzinfo=UTC),
+            ),
             "m": ({"type": "map", "values": "string"}, {"k": "v"}, "map<string, string>", [("k", "v")]),
         }
         schema = avro_record(**{name: field[0] for name, field in fields.items()})
@@ -101,13 +119,18 @@ class RegistryColumns(TopicColumnsTestCase):
         wait_until(lambda: len(data_files(self.loaded("t"))) < 22)
         table = self.loaded("t")
         self.assertEqual(types_of(table, *fields), [field[2] for field in fields.values()])
-        self.assertEqual(set(map(repr, rows(table, *fields)[::2])), {repr(tuple(field[3] for field in fields.values()))})
+        self.assertEqual(
+            set(map(repr, rows(table, *fields)[::2])), {repr(tuple(field[3] for field in fields.values()))}
+        )
         self.assertEqual(len(rows(table, "offset", row_filter=EqualTo("millis", one))), 22)
 
         bad = [{"u": "none"}, {"micros": -1}, {"local": 2**60}, {"zoned": "soon"}, {"f": math.nan}]
         records = [self.avro("t-value", schema, sent | each) for each in bad]
         # A repeated key, and one that is not UTF-8.
-        records += [records[4].replace(b"\x02\x02k\x02v\0", pairs) for pairs in (b"\x04\x02k\x02v\x02k\x02w\0", b"\x02\x02\xff\x02v\0")]
+        records += [
+            records[4].replace(b"\x02\x02k\x02v\0", pairs)
+            for pairs in (b"\x04\x02k\x02v\x02k\x02w\0", b"\x02\x02\xff\x02v\0")
+        ]
         table = self.feed("t", *records)
         nulls = [[name for name in fields if row[name] is None] for row in rows(table)[22:]]
         self.assertEqual(nulls, [["u"], ["micros"], ["local"], ["zoned"], [], ["m"], ["m"]])
@@ -122,7 +145,9 @@ class RegistryColumns(TopicColumnsTestCase):
         for key in keys:
             table = self.feed("t", value, key=key)
         found = rows(table, "key", "decoded_key", "n")
-        self.assertEqual(found, [(k, d, 1) for k, d in zip(keys, [None, None, {"id": 7}, {"id": 0.5}, None], strict=True)])
+        self.assertEqual(
+            found, [(k, d, 1) for k, d in zip(keys, [None, None, {"id": 7}, {"id": 0.5}, None], strict=True)]
+        )
         self.assertEqual([(error or "")[:10] for (error,) in rows(table, "parse_error")], [""] * 4 + ["in the key"])
 
 
@@ -146,8 +171,7 @@ class DeclaredTypes(TopicColumnsTestCase):
             ],
         )
         self.assertEqual((types_of(table, "later"), self.listed()["t"]["parse_errors"]), (["double"], 1))
-        series = 'lakestream_gateway_table_parse_error_rows{topic="t"} 1\n'
-        wait_until(lambda: series in self.server.metrics_text())
+        wait_until(lambda: self.server.metrics().get('lakestream_gateway_table_parse_error_rows{topic="t"}') == 1)
 
         self.declare("price=int64")
         wait_until(lambda: "cannot get its declared type" in self.server.log())
@@ -167,7 +191,15 @@ class DeclaredTypes(TopicColumnsTestCase):
         self.topic("t", "json")
         for types in ("a", "=int64", "a=list", "a=decimal(39,0)", "a=decimal(2,3)", "a=timestamp(h)", "a=date,a=date"):
             self.assertIn("lakestream.table.types must", self.declare(types, status=2).stderr)
-        for terms in ("", "week", "region", "bucket(0, a)", "bucket(a)", "day(a), hour(a)", "day,day(a),day(b),day(c),day(d)"):
+        for terms in (
+            "",
+            "week",
+            "region",
+            "bucket(0, a)",
+            "bucket(a)",
+            "day(a), hour(a)",
+            "day,day(a),day(b),day(c),day(d)",
+        ):
             refused = self.run_command("stream", "set", "t", f"lakestream.table.partitioning={terms}", status=2)
             self.assertIn("lakestream.table.partitioning must", refused.stderr)
 
@@ -182,8 +214,14 @@ class Partitions(TopicColumnsTestCase):
         record |= {"day": "2017-11-16", "at": "1969-12-31T23:59:59Z", "local": "2017-11-16T22:31:08"}
         for n, (terms, expected) in enumerate(
             [
-                ("bucket(1000, id), bucket(1000, text), bucket(1000, day)", (2017239379 % 1000, 1210000089 % 1000, (-653330422 & 0x7FFFFFFF) % 1000)),
-                ("truncate(2, user.city), identity(user.vip), truncate(10, low), identity(text)", ("Zü", True, -10, "iceberg")),
+                (
+                    "bucket(1000, id), bucket(1000, text), bucket(1000, day)",
+                    (2017239379 % 1000, 1210000089 % 1000, (-653330422 & 0x7FFFFFFF) % 1000),
+                ),
+                (
+                    "truncate(2, user.city), identity(user.vip), truncate(10, low), identity(text)",
+                    ("Zü", True, -10, "iceberg"),
+                ),
                 ("year(day), month(local), hour(at), identity(id)", (47, 574, -1, 34)),
                 ("day(at), identity(local)", (-1, 1_510_871_468_000_000)),
             ]
@@ -214,9 +252,6 @@ class Rebuild(TopicColumnsTestCase):
         edit_checkpoint(location, edit)
         self.start_gateway()
 
-    def trim(self, topic, offset):
-        self.run_command("trim", topic, "--partition", 0, "--before", offset, "--yes")
-
     def rebuild(self, topic):
         done = json.loads(self.run_command("table", "rebuild", topic, "--json").stdout)
         return [done[count] for count in ("rows", "from_topic", "parse_errors")]
@@ -229,7 +264,7 @@ class Rebuild(TopicColumnsTestCase):
         self.feed("t", {"price": 10.5, "before": {"id": 1}}, b"not JSON", {"at": 1_704_067_200, "price": 2})
         old = self.feed("t", {"before": {"id": 2}, "note": "x"})
         self.assertEqual(self.listed()["t"]["parse_errors"], 2)
-        self.trim("t", 4)
+        self.run_command("trim", "t", "--before", 4)
         self.run_command("stream", "set", "t", "lakestream.table.types=at=timestamptz(s)")
 
         self.assertEqual(self.rebuild("t"), [5, 1, 1])
@@ -265,9 +300,9 @@ class Rebuild(TopicColumnsTestCase):
         self.assertEqual(rows(self.loaded("whole"), "m", "born")[2], ([("k", 0.5)], datetime.date(1970, 1, 2)))
 
         before = rows(self.loaded("trimmed"))
-        for offset in (2, 3):
-            self.trim("trimmed", offset)
-            self.assertEqual(self.rebuild("trimmed"), [3, 3 - offset, 1])
+        for from_topic, command in ((1, ("trim", "trimmed", "--before", 2)), (0, ("stream", "drop", "trimmed"))):
+            self.run_command(*command)
+            self.assertEqual(self.rebuild("trimmed"), [3, from_topic, 1])
             self.assertEqual(rows(self.loaded("trimmed")), before)
 
     def test_while_records_arrive_and_after_the_topic_is_deleted(self):
@@ -278,7 +313,7 @@ class Rebuild(TopicColumnsTestCase):
             self.feed("t", self.sent["t"], wait=False)
         self.assertEqual(rebuild.returncode, 0)
         self.assert_numbers_once(self.loaded("t"), 0, self.sent["t"])
-        self.run_command("stream", "drop", "t", "--yes")
+        self.run_command("stream", "drop", "t")
         self.assertEqual(self.rebuild("t"), [self.sent["t"], 0, 0])
         self.assert_numbers_once(self.loaded("t"), 0, self.sent["t"])
 

@@ -1,14 +1,24 @@
-"""ClickHouse and Spark read the tables, and Spark maintains one between our commits. They need tools/setup.sh long."""
+"""Engines read the tables, and Spark maintains one between our commits. The deep tests need tools/setup.sh long."""
 
 import json
 import subprocess
+import sys
 import unittest
 
 import tables
+from column_cases import TopicColumnsTestCase, avro_record, logical
 from gateway_test import GatewayTableTestCase, table_configs
 from tables import DAY, JANUARY_1, rows, wheels
 
 CHDB = "import chdb, sys; print(chdb.query(sys.argv[1], 'JSONCompact').bytes().decode())"
+DUCKDB = """
+import duckdb, json, sys
+db = duckdb.connect(config={"autoinstall_known_extensions": False})
+for path in sys.argv[2:]:
+    db.load_extension(path)
+db.sql("ATTACH '' AS lake (TYPE iceberg, ENDPOINT 'URL/iceberg', AUTHORIZATION_TYPE 'none')")
+print(json.dumps(db.sql(sys.argv[1]).fetchall()))
+"""
 OPEN_PACKAGES = ["java.lang", "java.lang.invoke", "java.lang.reflect", "java.io", "java.net", "java.nio", "java.util"]
 OPEN_PACKAGES += ["java.util.concurrent", "sun.nio.ch", "sun.nio.cs", "sun.security.action", "sun.util.calendar"]
 SPARK_SETTINGS = {
@@ -48,7 +58,68 @@ class ClickHouseDeep(GatewayTableTestCase):
         self.assertEqual(self.sql(f"SELECT sum(id) FROM TABLE WHERE {second_day} AND id > 2"), [[35]])
 
 
-class SparkDeep(GatewayTableTestCase):
+class _EveryType:
+    """A table that was widened, renamed and partitioned, with each type that Spark has."""
+
+    UUID = "f79c3e09-677c-4bbd-a479-3f349cb785e7"
+
+    def fill(self):
+        self.topic("typed", "schema", partitioning="day, bucket(4, city), identity(born)")
+        common = {"f": "float", "u": logical("string", "uuid"), "m": {"type": "map", "values": "int"}, "city": "string"}
+        common["born"] = logical("int", "io.debezium.time.Date")
+        value = {"f": 0.5, "u": self.UUID, "m": {"k": 2}, "city": "Oslo", "born": 1}
+        key = self.avro("typed-key", avro_record("K", id="int"), {"id": 7})
+        self.feed(
+            "typed", *[self.avro("typed-value", avro_record(late="long", **common), value | {"late": 12})] * 3, key=key
+        )
+        later = avro_record(delay=("double", "late"), **common)
+        return self.feed("typed", self.avro("typed-value", later, value | {"delay": 30.5, "city": "Lima"}), key=key)
+
+    def assert_sql(self, sql, table):
+        totals = "avg(delay), sum(f), sum(m['k']), sum(decoded_key.id), cast(max(born) AS string)"
+        self.assertEqual(sql(f"SELECT {totals} FROM {table}"), [[16.625, 2, 8, 28, "1970-01-02"]])
+        flat = f"SELECT delay, cast(u AS string) FROM {table} WHERE timestamp > '2024-01-01' AND u = '{self.UUID}'"
+        self.assertEqual(sql(f"{flat} AND city = 'Lima'"), [[30.5, self.UUID]])
+        self.assertEqual(sql(f"{flat} AND city = 'Oslo' AND born = '1970-01-02'"), [[12, self.UUID]] * 3)
+
+
+class Polars(TopicColumnsTestCase, _EveryType):
+    def test_reads_every_type(self):
+        sys.path += map(str, wheels.installed("polars").glob("lib/python3*/site-packages"))
+        import polars
+
+        frame = polars.scan_iceberg(self.fill())
+        self.assertEqual(
+            frame.select(polars.col("delay").mean(), polars.col("f").sum()).collect().rows(), [(16.625, 2)]
+        )
+        [row] = frame.filter(polars.col("city") == "Lima").collect().rows(named=True)
+        self.assertEqual(
+            (row["delay"], row["decoded_key"], row["u"].hex()), (30.5, {"id": 7}, self.UUID.replace("-", ""))
+        )
+
+
+class DuckDbDeep(TopicColumnsTestCase, _EveryType):
+    def sql(self, query):
+        script = DUCKDB.replace("URL", self.server.http_url)
+        extensions = [wheels.installed(f"duckdb-extension-{name}") for name in ("httpfs", "avro", "iceberg")]
+        files = [next(folder.glob("lib/**/*.duckdb_extension")) for folder in extensions]
+        command = [extensions[-1] / "bin/python", "-c", script, query, *files]
+        result = subprocess.run(command, capture_output=True, text=True, cwd=self.tmp, timeout=600)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        return json.loads(result.stdout)
+
+    def test_attaches_and_reads_every_type(self):
+        self.fill()
+        self.assert_sql(self.sql, 'lake."default".typed')
+        self.topic("times", "schema")
+        self.feed("times", self.avro("times-value", avro_record(t=logical("int", "time-millis")), {"t": 1500}))
+        self.run_command("table", "rebuild", "times")
+        self.assertEqual(self.sql('SELECT count(*), max(t)::string FROM lake."default".times'), [[1, "00:00:01.5"]])
+
+
+class SparkTestCase(TopicColumnsTestCase):
+    jars = "spark"
+
     def start_spark(self, catalogs):
         settings = SPARK_SETTINGS | {"spark.sql.warehouse.dir": self.tmp / "warehouse"}
         for name, properties in catalogs.items():
@@ -56,7 +127,13 @@ class SparkDeep(GatewayTableTestCase):
             properties |= {"type": "rest", "cache-enabled": "false"}
             settings |= {f"spark.sql.catalog.{name}.{key}": value for key, value in properties.items()}
         opens = [f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in OPEN_PACKAGES]
-        command = [*tables.JAVA, *opens, "-cp", f"{wheels.installed('spark')}/*", tables.HERE / "spark/SparkShell.java"]
+        command = [
+            *tables.JAVA,
+            *opens,
+            "-cp",
+            f"{wheels.installed(self.jars)}/*",
+            tables.HERE / "spark/SparkShell.java",
+        ]
         command += [f"{name}={value}" for name, value in settings.items()]
         self.spark_log = self.tmp / "spark.log"
         pipes = {
@@ -75,10 +152,47 @@ class SparkDeep(GatewayTableTestCase):
         log = [line for line in self.spark_log.read_text().splitlines() if "\tat " not in line]
         self.fail("\n".join([statement, *log[-30:]]))
 
+
+class SparkColumnsDeep(SparkTestCase, _EveryType):
+    def test_reads_every_type_and_keeps_its_own_changes(self):
+        uri = self.enterContext(tables.rest_catalog_server())
+        self.fill()
+        own = {"uri": uri, "token": tables.CATALOG_TOKEN}
+        self.start_spark({"lake": {"uri": self.server.http_url + "/iceberg"}, "own": own})
+        self.assert_sql(self.sql, "lake.default.typed")
+
+        self.env["LAKESTREAM_CATALOG_TOKEN"] = tables.CATALOG_TOKEN
+        self.create()
+        self.append([{"n": n, "xs": [n]} for n in range(4)])
+        self.export("--value", "json", "--catalog", uri)
+        for statement in [
+            "ALTER TABLE own.default.s ADD COLUMN comment string",
+            "ALTER TABLE own.default.s ADD PARTITION FIELD bucket(2, `offset`)",
+            "ALTER TABLE own.default.s SET TBLPROPERTIES ('write.update.mode' = 'merge-on-read')",
+            "ALTER TABLE own.default.s SET TBLPROPERTIES ('write.delete.mode' = 'merge-on-read')",
+            "UPDATE own.default.s SET comment = 'kept' WHERE n = 1",
+            "DELETE FROM own.default.s WHERE n = 2",
+        ]:
+            self.sql(statement)
+        self.append([{"n": 4.5, "xs": [0.5]}])
+        self.assertEqual(self.export("--catalog", uri)["parse_errors"], 0)
+        self.assertEqual(
+            self.sql("SELECT n, xs, coalesce(comment, '') FROM own.default.s ORDER BY n"),
+            [[0, [0], ""], [1, [1], "kept"], [3, [3], ""], [4.5, [0.5], ""]],
+        )
+        self.assertEqual(self.sql("SELECT count(*) FROM own.default.s"), [[4]])
+        self.assertEqual(self.sql("SELECT comment FROM own.default.s WHERE `offset` = 1"), [["kept"]])
+
+
+class OldSparkColumnsDeep(SparkColumnsDeep):
+    jars = "spark3"
+
+
+class SparkDeep(SparkTestCase):
     def test_reads_through_the_gateway_and_maintains_a_table_of_its_catalog(self):
         uri = self.enterContext(tables.rest_catalog_server())
         self.create("orders", 2, **table_configs("json"))
-        gateway = self.serve()
+        gateway = self.server
         self.start_spark(
             {"lake": {"uri": gateway.http_url + "/iceberg"}, "own": {"uri": uri, "token": tables.CATALOG_TOKEN}}
         )

@@ -90,7 +90,9 @@ class Widening(TableTestCase):
         second = {"name": "price_2", "field": "price", "type": "double"}
         edit_checkpoint(self.table, lambda checkpoint: checkpoint["columns"].append(second))
         self.commit({"price": 10.5}, {"price": 11, "new": 1})
-        self.assertEqual(rows(self.commit({"price": 0.5}), "price", "price_2"), [(10, None), (None, 10.5), (11, None), (None, 0.5)])
+        self.assertEqual(
+            rows(self.commit({"price": 0.5}), "price", "price_2"), [(10, None), (None, 10.5), (11, None), (None, 0.5)]
+        )
 
 
 class Cuts(TableTestCase):
@@ -233,8 +235,19 @@ class WideningBesideEngines(TableTestCase):
         with table.update_spec() as update:
             update.remove_field("timestamp_day")
             update.add_identity("region")
-        theirs = {"partition": 9, "offset": 0, "n": 2, "region": "üs", "xs": [2], "comment": "kept", "ticket": b"\xf0" * 16}
-        plain = [field.with_type(pyarrow.binary(16)) if field.name == "ticket" else field for field in table.schema().as_arrow()]
+        theirs = {
+            "partition": 9,
+            "offset": 0,
+            "n": 2,
+            "region": "üs",
+            "xs": [2],
+            "comment": "kept",
+            "ticket": b"\xf0" * 16,
+        }
+        plain = [
+            field.with_type(pyarrow.binary(16)) if field.name == "ticket" else field
+            for field in table.schema().as_arrow()
+        ]
         table.append(pyarrow.Table.from_pylist([theirs], pyarrow.schema(plain)).cast(table.schema().as_arrow()))
         table = self.commit({"n": 2.5, "xs": [0.5]})
         self.assertEqual(rows(table, "n", "xs", "comment"), [(1, [1], None), (2.5, [0.5], None), (2, [2], "kept")])
