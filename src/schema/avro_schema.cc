@@ -138,7 +138,8 @@ class AvroParser {
     const std::string* const name = json.kind == JsonKind::kString ? &json.text : FindText(json, "type");
     if (name == nullptr) return InvalidArgument("a type must be a name, a union, or an object whose type is a name");
     if (const std::optional<Kind> primitive = FindAvroPrimitive(*name)) {
-      if (json.Find("logicalType") == nullptr) return &schema_.PlainType(*primitive);
+      const bool plain = json.Find("logicalType") == nullptr && json.Find("connect.name") == nullptr;
+      if (plain) return &schema_.PlainType(*primitive);
       Type& type = schema_.AddType(*primitive);
       if (logical_types_ == LogicalTypes::kApply) ApplyLogicalType(json, type);
       return &type;

@@ -65,7 +65,10 @@ class RegistryColumns(TopicColumnsTestCase):
         new = self.avro("t-value", renamed, {"total": 2, "box": {"b": 0.5}, "unset": None})
         one, two = (1, {"b": 1}, None), (2, {"b": 0.5}, None)
         self.assertEqual(self.both_ways("t", [old, new, old], "total", "box", "unset"), [one, two, one])
-        self.assertEqual(self.table.schema().find_field("total").field_id, 8)
+        field_id = self.table.schema().find_field("total").field_id
+        self.assertEqual(
+            {s.find_column_name(field_id) for s in self.table.schemas().values()} - {None}, {"amount", "total"}
+        )
         self.assertEqual(self.both_ways("late", [new, old], "total", "box", "unset"), [two, one])
 
     def test_protobuf_fields_are_their_numbers(self):
@@ -158,16 +161,16 @@ class DeclaredTypes(TopicColumnsTestCase):
     def test_for_a_new_table_and_for_one_with_rows(self):
         self.topic("t", "json", types="price=decimal(12, 2), at=timestamptz(s), items[].sku=string")
         self.feed("t", {"price": 10, "at": 1_704_067_200, "items": [{"sku": 7}], "zip": 2134, "count": "12"})
-        self.feed("t", {"price": 0.125})
+        self.feed("t", {"price": 0.125, "items": []})
         self.declare("price=decimal(12,3),zip=string,count=int64,later=double")
         wait_until(lambda: types_of(self.loaded("t"), "zip") == ["string"])
-        table = self.feed("t", {"price": 0.125, "zip": "02134", "count": "13", "later": 1})
+        table = self.feed("t", {"price": 0.125, "zip": "02134", "count": "13", "later": 1, "items": []})
         self.assertEqual(
             rows(table, "price", "at", "items", "zip", "count", "later"),
             [
                 (10, datetime.datetime(2024, 1, 1, tzinfo=UTC), [{"sku": "7"}], "2134", 12, None),
-                (None,) * 6,
-                (Decimal("0.125"), None, None, "02134", 13, 1),
+                (None, None, [], None, None, None),
+                (Decimal("0.125"), None, [], "02134", 13, 1),
             ],
         )
         self.assertEqual((types_of(table, "later"), self.listed()["t"]["parse_errors"]), (["double"], 1))

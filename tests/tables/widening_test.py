@@ -123,7 +123,8 @@ class Cuts(TableTestCase):
 
     def assert_says(self, found, said):
         if isinstance(said, dict):
-            self.assertEqual({name for name, value in found.items() if value is not None}, set(said))
+            # pyiceberg reads a null list of structs as an empty one.
+            self.assertEqual({name for name, value in found.items() if value not in (None, [])}, set(said))
             for name, value in said.items():
                 self.assert_says(found[name], value)
         elif isinstance(said, list):
@@ -135,6 +136,7 @@ class Cuts(TableTestCase):
             self.assertEqual(found, Decimal(str(said)) if isinstance(found, Decimal) else said)
 
     def test_values_do_not_depend_on_commits(self):
+        compared = 0
         for seed in self.seeds:
             chance = random.Random(seed)
             shape = self.shape(chance)
@@ -152,9 +154,11 @@ class Cuts(TableTestCase):
                 results.append((dict(zip(leaves, types_of(table, *leaves), strict=True)), found))
                 self.assertEqual(results[-1], results[0], f"seed {seed}, cuts {cuts}")
             for row, record in zip(results[0][1], records, strict=True):
-                # A zone ends up in a column of its own type only if it came first.
+                # A field that begins with a time takes no other text.
                 if row["parse_error"] is None:
                     self.assert_says(row, record)
+                    compared += 1
+        self.assertGreater(compared, 8 * len(self.seeds))
 
 
 class CutsDeep(Cuts):
