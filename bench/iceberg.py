@@ -6,11 +6,14 @@ schemas   Avro and Protobuf records of 20 fields, per CPU second
 latency   from a producer's acknowledgement until a query finds the record
 memory    a gateway with 100 tables of 10 partitions, beside one without tables
 commits   commit time, metadata size and file count over 10,000 commits; TMPDIR=/dev/shm saves their syncs
+widening  memory and time to widen one column of a table of 1 GiB
 """
 
 import argparse
+import base64
 import json
 import random
+import re
 import resource
 import shutil
 import statistics
@@ -205,12 +208,40 @@ def measure_commits(folder: Path, scale: float) -> None:
     print(f"second half to first: {ratios}; target 1.25: {verdict(max(growth) <= 1.25)}")
 
 
+def measure_widening(folder: Path, scale: float) -> None:
+    chance, count = random.Random(1), 0
+    lakestream(folder, "stream", "create", "s")
+    for _ in range(max(round(16 * scale), 1)):
+        pads = (base64.b64encode(chance.randbytes(1023)) for _ in range(65_536))
+        lines = [b'{"n":%d,"pad":"%s"}' % pair for pair in enumerate(pads, count)]
+        lakestream(folder, "append", "s", stdin=b"\n".join(lines))
+        count += len(lines)
+    export = ["export", "s", str(folder / "table"), "--value=json", "--iceberg"]
+    lakestream(folder, *export)
+    size = int(load(folder / "table").current_snapshot().summary["total-files-size"])
+    lakestream(folder, "append", "s", stdin=b'{"n":0.5}')
+    began, peak_kib = time.monotonic(), 0
+    # The usage of a child would include this process's memory before the exec.
+    with subprocess.Popen([harness.LAKESTREAM, *export, "--quiet", "--deployment", folder / "data"]) as process:
+        while process.poll() is None:
+            found = re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{process.pid}/status").read_text())
+            peak_kib = int(found[1]) if found else peak_kib
+            time.sleep(0.02)
+    seconds = time.monotonic() - began
+    total = sum(load(folder / "table").scan(selected_fields=["n"]).to_arrow()["n"].to_pylist())
+    if total != count * (count - 1) / 2 + 0.5:
+        sys.exit(f"the widened column has the sum {total}")
+    print(f"{size / MIB:.0f} MiB in {seconds:.1f} s, with {peak_kib / 1024:.0f} MiB of memory;", end=" ")
+    print(f"target 256: {verdict(peak_kib <= 256 * 1024)}")
+
+
 BENCHMARKS: dict[str, Callable[[Path, float], None]] = {
     "speed": measure_speed,
     "schemas": measure_schemas,
     "latency": measure_latency,
     "memory": measure_memory,
     "commits": measure_commits,
+    "widening": measure_widening,
 }
 
 
