@@ -140,6 +140,18 @@ class RegistryColumns(TopicColumnsTestCase):
         self.assertEqual([error is not None for (error,) in rows(table, "parse_error")[22:]], [bool(n) for n in nulls])
         self.assertEqual(len(rows(table, "offset", row_filter=IsNaN("f"))), 3)
 
+    def test_decimals_with_a_scale_of_their_own(self):
+        schema = avro_record(d=avro_record("io.debezium.data.VariableScaleDecimal", scale="int", value="bytes"))
+        parts = [(2, b"\xfb\x2e"), (-3, b"\x07"), (19, b"\x01"), (-99, b"\x01"), (2**31 - 1, b"\x01"), (0, b"")]
+        records = [self.avro("t-value", schema, {"d": {"scale": scale, "value": value}}) for scale, value in parts]
+        text = 'import "confluent/type/decimal.proto"; message M { confluent.type.Decimal d = 1; }'
+        records.append(self.protobuf("other", text, b"\x0a\x07\x0a\x01\x0f\x10\x02\x18\x01"))
+        self.topic("t", "schema")
+        table = self.feed("t", *records)
+        expected = [Decimal("-12.34"), 7000, None, None, None, None, Decimal("1.5")]
+        found = [(d, error is None) for d, error in rows(table, "d", "parse_error")]
+        self.assertEqual(found, [(d, d is not None) for d in expected])
+
     def test_keys_with_a_schema_are_decoded(self):
         self.topic("t", "schema")
         value = self.avro("t-value", avro_record(n="long"), {"n": 1})

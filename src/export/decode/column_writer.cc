@@ -4,6 +4,7 @@
 #include <array>
 #include <bit>
 #include <charconv>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
@@ -101,6 +102,7 @@ void ColumnWriter::Bind(const schema::Type& type, ColumnValues& values, Slot& sl
 void ColumnWriter::StartRow(std::size_t record_bytes) {
   current_ = &root_;
   frames_.clear();
+  decimal_.reset();
   json_.Reset(&discarded_);
   row_ = values_.empty() ? 0 : values_[0].size();
   cells_left_ = std::min(kFreeCells + kCellsPerByte * static_cast<std::int64_t>(record_bytes), kMaxCellsPerRow);
@@ -169,6 +171,15 @@ void ColumnWriter::AppendBytes(std::string_view bytes) {
   if (ColumnValues* const values = Target()) values->AppendString(bytes);
 }
 
+void ColumnWriter::FinishDecimal() {
+  DecimalParts parts = *std::exchange(decimal_, std::nullopt);
+  if (!parts.unscaled || std::abs(parts.scale) > schema::kMaxWideDecimalDigits) return Misfit();
+  for (; parts.scale < 0; ++parts.scale) {
+    if (__builtin_mul_overflow(*parts.unscaled, 10, &*parts.unscaled)) return Misfit();
+  }
+  Convert({ColumnType::kDecimal, *parts.unscaled, static_cast<int>(parts.scale)});
+}
+
 // Parquet cannot store a null key, and engines fail on a repeated one.
 void ColumnWriter::FinishMap(ColumnValues& map) {
   const ColumnValues& keys = map.children[0].children[0];
@@ -196,6 +207,10 @@ void ColumnWriter::Null() {
 
 void ColumnWriter::Integer(const schema::Type& type, std::int64_t value) {
   if (json_.open()) return json_.Integer(type, value);
+  if (decimal_) {
+    if (decimal_->at_scale) decimal_->scale = value;
+    return;
+  }
   if (!current_->converts) return AppendWord(value);
   Convert({current_->natural, table_.native_types ? InColumnUnit(type.annotation, value) : value});
 }
@@ -238,6 +253,10 @@ void ColumnWriter::Text(std::string_view text) {
 
 void ColumnWriter::Binary(std::string_view bytes) {
   if (json_.open()) return json_.Binary(bytes);
+  if (decimal_) {
+    decimal_->unscaled = schema::ReadUnscaled(bytes);
+    return;
+  }
   Charge(static_cast<std::int64_t>(bytes.size() / kBytesPerCell));
   if (!current_->converts) return AppendBytes(bytes);
   Convert({.type = current_->natural == ColumnType::kUuid ? ColumnType::kUuid : ColumnType::kBinary, .bytes = bytes});
@@ -246,6 +265,10 @@ void ColumnWriter::Binary(std::string_view bytes) {
 void ColumnWriter::Begin(const schema::Type& type) {
   if (json_.open()) return json_.Begin(type);
   if (!frames_.empty() && !HasMembers(*frames_.back().type)) Charge(current_->leaves);
+  if (current_->values != nullptr && current_->natural == ColumnType::kDecimal) {
+    decimal_ = DecimalParts{&type};
+    return;
+  }
   const bool root = current_ == &root_ && root_has_members_;
   if (root || (current_->values != nullptr && current_->values->column->type != ColumnType::kString)) {
     frames_.push_back(Frame{current_, &type, 0});
@@ -259,12 +282,17 @@ void ColumnWriter::Begin(const schema::Type& type) {
 
 void ColumnWriter::Member(std::size_t index) {
   if (json_.open()) return json_.Member(index);
+  if (decimal_) {
+    decimal_->at_scale = decimal_->type->fields[index].name == "scale";
+    return;
+  }
   Frame& frame = frames_.back();
   frame.member = index + 1;
   current_ = &frame.slot->children[index];
 }
 
 void ColumnWriter::End() {
+  if (decimal_) return FinishDecimal();
   if (json_.open()) {
     json_.End();
     if (json_.open()) return;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -52,6 +53,13 @@ class ColumnWriter final : public schema::ValueVisitor {
     const schema::Type* type = nullptr;
     std::size_t member = 0;  // one more than the index
   };
+  /// A record that is one decimal, while its fields are read.
+  struct DecimalParts {
+    const schema::Type* type = nullptr;
+    bool at_scale = false;
+    std::int64_t scale = 0;
+    std::optional<Int128> unscaled = {};
+  };
 
   void Bind(const schema::Type& type, ColumnValues& values, Slot& slot);
   void BindMembers(const schema::Type& type, const std::vector<TableColumn>& columns, std::vector<ColumnValues>& values,
@@ -61,6 +69,7 @@ class ColumnWriter final : public schema::ValueVisitor {
   void Convert(const Cell& cell);
   void ConvertText(std::string_view text);
   void AppendBytes(std::string_view bytes);
+  void FinishDecimal();
   void FinishMap(ColumnValues& map);
   void Misfit();
   void Charge(std::int64_t cells);
@@ -72,6 +81,7 @@ class ColumnWriter final : public schema::ValueVisitor {
   Slot nowhere_;
   Slot* current_ = nullptr;  // of the next value
   std::vector<Frame> frames_;
+  std::optional<DecimalParts> decimal_;
   schema::JsonWriter json_;  // takes over inside a value that has a string column, or none
   std::string discarded_;
   std::vector<std::string_view> keys_;  // of the map that is being finished

@@ -50,6 +50,17 @@ ColumnType PlainTypeFor(const Type& type) {
   }
 }
 
+/// A record of an unscaled `value` and its `scale`.
+bool IsDecimalRecord(const Type& type) {
+  if (type.name != "io.debezium.data.VariableScaleDecimal" && type.name != "confluent.type.Decimal") return false;
+  const auto fits = [](const schema::Field& field) {
+    if (field.type->logical != Logical::kNone) return false;
+    if (field.name == "value") return field.type->kind == Kind::kBytes;
+    return field.name == "scale" ? field.type->kind == Kind::kInt : field.type->kind == Kind::kUint32;
+  };
+  return type.kind == Kind::kRecord && std::ranges::all_of(type.fields, fits);
+}
+
 /// A column of JSON text.
 TableColumn TextColumnFor(const std::string& field) { return TableColumn{field, field, ColumnType::kString, {}}; }
 
@@ -75,7 +86,9 @@ class ColumnDesigner {
   TableColumn Design(const std::string& field, const Type& nullable) {
     const Type& type = nullable.WithoutNull();
     TableColumn column{field, field, ColumnTypeFor(type, table_.native_types), {}};
-    if (column.type == ColumnType::kDecimal) {
+    if (column.type == ColumnType::kDecimal && type.kind == Kind::kRecord) {
+      SetColumnType(column, WideDecimalColumn());
+    } else if (column.type == ColumnType::kDecimal) {
       column.precision =
           type.logical == Logical::kDecimal ? std::min(type.precision, schema::kMaxDecimalDigits) : kUint64Digits;
       column.scale = type.scale;
@@ -281,6 +294,7 @@ ColumnType ColumnTypeFor(const Type& type, bool native_types) {
     case Annotation::kZonedText: return ColumnType::kTimestampTz;
     case Annotation::kNone: break;
   }
+  if (IsDecimalRecord(type)) return ColumnType::kDecimal;
   return type.kind == Kind::kFloat ? ColumnType::kFloat : PlainTypeFor(type);
 }
 
