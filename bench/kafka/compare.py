@@ -109,7 +109,8 @@ class Comparison:
 
     def local_brokers(self, fsync: bool = True) -> list[Broker]:
         if not self.brokers:
-            gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=self.options.deployment)
+            arguments = ["--no-sync"] if self.options.no_sync else []
+            gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, self.options.deployment, arguments=arguments)
             self.brokers = [Broker("gateway", self.stack.enter_context(gateway))]
             if self.options.baseline:
                 baseline = harness.Gateway(GATEWAY_SETTINGS | self.options.set)
@@ -159,7 +160,7 @@ class Comparison:
 
     def waiting(self, label: str, producers: int) -> None:
         for broker in self.local_brokers():
-            if broker.name == "Kafka":
+            if broker.name == ("Kafka, fsync" if self.options.no_sync else "Kafka"):
                 continue
             topic = broker.new_topic(self.options.waiting_partitions)
             puts = wal_puts(broker) if broker.name == "gateway" else None
@@ -386,6 +387,7 @@ def main() -> None:
     parser.add_argument("--s3-client", default=S3_CLIENT, help="producer properties for throughput on S3")
     parser.add_argument("--deployment", help="for the gateway, in place of a temporary embedded one")
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a gateway setting")
+    parser.add_argument("--no-sync", action="store_true", help="run the local gateway with that option")
     parser.add_argument("--gateway-only", action="store_true", help="leave Apache Kafka out")
     parser.add_argument("--baseline", metavar="COMMAND", help="another build, to run in place of Apache Kafka")
     parser.add_argument("--profile", type=Path, metavar="DIR", help="write the gateway's perf data of each step here")

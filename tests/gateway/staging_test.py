@@ -3,11 +3,12 @@
 import json
 import os
 import shutil
+import subprocess
 import unittest
 
 import producing as p
 import wire
-from harness import GatewayTest, wait_until
+from harness import LAKESTREAM, GatewayTest, wait_until
 
 STAGED = "lakestream_writer_staged_objects_total"
 UNPACKED = "lakestream_writer_unpacked_bytes"
@@ -86,8 +87,9 @@ class Staging(GatewayTest):
         gateway.stop()
 
         shutil.rmtree(self.tmp / "data/meta")
-        report = gateway.run("restore", self.tmp / "backup", "--json", check=False)
-        self.assertEqual(json.loads(report.stdout.splitlines()[-1])["lost_entries"], 2, report.stdout)
+        command = [LAKESTREAM, "restore", self.tmp / "backup", "--to", gateway.deployment, "--json"]
+        report = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual((report.returncode, json.loads(report.stdout)["lost_entries"]), (0, 2), report.stderr)
         self.assertTrue(self.staged_keys(gateway))
         gateway.start()
         wait_until(lambda: not self.staged_keys(gateway), 120)
