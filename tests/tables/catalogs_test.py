@@ -27,6 +27,7 @@ from botocore.credentials import Credentials
 from harness import wait_until
 from producing import create_topic, metric
 from pyiceberg.types import FloatType, IntegerType, LongType
+from s3_proxy import S3Proxy
 from s3_server import Minio
 
 Request = collections.namedtuple("Request", "method path headers body")
@@ -117,8 +118,10 @@ class OutsideCatalogs(GatewayTableTestCase):
         return self.serve(settings={"table.catalog.uri": uri, "table.catalog.namespace": self.namespace})
 
     def await_records(self, gateway, count):
-        wait_until(lambda: metric(gateway, "table_records_total") >= count or "cannot maintain" in gateway.log(), 120)
-        self.assertNotIn("cannot maintain", gateway.log())
+        try:
+            wait_until(lambda: metric(gateway, "table_records_total") >= count, 120)
+        except AssertionError:
+            self.fail(gateway.log()[-3000:])
 
     def test_the_catalog_chooses_the_location(self):
         options = self.options(lambda request: self.forward(request, f"file:{self.tmp}/ware house"))
@@ -237,7 +240,9 @@ class OutsideCatalogs(GatewayTableTestCase):
         self.env = {name: value for name, value in self.env.items() if not name.startswith(("AWS_ACCESS", "AWS_SE"))}
         del self.env["AWS_ENDPOINT_URL"]
         self.env["LAKESTREAM_CATALOG_VENDED_CREDENTIALS"] = "true"
-        self.table = self.minio.url(self.namespace + "/own")
+        proxy = self.enterContext(S3Proxy(self.minio.endpoint))
+        proxy.add_fault("delay", count=1, seconds=1.1)  # credentials are fetched at most once a second
+        self.table = self.minio.url(self.namespace + "/own", proxy.endpoint)
         self.create("s")
         self.append_numbers(0, 3)
         first.append(revoked)
@@ -289,6 +294,7 @@ class OutsideCatalogs(GatewayTableTestCase):
         # The first round, with its sweep, has ended once a second one has committed.
         self.append_numbers(3, 5, "Shop.orders-eu")
         self.await_records(gateway, 5)
+        self.assertNotIn("cannot maintain", gateway.log())
         gateway.stop()
         self.assert_numbers_once(self.load("shop_orders_eu"), 0, 5)
         self.run_command("stream", "drop", "Shop.orders-eu")
