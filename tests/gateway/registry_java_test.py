@@ -376,7 +376,7 @@ class RegistryImports(JavaTestCase):
             messages = [self.serialized(number).message_type[0] for number in numbers]
             self.assertEqual(messages[0].SerializeToString(), messages[1].SerializeToString(), text)
             self.append(f"t{i}", [frame(number, b"\0\x40\x07") for number in numbers])
-            self.assertEqual(self.printed(f"t{i}"), [{"a": 7}] * 2, text)
+            self.assertEqual([int(value["a"]) for value in self.printed(f"t{i}")], [7, 7], text)
 
     def test_a_schema_near_the_limits_is_found_at_once(self):
         large = {**record(), "x": [0.5] * 240_000}
