@@ -418,6 +418,15 @@ class RegistryImports(JavaTestCase):
             self.assertEqual(answers[-1], outcome)
             self.assertTrue(len(answers) > 1 or self.r.get("/subjects/s/versions")[-1] == 21)
 
+    def test_a_listing_of_more_descriptors_than_are_cached_ends(self):
+        fields = "".join(f"int32 {'f' * 400}{i} = {i};" for i in range(1, 1001))
+        for i in range(20):
+            self.r.register(f"s{i}", P3 + f"message M{i} {{{fields}}}", "PROTOBUF")
+        answers = [self.r.get("/schemas?format=serialized")]
+        while answers[-1] == "error 50001" and len(answers) <= 20:
+            answers.append(self.r.get("/schemas?format=serialized"))
+        self.assertEqual(len(answers[-1]), 20, answers[-1][:1])
+
     def test_flawed_schemas_can_only_be_imported(self):
         flawed = [(P3 + "message M { Missing a = 1; }", "PROTOBUF"), ({"$ref": "http://localhost/other.json"}, "JSON")]
         flawed += [(P3 + f"message M {{ int32 a = 1; {more} }}", "PROTOBUF") for more in ("bool b = 1;", "bool a = 2;")]

@@ -10,6 +10,7 @@
 #include "schema/avro_schema.h"
 #include "schema/json_schema.h"
 #include "schema/protobuf/protobuf_schema.h"
+#include "schema/store/record_scanner.h"
 
 namespace lakestream::schema {
 namespace {
@@ -61,6 +62,7 @@ Result<LoadedPtr> ParseSource(const SchemaText& source, std::span<const Dependen
 }
 
 Result<SchemaText> DecodeSchemaText(std::string_view value, const std::string& part) {
+  if (std::optional<SchemaText> scanned = ScanSchemaText(value)) return *std::move(scanned);
   LS_ASSIGN(JsonFields fields, JsonFields::Parse(value, PartKey(part)));
   return TakeSchemaText(fields);
 }

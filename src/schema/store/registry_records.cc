@@ -11,7 +11,7 @@
 #include "base/try.h"
 #include "codec/base64.h"
 #include "codec/crc32c.h"
-#include "schema/store/bucket_scanner.h"
+#include "schema/store/record_scanner.h"
 
 namespace lakestream::schema {
 namespace {

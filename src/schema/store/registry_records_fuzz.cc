@@ -1,7 +1,7 @@
 #include <string>
 
 #include "fuzz/fuzz_target.h"
-#include "schema/store/bucket_scanner.h"
+#include "schema/store/record_scanner.h"
 #include "schema/store/registry_records.h"
 
 // Input: the registry's head, a bucket, or the text of a schema.

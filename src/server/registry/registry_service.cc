@@ -224,12 +224,17 @@ class RegistryService::Impl {
   Task<Status> ConvertToRequestedFormat(RegistryCall& call, const schema::SubjectVersion& version,
                                         schema::SchemaText& text) {
     const bool serialized = call.request.Query("format") == "serialized";
-    if (text.language == schema::Language::kProtobuf && (serialized || schema::IsSerializedProtobuf(text.text))) {
-      LS_CO_TRY(call.CheckWork());
-      LS_CO_ASSIGN(const schema::LoadedPtr loaded, co_await call.Load(version, schema::Detail::kForms));
-      call.work.MarkProgress();
-      text.text = serialized ? loaded->forms.proto_base64 : loaded->forms.canonical;
+    if (text.language != schema::Language::kProtobuf || (!serialized && !schema::IsSerializedProtobuf(text.text))) {
+      co_return OkStatus();
     }
+    // The parsed schemas of a listing may not fit the reader's cache, but its texts are far smaller.
+    const std::string key = (serialized ? "descriptor " : "text ") + version.part;
+    text.text = call.work.Recall(key);
+    if (!text.text.empty()) co_return OkStatus();
+    LS_CO_TRY(call.CheckWork());
+    LS_CO_ASSIGN(const schema::LoadedPtr loaded, co_await call.Load(version, schema::Detail::kForms));
+    text.text = serialized ? loaded->forms.proto_base64 : loaded->forms.canonical;
+    call.work.Remember(key, text.text);
     co_return OkStatus();
   }
 

@@ -8,7 +8,7 @@
 #include "meta/memory/memory_metadata_store.h"
 #include "runtime/sim/sim_runtime.h"
 #include "runtime/when_all.h"
-#include "schema/store/bucket_scanner.h"
+#include "schema/store/record_scanner.h"
 #include "schema/store/registry_records.h"
 #include "server/http/http_router.h"
 #include "server/registry/client_turns.h"
@@ -155,6 +155,26 @@ TEST(RegistryRecords, TheScannerDecodesWhatTheEncoderWrites) {
     }
     EXPECT_FALSE(schema::ScanBucket(encoded.substr(0, at)).has_value());
   }
+}
+
+TEST(RegistryRecords, TheScannerDecodesTextsAsTheParserDoes) {
+  schema::SchemaText text{schema::Language::kProtobuf, "a \"schema\":\"\\\n\r\t\xc3\xa9\"}", {{"n", "s", 1}}};
+  const auto encode = [](const schema::SchemaText& one) { return DumpJson(schema::SchemaTextToJson(one)); };
+  const std::string encoded = encode(text);
+  EXPECT_EQ(encode(schema::ScanSchemaText(encoded).value()), encoded);
+  for (std::size_t at = 0; at < encoded.size(); ++at) {
+    for (const char c : std::string_view("nu\"\\,{}\n\xff")) {
+      std::string damaged = encoded;
+      damaged[at] = c;
+      const std::optional<schema::SchemaText> taken = schema::ScanSchemaText(damaged);
+      if (!taken) continue;
+      Result<JsonFields> fields = JsonFields::Parse(damaged, "part");
+      ASSERT_TRUE(fields.ok()) << damaged;
+      EXPECT_EQ(encode(schema::TakeSchemaText(*fields).value()), encode(*taken));
+    }
+  }
+  text.metadata = ParseJson(R"({"properties":{"schema":"x"}})", "metadata").value();
+  EXPECT_FALSE(schema::ScanSchemaText(encode(text)).has_value());
 }
 
 TEST_F(RegistryTest, LeavesNoGarbage) {

@@ -6,6 +6,7 @@ namespace lakestream::server {
 namespace {
 
 constexpr std::size_t kMaxCachedResults = 200'000;
+constexpr std::size_t kMaxCachedResultBytes = std::size_t{64} << 20;
 constexpr std::size_t kMaxKeptSchemas = 64;
 constexpr std::size_t kMaxKeptSchemaBytes = std::size_t{64} << 20;
 
@@ -13,10 +14,10 @@ constexpr std::size_t kMaxKeptSchemaBytes = std::size_t{64} << 20;
 constexpr std::size_t kMaxRequestWork = 200'000'000;
 constexpr std::size_t kWorkOfRead = 50'000;
 constexpr std::size_t kWorkOfByte = 10;
-constexpr std::size_t kWorkOfUnit = 400;
+constexpr std::size_t kWorkOfUnit = 600;
 constexpr std::size_t kWorkOfUnitWithForms = 1'200;
 constexpr std::size_t kWorkOfComparison = 20'000;
-constexpr std::size_t kWorkOfComparisonStep = 30;
+constexpr std::size_t kWorkOfComparisonStep = 50;
 
 std::size_t WorkOfParse(const schema::LoadedSchema& parsed) {
   const bool forms = parsed.detail == schema::Detail::kForms;
@@ -34,8 +35,11 @@ std::string ResultCache::Find(const std::string& key) {
 
 void ResultCache::Add(const std::string& key, const std::string& result) {
   const MutexLock lock(mutex_);
-  if (results_.size() == kMaxCachedResults) results_.clear();
-  results_.emplace(key, result);
+  if (results_.size() == kMaxCachedResults || result_bytes_ > kMaxCachedResultBytes) {
+    results_.clear();
+    result_bytes_ = 0;
+  }
+  if (results_.emplace(key, result).second) result_bytes_ += result.size();
 }
 
 void ResultCache::KeepParsed(const std::string& identity, schema::LoadedPtr parsed) {

@@ -30,6 +30,7 @@ class ResultCache {
   Mutex mutex_;
   std::deque<std::pair<std::string, schema::LoadedPtr>> parsed_ LS_GUARDED_BY(mutex_);
   std::map<std::string, std::string> results_ LS_GUARDED_BY(mutex_);
+  std::size_t result_bytes_ LS_GUARDED_BY(mutex_) = 0;
 };
 
 /// The work of one request in all its attempts, counted rather than timed so that load does not change the outcome.
@@ -45,9 +46,7 @@ class RequestWork {
 
   std::string Recall(const std::string& key) { return results_.Find(key); }
   void Remember(const std::string& key, const std::string& result);
-  /// For a result that the reader's cache keeps.
-  void MarkProgress() { progressed_ = true; }
-  /// The same for a parsed schema, but only the first time: a cache may drop it before every retry.
+  /// Counts a parsed schema as progress, but only the first time: a cache may drop it before every retry.
   void MarkFirstParse(const std::string& key, const schema::LoadedSchema& parsed);
 
   /// Never before some progress, or else no retry could succeed.

@@ -1,9 +1,12 @@
-#include "schema/store/bucket_scanner.h"
+#include "schema/store/record_scanner.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
 #include <string>
 #include <utility>
+
+#include "codec/utf8.h"
 
 namespace lakestream::schema {
 namespace {
@@ -106,12 +109,48 @@ class BucketScanner {
   std::string_view rest_;
 };
 
+/// The inside of a JSON string that has only the usual escapes.
+std::optional<std::string> UnescapeUsual(std::string_view rest) {
+  const auto is_special = [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == '"' || c == '\\'; };
+  if (!IsUtf8(rest)) return std::nullopt;
+  std::string text;
+  text.reserve(rest.size());
+  while (true) {
+    const auto plain = static_cast<std::size_t>(std::ranges::find_if(rest, is_special) - rest.begin());
+    text.append(rest.substr(0, plain));
+    if (plain == rest.size()) return text;
+    if (rest[plain] != '\\' || plain + 1 == rest.size()) return std::nullopt;
+    const std::size_t escape = std::string_view("\"\\nrt").find(rest[plain + 1]);
+    if (escape == std::string_view::npos) return std::nullopt;
+    text += "\"\\\n\r\t"[escape];
+    rest.remove_prefix(plain + 2);
+  }
+}
+
 }  // namespace
 
 std::optional<SubjectMap> ScanBucket(std::string_view value) {
   SubjectMap subjects;
   if (!BucketScanner(value).WholeBucket(subjects)) return std::nullopt;
   return subjects;
+}
+
+std::optional<SchemaText> ScanSchemaText(std::string_view value) {
+  // The text is the last member. If this finds a property of the metadata instead, a quote follows it.
+  constexpr std::string_view kKey = R"("schema":")";
+  const std::size_t key = value.find(kKey);
+  if (key == std::string_view::npos || key == 0 || (value[key - 1] != '{' && value[key - 1] != ','))
+    return std::nullopt;
+  const std::string_view rest = value.substr(key + kKey.size());
+  if (!rest.ends_with("\"}")) return std::nullopt;
+  std::optional<std::string> text = UnescapeUsual(rest.substr(0, rest.size() - 2));
+  if (!text) return std::nullopt;
+  Result<JsonFields> others = JsonFields::Parse(std::string(value.substr(0, key + kKey.size())) + "\"}", "part");
+  if (!others.ok()) return std::nullopt;
+  Result<SchemaText> schema = TakeSchemaText(*others);
+  if (!schema.ok()) return std::nullopt;
+  schema->text = *std::move(text);
+  return *std::move(schema);
 }
 
 }  // namespace lakestream::schema
