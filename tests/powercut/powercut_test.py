@@ -159,6 +159,16 @@ class PowerCut(unittest.TestCase):
                 states += 1
         print(f"\n{len(lines)} calls recorded, {len(cuts)} cuts, {states} states looked at", file=sys.stderr)
 
+    def test_a_cut_before_the_first_commit_leaves_a_usable_folder(self):
+        """One random state for each moment is too few: only some of them have a torn metadata file."""
+        state = disk.Disk(self.recording.inode)
+        for i, line in enumerate(self.recording.lines):
+            if line.startswith("dwrite "):
+                break
+            state.play(line)
+            for seed in range(12 if line.startswith("write ") else 0):
+                self.assertIsNone(self.look(state, random.Random(seed), False), f"after line {i}, seed {seed}")
+
     @staticmethod
     def said(line):
         return bytes.fromhex(line[5:]) if line.startswith("said ") else b""

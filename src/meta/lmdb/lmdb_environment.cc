@@ -24,8 +24,8 @@ namespace lakestream {
 namespace {
 
 /// What may lie in a directory that becomes a store: whoever made it before may have died on the way.
-constexpr std::array<std::string_view, 8> kOwnNames = {
-    ".", "..", "data.mdb", "lock.mdb", "sessions", "changes", "lost+found", kNoSyncFile};
+constexpr std::array<std::string_view, 9> kOwnNames = {
+    ".", "..", "data.mdb", "data.mdb.partial", "lock.mdb", "sessions", "changes", "lost+found", kNoSyncFile};
 constexpr Duration kCloseLook = std::chrono::milliseconds(5);
 constexpr int kMaxReopens = 300;
 constexpr int kMaxMapRounds = 100;

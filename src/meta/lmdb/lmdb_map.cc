@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <tuple>
 
 #include "base/invariant.h"
 #include "meta/lmdb/process_identity.h"
@@ -33,6 +34,24 @@ bool HasAddressSpace(std::uint64_t bytes) {
 }
 
 }  // namespace
+
+// LMDB does not sync the root pages of a new file, so a power cut could leave one that it can never open.
+void LmdbMap::CreateDataFile(const std::string& directory) {
+  const UniqueFd parent = OpenParent(directory);
+  const std::string partial = directory + "/data.mdb.partial";
+  unlink(partial.c_str());
+  CreateSharedFile(parent.get(), "data.mdb.partial", kLmdbFileMode);
+  MDB_env* env = nullptr;
+  if (mdb_env_create(&env) == 0) {
+    const bool ready = mdb_env_set_mapsize(env, kMapUnit) == 0 &&
+                       mdb_env_open(env, partial.c_str(), MDB_NOSUBDIR | MDB_NOLOCK, kLmdbFileMode) == 0 &&
+                       mdb_env_sync(env, 1) == 0;
+    mdb_env_close(env);
+    if (ready) std::ignore = linkat(parent.get(), "data.mdb.partial", parent.get(), "data.mdb", 0);
+  }
+  unlink(partial.c_str());
+  CreateSharedFile(parent.get(), "data.mdb", kLmdbFileMode);  // if the above failed, as it does without hard links
+}
 
 Result<std::unique_ptr<LmdbMap>> LmdbMap::Open(const std::string& directory, std::uint64_t map_size, bool no_sync) {
   MDB_env* env = nullptr;

@@ -24,6 +24,8 @@ class LmdbMap {
   /// Blocks. Takes no write lock. Returns null if the caller should try again shortly: since 0.9.26, LMDB destroys its
   /// mutexes when the last process closes, even if another one is opening at that moment.
   static Result<std::unique_ptr<LmdbMap>> Open(const std::string& directory, std::uint64_t map_size, bool no_sync = false);
+  /// Blocks. Creates a data file without records, unless there is one. Failures show when it is opened.
+  static void CreateDataFile(const std::string& directory);
   ~LmdbMap();
   LmdbMap(const LmdbMap&) = delete;
   LmdbMap& operator=(const LmdbMap&) = delete;

@@ -11,6 +11,7 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "meta/lmdb/lmdb_map.h"
 #include "meta/lmdb/session_locks.h"
 #include "runtime/posix/directories.h"
 #include "runtime/posix/shared_access.h"
@@ -64,7 +65,7 @@ Status CreateStoreLocked(int parent, const std::string& directory, bool no_sync)
     LS_TRY(WriteMark(file.get(), path, kSyncedState));
     LS_TRY(SyncDirectory(directory));
   }
-  CreateSharedFile(parent, "data.mdb", kStoreFileMode);
+  LmdbMap::CreateDataFile(directory);
   return OkStatus();
 }
 

@@ -17,7 +17,7 @@ inline constexpr std::string_view kNoSyncFile = "no-sync";
 /// to close syncs the file system and records that. All calls block.
 class NoSyncMark {
  public:
-  /// Creates the empty data file of a new store, with or without a mark. Does nothing if there is a data file.
+  /// Creates the data file of a new store, with or without a mark. Does nothing if there is a data file.
   static Status CreateStore(const std::string& directory, bool no_sync);
 
   /// Returns null for a durable store. Errors: precondition_failed if the machine went down with unsynced writes.
