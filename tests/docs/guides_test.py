@@ -68,6 +68,12 @@ class GuidesWithoutGateway(guide.GuideTestCase):
 
 
 class GuidesWithGateway(guide.GuideTestCase):
+    def test_ci(self):
+        self.follow("ci.md")
+
+    def test_latency(self):
+        self.follow("latency.md")
+
     def test_monitoring(self):
         self.follow("monitoring.md")
 
