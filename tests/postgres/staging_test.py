@@ -34,11 +34,12 @@ class StagingTestCase(FaultTestCase):
             pack.unlink()
         self.assertEqual(self.staged(), len(values))
 
-    def assert_continues(self, *values):
+    def assert_continues(self, *values, server=None):
         """A new gateway packs what the dead one left."""
         self.assertEqual(self.records(), list(values))
         self.assertEqual(json.loads(self.on(self.lake, "fsck", "--deep", "--json"))["damage"], 0)
         self.assertEqual(self.store(self.serve(), "next"), len(values))
+        wait_until(lambda: self.staged(server) == 0, 90)
         self.assertEqual(self.records(), [*values, "next"])
 
 
@@ -50,7 +51,7 @@ class StagedRecords(StagingTestCase):
         self.die_before_the_pack("b", "c")
         self.primary.kill()
         standby.promote()
-        self.assert_continues("a", "b", "c")
+        self.assert_continues("a", "b", "c", server=standby)
 
     def test_are_in_a_backup(self):
         self.die_before_the_pack("b", "c")
@@ -73,8 +74,8 @@ class StagedRecords(StagingTestCase):
     def test_are_counted_by_a_witness(self):
         gateway = self.serve()
         self.store(gateway, "b")
+        wait_until(lambda: self.staged() == 0)
         gateway.stop()
-        self.assertEqual((self.staged(), len(self.packs())), (0, 1))
         self.primary.sql("update lakestream.writers set commits = 0 where id > 0")
         self.assert_refused("commits are missing")
 

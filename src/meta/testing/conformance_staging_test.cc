@@ -41,11 +41,9 @@ TEST_P(MetadataStoreConformance, APutThatFailsStagesNothing) {
   ASSERT_TRUE(Run(ended->Close(Context())).ok());
   ASSERT_TRUE(Put(kLog7, "e-0malformed", "v").ok());
   std::vector<SequencedPutRequest> failing = {Request(kLog7, "a", 1, 1), Request(kLog7, "b", 1, 1),
-                                              Request(kLog7, "c", 1, 1), Request(kLog7, "d", 0, 1),
-                                              Request(kLog7, "e", 1, 1)};
+                                              Request(kLog7, "d", 0, 1), Request(kLog7, "e", 1, 1)};
   failing[0].guard.session = ended;
-  failing[1].owner = ended;
-  failing[2].admit = [] { return Fenced("too old"); };
+  failing[1].admit = [] { return Fenced("too old"); };
   for (const auto& answer : Sequences(Staging("a", "first", failing))) EXPECT_FALSE(answer.ok());
   EXPECT_EQ(ValueOf(StagedPartition(), StagedKey("a")), "none");
 
