@@ -143,7 +143,8 @@ class FetchTest(ClientTestCase):
         self.assertLessEqual(self.server.metrics()[name] - before, 5 + time.monotonic() - start)
 
     def test_a_new_batch_takes_one_metadata_read_and_a_cached_one_none(self):
-        other = self.connect(self.gateway())
+        # A staged batch takes a second read, in place of the GET.
+        other = self.connect(self.gateway(env={**os.environ, "LAKESTREAM_WRITER_STAGING": "false"}))
         name = 'lakestream_metadata_calls_total{op="read",code="ok"}'
 
         def reads_of_a_fetch(offset):

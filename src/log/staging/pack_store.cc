@@ -28,7 +28,8 @@ Task<Status> PackLeftover(MetadataStore& meta, ObjectStore& wal, OpContext conte
                           std::shared_ptr<MetadataSession> session) {
   PackFrames frames;
   std::string first_key;
-  const KeyRange range = StagedKeysOf(pack);
+  KeyRange range = StagedKeysOf(pack);
+  // Only a page without records ends the scan: one that wrongly claims to be the last would lose the rest.
   for (std::optional<std::string> cursor = ""; cursor;) {
     LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, kStagedRecordsPerPage));
     for (const MetadataRecord& record : page.records) {
@@ -40,13 +41,17 @@ Task<Status> PackLeftover(MetadataStore& meta, ObjectStore& wal, OpContext conte
       frames.emplace(member->frame_offset(), record.value);
     }
     cursor = std::move(page.next);
+    if (page.records.empty()) continue;
+    range.from = page.records.back().key + "!";
+    cursor = "";
   }
   if (frames.empty()) co_return OkStatus();
   // A scan is no snapshot. If another process deleted the records meanwhile, this one has seen only some of them.
   LS_CO_ASSIGN(const ReadAnswer first, co_await meta.Get(context, StagedPartition(), first_key));
   if (!first) co_return OkStatus();
   LS_CO_TRY(co_await WritePack(wal, context, pack, frames));
-  co_return co_await DeleteStagedRecords(meta, std::move(context), std::move(pack), std::move(session));
+  const WriteGuard guard(std::move(session));
+  co_return co_await meta.DeleteRange(std::move(context), StagedPartition(), first_key, range.from, guard);
 }
 
 Task<Result<int>> PackEachLeftover(MetadataStore& meta, MetadataStore& sessions, ObjectStore& wal, OpContext context,

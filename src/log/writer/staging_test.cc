@@ -64,7 +64,7 @@ class StagingTest : public WriterFixture {
   }
   std::vector<ObjectInfo> Objects() { return scheduler_.Run(objects_.List(OpContext(), "", "", 10'000))->objects; }
   Result<int> PackWhatIsLeft() {
-    return scheduler_.Run(PackLeftovers(rt(), meta_store_, meta_store_, objects_, OpContext()));
+    return scheduler_.Run(PackLeftovers(rt(), meta_, meta_store_, objects_, OpContext()));
   }
   void EndSessions() { meta_store_.backend()->ExpireClient(meta_store_.client_id()); }
   void Overwrite(const std::string& key, std::string bytes) {
@@ -188,6 +188,7 @@ TEST_F(StagingTest, MaintenancePacksOnlyWhatAnEndedSessionLeft) {
   Append(1, "b");
   EXPECT_EQ(*PackWhatIsLeft(), 0);
   EndSessions();
+  meta_faults_.Always(MetadataOp::kScan, "", MetadataFault::CutPages(1));
   EXPECT_EQ(*PackWhatIsLeft(), 1);
   EXPECT_TRUE(Staged().empty());
   EXPECT_EQ(Payloads(1), (Texts{"a", "b"}));
