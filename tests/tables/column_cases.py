@@ -32,6 +32,13 @@ def types_of(table, *columns):
     return [str(table.schema().find_field(name).field_type) for name in columns]
 
 
+def nulled(value):
+    """Without empty lists, which is how pyiceberg reads a null list of structs."""
+    if isinstance(value, dict):
+        return {name: nulled(each) for name, each in value.items()}
+    return [nulled(each) for each in value] or None if isinstance(value, list) else value
+
+
 def edit_checkpoint(location, edit):
     """Changes the columns that a table's checkpoint records, as an earlier release would have left them."""
     versions = Path(str(location).removeprefix("file://")).glob("metadata/v*.metadata.json")

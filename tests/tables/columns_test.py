@@ -8,7 +8,7 @@ import uuid
 from decimal import Decimal
 from pathlib import Path
 
-from column_cases import TopicColumnsTestCase, avro_record, edit_checkpoint, logical, types_of
+from column_cases import TopicColumnsTestCase, avro_record, edit_checkpoint, logical, nulled, types_of
 from tables import data_files, rows
 
 # isort: split
@@ -122,9 +122,7 @@ class RegistryColumns(TopicColumnsTestCase):
         wait_until(lambda: len(data_files(self.loaded("t"))) < 22)
         table = self.loaded("t")
         self.assertEqual(types_of(table, *fields), [field[2] for field in fields.values()])
-        self.assertEqual(
-            set(map(repr, rows(table, *fields)[::2])), {repr(tuple(field[3] for field in fields.values()))}
-        )
+        self.assertEqual(rows(table, *fields)[::2], [tuple(field[3] for field in fields.values())] * 11)
         self.assertEqual(len(rows(table, "offset", row_filter=EqualTo("millis", one))), 22)
 
         bad = [{"u": "none"}, {"micros": -1}, {"local": 2**60}, {"zoned": "soon"}, {"f": math.nan}]
@@ -314,11 +312,11 @@ class Rebuild(TopicColumnsTestCase):
         self.assertEqual(self.rebuild("whole"), [3, 3, 1])
         self.assertEqual(rows(self.loaded("whole"), "m", "born")[2], ([("k", 0.5)], datetime.date(1970, 1, 2)))
 
-        before = rows(self.loaded("trimmed"))
+        before = nulled(rows(self.loaded("trimmed")))
         for from_topic, command in ((1, ("trim", "trimmed", "--before", 2)), (0, ("stream", "drop", "trimmed"))):
             self.run_command(*command)
             self.assertEqual(self.rebuild("trimmed"), [3, from_topic, 1])
-            self.assertEqual(rows(self.loaded("trimmed")), before)
+            self.assertEqual(nulled(rows(self.loaded("trimmed"))), before)
 
     def test_while_records_arrive_and_after_the_topic_is_deleted(self):
         self.topic("t", "text")

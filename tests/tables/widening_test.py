@@ -8,7 +8,7 @@ from decimal import Decimal
 from unittest import mock
 
 import tables
-from column_cases import edit_checkpoint, types_of
+from column_cases import edit_checkpoint, nulled, types_of
 from tables import DAY, JANUARY_1, TableTestCase, data_files, harness, load, rows
 
 # isort: split
@@ -23,13 +23,6 @@ FIXED = ("partition", "offset", "timestamp", "key", "headers", "raw_value")
 
 def value_columns(table):
     return [name for name in table.schema().column_names if name.split(".")[0] not in (*FIXED, "parse_error")]
-
-
-def nulled(value):
-    """Without empty lists, which is how pyiceberg reads a null list of structs."""
-    if isinstance(value, dict):
-        return {name: nulled(each) for name, each in value.items()}
-    return [nulled(each) for each in value] or None if isinstance(value, list) else value
 
 
 class Widening(TableTestCase):
