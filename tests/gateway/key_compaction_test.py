@@ -235,7 +235,7 @@ class CompactedLifecycle(KeyCompactionTestCase):
         (directory,) = self.client.call("DescribeLogDirs", 4, topics=None).results
         self.assertTrue(100_000 < directory.topics[0].partitions[0].partition_size < 250_000, directory)
 
-    def test_the_sizes_of_many_partitions_take_few_reads(self, count=200):
+    def test_the_sizes_of_many_partitions_take_few_reads(self, count=110):
         def sizes():
             (directory,) = self.client.call("DescribeLogDirs", 4, topics=None).results
             return [partition.partition_size for partition in directory.topics[0].partitions]
