@@ -275,6 +275,8 @@ Task<Status> NormalizeCandidate(RegistryCall& call, Candidate& candidate) {
       !candidate.displaced.empty()) {
     co_return OkStatus();
   }
+  // The new text will take as long to parse, so a request that has done much already stops before it.
+  call.work.AddParse(candidate.loaded);
   candidate.source.text = forms.normalized;
   candidate.identity = IdentityOf(candidate);
   co_return co_await ParseCandidate(call, candidate);
