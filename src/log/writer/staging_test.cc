@@ -133,8 +133,16 @@ TEST_F(StagingTest, ABusyStreamStaysWithinTheBudgetAndDoesNotSlowAQuietOne) {
   }
   Drain(1);
   EXPECT_LT(writer_->stats().staged_bytes, 13 * kBudget);
-  EXPECT_GT(writer_->stats().staged_bytes, 5 * kBudget);
   for (const SubmittedPtr& append : quiet) ASSERT_LT(append->latency, 5ms);
+}
+
+TEST_F(StagingTest, ACallerThatWaitsGetsTheWholeBudget) {
+  constexpr std::int64_t kBudget = 4 << 20;
+  options_.staging.bytes_per_second = kBudget;
+  Open(options_);
+  for (const MonotonicTime end = rt().Now() + 5s; rt().Now() < end; RunFor(1ms)) Append(1, std::string(80 << 10, 'x'));
+  EXPECT_GT(writer_->stats().staged_bytes, 5 * kBudget);
+  EXPECT_LT(writer_->stats().staged_bytes, 7 * kBudget);
 }
 
 TEST_F(StagingTest, WithoutTheObjectStoreStagedBytesAreBounded) {
