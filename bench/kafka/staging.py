@@ -30,10 +30,12 @@ import s3_server
 PAYLOAD = b"x" * load.RECORD_BYTES
 
 
-def paced(rate: float, seconds: float, step: Callable[[int], object]) -> None:
+def paced(rate: float, seconds: float, step: Callable[[int], object], wait: Callable[[float], object]) -> None:
     began = time.monotonic()
     for index in range(int(rate * seconds)):
-        time.sleep(max(0, began + index / rate - time.monotonic()))
+        while (left := began + index / rate - time.monotonic()) > 0:
+            wait(left)
+        wait(0)
         step(index)
 
 
@@ -102,7 +104,7 @@ def produce_at(address: str, topic: str, partitions: int, rate: float, seconds: 
     for partition in range(partitions):
         send(partition)
     producer.flush(300)
-    paced(rate, seconds, send)
+    paced(rate, seconds, send, producer.poll)  # a latency ends when its report is polled
     if producer.flush(300) or any(report.error() for report in reports):
         raise RuntimeError("a record was not delivered")
     return [1000 * report.latency() for report in reports[partitions:]]
