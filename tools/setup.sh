@@ -80,7 +80,7 @@ wheels='
 run    pyarrow==26.0.1      headers and libraries of Arrow and Parquet, of which Debian has no package
 run    pyiceberg==0.12.0    reads Iceberg tables
 long   chdb==4.5.1          ClickHouse, likewise
-long   duckdb-extension-iceberg==1.5.5  DuckDB's signed build of it, with the DuckDB that it needs
+long   duckdb-extension-iceberg==1.5.5  the signed build, with the DuckDB that it needs
 long   duckdb-extension-avro==1.5.5     likewise
 long   duckdb-extension-httpfs==1.5.5   likewise
 short  nanobind==3.1.0      binds the library for the Python package

@@ -24,7 +24,8 @@ class SharingTestCase(GatewayTest):
         if writer:
             roots = "".join(f'{root} = "file://{self.tmp}/{root}"\n' for root in ("wal", "compacted"))
             options["deployment"] = self.tmp / "lake.toml"
-            options["deployment"].write_text(f'metadata = "lmdb://{self.tmp}/meta"\n{roots}[writer]\nstaging = false\n{writer}')
+            writer = f"[writer]\nstaging = false\n{writer}"
+            options["deployment"].write_text(f'metadata = "lmdb://{self.tmp}/meta"\n{roots}{writer}')
         settings = {"super.users": "User:ANONYMOUS", "socket.request.timeout.ms": FOREVER, **(settings or {})}
         self.g = self.gateway(settings=settings, listeners=("PLAINTEXT", "SASL_PLAINTEXT"), **options)
         self.addCleanup(self.g.kill)  # quicker than a drain

@@ -21,7 +21,8 @@ namespace lakestream {
 /// A writer in virtual time, on a store with S3's latencies.
 class WriterFixture : public ::testing::Test {
  protected:
-  explicit WriterFixture(int shards = MemoryMetadataOptions().shards) : meta_store_(rt(), MemoryMetadataOptions{shards}) {}
+  explicit WriterFixture(int shards = MemoryMetadataOptions().shards)
+      : meta_store_(rt(), MemoryMetadataOptions{shards}) {}
 
   struct Submitted final : AppendCallback {
     void OnAppendDone(Result<LogEntryHeader> done) override {
