@@ -35,6 +35,7 @@ struct WalSurvey::Scan {
     std::int64_t first_created_ms = 0;
     std::string first_object;
     double objects = 0;  ///< a shared object counts by this log's share of its bytes
+    bool starts_within_pack = false;
   };
   struct SharedObject {
     std::int64_t created_ms = 0;  ///< of its latest record
@@ -56,6 +57,7 @@ struct WalSurvey::Scan {
     }
     if (index->file_type != FileType::kRaw) return;
     if (const std::optional<PackMember> member = PackMember::Parse(index->location)) {
+      if (is_first) log.starts_within_pack = member->frame_offset() > 0;
       return AddMember(log, *member, *index, record.created_ms);
     }
     if (index->entry_size_bytes >= index->file_size) {
@@ -87,6 +89,14 @@ struct WalSurvey::Scan {
     const Log& log = found->second;
     const std::int64_t spread_ms = name.ends_with(kPackSuffix) ? 2 * kCreationSpreadMs : kCreationSpreadMs;
     return log.trimmed && log.first_created_ms >= object.created_ms - spread_ms && log.first_object != name;
+  }
+
+  /// True if the log was trimmed and the pack may hold some of what it lost, ahead of its first record.
+  bool MayBePartlyDead(LogId id, const std::string& name) const {
+    const auto found = logs.find(id);
+    if (found == logs.end()) return false;
+    const Log& log = found->second;
+    return log.trimmed && log.starts_within_pack && log.first_object == name;
   }
 
   /// The logs that reference at least half of the average, if all together reference too many objects.
@@ -170,7 +180,8 @@ Task<Result<std::map<LogId, std::int64_t>>> WalSurvey::Run(OpContext context, st
       logs = *std::move(read);
     }
     const auto is_dead = [&](LogId log) { return scan.IsDead(log, name, object); };
-    if (std::any_of(logs.begin(), logs.end(), is_dead)) {
+    const auto has_dead_data = [&](LogId log) { return is_dead(log) || scan.MayBePartlyDead(log, name); };
+    if (std::any_of(logs.begin(), logs.end(), has_dead_data)) {
       for (const LogId log : logs) {
         if (!is_dead(log)) due[log] = std::max(due[log], object.created_ms);
       }
