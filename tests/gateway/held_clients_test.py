@@ -13,6 +13,8 @@ from tcp_proxy import TcpProxy  # isort: skip
 
 
 class HeldClients(OwnRouteTestCase):
+    staging = "false"  # so that a failing bucket fails writes at once
+
     def start_proxied(self):
         proxy = self.enterContext(TcpProxy(0))
         gateway = self.start(arguments=["--advertise", proxy.address])

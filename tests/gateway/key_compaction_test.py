@@ -323,9 +323,9 @@ class CompactedOperations(KeyCompactionTestCase):
         self.trim(end)
         self.server.run("stream", "create", "garbage")
         self.server.run("append", "garbage", input="x\n")
-        count = len(list(self.data.glob("wal/**/*")))
+        objects = [path for path in self.data.glob("wal/2*/**/*") if path.is_file()]
         self.server.run("stream", "drop", "garbage")
-        wait_until(lambda: self.server.run("gc") and len(list(self.data.glob("wal/**/*"))) < count)
+        wait_until(lambda: self.server.run("gc") and not all(path.exists() for path in objects))
         self.server.stop()
         shutil.rmtree(self.data / "meta")
         harness._run([harness.LAKESTREAM, "restore", self.tmp / "backup", "--to", self.server.deployment], None, True)

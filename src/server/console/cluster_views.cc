@@ -26,6 +26,17 @@ JsonValue Prices(const model::StorePrices& prices) {
   return json;
 }
 
+/// The right to describe the cluster does not extend to the names of its topics.
+std::string WithoutTopics(std::string_view metrics) {
+  std::string kept;
+  while (!metrics.empty()) {
+    const std::string_view line = metrics.substr(0, std::min(metrics.find('\n'), metrics.size() - 1) + 1);
+    metrics.remove_prefix(line.size());
+    if (line.find("topic=\"") == std::string_view::npos) kept += line;
+  }
+  return kept;
+}
+
 }  // namespace
 
 Task<Result<JsonValue>> ViewSession(const ConsoleCall& call) {
@@ -79,7 +90,7 @@ Task<Result<JsonValue>> ViewCluster(const ConsoleCall& call) {
   const std::string metrics = co_await scraping;
   const DeploymentOptions& stores = DeploymentOf(state.gateway.catalog).options();
   const model::PriceList& list = model::PriceListOf(stores.wal_url, stores.compacted_url);
-  json.Add("metrics", JsonValue::String(metrics))
+  json.Add("metrics", JsonValue::String(WithoutTopics(metrics)))
       .Add("prices", Prices(list.prices))
       .Add("price_list", JsonValue::String(std::string(list.name)))
       .Add("in_bucket", JsonValue::Bool(!stores.compacted_url.starts_with("file:")));
