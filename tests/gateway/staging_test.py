@@ -95,6 +95,16 @@ class Staging(GatewayTest):
         wait_until(lambda: not self.staged_keys(gateway), 120)
         self.assertEqual(gateway.run("read", "t").stdout.split(), values)
 
+    def test_staged_records_are_packed_into_the_root_that_they_moved_to(self):
+        gateway, values = self.killed_with_staged_records()
+        roots = "".join(f'{root} = "file://{self.tmp}/new/{root}"\n' for root in ("wal", "compacted"))
+        (self.tmp / "new.toml").write_text(f'metadata = "lmdb://{self.tmp}/data/meta"\n{roots}')
+        subprocess.run([LAKESTREAM, "move", gateway.deployment, "--to", self.tmp / "new.toml"], timeout=60, check=True)
+        shutil.rmtree(self.tmp / "data/wal")
+        moved = self.gateway(deployment=self.tmp / "new.toml")
+        wait_until(lambda: not self.staged_keys(moved), 120)
+        self.expect_whole(moved, values)
+
     def test_fsck_finds_a_lost_pack(self):
         gateway = self.with_topic()
         self.produce(gateway, "t", ["a"])
