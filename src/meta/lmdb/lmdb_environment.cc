@@ -135,7 +135,8 @@ LmdbEnvironment::LmdbEnvironment(Runtime& runtime, const LmdbOptions& options, s
       locks_(std::move(locks)),
       hub_(runtime.executor),
       page_(std::move(page)),
-      writer_(std::make_shared<LmdbWriter>(runtime, options.directory, *map_, *locks_, hub_, *page_)) {}
+      writer_(std::make_shared<LmdbWriter>(runtime, options.directory, *map_, *locks_, hub_, *page_,
+                                           options.replication)) {}
 
 LmdbEnvironment::~LmdbEnvironment() {
   if (!registered_) return;
@@ -192,7 +193,7 @@ Result<LmdbEnvironment::Opened> LmdbEnvironment::OpenOrShare(Runtime& runtime, c
     return Opened{shared};
   }
   LS_ASSIGN(std::unique_ptr<NoSyncMark> mark, PrepareFiles(options));
-  LS_ASSIGN(shared, OpenNew(runtime, options, mark != nullptr));
+  LS_ASSIGN(shared, OpenNew(runtime, options, mark != nullptr || options.replication != nullptr));
   if (!shared) return Opened{};
   shared->no_sync_ = std::move(mark);
   registry.entries[key] = Registry::Entry{shared, shared.get(), 1};
@@ -455,6 +456,18 @@ Task<Result<std::vector<std::int64_t>>> LmdbEnvironment::SessionProcesses() {
     }
     return processes;
   });
+}
+
+Task<Result<std::string>> LmdbEnvironment::Position(OpContext context) {
+  for (int round = 0; round < kMaxMapRounds; ++round) {
+    {
+      const LmdbMap::ReadScope scope(*map_);
+      if (scope.rc() == 0) co_return LoadPosition(scope.txn());
+      if (scope.rc() != MDB_MAP_RESIZED) co_return LmdbError(scope.rc(), "the metadata store cannot be read");
+    }
+    LS_CO_TRY(co_await FollowMap(context));
+  }
+  co_return Unavailable("the LMDB map keeps being resized; try again");
 }
 
 Task<Status> LmdbEnvironment::FollowMap(OpContext context) {

@@ -58,6 +58,8 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
   Task<Result<std::uint64_t>> ClaimCopy(OpContext context, std::int64_t least_version, std::int64_t skip);
   /// As LmdbMetadataStore::SessionProcesses.
   Task<Result<std::vector<std::int64_t>>> SessionProcesses();
+  /// As LmdbMetadataStore::Position.
+  Task<Result<std::string>> Position(OpContext context);
   /// Has the writer follow a map that another process made larger.
   Task<Status> FollowMap(OpContext context);
 

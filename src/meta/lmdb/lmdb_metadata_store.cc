@@ -120,6 +120,20 @@ Task<Result<std::vector<std::int64_t>>> LmdbMetadataStore::SessionProcesses(OpCo
   co_return co_await environment_->SessionProcesses();
 }
 
+Task<Result<std::string>> LmdbMetadataStore::Position(OpContext context) {
+  LS_CO_TRY(Enter(context));
+  co_return co_await environment_->Position(std::move(context));
+}
+
+Task<Status> LmdbMetadataStore::Advance(OpContext context, LmdbStep step) {
+  LS_CO_TRY(Enter(context));
+  auto request = std::make_shared<WriteRequest>(runtime_.executor, context);
+  request->step = std::move(step);
+  co_return co_await environment_->writer().Execute(std::move(context), request);
+}
+
+std::uint64_t LmdbMetadataStore::indeterminate_writes() const { return environment_->writer().indeterminate_writes(); }
+
 int LmdbMetadataStore::shards() const { return environment_->shards(); }
 LmdbStats LmdbMetadataStore::stats() const { return environment_->stats(); }
 
@@ -343,7 +357,7 @@ std::vector<Partition> LmdbMetadataStore::ShardPartitions() const { return Parti
 MetadataCapabilities LmdbMetadataStore::capabilities() const {
   MetadataCapabilities capabilities;
   capabilities.guarded_writes = true;
-  capabilities.definite_answers = true;
+  capabilities.definite_answers = !environment_->writer().replicated();
   capabilities.embedded = true;
   capabilities.staging = environment_->staging();
   return capabilities;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "meta/lmdb/lmdb_options.h"
+#include "meta/lmdb/lmdb_replication.h"
 #include "meta/metadata_admin.h"
 #include "meta/metadata_store.h"
 #include "runtime/runtime.h"
@@ -63,6 +64,14 @@ class LmdbMetadataStore final : public MetadataStore, public MetadataAdmin {
   Task<Result<std::uint64_t>> ClaimCopy(OpContext context, std::int64_t least_version, std::int64_t skip);
   /// The process id of each live session.
   Task<Result<std::vector<std::int64_t>>> SessionProcesses(OpContext context) override;
+
+  // Of a working copy; see LmdbReplication.
+
+  Task<Result<std::string>> Position(OpContext context);
+  /// Applies the result of `step` in a transaction of its own. It is called again if the map had to grow.
+  Task<Status> Advance(OpContext context, LmdbStep step);
+  /// Of all stores of this directory in this process. Reads do not wait until such writes are resolved; Advance does.
+  std::uint64_t indeterminate_writes() const;
 
   int shards() const;
   /// Of all stores of this directory in this process.

@@ -1,11 +1,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "base/time.h"
 
 namespace lakestream {
+
+class LmdbReplication;
 
 struct LmdbOptions {
   std::string directory;
@@ -17,6 +20,8 @@ struct LmdbOptions {
   std::uint64_t map_size = std::uint64_t{256} << 20;
   /// A store of at most so many records is checked whole when it is opened, with its digest. 0: none is.
   std::uint64_t max_checked_records = 200'000;
+  /// Every process must give one, or none. Within a process, that of the first store serves all.
+  std::shared_ptr<LmdbReplication> replication;
 };
 
 /// What one environment did since it was opened, for tests and metrics.

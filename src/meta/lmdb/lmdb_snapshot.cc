@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <limits>
 #include <thread>
 #include <utility>
 
@@ -53,6 +54,46 @@ class RawStore {
  private:
   MDB_env* env_ = nullptr;
   MDB_txn* txn_ = nullptr;
+};
+
+class RawCopyReader final : public LmdbCopyReader {
+ public:
+  Status Open(const std::string& file) {
+    // Without locks the transaction belongs to no thread.
+    LS_TRY(copy_.Open(file, MDB_RDONLY | MDB_NOSUBDIR | MDB_NOLOCK | MDB_NOTLS));
+    LS_TRY(copy_.Begin(MDB_RDONLY));
+    LS_TRY(CheckStore(copy_.txn(), [] { return OkStatus(); }).status());
+    LS_ASSIGN(const StoreCounters counters, LoadCounters(copy_.txn()));
+    LS_ASSIGN(state_.position, LoadPosition(copy_.txn()));
+    state_.next_version = counters.next_version;
+    state_.last_created_ms = counters.last_created_ms;
+    rc_ = cursor_.emplace(copy_.txn()).First(&found_);
+    return OkStatus();
+  }
+
+  const LmdbUpdate& state() const override { return state_; }
+
+  Result<bool> Read(std::size_t bytes, const RecordSink& sink) override {
+    std::size_t read = 0;
+    for (; rc_ == 0 && read < bytes; rc_ = cursor_->Next(&found_)) {
+      // The store's own keys come last.
+      if (static_cast<std::uint8_t>(found_.key[0]) == kMaxLmdbShards) break;
+      if (found_.key[0] != 0) return Unimplemented("a store with several shards cannot be copied to another kind");
+      LS_ASSIGN(const StoredRecord record, DecodeRecord(found_.key, found_.value));
+      if (record.session != 0) continue;
+      LS_TRY(sink({PlainKey(found_.key), record.value, record.version, record.created_ms}));
+      read += found_.key.size() + found_.value.size();
+    }
+    if (rc_ != MDB_NOTFOUND) LS_TRY(CheckLmdb(rc_));
+    return read > 0;
+  }
+
+ private:
+  RawStore copy_;
+  LmdbUpdate state_;
+  std::optional<LmdbCursor> cursor_;
+  LmdbTxn::Found found_;
+  int rc_ = 0;
 };
 
 Result<StoreHeader> LoadHeader(const LmdbTxn& txn) {
@@ -163,23 +204,16 @@ Result<bool> LmdbCopyAllowsStaging(const std::string& file) {
   return header.layout == kLmdbLayout;
 }
 
+Result<std::unique_ptr<LmdbCopyReader>> LmdbCopyReader::Open(const std::string& file) {
+  auto reader = std::make_unique<RawCopyReader>();
+  LS_TRY(reader->Open(file));
+  return std::unique_ptr<LmdbCopyReader>(std::move(reader));
+}
+
 Result<std::int64_t> ReadLmdbCopy(const std::string& file, const RecordSink& sink) {
-  RawStore copy;
-  LS_TRY(copy.Open(file, MDB_RDONLY | MDB_NOSUBDIR | MDB_NOLOCK));
-  LS_TRY(copy.Begin(MDB_RDONLY));
-  const LmdbTxn txn = copy.txn();
-  LS_TRY(CheckStore(txn, [] { return OkStatus(); }).status());
-  LmdbCursor cursor(txn);
-  LmdbTxn::Found found;
-  int rc = cursor.First(&found);
-  for (; rc == 0 && static_cast<std::uint8_t>(found.key[0]) < kMaxLmdbShards; rc = cursor.Next(&found)) {
-    if (found.key[0] != 0) return Unimplemented("a store with several shards cannot be copied to another kind");
-    LS_ASSIGN(const StoredRecord record, DecodeRecord(found.key, found.value));
-    if (record.session == 0) LS_TRY(sink({PlainKey(found.key), record.value, record.version, record.created_ms}));
-  }
-  if (rc != MDB_NOTFOUND) LS_TRY(CheckLmdb(rc));
-  LS_ASSIGN(const StoreCounters counters, LoadCounters(txn));
-  return counters.next_version;
+  LS_ASSIGN(const std::unique_ptr<LmdbCopyReader> reader, LmdbCopyReader::Open(file));
+  LS_TRY(reader->Read(std::numeric_limits<std::size_t>::max(), sink).status());
+  return reader->state().next_version;
 }
 
 Status FenceLmdbClients(const std::string& directory) {

@@ -1,8 +1,10 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 
+#include "meta/lmdb/lmdb_replication.h"
 #include "meta/snapshot_record.h"
 
 namespace lakestream {
@@ -19,6 +21,19 @@ Result<bool> LmdbCopyAllowsStaging(const std::string& file);
 
 /// A RecordSource for such a file. Errors: corrupt; unimplemented if the store has several shards.
 Result<std::int64_t> ReadLmdbCopy(const std::string& file, const RecordSink& sink);
+
+/// Reads such a file in parts. Thread safety: one call at a time.
+class LmdbCopyReader {
+ public:
+  /// Checks the whole file. Errors: corrupt.
+  static Result<std::unique_ptr<LmdbCopyReader>> Open(const std::string& file);
+  virtual ~LmdbCopyReader() = default;
+
+  /// The position and the counters, without changes.
+  virtual const LmdbUpdate& state() const = 0;
+  /// Passes the next records to the sink, until they have `bytes`. Returns false if there were none.
+  virtual Result<bool> Read(std::size_t bytes, const RecordSink& sink) = 0;
+};
 
 /// Replaces the store's data file by an identical one, so that every later write of the processes that have the store
 /// open fails with fenced. Requires: this process does not have it open.

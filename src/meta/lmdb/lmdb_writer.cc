@@ -52,13 +52,14 @@ class LmdbWriter::DropOnExit {
 };
 
 LmdbWriter::LmdbWriter(Runtime& runtime, std::string directory, LmdbMap& map, SessionLocks& locks, ChangeHub& hub,
-                       ChangePage& page)
+                       ChangePage& page, std::shared_ptr<LmdbReplication> replication)
     : runtime_(runtime),
       directory_(std::move(directory)),
       map_(map),
       locks_(locks),
       hub_(hub),
       page_(page),
+      replication_(std::move(replication)),
       next_reader_check_(runtime.Now() + kReaderCheckEvery) {}
 
 Task<Status> LmdbWriter::Execute(OpContext context, std::shared_ptr<WriteRequest> request) {
@@ -120,6 +121,7 @@ Status LmdbWriter::HeldByOthers(Status status) const {
 }
 
 Task<Status> LmdbWriter::Stop(OpContext context) {
+  if (replication_) replication_->Cancel();
   std::shared_ptr<Event> idle;
   {
     const std::lock_guard lock(mutex_);
@@ -144,6 +146,7 @@ LmdbWriter::Stats LmdbWriter::stats() const {
 
 void LmdbWriter::Run() {
   while (!GoIdle()) {
+    if (replication_) replication_->AwaitTurn();
     MDB_txn* txn = nullptr;
     const int rc = map_.BeginWrite(&txn);
     if (rc == MDB_PANIC) {
@@ -159,6 +162,7 @@ void LmdbWriter::Run() {
       FailQueued(file);
       continue;
     }
+    if (replication_ && !Recover(txn)) continue;
     const Batch batch = Claim();
     if (batch.empty()) {
       mdb_txn_abort(txn);
@@ -185,6 +189,29 @@ bool LmdbWriter::GoIdle() {
   return true;
 }
 
+bool LmdbWriter::Recover(MDB_txn* txn) {
+  WriteTxn work(txn, locks_, ToMillis(runtime_.clock.Wall()));
+  const LmdbStep recover = [this](std::string_view position) { return replication_->Recover(position); };
+  Status refused;
+  int rc = work.Begin(&refused);
+  if (rc == 0 && refused.ok()) rc = work.Replay(recover, &refused);
+  if (rc == 0 && refused.ok() && !work.changed()) return true;
+  if (rc == 0 && refused.ok()) rc = work.Finish();
+  if (rc == 0 && refused.ok()) {
+    rc = mdb_txn_commit(txn);
+  } else {
+    mdb_txn_abort(txn);
+  }
+  if (!refused.ok()) {
+    FailQueued(refused);
+  } else if (rc == 0) {
+    AfterCommit(work, Batch());
+  } else if (rc != MDB_MAP_FULL || map_.Grow() != 0) {
+    FailQueued(LmdbError(rc, "the working copy of the metadata cannot be written").With("directory", directory_));
+  }
+  return false;
+}
+
 LmdbWriter::Batch LmdbWriter::Claim() {
   Batch batch;
   Batch late;
@@ -195,6 +222,7 @@ LmdbWriter::Batch LmdbWriter::Claim() {
     const MonotonicTime now = runtime_.Now();
     const std::size_t limit = one_at_a_time_ ? 1 : kMaxBatchOps;
     while (!queue_.empty() && ops < limit && bytes < kMaxBatchBytes) {
+      if (!batch.empty() && (batch.front()->step || queue_.front()->step)) break;
       Request request = std::move(queue_.front());
       queue_.pop_front();
       request->status = request->context.Check(now);
@@ -219,10 +247,12 @@ void LmdbWriter::RunBatch(MDB_txn* txn, const Batch& batch) {
   int rc = ApplyAll(work, batch, &refused);
   if (rc != 0 || !refused.ok() || !work.changed()) {
     mdb_txn_abort(txn);
+    if (rc != 0 && work.replicated()) return AfterReplicatedFailure(batch, rc);
     if (rc != 0) return AfterFailure(batch, rc, false);
     return Answer(batch, refused);
   }
   rc = mdb_txn_commit(txn);
+  if (rc != 0 && work.replicated()) return AfterReplicatedFailure(batch, rc);
   if (rc != 0) return AfterFailure(batch, rc, true);
   AfterCommit(work, batch);
 }
@@ -230,14 +260,20 @@ void LmdbWriter::RunBatch(MDB_txn* txn, const Batch& batch) {
 int LmdbWriter::ApplyAll(WriteTxn& work, const Batch& batch, Status* refused) {
   int rc = work.Begin(refused);
   if (rc != 0 || !refused->ok()) return rc;
+  if (const LmdbStep& step = batch.front()->step) {
+    rc = work.Replay(step, refused);
+    return rc != 0 || !refused->ok() ? rc : work.Finish();
+  }
   WarnOfClock(work.clock_behind_ms());
+  if (replication_) work.RecordChanges();
   for (const Request& request : batch) {
     for (WriteOp& op : request->ops) {
       rc = work.Apply(op);
       if (rc != 0) return rc;
     }
   }
-  return work.Finish();
+  if (replication_) rc = work.Replicate(*replication_, refused);
+  return rc != 0 || !refused->ok() ? rc : work.Finish();
 }
 
 void LmdbWriter::AfterCommit(WriteTxn& work, const Batch& batch) {
@@ -291,6 +327,13 @@ void LmdbWriter::AfterFailure(const Batch& batch, int rc, bool committing) {
   Break(rc);
 }
 
+/// Running the batch again would do it twice. The next transaction's Recover applies its persistent changes.
+void LmdbWriter::AfterReplicatedFailure(const Batch& batch, int rc) {
+  if (rc == MDB_MAP_FULL) (void)map_.Grow();
+  const Status failed = LmdbError(rc, "a metadata write is in the journal, but not yet in the working copy");
+  Answer(batch, failed.As(StatusCode::kIndeterminate).With("directory", directory_));
+}
+
 void LmdbWriter::Requeue(const Batch& batch) {
   Batch late;
   {
@@ -313,6 +356,7 @@ void LmdbWriter::Requeue(const Batch& batch) {
 }
 
 void LmdbWriter::Answer(const Batch& batch, const Status& status) {
+  if (status.code() == StatusCode::kIndeterminate) ++indeterminate_writes_;
   {
     const std::lock_guard lock(mutex_);
     for (const Request& request : batch) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -20,6 +21,7 @@ struct WriteRequest {
   WriteRequest(Executor& executor, OpContext c) : context(std::move(c)), done(executor) {}
   OpContext context;
   std::vector<WriteOp> ops;
+  LmdbStep step;  ///< in place of `ops`; it gets a transaction of its own
   Event done;
   /// Not ok: none of the writes was done, or, where it is indeterminate, all or none.
   Status status;
@@ -36,7 +38,7 @@ struct WriteRequest {
 class LmdbWriter : public std::enable_shared_from_this<LmdbWriter> {
  public:
   LmdbWriter(Runtime& runtime, std::string directory, LmdbMap& map, SessionLocks& locks, ChangeHub& hub,
-             ChangePage& page);
+             ChangePage& page, std::shared_ptr<LmdbReplication> replication);
 
   /// What keeps the map, the locks, hub and page alive while a job runs.
   void SetOwner(std::weak_ptr<void> owner) { owner_ = std::move(owner); }
@@ -57,6 +59,9 @@ class LmdbWriter : public std::enable_shared_from_this<LmdbWriter> {
     std::uint64_t sessions_ended = 0;
   };
   Stats stats() const;
+  /// Grows before a request is answered with indeterminate.
+  std::uint64_t indeterminate_writes() const { return indeterminate_writes_; }
+  bool replicated() const { return replication_ != nullptr; }
 
  private:
   using Request = std::shared_ptr<WriteRequest>;
@@ -72,11 +77,14 @@ class LmdbWriter : public std::enable_shared_from_this<LmdbWriter> {
   // On the pool.
   void Run();
   bool GoIdle();
+  /// False if it has ended the transaction.
+  bool Recover(MDB_txn* txn);
   Batch Claim();
   void RunBatch(MDB_txn* txn, const Batch& batch);
   int ApplyAll(WriteTxn& work, const Batch& batch, Status* refused);
   void AfterCommit(WriteTxn& work, const Batch& batch);
   void AfterFailure(const Batch& batch, int rc, bool committing);
+  void AfterReplicatedFailure(const Batch& batch, int rc);
   void Requeue(const Batch& batch);
   void Answer(const Batch& batch, const Status& status);
   void FailQueued(const Status& status);
@@ -90,7 +98,9 @@ class LmdbWriter : public std::enable_shared_from_this<LmdbWriter> {
   SessionLocks& locks_;
   ChangeHub& hub_;
   ChangePage& page_;
+  const std::shared_ptr<LmdbReplication> replication_;
   std::weak_ptr<void> owner_;
+  std::atomic<std::uint64_t> indeterminate_writes_{0};
 
   mutable std::mutex mutex_;
   std::list<Request> queue_;

@@ -86,6 +86,7 @@ class Walk {
     const bool has_slash = of_shard && PlainKey(key).find('/') != std::string_view::npos;
     if (of_shard && key[1] == (has_slash ? 1 : 0)) return DecodeRecord(key, found.value).status();
     if (key == StoreHeaderKey() || key == CountersKey()) return OkStatus();
+    if (key == PositionKey()) return DecodePosition(found.value).status();
     if (const auto session = SessionOfKey(key)) return DecodeSessionOwner(*session, found.value).status();
     if (key.starts_with(EphemeralPrefix(0).substr(0, 2)) && key.size() == EphemeralKey(0, 0).size()) {
       return DecodeEphemeralEntry(key, found.value).status();
@@ -118,6 +119,15 @@ Result<StoreCounters> LoadCounters(const LmdbTxn& txn) {
         .With("counters_of", counters.transaction);
   }
   return counters;
+}
+
+Result<std::string> LoadPosition(const LmdbTxn& txn) {
+  std::string_view bytes;
+  const int rc = txn.Get(PositionKey(), &bytes);
+  if (rc == MDB_NOTFOUND) return std::string();
+  if (rc != 0) return LmdbError(rc, "the metadata store's position cannot be read");
+  LS_ASSIGN(const std::string_view position, DecodePosition(bytes));
+  return std::string(position);
 }
 
 Result<std::uint64_t> CheckStore(const LmdbTxn& txn, const std::function<Status()>& go_on) {

@@ -15,5 +15,7 @@ Result<std::uint64_t> CheckStore(const LmdbTxn& txn, const std::function<Status(
 
 /// Reads the counters, and whether this snapshot is the one that its last transaction left.
 Result<StoreCounters> LoadCounters(const LmdbTxn& txn);
+/// See LmdbUpdate. Empty if there is none.
+Result<std::string> LoadPosition(const LmdbTxn& txn);
 
 }  // namespace lakestream

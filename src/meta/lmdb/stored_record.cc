@@ -84,6 +84,7 @@ std::string StoredKey(int shard, std::string_view key) {
 
 std::string StoreHeaderKey() { return OwnKey('h'); }
 std::string CountersKey() { return OwnKey('n'); }
+std::string PositionKey() { return OwnKey('j'); }
 std::string SessionPrefix() { return OwnKey('s'); }
 
 std::string SessionKey(SessionNumber session) {
@@ -205,6 +206,10 @@ Result<StoreCounters> DecodeCounters(std::string_view bytes) {
   }
   return counters;
 }
+
+std::string EncodePosition(std::string_view position) { return Sealed(PositionKey(), std::string(position)); }
+
+Result<std::string_view> DecodePosition(std::string_view bytes) { return Unsealed(PositionKey(), bytes); }
 
 std::string EncodeSessionOwner(SessionNumber session, const SessionOwner& owner) {
   std::string bytes;

@@ -15,6 +15,7 @@ namespace lakestream {
 //   [shard][0 or 1][key]      a record of the store; 1 where the key has a "/"
 //   [0xff]"h"                 the store itself: magic, layout, shards
 //   [0xff]"n"                 counters: next version, last creation time, the last transaction, digest of the records
+//   [0xff]"j"                 of a working copy: its position in the journal
 //   [0xff]"s"[session]        a session that has not ended
 //   [0xff]"e"[session][version]  an ephemeral record of a session; the value is the record's stored key
 //
@@ -36,6 +37,7 @@ inline std::string_view PlainKey(std::string_view stored) { return stored.substr
 
 std::string StoreHeaderKey();
 std::string CountersKey();
+std::string PositionKey();
 std::string SessionPrefix();
 std::string SessionKey(SessionNumber session);
 /// Requires: made by SessionKey. Nothing where the key has another form.
@@ -73,6 +75,9 @@ struct StoreCounters {
 };
 std::string EncodeCounters(const StoreCounters& counters);
 Result<StoreCounters> DecodeCounters(std::string_view bytes);
+
+std::string EncodePosition(std::string_view position);
+Result<std::string_view> DecodePosition(std::string_view bytes);
 
 /// The process that opened a session; see process_identity.h.
 struct SessionOwner {

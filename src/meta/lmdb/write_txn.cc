@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "meta/lmdb/process_identity.h"
+#include "meta/lmdb/store_check.h"
 #include "meta/sequence.h"
 #include "meta/staged_record.h"
 
@@ -33,6 +34,58 @@ int WriteTxn::Finish() {
   if (!changed_) return 0;
   counters_.transaction = mdb_txn_id(txn_.raw());
   return txn_.Put(CountersKey(), EncodeCounters(counters_));
+}
+
+int WriteTxn::Replay(const LmdbStep& step, Status* status) {
+  const Result<std::string> position = LoadPosition(txn_);
+  *status = position.status();
+  if (!position.ok()) return 0;
+  const Result<std::optional<LmdbUpdate>> result = step(*position);
+  *status = result.status();
+  if (!result.ok() || !*result) return 0;
+  const LmdbUpdate& update = **result;
+  for (const RecordEffect& change : *update.changes) {
+    if (const int rc = ReplayChange(change); rc != 0) return rc;
+  }
+  counters_.next_version = std::max(counters_.next_version, update.next_version);
+  counters_.last_created_ms = std::max(counters_.last_created_ms, update.last_created_ms);
+  touched_all_ = !update.changes->empty();
+  return PutRecord(PositionKey(), EncodePosition(update.position));
+}
+
+int WriteTxn::ReplayChange(const RecordEffect& change) {
+  if (change.kind == RecordEffect::Kind::kDeleteRange) {
+    WriteOp op;
+    op.key = change.key;
+    op.to = change.value.text();
+    return DeleteRange(op);
+  }
+  const std::string stored_key = StoredKey(0, change.key);
+  std::string_view bytes;
+  const int found = txn_.Get(stored_key, &bytes);
+  if (found != 0 && found != MDB_NOTFOUND) return found;
+  if (found == 0) {
+    const Result<StoredRecord> before = DecodeRecord(stored_key, bytes);
+    if (before.ok() && before->session != 0) {
+      if (const int rc = DropEphemeral(*before); rc != 0) return rc;
+    }
+  }
+  if (change.kind == RecordEffect::Kind::kDelete) return found == 0 ? DeleteRecord(stored_key) : 0;
+  const StoredRecord record{change.version, change.created_ms, 0, change.value.text()};
+  return PutRecord(stored_key, EncodeRecordHeader(stored_key, record), record.value);
+}
+
+int WriteTxn::Replicate(LmdbReplication& replication, Status* status) {
+  if (!changed_) return 0;
+  const Result<std::string> position = LoadPosition(txn_);
+  *status = position.status();
+  if (!position.ok()) return 0;
+  const Result<std::optional<std::string>> next =
+      replication.Commit(*position, *std::move(changes_), counters_.next_version, counters_.last_created_ms);
+  *status = next.status();
+  if (!next.ok() || !*next) return 0;
+  replicated_ = true;
+  return PutRecord(PositionKey(), EncodePosition(**next));
 }
 
 void WriteTxn::Committed() {
@@ -141,6 +194,9 @@ int WriteTxn::Store(WriteOp& op, std::string_view stored_key, const std::optiona
   if (record.session != 0) {
     const std::string entry = EphemeralKey(record.session, record.version);
     if (const int rc = PutRecord(entry, EncodeEphemeralEntry(entry, stored_key)); rc != 0) return rc;
+  } else if (changes_) {
+    changes_->push_back(
+        {RecordEffect::Kind::kPut, std::string(PlainKey(stored_key)), op.value, record.version, record.created_ms});
   }
   op.answer = WriteAnswer{record.version, record.created_ms};
   Touch(op);
@@ -158,6 +214,8 @@ int WriteTxn::Delete(WriteOp& op) {
   if (!before) return 0;
   if (before->session != 0) {
     if (const int rc = DropEphemeral(*before); rc != 0) return rc;
+  } else if (changes_) {
+    changes_->push_back({RecordEffect::Kind::kDelete, op.key});
   }
   Touch(op);
   return DeleteRecord(stored_key);
@@ -167,6 +225,7 @@ int WriteTxn::DeleteRange(WriteOp& op) {
   const std::string from = StoredKey(op.shard, op.key);
   const std::string to = StoredKey(op.shard, op.to);
   std::vector<StoredRecord> ephemerals;
+  std::size_t deletions = 0;
   {
     LmdbCursor cursor(txn_);
     LmdbTxn::Found found;
@@ -175,6 +234,7 @@ int WriteTxn::DeleteRange(WriteOp& op) {
     for (; rc == 0 && found.key < to; rc = cursor.Seek(from, &found)) {
       const Result<StoredRecord> record = DecodeRecord(found.key, found.value);
       if (record.ok() && record->session != 0) ephemerals.push_back(*record);
+      ++deletions;
       counters_.digest.Remove(found.key, found.value);
       changed_ = true;
       if (const int deleted = cursor.DeleteHere(); deleted != 0) return deleted;
@@ -183,6 +243,9 @@ int WriteTxn::DeleteRange(WriteOp& op) {
   }
   for (const StoredRecord& record : ephemerals) {
     if (const int rc = DropEphemeral(record); rc != 0) return rc;
+  }
+  if (changes_ && deletions > ephemerals.size()) {
+    changes_->push_back({RecordEffect::Kind::kDeleteRange, op.key, Buffer::CopyOf(op.to)});
   }
   if (changed_) Touch(op);
   return 0;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "meta/lmdb/lmdb_replication.h"
 #include "meta/lmdb/lmdb_txn.h"
 #include "meta/lmdb/session_locks.h"
 #include "meta/metadata_store.h"
@@ -65,6 +66,12 @@ class WriteTxn {
   int Begin(Status* status);
   /// Does one write; what only concerns it is in op.status.
   int Apply(WriteOp& op);
+  /// Applies what `step` returns, if anything.
+  int Replay(const LmdbStep& step, Status* status);
+  /// Makes Apply record its changes for Replicate.
+  void RecordChanges() { changes_.emplace(); }
+  /// After the last Apply: has the changes made durable.
+  int Replicate(LmdbReplication& replication, Status* status);
   /// Last: stores the counters.
   int Finish();
 
@@ -72,6 +79,8 @@ class WriteTxn {
   void Committed();
 
   bool changed() const { return changed_; }
+  /// The changes are durable elsewhere, whatever becomes of this transaction.
+  bool replicated() const { return replicated_; }
   const std::vector<int>& touched() const { return touched_; }
   bool touched_all() const { return touched_all_; }
   std::uint64_t dead_sessions() const { return dead_sessions_; }
@@ -90,6 +99,7 @@ class WriteTxn {
   int OpenSession(WriteOp& op);
   int EndSession(WriteOp& op);
   int RaiseVersions(WriteOp& op);
+  int ReplayChange(const RecordEffect& change);
 
   /// The record under the key; one whose session is dead is gone first, with all of that session's.
   int LoadLive(std::string_view stored_key, std::optional<StoredRecord>* record, Status* status);
@@ -112,8 +122,10 @@ class WriteTxn {
   bool has_store_ = false;
   bool changed_ = false;
   bool committed_ = false;
+  bool replicated_ = false;
   bool touched_all_ = false;
   std::uint64_t dead_sessions_ = 0;
+  std::optional<std::vector<RecordEffect>> changes_;
   std::vector<int> touched_;
   std::vector<SessionNumber> opened_;
   std::vector<SessionNumber> ended_;
