@@ -179,14 +179,14 @@ function(lakestream_runs)
   add_custom_target(${name}_runs ALL DEPENDS ${ARGN})
 endfunction()
 
-# lakestream_test(NAME SOURCES a_test.cc ... DEPS ... [LABELS ...] [TIMEOUT seconds] [NO_MAIN] [OPTIMIZED])
+# lakestream_test(NAME SOURCES a_test.cc ... DEPS ... [LABELS ...] [TIMEOUT seconds] [EXCEPT patterns...] [NO_MAIN] [OPTIMIZED])
 # One gtest program per folder; each case is a test of ctest. OPTIMIZED: compiled as the product is, for tests of what the
 # compiler makes of code in headers.
 function(lakestream_test name)
   if(NOT LAKESTREAM_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "NO_MAIN;OPTIMIZED" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "NO_MAIN;OPTIMIZED" "TIMEOUT" "SOURCES;DEPS;LABELS;EXCEPT" ${ARGN})
   set(target ${name}_test)
   add_executable(${target} ${ARG_SOURCES})
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
@@ -220,7 +220,11 @@ function(lakestream_test name)
   if(ARG_LABELS)
     set(labels LABELS "${ARG_LABELS}")
   endif()
-  gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
+  if(ARG_EXCEPT)
+    list(JOIN ARG_EXCEPT ":" patterns)
+    set(only TEST_FILTER "*-${patterns}")
+  endif()
+  gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 ${only}
     PROPERTIES TIMEOUT ${ARG_TIMEOUT} ${labels})
 endfunction()
 

@@ -10,6 +10,7 @@ lakestream_test(meta
 add_subdirectory(memory)
 add_subdirectory(testing)
 add_subdirectory(lmdb)
+add_subdirectory(journal)
 add_subdirectory(oxia)
 add_subdirectory(postgres)
 add_subdirectory(wrap)

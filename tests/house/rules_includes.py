@@ -4,7 +4,7 @@ import posixpath
 import re
 from collections.abc import Iterator
 
-_BELOW_LOG = {'base', 'codec', 'format', 'parquet', 'model', 'runtime', 'objstore', 'meta'}
+_BELOW_LOG = {'base', 'codec', 'format', 'parquet', 'model', 'runtime', 'objstore', 'meta', 'meta/journal'}
 _BELOW_SERVER = _BELOW_LOG | {'log', 'bindings', 'kafka', 'topic'}
 
 LAYERS = {
@@ -18,6 +18,7 @@ LAYERS = {
     'runtime/asio': {'base', 'runtime'},
     'objstore': {'base', 'codec', 'runtime'},
     'meta': {'base', 'codec', 'runtime'},
+    'meta/journal': {'base', 'codec', 'runtime', 'objstore', 'meta'},
     'log': _BELOW_LOG,
     'metrics': _BELOW_LOG | {'log'},
     'kafka': {'base', 'codec'},

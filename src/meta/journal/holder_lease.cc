@@ -1,0 +1,141 @@
+#include "meta/journal/holder_lease.h"
+
+#include <utility>
+
+#include "base/logging.h"
+#include "base/try.h"
+#include "meta/journal/takeover.h"
+
+namespace lakestream {
+namespace {
+
+constexpr Duration kRenewalInterval = std::chrono::seconds(1);
+constexpr Duration kRenewalTimeout = std::chrono::seconds(10);
+constexpr int kMaxClaimsInARow = 5;
+
+}  // namespace
+
+bool HolderLease::ValidAt(BootTime time) const {
+  const std::uint64_t indeterminate = copy_.indeterminate_writes();
+  const MutexLock lock(mutex_);
+  return deposed_.ok() && time < valid_until_ && indeterminate <= resolved_writes_;
+}
+
+Status HolderLease::deposed() const {
+  const MutexLock lock(mutex_);
+  return deposed_;
+}
+
+Status HolderLease::Depose(Status why) {
+  const MutexLock lock(mutex_);
+  if (deposed_.ok()) deposed_ = std::move(why);
+  return deposed_;
+}
+
+Task<Status> HolderLease::Await(OpContext context) {
+  return RenewInTurn(std::move(context), journal_.runtime().clock.Boot());
+}
+
+Task<Status> HolderLease::Renew(OpContext context) { return RenewInTurn(std::move(context), std::nullopt); }
+
+Task<Status> HolderLease::RenewInTurn(OpContext context, std::optional<BootTime> needed_at) {
+  Runtime& runtime = journal_.runtime();
+  const BootTime began = runtime.clock.Boot();
+  if (needed_at && ValidAt(*needed_at)) co_return OkStatus();
+  const Result<AsyncMutex::Lock> turn = co_await renewing_.Acquire(context);
+  LS_CO_TRY(turn.status());
+  if (needed_at && ValidAt(*needed_at)) co_return OkStatus();
+  {
+    const MutexLock lock(mutex_);
+    LS_CO_TRY(deposed_);
+    // During an outage the waiting calls fail together, not one timeout after another.
+    if (failed_at_ > began) co_return failure_;
+  }
+  const Status asked = co_await AskForClaim(context.WithDeadline(runtime.Now() + kRenewalTimeout));
+  if (asked.ok() || asked.code() == StatusCode::kFenced) co_return asked;
+  LS_CO_TRY(context.Check(runtime.Now()));
+  const MutexLock lock(mutex_);
+  failed_at_ = runtime.clock.Boot();
+  failure_ = Unavailable("the bucket has not confirmed that this machine still holds the deployment")
+                 .With("cause", asked.ToString());
+  co_return failure_;
+}
+
+Task<Status> HolderLease::AskForClaim(OpContext context) {
+  for (int round = 0; round < kMaxClaimsInARow; ++round) {
+    const std::uint64_t indeterminate = copy_.indeterminate_writes();
+    bool in_doubt = false;
+    {
+      const MutexLock lock(mutex_);
+      in_doubt = indeterminate != resolved_writes_;
+    }
+    if (in_doubt) LS_CO_TRY(co_await copy_.Apply(context, nullptr));
+    LS_CO_ASSIGN(const JournalHead head, co_await copy_.Head(context));
+    if (!head.HeldBy(writer_.id())) co_return Depose(DeposedError(head));
+    const BootTime sent = journal_.runtime().clock.Boot();
+    LS_CO_ASSIGN(const JournalClaim claim, co_await journal_.ReadClaim(context, head.term));
+    if (claim == JournalClaim::kForced) co_return Depose(Fenced("another machine is taking the deployment over"));
+    if (claim == JournalClaim::kNone) {
+      const MutexLock lock(mutex_);
+      valid_until_ = sent + kReadLease;
+      resolved_writes_ = indeterminate;
+      co_return OkStatus();
+    }
+    // The next round finds out what became of a fence that failed in these ways.
+    const Status begun = co_await BeginTerm(context, head.term, head.holder);
+    if (begun.code() != StatusCode::kIndeterminate) LS_CO_TRY(begun);
+  }
+  co_return Unavailable("other machines keep claiming the deployment");
+}
+
+Task<Result<JournalUpdate>> HolderLease::FenceTerm(OpContext context, JournalHead head, std::int64_t term,
+                                                   JournalHolder holder) {
+  // Another process of this machine may have responded first.
+  if (head.term != term || head.released) co_return JournalUpdate();
+  co_return co_await writer_.Append(std::move(context), head, NextFence(head, std::move(holder)));
+}
+
+Task<Status> HolderLease::BeginTerm(OpContext context, std::int64_t claimed_term, JournalHolder holder) {
+  const WorkingCopy::Step fence = [=, this](JournalHead head) {
+    return FenceTerm(context, std::move(head), claimed_term, holder);
+  };
+  co_return co_await copy_.Advance(context, fence);
+}
+
+Task<Status> HolderLease::Announce(OpContext context, JournalHolder holder) {
+  for (int round = 0; round < kMaxClaimsInARow; ++round) {
+    LS_CO_ASSIGN(const JournalHead head, co_await copy_.Head(context));
+    if (!head.HeldBy(writer_.id())) co_return Depose(DeposedError(head));
+    if (head.holder.address == holder.address) co_return OkStatus();
+    // Without the claim, a process that never learns of the new term could renew its lease on the old one for ever.
+    LS_CO_TRY(co_await journal_.Claim(context, head.term, JournalClaim::kIfDead));
+    LS_CO_TRY(co_await BeginTerm(context, head.term, holder));
+  }
+  co_return Unavailable("other processes keep beginning new terms of the journal");
+}
+
+Task<Status> HolderLease::Release(OpContext context) {
+  const WorkingCopy::Step release = [context, this](const JournalHead& head) {
+    JournalEntry entry = NextEntry(head);
+    entry.head.released = true;
+    return writer_.Append(context, head, std::move(entry));
+  };
+  (void)Depose(DeposedError(JournalHead()));
+  co_return co_await copy_.Advance(context, release);
+}
+
+Task<void> HolderLease::Run(OpContext context) {
+  Runtime& runtime = journal_.runtime();
+  bool failing = false;
+  while (!context.cancel.stop_requested()) {
+    const MonotonicTime next = runtime.Now() + kRenewalInterval;
+    // A later response would be useless, and a claim must be noticed in time.
+    const Status renewed = co_await Renew(context.WithDeadline(runtime.Now() + kReadLease));
+    if (!deposed().ok() || context.cancel.stop_requested()) co_return;
+    if (!renewed.ok() && !failing) LogMessage(LogLevel::kWarning, "the journal's lease was not renewed", renewed);
+    failing = !renewed.ok();
+    (void)co_await SleepUntil(runtime, context, next);
+  }
+}
+
+}  // namespace lakestream

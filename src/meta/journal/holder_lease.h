@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/mutex.h"
+#include "meta/journal/journal_writer.h"
+#include "runtime/semaphore.h"
+
+namespace lakestream {
+
+/// Lets one process of the holder trust its working copy: no successor has acknowledged anything, and none of the
+/// process's own writes is in doubt. Thread safety: any thread.
+class HolderLease {
+ public:
+  HolderLease(Journal& journal, WorkingCopy& copy, JournalWriter& writer)
+      : journal_(journal), copy_(copy), writer_(writer), renewing_(journal.runtime()) {}
+
+  /// Whether a read that starts now sees everything that was acknowledged before.
+  bool Valid() const { return ValidAt(journal_.runtime().clock.Boot()); }
+  /// Makes that true for a call that starts now. Errors: fenced (deposed), unavailable.
+  Task<Status> Await(OpContext context);
+  /// The same, but asks the bucket in any case, and so depends on no clock. It responds to a claim.
+  Task<Status> Renew(OpContext context);
+  /// Renews every second, until the context is cancelled or the holder is deposed.
+  Task<void> Run(OpContext context);
+
+  /// Begins a new term under another name and address.
+  Task<Status> Announce(OpContext context, JournalHolder holder);
+  /// Lets the next holder begin without a claim. Requires: no process of this machine relies on a lease any more.
+  Task<Status> Release(OpContext context);
+
+  /// fenced once the journal is known to be lost.
+  Status deposed() const;
+
+ private:
+  bool ValidAt(BootTime time) const;
+  Task<Status> RenewInTurn(OpContext context, std::optional<BootTime> needed_at);
+  Task<Status> AskForClaim(OpContext context);
+  Task<Result<JournalUpdate>> FenceTerm(OpContext context, JournalHead head, std::int64_t term, JournalHolder holder);
+  Task<Status> BeginTerm(OpContext context, std::int64_t claimed_term, JournalHolder holder);
+  Status Depose(Status why);
+
+  Journal& journal_;
+  WorkingCopy& copy_;
+  JournalWriter& writer_;
+  AsyncMutex renewing_;
+
+  mutable Mutex mutex_;
+  BootTime valid_until_ LS_GUARDED_BY(mutex_) = BootTime::min();
+  std::uint64_t resolved_writes_ LS_GUARDED_BY(mutex_) = 0;
+  Status deposed_ LS_GUARDED_BY(mutex_);
+  Status failure_ LS_GUARDED_BY(mutex_);
+  BootTime failed_at_ LS_GUARDED_BY(mutex_) = BootTime::min();
+};
+
+}  // namespace lakestream

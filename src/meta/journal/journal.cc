@@ -1,0 +1,148 @@
+#include "meta/journal/journal.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+#include <optional>
+#include <utility>
+
+#include "base/try.h"
+#include "runtime/backoff.h"
+
+namespace lakestream {
+namespace {
+
+constexpr std::string_view kEntryPrefix = "journal/";
+constexpr std::string_view kForcedClaim = "forced\n";
+constexpr std::string_view kIfDeadClaim = "if-dead\n";
+constexpr Duration kOfferTimeout = std::chrono::seconds(30);
+constexpr Backoff kOfferBackoff = {std::chrono::milliseconds(50), std::chrono::seconds(2)};
+constexpr int kEntriesPerListing = 1000;
+
+std::string ClaimKey(std::int64_t term) { return fmt::format("claims/{:020}", term); }
+
+bool IsWorthRepeating(const Status& status) {
+  const StatusCode code = status.code();
+  return code == StatusCode::kUnavailable || code == StatusCode::kIndeterminate || code == StatusCode::kNotFound;
+}
+
+}  // namespace
+
+Journal::Journal(Runtime& runtime, std::unique_ptr<ObjectStore> backend, const RemoteStoreOptions& options)
+    : runtime_(runtime), backend_(std::move(backend)), remote_(runtime, *backend_, options) {}
+
+std::string Journal::EntryKey(std::int64_t number) { return fmt::format("{}{:020}", kEntryPrefix, number); }
+
+Task<Result<JournalEntry>> Journal::ReadOrigin(OpContext context, bool create) {
+  Result<JournalEntry> origin = co_await Read(context, 0);
+  if (origin.status().code() != StatusCode::kNotFound) co_return origin;
+  LS_CO_ASSIGN(const std::vector<ListedEntry> entries, co_await List(context, -1, 0));
+  if (!entries.empty() && entries.front().number > 0) {
+    co_return Corrupt("the journal has lost its first entry; check the bucket's lifecycle rules")
+        .With("object", EntryKey(0));
+  }
+  if (entries.empty()) {
+    if (!create) co_return NotFound("the bucket holds no journal");
+    JournalHolder nobody;
+    nobody.id = runtime_.random.Uuid();
+    JournalEntry first = NextFence(JournalHead(), nobody);
+    first.head.released = true;
+    LS_CO_TRY((co_await Offer(context, 0, SealJournalEntry(first))).status());
+  }
+  co_return co_await Read(context, 0);
+}
+
+Task<Status> Journal::CheckConditionalWrites(OpContext context) {
+  // With its own bytes, so that a store that overwrites does no harm.
+  LS_CO_ASSIGN(const Buffer origin, co_await remote_.Get(context, EntryKey(0), ByteRange()));
+  context = context.WithDeadline(runtime_.Now() + kOfferTimeout);
+  for (int retry = 0;; ++retry) {
+    const Status put =
+        co_await remote_.single_attempt().Put(context, EntryKey(0), BufferChain(origin), PutMode::kCreate);
+    if (put.code() == StatusCode::kAlreadyExists) co_return OkStatus();
+    if (put.ok()) {
+      co_return Unimplemented(
+          "the object store ignores conditional writes, so it cannot hold the metadata; upgrade it, or keep the "
+          "metadata in LMDB or PostgreSQL");
+    }
+    if (!IsWorthRepeating(put)) co_return put;
+    const Status slept = co_await kOfferBackoff.Sleep(runtime_, context, retry);
+    if (!slept.ok()) co_return put.As(StatusCode::kUnavailable);
+  }
+}
+
+Task<Result<Buffer>> Journal::Offer(OpContext context, std::int64_t number, Buffer bytes) {
+  context = context.WithDeadline(runtime_.Now() + kOfferTimeout);
+  const std::string key = EntryKey(number);
+  for (int retry = 0;; ++retry) {
+    Status status = co_await remote_.single_attempt().Put(context, key, BufferChain(bytes), PutMode::kCreate);
+    if (status.ok()) co_return bytes;
+    if (status.code() == StatusCode::kAlreadyExists) {
+      Result<Buffer> stored = co_await remote_.Get(context, key, ByteRange());
+      if (stored.ok()) co_return stored;
+      status = stored.status();
+    }
+    if (!IsWorthRepeating(status)) co_return status;
+    const Duration delay = kOfferBackoff.Delay(runtime_.random, retry) + status.retry_after();
+    const Status slept = co_await SleepFor(runtime_, context, delay);
+    if (!slept.ok()) co_return status.As(StatusCode::kUnavailable);
+  }
+}
+
+Task<Result<JournalEntry>> Journal::Read(OpContext context, std::int64_t number) {
+  const std::string key = EntryKey(number);
+  LS_CO_ASSIGN(const Buffer bytes, co_await remote_.Get(std::move(context), key, ByteRange()));
+  co_return DecodeJournalEntry(bytes, key);
+}
+
+Task<Result<bool>> Journal::Exists(OpContext context, std::int64_t number) {
+  const Status found = (co_await remote_.Head(std::move(context), EntryKey(number))).status();
+  if (found.code() == StatusCode::kNotFound) co_return false;
+  LS_CO_TRY(found);
+  co_return true;
+}
+
+Task<Result<std::vector<ListedEntry>>> Journal::List(OpContext context, std::int64_t after, std::int64_t through) {
+  std::vector<ListedEntry> entries;
+  std::optional<std::string> from = std::string();
+  if (after >= 0) from = EntryKey(after);
+  while (from && (entries.empty() || entries.back().number < through)) {
+    LS_CO_ASSIGN(ListPage page, co_await remote_.List(context, std::string(kEntryPrefix), *from, kEntriesPerListing));
+    for (const ObjectInfo& object : page.objects) {
+      ListedEntry entry{0, object.size};
+      std::from_chars(object.key.data() + kEntryPrefix.size(), object.key.data() + object.key.size(), entry.number);
+      if (object.key == EntryKey(entry.number)) entries.push_back(entry);
+    }
+    from = std::move(page.next);
+  }
+  co_return entries;
+}
+
+Task<Status> Journal::Truncate(OpContext context, std::int64_t after, std::int64_t through) {
+  LS_CO_ASSIGN(const std::vector<ListedEntry> entries, co_await List(context, after, through));
+  std::vector<std::string> keys;
+  for (const ListedEntry& entry : entries) {
+    // A paused holder would create a deleted fence's slot again, and acknowledge what nobody replays.
+    if (entry.number <= through && entry.size != kFenceBytes) keys.push_back(EntryKey(entry.number));
+  }
+  if (keys.empty()) co_return OkStatus();
+  co_return co_await remote_.Delete(std::move(context), std::move(keys));
+}
+
+Task<Status> Journal::Claim(OpContext context, std::int64_t term, JournalClaim claim) {
+  const BufferChain bytes(Buffer::CopyOf(claim == JournalClaim::kForced ? kForcedClaim : kIfDeadClaim));
+  const Status put = co_await remote_.Put(context, ClaimKey(term), bytes, PutMode::kCreate);
+  if (put.code() == StatusCode::kAlreadyExists) co_return OkStatus();
+  if (put.code() != StatusCode::kIndeterminate) co_return put;
+  LS_CO_ASSIGN(const JournalClaim found, co_await ReadClaim(context, term));
+  co_return found == JournalClaim::kNone ? put.As(StatusCode::kUnavailable) : OkStatus();
+}
+
+Task<Result<JournalClaim>> Journal::ReadClaim(OpContext context, std::int64_t term) {
+  const Result<Buffer> claim = co_await remote_.Get(std::move(context), ClaimKey(term), ByteRange());
+  if (claim.status().code() == StatusCode::kNotFound) co_return JournalClaim::kNone;
+  LS_CO_TRY(claim.status());
+  co_return claim->text() == kForcedClaim ? JournalClaim::kForced : JournalClaim::kIfDead;
+}
+
+}  // namespace lakestream

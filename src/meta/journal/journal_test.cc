@@ -1,0 +1,212 @@
+#include <gtest/gtest.h>
+
+#include "meta/journal/replayer.h"
+#include "meta/journal/takeover.h"
+#include "meta/journal/testing/simulated_machine.h"
+
+namespace lakestream {
+namespace {
+
+using std::chrono::seconds;
+
+/// Machine `a` holds a new journal, and writes a snapshot every five entries when asked.
+class JournalTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(Run(a_.journal.ReadOrigin(OpContext(), true)).ok());
+    ASSERT_TRUE(Take(a_).ok());
+  }
+
+  template <class T>
+  T Run(Task<T> task) {
+    return bucket_.scheduler.Run(std::move(task));
+  }
+  Status Take(SimulatedMachine& machine, bool force = false) {
+    return Run(TakeOver(machine.journal, machine.copy, OpContext(), machine.self, force));
+  }
+  Status Put(SimulatedMachine& machine, const std::string& key) { return Run(machine.copy.Put(OpContext(), key, "v")); }
+  void Fill(SimulatedMachine& machine, int records) {
+    for (int i = 0; i < records; ++i) {
+      ASSERT_TRUE(Put(machine, "fill-" + std::to_string(filled_++)).ok());
+      ASSERT_TRUE(Run(machine.snapshots.WriteIfDue(OpContext())).ok());
+    }
+  }
+  Result<RecordMap> Stored() {
+    SimulatedMachine reader(bucket_, "reader");
+    Replayer replayer(reader.journal, reader.copy);
+    LS_TRY(Run(replayer.Load(OpContext())));
+    return reader.copy.records();
+  }
+  std::vector<ObjectInfo> Objects(const std::string& prefix) {
+    return Run(bucket_.objects.List(OpContext(), prefix, "", 10000)).value().objects;
+  }
+  void Remove(const std::string& key) { ASSERT_TRUE(Run(bucket_.objects.Delete(OpContext(), {key})).ok()); }
+  void KeepAlive(SimulatedMachine& machine) { machine.node.Spawn(machine.lease.Run(OpContext())); }
+  MonotonicTime Now() const { return bucket_.scheduler.Now(); }
+
+  SimulatedBucket bucket_{1};
+  SimulatedMachine a_{bucket_, "a", 5};
+  SimulatedMachine b_{bucket_, "b", 5};
+  int filled_ = 0;
+};
+
+TEST_F(JournalTest, ASuccessorHasEverythingAndFencesItsPredecessor) {
+  Fill(a_, 3);
+  const MonotonicTime began = Now();
+  ASSERT_TRUE(Take(b_).ok());
+  EXPECT_GE(Now() - began, kClaimWait);
+  EXPECT_EQ(b_.copy.records(), a_.copy.records());
+  EXPECT_EQ(b_.copy.head().next_version, a_.copy.head().next_version + kUnjournaledVersions);
+  EXPECT_EQ(Put(a_, "late").code(), StatusCode::kIndeterminate);
+  EXPECT_EQ(Put(a_, "later").code(), StatusCode::kFenced);
+  EXPECT_EQ(Run(a_.lease.Await(OpContext())).code(), StatusCode::kFenced);
+  EXPECT_EQ(Stored().value().size(), 3U);
+}
+
+TEST_F(JournalTest, AReleasedJournalIsTakenWithoutAClaim) {
+  ASSERT_TRUE(Run(a_.lease.Release(OpContext())).ok());
+  EXPECT_FALSE(a_.lease.Valid());
+  b_.self.address.clear();
+  ASSERT_TRUE(Take(b_).ok());
+  EXPECT_TRUE(Objects("claims/").empty());
+}
+
+TEST_F(JournalTest, ALiveHolderStaysUnlessForced) {
+  KeepAlive(a_);
+  const Status refused = Take(b_);
+  EXPECT_EQ(refused.code(), StatusCode::kPreconditionFailed);
+  EXPECT_NE(refused.message().find("address=a:9092"), std::string::npos) << refused.ToString();
+  EXPECT_TRUE(a_.lease.Valid());
+  EXPECT_TRUE(Put(a_, "k").ok());
+  ASSERT_TRUE(Take(b_, true).ok());
+  EXPECT_EQ(a_.lease.deposed().code(), StatusCode::kFenced);
+  EXPECT_TRUE(b_.copy.records().contains("k"));
+}
+
+TEST_F(JournalTest, ACommandDoesNotClaimAGateway) {
+  b_.self.address.clear();
+  EXPECT_EQ(Take(b_).code(), StatusCode::kPreconditionFailed);
+  EXPECT_TRUE(Objects("claims/").empty());
+  EXPECT_TRUE(Take(b_, true).ok());
+}
+
+TEST_F(JournalTest, ANewAddressEndsTheLeasesOfTheOldTerm) {
+  const std::int64_t term = a_.copy.head().term;
+  JournalHolder moved = a_.self;
+  moved.address = "a:1";
+  ASSERT_TRUE(Run(a_.lease.Announce(OpContext(), moved)).ok());
+  EXPECT_EQ(a_.copy.head().holder, moved);
+  EXPECT_EQ(Run(a_.journal.ReadClaim(OpContext(), term)).value(), JournalClaim::kIfDead);
+}
+
+TEST_F(JournalTest, AWriteInDoubtIsResolvedBeforeTheNextRead) {
+  ASSERT_TRUE(Run(a_.lease.Renew(OpContext())).ok());
+  a_.faults.Always(ObjectOp::kPut, "journal/", Fault::Fail(PermissionDenied("expired")));
+  EXPECT_EQ(Put(a_, "doubt").code(), StatusCode::kIndeterminate);
+  EXPECT_FALSE(a_.lease.Valid());
+  EXPECT_EQ(Run(a_.lease.Await(OpContext())).code(), StatusCode::kUnavailable);
+  EXPECT_EQ(Put(a_, "refused").code(), StatusCode::kUnavailable);
+  a_.faults.Heal();
+  ASSERT_TRUE(Run(a_.lease.Await(OpContext())).ok());
+  EXPECT_TRUE(a_.copy.records().contains("doubt"));
+  EXPECT_EQ(Stored().value().size(), 1U);
+}
+
+TEST_F(JournalTest, ALostResponseIsRecognized) {
+  a_.faults.OnNext(ObjectOp::kPut, "journal/", Fault::LoseAnswer());
+  EXPECT_TRUE(Put(a_, "k").ok());
+  EXPECT_EQ(a_.faults.rules_left(), 0);
+}
+
+TEST_F(JournalTest, TruncationKeepsTwoSnapshotsAndEveryFence) {
+  Fill(a_, 2);
+  ASSERT_TRUE(Take(b_).ok());
+  Fill(b_, 100);
+  EXPECT_EQ(Objects("snapshots/").size(), 2U);
+  EXPECT_LE(Objects("journal/").size(), 3U + 10U);
+  EXPECT_EQ(Put(a_, "paused").code(), StatusCode::kIndeterminate);
+  EXPECT_EQ(Stored().value(), b_.copy.records());
+}
+
+TEST_F(JournalTest, AFenceInADeletedSlotDoesNotCount) {
+  const Hold hold = b_.faults.HoldNext(ObjectOp::kPut, Journal::EntryKey(2), HoldPoint::kBeforeApply);
+  std::optional<Status> taken;
+  b_.node.Spawn(internal::RunInto(TakeOver(b_.journal, b_.copy, OpContext(), b_.self, true), &taken));
+  ASSERT_TRUE(bucket_.scheduler.RunFor(seconds(4)).ok());
+  Fill(a_, 20);
+  hold.Release();
+  ASSERT_TRUE(bucket_.scheduler.RunFor(seconds(10)).ok());
+  EXPECT_EQ(Run(b_.journal.Read(OpContext(), 2)).value().head.holder, b_.self);
+  ASSERT_TRUE(taken && taken->ok());
+  EXPECT_EQ(b_.copy.records(), a_.copy.records());
+}
+
+TEST_F(JournalTest, ADamagedSnapshotIsReplacedByTheOlderOne) {
+  Fill(a_, 20);
+  const std::vector<ObjectInfo> snapshots = Objects("snapshots/");
+  ASSERT_TRUE(bucket_.objects.DamageByte(snapshots[1].key, 30).ok());
+  EXPECT_EQ(Stored().value(), a_.copy.records());
+  ASSERT_TRUE(bucket_.objects.DamageByte(snapshots[0].key, 30).ok());
+  EXPECT_EQ(Stored().status().code(), StatusCode::kCorrupt);
+}
+
+TEST_F(JournalTest, NobodyFencesInAGap) {
+  Fill(a_, 2);
+  Remove(Journal::EntryKey(2));
+  EXPECT_EQ(Take(b_, true).code(), StatusCode::kCorrupt);
+  EXPECT_FALSE(Run(b_.journal.Exists(OpContext(), 2)).value());
+  Remove(Journal::EntryKey(0));
+  EXPECT_EQ(Run(b_.journal.ReadOrigin(OpContext(), true)).status().code(), StatusCode::kCorrupt);
+}
+
+TEST_F(JournalTest, AFollowerNoticesThatItsNextEntryWasDeleted) {
+  Replayer follower(b_.journal, b_.copy);
+  ASSERT_TRUE(Run(follower.Load(OpContext())).ok());
+  Fill(a_, 1);
+  ASSERT_TRUE(Run(follower.Poll(OpContext())).ok());
+  EXPECT_EQ(b_.copy.records().size(), 1U);
+  Fill(a_, 20);
+  ASSERT_TRUE(bucket_.scheduler.RunFor(seconds(61)).ok());
+  EXPECT_EQ(Run(follower.Poll(OpContext())).code(), StatusCode::kCorrupt);
+  ASSERT_TRUE(Run(follower.Refresh(OpContext(), true)).ok());
+  EXPECT_EQ(b_.copy.records(), a_.copy.records());
+}
+
+Task<Result<bool>> RespondsUntil(const SimScheduler* scheduler, MonotonicTime end) { co_return scheduler->Now() < end; }
+
+TEST_F(JournalTest, AStandbyWaitsWhileTheHolderResponds) {
+  const MonotonicTime death = Now() + seconds(100);
+  const HolderProbe probe = [this, death](const std::string& address) {
+    EXPECT_EQ(address, "a:9092");
+    return RespondsUntil(&bucket_.scheduler, death);
+  };
+  ASSERT_TRUE(Run(AwaitVacancy(b_.journal, b_.copy, OpContext(), probe, true)).ok());
+  EXPECT_EQ(Now(), death + seconds(1));
+  EXPECT_TRUE(Objects("claims/").empty());
+}
+
+TEST_F(JournalTest, TheBudgetAllowsABurstAndThenItsRate) {
+  JournalWriter writer(a_.journal, a_.copy, a_.self.id, 10);
+  const WorkingCopy::Step append = [&](const JournalHead& head) {
+    return writer.Append(OpContext(), head, NextEntry(head));
+  };
+  for (int i = 0; i < 110; ++i) ASSERT_TRUE(Run(a_.copy.Advance(OpContext(), append)).ok());
+  EXPECT_EQ(writer.NextTurn(), Now() + seconds(1));
+}
+
+class OverwritingStore final : public ForwardingObjectStore {
+ public:
+  using ForwardingObjectStore::ForwardingObjectStore;
+  Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode /*mode*/) override {
+    return inner().Put(std::move(context), std::move(key), std::move(bytes), PutMode::kOverwrite);
+  }
+};
+
+TEST_F(JournalTest, AStoreWithoutConditionalWritesIsRefused) {
+  Journal journal(b_.node.runtime(), std::make_unique<OverwritingStore>(b_.view), RemoteStoreOptions());
+  EXPECT_EQ(Run(TakeOver(journal, b_.copy, OpContext(), b_.self, true)).code(), StatusCode::kUnimplemented);
+  EXPECT_TRUE(Put(a_, "k").ok());
+}
+
+}  // namespace
+}  // namespace lakestream

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "meta/journal/journal.h"
+#include "meta/journal/working_copy.h"
+
+namespace lakestream {
+
+/// A holder may read for this long after it has asked for a claim and found none.
+inline constexpr Duration kReadLease = std::chrono::milliseconds(2500);
+/// A claimant waits for this long.
+inline constexpr Duration kClaimWait = std::chrono::seconds(3);
+
+/// Loads a copy that nobody reads, and makes it the holder of the journal. A gateway that has not released the journal
+/// is claimed only by another gateway, or by force. Errors: precondition_failed (another machine holds it), corrupt,
+/// unimplemented (no conditional writes), unavailable.
+Task<Status> TakeOver(Journal& journal, WorkingCopy& copy, OpContext context, JournalHolder self, bool force);
+
+/// Whether the gateway at an address, which may be empty, responds. An error ends the wait.
+using HolderProbe = std::function<Task<Result<bool>>(std::string)>;
+
+/// Follows the journal with a copy that nobody reads, until the holder has released it or does not respond.
+/// `refused`: the holder has just responded to a claim, so it gets a minute unless the probe reaches it first.
+Task<Status> AwaitVacancy(Journal& journal, WorkingCopy& copy, OpContext context, HolderProbe probe, bool refused);
+
+}  // namespace lakestream
