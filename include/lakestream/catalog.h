@@ -55,7 +55,8 @@ class StreamCatalog {
   /// String properties of a stream or namespace.
   using Properties = std::map<std::string, std::string>;
 
-  /// Opens the deployment at `location`: a folder, or a configuration file whose name ends in ".toml". Blocks.
+  /// Opens the deployment at `location`: a folder, a bucket URL, or a configuration file whose name ends in ".toml".
+  /// The writers of a bucket URL must all be on one machine. Blocks.
   /// Errors: not_found, invalid_argument, unimplemented (written by a newer release).
   static Result<StreamCatalog> Open(const std::string& location, const OpenOptions& options = OpenOptions());
 

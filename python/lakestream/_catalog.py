@@ -102,9 +102,10 @@ def open(
     threads: int = 2,
     staging: bool = False,
 ) -> Steps[Catalog]:
-    """Opens a deployment: a folder, or a configuration file whose name ends in ".toml". "~/" is expanded.
+    """Opens a deployment: a folder, a bucket URL, or a configuration file whose name ends in ".toml".
 
-    Any number of processes, including gateways, may have it open.
+    "~/" is expanded. Any number of processes, including gateways, may have it open. With a bucket URL, the writers
+    must all be on one machine.
 
     create: create the deployment if there is none, unless `read_only` is set.
     read_only: refuse every change with PermissionDeniedError.

@@ -66,7 +66,7 @@ struct Core::Engine {
 Result<std::shared_ptr<Core>> Core::Open(const std::string& location, const OpenOptions& options) {
   LS_TRY(CheckOpenOptions(options));
   if (location.empty() || location.find('\0') != std::string::npos) {
-    return InvalidArgument("location must be the path of a folder or of a .toml file");
+    return InvalidArgument("location must be the path of a folder or of a .toml file, or a bucket URL");
   }
   LS_ASSIGN(DeploymentOptions located, LocateDeployment(location));
   located.create = options.create_if_missing;

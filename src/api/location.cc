@@ -45,7 +45,8 @@ Result<DeploymentOptions> LocateDeployment(const std::string& location, ConfigVa
   LS_ASSIGN(DeploymentOptions located, ResolveDeployment(path, variables));
   if (located.metadata_url != EmbeddedDeployment(path).metadata_url) return located;
   // The rest of the URL may hold a password.
-  return InvalidArgument("a deployment is the path of a folder or of a .toml file with the stores' URLs, not a URL")
+  return InvalidArgument(
+             "a deployment is a folder, a .toml file or an s3://, az:// or gs:// URL, not a URL of this kind")
       .With("scheme", scheme);
 }
 

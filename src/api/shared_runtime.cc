@@ -23,8 +23,8 @@ std::shared_ptr<SharedRuntime> RuntimeForStore(const std::string& metadata_url, 
   ThreadRuntimeOptions options;
   options.executor_threads = engine_threads;
   const Result<StoreUrl> url = StoreUrl::Parse(metadata_url);
-  if (!url.ok() || url->directory().empty()) return std::make_shared<SharedRuntime>(options);
-  const std::pair key(getpid(), ResolveLinks(*url).path);
+  if (!url.ok() || (url->directory().empty() && !url->in_bucket())) return std::make_shared<SharedRuntime>(options);
+  const std::pair key(getpid(), url->in_bucket() ? url->Location() : ResolveLinks(*url).path);
 
   // Never destroyed: a catalog may be opened while static objects are being destroyed.
   static auto* const registry = new RuntimeRegistry;

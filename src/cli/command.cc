@@ -193,7 +193,7 @@ void Command::DeploymentFlag(std::string names) {
     return OkStatus();
   };
   Custom(std::move(names), store,
-         "Deployment folder or .toml configuration file (default: $LAKESTREAM_DEPLOYMENT, or ./data)")
+         "Deployment folder, bucket URL or .toml file (default: $LAKESTREAM_DEPLOYMENT, or ./data)")
       .Value("DIR|CONFIG");
 }
 

@@ -79,7 +79,8 @@ Status CheckMisplaced(const std::string& name) {
     return InvalidArgument("unknown gateway setting; did you mean " + *meant + "?").With("name", name);
   }
   const std::string table = name.substr(0, name.find('.'));
-  for (const char* known : {"metadata", "wal", "compacted", "scratch", "times", "writer", "reader", "s3", "oxia"}) {
+  for (const char* known :
+       {"metadata", "wal", "compacted", "scratch", "times", "writer", "reader", "s3", "oxia", "journal"}) {
     if (table != known) continue;
     return InvalidArgument("unknown gateway setting; a key of the deployment goes into its .toml file or a variable")
         .With("name", name)

@@ -38,7 +38,7 @@ class FeaturesTestCase(CloudTestCase):
 
     def test_roots_do_not_overlap_and_a_url_is_no_folder(self) -> None:
         self.fill()
-        self.assertIn(b"needs a .toml", self.command("read", "s", "--deployment", self.url("wal"), status=2))
+        self.assertIn(b"no deployment", self.command("read", "s", "--deployment", self.url("elsewhere"), status=4))
         self.assertIn(b"must be a folder", self.command("export", "s", self.url("x").replace("//", "/"), status=2))
         self.deployment = self.configure("inner", self.url("wal/inner"), self.url("other"), "inner")
         self.assertIn(b"inside another", self.command("stream", "create", "s", status=1))

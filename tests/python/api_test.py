@@ -3,14 +3,29 @@
 import asyncio
 import contextlib
 import inspect
+import os
 import pickle
 import random
 import threading
 import unittest
 from datetime import datetime, timedelta, timezone
+from unittest import mock
 
 from case import PackageTestCase, harness, lakestream, numbered, values
 from lakestream import NewRecord, Record, Span
+from s3_server import Minio
+
+
+class Bucket(PackageTestCase):
+    def test_a_url_is_a_deployment(self):
+        minio = self.enterContext(Minio())
+        self.enterContext(mock.patch.dict(os.environ, minio.environment() | {"TMPDIR": str(self.tmp)}, clear=True))
+        url = minio.url("lake")
+        with lakestream.open(url) as first, lakestream.open(url) as second:
+            first.create_stream("t").append("one")
+            second.stream("t").append("two")
+        with lakestream.open(url, read_only=True) as reader:
+            self.assertEqual(values(reader.stream("t").read()), [b"one", b"two"])
 
 
 class Streams(PackageTestCase):
@@ -39,7 +54,7 @@ class Streams(PackageTestCase):
     def test_opening(self):
         self.assertRaises(lakestream.NotFoundError, lakestream.open, self.data, create=False)
         self.assertRaises(lakestream.NotFoundError, lakestream.open, self.data, read_only=True)
-        for location in ("", "s3://bucket/x", "a\0b"):
+        for location in ("", "hdfs://node/x", "a\0b"):
             self.assertRaises(lakestream.InvalidArgumentError, lakestream.open, location)
         self.assertRaises(ValueError, lakestream.open, self.data, threads=0)
         lakestream.open(self.data).create_stream("t").append("the stream keeps its catalog open")

@@ -10,10 +10,13 @@
 #include <array>
 
 #include "api/engine_access.h"
+#include "base/bucket_service.h"
 #include "base/try.h"
 #include "cli/environment.h"
 #include "cli/exit_code.h"
+#include "cli/gateway_probe.h"
 #include "cli/stop_signals.h"
+#include "codec/utf8.h"
 #include "log/deployment/deployment_config.h"
 #include "log/deployment/upgradable.h"
 #include "runtime/asio/asio_runtime.h"
@@ -170,6 +173,22 @@ Status RunGateway(AsioRuntime& asio, const StreamCatalog& catalog, server::Setti
   return outcome;
 }
 
+/// For metadata in a bucket. `signals` must outlive the opening of the deployment.
+void ConfigureHolder(JournalOptions& journal, const server::Endpoint& advertised, const ServeOptions& options,
+                     const StopSignals& signals) {
+  journal.address = advertised.Address();
+  journal.takeover = !options.standby && (journal.takeover || options.takeover);
+  // There is nothing left to drain, and clients find the successor sooner.
+  journal.on_deposed = [](const Status& /*why*/) { _exit(kExitFailed); };
+  if (!options.standby) return;
+  journal.standby = [&signals, tls = UsesTls(advertised.protocol), quiet = options.common.quiet,
+                     told = std::make_shared<std::string>()](const std::string& holder) -> Result<bool> {
+    if (signals.received() != 0) return Cancelled("the standby was stopped");
+    if (std::exchange(*told, holder) != holder && !quiet) PrintNote("standing by holder=" + Printable(holder));
+    return GatewayResponds(holder, tls);
+  };
+}
+
 Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Settings& settings,
                     const ServeOptions& options) {
   const StopSignals signals;
@@ -189,13 +208,17 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   };
   const std::int64_t direct_io_bytes = settings.Int("wal.direct.io.bytes");
   const bool unconfigured = !environment.ConfigFile() && ConfigVariable("reader.cache_bytes").empty();
-  environment.AdjustOptions([direct_io_bytes, unconfigured, no_sync = options.no_sync](DeploymentOptions& adjusted) {
+  const server::Endpoint address = AdvertisedEndpoints(settings, listeners).front();
+  environment.AdjustOptions([direct_io_bytes, unconfigured, address, &options, &signals](DeploymentOptions& adjusted) {
     if (unconfigured && adjusted.compacted_url.starts_with("file:")) adjusted.reader.cache_bytes = kEmbeddedCacheBytes;
     adjusted.wal_direct_io_bytes = direct_io_bytes;
     adjusted.writer.staging.enabled = adjusted.writer.staging.enabled.value_or(true);
-    adjusted.no_sync = no_sync;
+    adjusted.no_sync = options.no_sync;
+    ConfigureHolder(adjusted.journal, address, options, signals);
   });
-  LS_ASSIGN(Deployment * deployment, environment.Open(true));
+  const Result<Deployment*> opened = environment.Open(true);
+  if (opened.status().code() == StatusCode::kCancelled && options.standby) return OkStatus();
+  LS_ASSIGN(Deployment * deployment, opened);
   LS_ASSIGN(const StoreUrl metadata, StoreUrl::Parse(deployment->options().metadata_url));
   if (AwaitsUpgrade(metadata, deployment->record(), deployment->metadata())) {
     LogMessage(LogLevel::kInfo, std::string(kUpgradeFinding) + "; " + std::string(kUpgradeRemedy));
@@ -218,6 +241,9 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
 int RunServe(Environment& outer, const ServeOptions& given) {
   const Result<DeploymentOptions> located = outer.Locate();
   if (!located.ok()) return Ended(located.status());
+  if ((given.standby || given.takeover) && !IsBucketUrl(located->metadata_url)) {
+    return Ended(InvalidArgument("--standby and --takeover need metadata in a bucket; other gateways form a cluster"));
+  }
   SettingSources sources = given.settings;
   sources.deployment_named =
       given.common.deployment_named || !ConfigVariable("deployment").empty() || !ConfigVariable("metadata").empty();

@@ -11,6 +11,8 @@ struct ServeOptions {
   CommonOptions common;
   SettingSources settings;
   bool no_sync = false;
+  bool standby = false;
+  bool takeover = false;
 };
 
 /// Runs the Kafka gateway until SIGINT or SIGTERM.

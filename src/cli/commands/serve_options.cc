@@ -37,6 +37,7 @@ void DefineServe(Command& root) {
       "docs/reference/configuration.md.");
   command.Examples(
       "  lakestream serve\n"
+      "  lakestream serve s3://bucket/prefix\n"
       "  lakestream serve --listen 127.0.0.1:19092 --set num.partitions=4\n"
       "  lakestream serve --deployment lake.toml --config server.properties\n");
   ServeOptions& options = command.Runs(RunServe);
@@ -62,10 +63,13 @@ void DefineServe(Command& root) {
   command.Flag("--no-sync", &options.no_sync,
                "Create a deployment for development and CI that does not wait for the disk. It survives kill -9, but "
                "a power cut destroys it");
-  command.DeploymentFlag();
+  command.Flag("--standby", &options.standby, "With a bucket URL: wait until the gateway on another machine stops");
+  command.Flag("--takeover", &options.takeover, "With a bucket URL: replace the gateway on another machine now");
+  command.DeploymentFlag("--deployment,DEPLOYMENT");
   command.MetricsFlag();
   command.LoggingFlags(LogLevel::kInfo);
   command.Check([&command, &options, flags] {
+    if (options.standby && options.takeover) return InvalidArgument("--standby and --takeover exclude each other");
     options.common = command.common();
     flags->ApplyTo(options);
     return OkStatus();

@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "log/backup/temporary_folder.h"
 #include "log/deployment/deployment_stores.h"
+#include "log/deployment/journal_factory.h"
 #include "log/deployment/metadata_factory.h"
 #include "log/deployment/root_claim.h"
 #include "meta/lmdb/lmdb_snapshot.h"
@@ -38,30 +39,40 @@ class Migration {
  private:
   Task<Status> Migrate() {
     LS_CO_TRY(CheckOptions());
-    const std::function<Result<PostgresReport>()> inspect = [this] {
-      return InspectPostgres(postgres_, runtime_.clock);
-    };
-    LS_CO_ASSIGN(const PostgresReport server, co_await RunBlocking(runtime_, inspect));
-    if (!server.has_records) LS_CO_TRY(CheckImport(server, ImportMode::kIntoEmpty));
+    LS_CO_ASSIGN(const bool has_records, co_await InspectTarget());
     LS_CO_TRY(co_await ReadSourceRecord());
     LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, to_, target_.s3, false));
-    if (server.has_records) {
+    if (has_records) {
       LS_CO_TRY(co_await ReadMigratedRecord());
     } else {
       LS_CO_TRY(scratch_.Create(source_));
       const std::function<Status()> rehearse = [this] { return RehearsePostgresImport(postgres_, runtime_.clock); };
-      if (old_.migrated_to.empty()) LS_CO_TRY(co_await RunBlocking(runtime_, rehearse));
+      if (old_.migrated_to.empty() && !to_.metadata.in_bucket()) LS_CO_TRY(co_await RunBlocking(runtime_, rehearse));
       LS_CO_TRY(co_await Fence());
       LS_CO_TRY(co_await Copy());
     }
     co_return co_await RemoveOldMarkers();
   }
 
+  /// Returns whether it has records.
+  Task<Result<bool>> InspectTarget() {
+    if (to_.metadata.in_bucket()) co_return co_await PrepareBucketImport(runtime_, target_);
+    const std::function<Result<PostgresReport>()> inspect = [this] {
+      return InspectPostgres(postgres_, runtime_.clock);
+    };
+    LS_CO_ASSIGN(const PostgresReport server, co_await RunBlocking(runtime_, inspect));
+    if (!server.has_records) LS_CO_TRY(CheckImport(server, ImportMode::kIntoEmpty));
+    co_return server.has_records;
+  }
+
   Status CheckOptions() {
     LS_ASSIGN(from_, DeploymentUrls::Parse(source_.metadata_url, source_.wal_url, source_.compacted_url));
     LS_ASSIGN(to_, DeploymentUrls::Parse(target_.metadata_url, target_.wal_url, target_.compacted_url));
-    if (from_.metadata.directory().empty() || to_.metadata.kind != StoreUrl::Kind::kPostgres) {
-      return InvalidArgument("metadata can be migrated only from LMDB to PostgreSQL");
+    const bool from_lmdb = !from_.metadata.directory().empty();
+    const bool to_postgres = to_.metadata.kind == StoreUrl::Kind::kPostgres;
+    if (to_postgres ? !from_lmdb && !from_.metadata.in_bucket() : !from_lmdb || !to_.metadata.in_bucket()) {
+      return InvalidArgument(
+          "metadata can be migrated only from LMDB to PostgreSQL or a bucket, or from a bucket to PostgreSQL");
     }
     if (from_.wal.Location() != to_.wal.Location() || from_.compacted.Location() != to_.compacted.Location()) {
       return InvalidArgument(
@@ -71,6 +82,7 @@ class Migration {
     }
     if (source_.read_only || target_.read_only)
       return PermissionDenied("cannot migrate with a read-only configuration");
+    if (!to_postgres) return OkStatus();
     LS_ASSIGN(postgres_, PostgresOptionsOf(target_));
     return OkStatus();
   }
@@ -105,6 +117,7 @@ class Migration {
     LS_CO_TRY(co_await Open(target_));
     LS_CO_ASSIGN(const std::optional<VersionedRecord> found, co_await ReadDeploymentRecord(*store_, context_));
     if (!found || old_.migrated_to.empty() || found->record.deployment_id != old_.deployment_id) {
+      if (to_.metadata.in_bucket()) co_return AlreadyExists("the bucket holds other metadata; choose another prefix");
       co_return AlreadyExists("the PostgreSQL schema holds other metadata; choose another with ?schema=NAME");
     }
     new_ = found->record;
@@ -162,6 +175,8 @@ class Migration {
     }
     if (!fenced_) co_return Unavailable("another process changed the deployment record; try again");
     LS_CO_TRY(co_await Close());
+    // A journal is opened exclusively, so the copy fails while another process has it.
+    if (from_.metadata.in_bucket()) co_return OkStatus();
     const std::function<Status()> fence = [this] { return FenceLmdbClients(from_.metadata.directory()); };
     co_return co_await RunBlocking(runtime_, fence);
   }
@@ -180,6 +195,10 @@ class Migration {
     AdaptToRemoteMetadata(target_, new_);
     LS_CO_ASSIGN(const std::string encoded, EncodeDeploymentRecord(new_));
     LS_CO_TRY(co_await MarkRoots(roots_, context_, new_, target_.metadata_url));
+    if (to_.metadata.in_bucket()) {
+      LS_CO_ASSIGN(report_.records, co_await ImportIntoBucket(runtime_, target_, file, new_));
+      co_return OkStatus();
+    }
     const RecordSource source = [&](const RecordSink& sink) {
       return ReadLmdbCopy(file, [&](SnapshotRecord record) {
         if (record.key == kDeploymentKey) record.value = encoded;
@@ -230,6 +249,7 @@ class Migration {
 
 Task<Result<MigrationReport>> MigrateDeployment(Runtime& runtime, OpContext context, DeploymentOptions source,
                                                 DeploymentOptions target) {
+  source.journal.exclusive = true;
   Migration migration(runtime, std::move(context), std::move(source), std::move(target));
   co_return co_await migration.Run();
 }

@@ -20,6 +20,7 @@
 #include "log/backup/temporary_folder.h"
 #include "log/catalog/catalog_homes.h"
 #include "log/deployment/deployment_stores.h"
+#include "log/deployment/journal_factory.h"
 #include "log/deployment/metadata_factory.h"
 #include "log/deployment/root_claim.h"
 #include "log/deployment/root_witnesses.h"
@@ -128,6 +129,10 @@ class Restore {
     Task<Status> verifying = RunBlocking(runtime_, std::move(verify));
     LS_CO_TRY(co_await verifying);
     LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, urls_, target_.s3, false));
+    if (urls_.metadata.in_bucket()) {
+      LS_CO_ASSIGN(const bool taken, co_await PrepareBucketImport(runtime_, target_));
+      if (taken) co_return AlreadyExists("there is metadata here; move it away first").With("metadata", urls_.metadata.Location());
+    }
     auto copy = [this] { return CopyBackup(); };
     Task<Status> copying = RunBlocking(runtime_, std::move(copy));
     Status done = co_await copying;
@@ -135,10 +140,14 @@ class Restore {
       Task<Status> change = OpenAndChange();
       done = co_await change;
     }
+    if (done.ok() && urls_.metadata.in_bucket()) {
+      const std::string file = folder_->partial() + "/" + std::string(kDataFile);
+      done = (co_await ImportIntoBucket(runtime_, target_, file, record_)).status();
+    }
     auto end = [this, done] { return End(done); };
     Task<Status> ending = RunBlocking(runtime_, std::move(end));
     LS_CO_TRY(co_await ending);
-    if (urls_.metadata.remote_metadata() && !replaced_owner_.empty()) {
+    if (IsImported() && !replaced_owner_.empty()) {
       RootWitnesses obsolete(wal(), replaced_owner_);
       (void)co_await obsolete.RemoveAll(context_);  // nothing reads those that remain
     }
@@ -146,6 +155,9 @@ class Restore {
   }
 
  private:
+  /// Whether the result is prepared in a temporary folder.
+  bool IsImported() const { return urls_.metadata.remote_metadata() || urls_.metadata.in_bucket(); }
+
   /// Blocks. Checks all that can be checked before anything is made.
   Status VerifyBackup() {
     const std::string manifest_file = backup_ + "/" + std::string(kBackupManifestFile);
@@ -182,6 +194,8 @@ class Restore {
         LS_TRY(CheckImport(server, mode_));
         LS_TRY(RehearsePostgresImport(postgres, runtime_.clock));
       }
+    }
+    if (IsImported()) {
       LS_TRY(temporary_.Create(target_));
       LS_ASSIGN(folder_, NewFolder::Begin(temporary_.path() + "/meta"));
       return folder_->CopyFile(backup_ + "/" + std::string(kBackupMetadataFile), kDataFile);
@@ -201,6 +215,7 @@ class Restore {
 
   /// Blocks. Gives the folder its name, or takes it away.
   Status End(const Status& done) {
+    if (urls_.metadata.in_bucket()) return done;
     if (done.ok() && urls_.metadata.remote_metadata()) {
       if (survey_) return OkStatus();
       LS_ASSIGN(const PostgresOptions postgres, PostgresOptionsOf(target_));
@@ -295,7 +310,7 @@ class Restore {
     record_.owner_id = runtime_.random.Uuid();
     record_.moving = false;
     record_.migrated_to.clear();
-    if (urls_.metadata.remote_metadata()) AdaptToRemoteMetadata(target_, record_);
+    if (IsImported()) AdaptToRemoteMetadata(target_, record_);
     LS_CO_TRY(co_await MarkRoots(roots_, context_, record_, target_.metadata_url));
     for (std::size_t i = 0; i < roots_.size(); ++i) {
       for (const std::string& key : replaced[i]) LS_CO_TRY(co_await roots_[i]->DeleteMarker(context_, key));
@@ -392,9 +407,8 @@ class Restore {
 
   Task<Status> SetEpoch(std::int64_t version) {
     LS_CO_TRY(co_await FenceProducers(runtime_, *meta_, context_));
-    DeploymentRecord record = record_;
-    record.epoch = report_.epoch;
-    LS_CO_ASSIGN(std::string value, EncodeDeploymentRecord(record));
+    record_.epoch = report_.epoch;
+    LS_CO_ASSIGN(std::string value, EncodeDeploymentRecord(record_));
     const std::string key(kDeploymentKey);
     const Buffer bytes(std::move(value));
     const Result<WriteAnswer> set =

@@ -56,7 +56,7 @@ bool IsRemote(const DeploymentUrls& urls) {
 std::unique_ptr<ScratchSpace> MakeScratch(Runtime& runtime, const std::string& directory, const DeploymentUrls& urls) {
   if (!directory.empty()) return std::make_unique<FileScratchSpace>(runtime, directory);
   const StoreUrl& place = urls.compacted.kind == StoreUrl::Kind::kS3 ? urls.metadata : urls.compacted;
-  if (place.remote_metadata()) {
+  if (place.remote_metadata() || place.in_bucket()) {
     const char* const temporary = std::getenv("TMPDIR");
     return std::make_unique<FileScratchSpace>(runtime, temporary != nullptr && *temporary != 0 ? temporary : "/var/tmp");
   }

@@ -264,6 +264,8 @@ void ApplyStoreDefaults(DeploymentOptions& options) {
   // A PUT on a disk is not billed, so an idle writer never waits for the budget.
   if (options.wal_url.starts_with("file:")) options.writer.free_object_bytes = 1;
   if (options.metadata_url.starts_with("oxia:")) options.writer.index_put_budget_per_second = kOxiaIndexPutBudget;
+  // Data and index then share one PUT.
+  if (IsBucketUrl(options.metadata_url)) options.writer.staging.enabled = true;
   if (IsPostgresUrl(options.metadata_url)) {
     options.writer.index_put_budget_per_second = kPostgresIndexPutBudget;
     options.writer.staging.bytes_per_second = kPostgresStagedBytes;
@@ -303,7 +305,7 @@ namespace {
 Result<DeploymentOptions> ReadConfig(toml::table root, std::string_view name, ConfigVariables variables) {
   const Reader reader(name, variables);
   // Variables apply to a table that the file lacks, too.
-  for (const char* table : {"times", "writer", "reader", "s3", "oxia", "postgres"}) root.insert(table, toml::table());
+  for (const char* table : {"times", "writer", "reader", "s3", "oxia", "postgres", "journal"}) root.insert(table, toml::table());
   DeploymentOptions options;
   LS_TRY(reader.Fill(root, "",
                      {{"metadata", &options.metadata_url},
@@ -314,7 +316,7 @@ Result<DeploymentOptions> ReadConfig(toml::table root, std::string_view name, Co
                       {"compactor_family", &options.compactor_family},
                       {"scratch", &options.scratch_directory},
                       {"read_only", &options.read_only}},
-                     {"times", "writer", "reader", "s3", "oxia", "postgres", "gateway"}));
+                     {"times", "writer", "reader", "s3", "oxia", "postgres", "journal", "gateway"}));
   ApplyStoreDefaults(options);
   if (const toml::table* times = root["times"].as_table()) {
     LS_TRY(reader.Fill(*times, "times.",
@@ -331,6 +333,12 @@ Result<DeploymentOptions> ReadConfig(toml::table root, std::string_view name, Co
     LS_TRY(reader.Fill(*table, "postgres.",
                        {{"request_timeout", &options.postgres.request_timeout},
                         {"synchronous_failover", &options.postgres.synchronous_failover}}));
+  }
+  if (const toml::table* table = root["journal"].as_table()) {
+    LS_TRY(reader.Fill(*table, "journal.",
+                       {{"put_budget_per_second", &options.journal.put_budget_per_second},
+                        {"snapshot_entries", &options.journal.snapshot_entries},
+                        {"takeover", &options.journal.takeover}}));
   }
   if (const toml::table* table = root["gateway"].as_table()) {
     LS_TRY(FlattenGateway(reader, *table, "", options.gateway));
@@ -361,6 +369,13 @@ std::string ConfigVariable(std::string_view key) {
   return value == nullptr ? "" : value;
 }
 
+std::string BucketChildUrl(std::string_view url, std::string_view name) {
+  const std::size_t options = std::min(url.find('?'), url.size());
+  std::string_view path = url.substr(0, options);
+  while (path.ends_with('/') && !path.ends_with("://")) path.remove_suffix(1);
+  return std::string(path) + "/" + std::string(name) + std::string(url.substr(options));
+}
+
 bool IsConfigFileName(std::string_view name) {
   constexpr std::string_view kExtension = ".toml";
   return name.size() >= kExtension.size() &&
@@ -376,7 +391,10 @@ Result<DeploymentOptions> ResolveDeployment(const std::string& name, ConfigVaria
   // Another metadata store is another deployment, so the folder supplies no roots for it.
   if (variables == ConfigVariables::kAll && !ConfigVariable("metadata").empty()) return ReadConfig({}, "", variables);
   if (IsBucketUrl(name)) {
-    return InvalidArgument("a deployment in a bucket needs a .toml configuration with metadata, wal and compacted URLs");
+    toml::table root{{"metadata", BucketChildUrl(name, "meta")},
+                     {"wal", BucketChildUrl(name, "wal")},
+                     {"compacted", BucketChildUrl(name, "compacted")}};
+    return ReadConfig(std::move(root), "", variables);
   }
   if (name.starts_with("oxia://")) {
     return InvalidArgument("a deployment on Oxia needs a .toml configuration with metadata, wal and compacted URLs");

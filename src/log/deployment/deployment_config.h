@@ -16,6 +16,9 @@ DeploymentOptions DeploymentAt(std::string metadata_url, std::string wal_url, st
 /// the working directory.
 DeploymentOptions EmbeddedDeployment(std::string directory);
 
+/// The URL of `name` below a bucket URL, with the same options.
+std::string BucketChildUrl(std::string_view url, std::string_view name);
+
 /// True if the name ends in .toml, in any letter case.
 bool IsConfigFileName(std::string_view name);
 
@@ -27,7 +30,8 @@ enum class ConfigVariables : std::uint8_t {
   kAll,
 };
 
-/// The deployment that `name` denotes: a configuration file if it ends in .toml, else a folder. Blocks.
+/// The deployment that `name` denotes: a configuration file if it ends in .toml, else a folder or a bucket URL, with
+/// meta, wal and compacted below it. Blocks.
 Result<DeploymentOptions> ResolveDeployment(const std::string& name, ConfigVariables variables = ConfigVariables::kNone);
 
 /// The value of the variable that stands for a key such as "oxia.ca_file"; empty if it is not set.
@@ -53,6 +57,8 @@ std::string ConfigVariable(std::string_view key);
 ///   request_timeout = "6s"
 ///   [oxia]                       # the fields of OxiaConnectionOptions by their names
 ///   token_file = "/run/secrets/oxia"
+///   [journal]                    # for metadata in a bucket
+///   snapshot_entries = 3000
 ///   [gateway]                    # any scalar values, passed on as text
 ///   num.partitions = 4
 ///

@@ -172,5 +172,15 @@ TEST(DeploymentConfig, GatewayPropertiesMayBeDottedOrQuoted) {
   }
 }
 
+TEST(DeploymentConfig, ABucketUrlIsAWholeDeployment) {
+  const DeploymentOptions options = ResolveDeployment("s3://lake/prod/?region=r&endpoint=http://h/").value();
+  EXPECT_EQ(options.metadata_url, "s3://lake/prod/meta?region=r&endpoint=http://h/");
+  EXPECT_EQ(options.wal_url, "s3://lake/prod/wal?region=r&endpoint=http://h/");
+  EXPECT_EQ(options.compacted_url, "s3://lake/prod/compacted?region=r&endpoint=http://h/");
+  EXPECT_EQ(options.writer.staging.enabled, true);
+  EXPECT_EQ(BucketChildUrl("gs://lake", "meta"), "gs://lake/meta");
+  EXPECT_EQ(BucketChildUrl("s3://", "meta"), "s3:///meta");
+}
+
 }  // namespace
 }  // namespace lakestream

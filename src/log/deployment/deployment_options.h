@@ -6,6 +6,7 @@
 
 #include "format/deployment_record.h"
 #include "log/engine_options.h"
+#include "meta/journal/journal_options.h"
 
 namespace lakestream {
 
@@ -42,8 +43,8 @@ struct PostgresConnectionOptions {
 
 /// Where a deployment lives and how this process uses it.
 struct DeploymentOptions {
-  /// URLs: lmdb:///dir, postgres://user@host:port/database, oxia://host:port[,host:port]/namespace or memory: for the
-  /// metadata; file:///dir, s3://bucket/prefix or memory: for the objects.
+  /// URLs: lmdb:///dir, postgres://user@host:port/database, oxia://host:port[,host:port]/namespace, s3://bucket/prefix
+  /// or memory: for the metadata; file:///dir, s3://bucket/prefix or memory: for the objects.
   std::string metadata_url;
   std::string wal_url;
   std::string compacted_url;
@@ -65,6 +66,7 @@ struct DeploymentOptions {
   RemoteOptions s3;
   OxiaConnectionOptions oxia;
   PostgresConnectionOptions postgres;
+  JournalOptions journal;  ///< if the metadata is in a bucket
   /// The configuration's [gateway] table, not validated here. Nested keys are joined with dots.
   std::map<std::string, std::string> gateway;
   /// Refuse appends to logs that the catalog has not registered. For callers that take log ids from users.

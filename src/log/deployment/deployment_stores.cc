@@ -82,7 +82,7 @@ Result<DeploymentRecord> NewDeploymentRecord(Runtime& runtime, const DeploymentO
   record.publish_deadline_ms = ToMillis(options.times.publish_deadline);
   record.index_deadline_ms = ToMillis(options.times.index_deadline);
   record.compactor_family = options.compactor_family;
-  if (urls.metadata.remote_metadata()) AdaptToRemoteMetadata(options, record);
+  if (urls.metadata.remote_metadata() || urls.metadata.in_bucket()) AdaptToRemoteMetadata(options, record);
   const bool default_grace = !options.explicit_grace && options.times.grace == DeploymentTimes().grace;
   if (default_grace && !urls.metadata.directory().empty() && HasLocalRoots(record)) {
     record.short_grace_ms = std::max(kDefaultShortGraceMs, record.publish_deadline_ms);
@@ -199,7 +199,10 @@ Task<Status> DeploymentStores::Load() {
   const OwnedObjectStore::MarkerSource own_marker = [this](OpContext context) { return OwnMarker(std::move(context)); };
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     stacks_[i].emplace(runtime_, *roots_[i], own_marker, metadata(), roots_, options_.s3);
-    if (switchable) stacks_[i]->guard.GuardDeletions(permit);
+    if (switchable || urls_.metadata.in_bucket()) {
+      stacks_[i]->guard.GuardDeletions(
+          [this, switchable](OpContext context) { return PermitDeletion(std::move(context), switchable); });
+    }
   }
 
   if (record_.root_state == RootState::kUnmarked && write_refusal_.ok() && options_.check_metadata) {
@@ -231,6 +234,13 @@ Task<Status> DeploymentStores::PermitMaintenance(OpContext context) {
   LS_CO_ASSIGN(const VersionedRecord current, co_await RereadDeploymentRecord(*meta_, context));
   LS_CO_TRY(CheckMaintenance(current.record));
   co_return co_await CheckUrsaCompactorStopped(*meta_, context);
+}
+
+Task<Status> DeploymentStores::PermitDeletion(OpContext context, bool switchable) {
+  // A successor may have added a hold, which a deposed holder would never see.
+  if (urls_.metadata.in_bucket()) LS_CO_TRY(co_await meta_->Barrier(context, Partition::OfKey(kDeploymentKey)));
+  if (switchable) LS_CO_TRY(co_await PermitMaintenance(context));
+  co_return OkStatus();
 }
 
 Task<Status> DeploymentStores::DetectForeign() {

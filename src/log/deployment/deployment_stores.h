@@ -94,6 +94,7 @@ class DeploymentStores {
   Task<Result<std::string>> OwnMarker(OpContext context);
   /// Whether this process may compact, trim or delete now.
   Task<Status> PermitMaintenance(OpContext context);
+  Task<Status> PermitDeletion(OpContext context, bool switchable);
 
   Runtime& runtime_;
   const DeploymentOptions options_;

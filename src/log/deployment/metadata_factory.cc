@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "log/deployment/journal_factory.h"
 #include "log/deployment/oxia_connection.h"
 #include "log/deployment/store_url.h"
 #include "meta/lmdb/lmdb_metadata_store.h"
@@ -29,6 +30,8 @@ Task<Result<std::unique_ptr<MetadataStore>>> OpenMetadataStore(Runtime& runtime,
     lmdb.no_sync = options.no_sync;
     if (!options.check_metadata) lmdb.max_checked_records = 0;
     LS_CO_ASSIGN(store, co_await LmdbMetadataStore::Open(runtime, OpContext(), lmdb));
+  } else if (parsed.in_bucket()) {
+    LS_CO_ASSIGN(store, co_await OpenBucketMetadata(runtime, options, if_absent));
   } else if (parsed.kind == StoreUrl::Kind::kOxia) {
     const MonotonicTime deadline = runtime.Now() + options.oxia.connect_timeout;
     LS_CO_ASSIGN(store, co_await OpenOxia(runtime, url, options.oxia, deadline));

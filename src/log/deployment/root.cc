@@ -65,18 +65,22 @@ Status CheckParentDirectories(const StoreUrl& root, const std::string& own_key) 
 
 }  // namespace
 
+RemoteStoreOptions RemoteStoreOptionsOf(const RemoteOptions& options) {
+  RemoteStoreOptions remote;
+  remote.max_requests = options.max_requests;
+  remote.timeout.request = options.request_timeout;
+  remote.timeout.min_bytes_per_second = options.min_bytes_per_second;
+  remote.hedge.budget_percent = options.get_hedge_percent;
+  return remote;
+}
+
 RetryStack::RetryStack(Runtime& runtime, ObjectStore& inner, const StoreUrl& url, const RemoteOptions& options)
     : single_attempt_(&inner) {
   if (url.kind != StoreUrl::Kind::kS3) {
     retrying_ = std::make_unique<RetryObjectStore>(runtime, inner, RetryOptions());
     return;
   }
-  RemoteStoreOptions remote;
-  remote.max_requests = options.max_requests;
-  remote.timeout.request = options.request_timeout;
-  remote.timeout.min_bytes_per_second = options.min_bytes_per_second;
-  remote.hedge.budget_percent = options.get_hedge_percent;
-  auto store = std::make_unique<RemoteObjectStore>(runtime, inner, remote);
+  auto store = std::make_unique<RemoteObjectStore>(runtime, inner, RemoteStoreOptionsOf(options));
   single_attempt_ = &store->single_attempt();
   retrying_ = std::move(store);
 }

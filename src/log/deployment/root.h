@@ -15,6 +15,9 @@
 
 namespace lakestream {
 
+struct RemoteStoreOptions;
+RemoteStoreOptions RemoteStoreOptionsOf(const RemoteOptions& options);
+
 /// Wraps a view of the store at `url` with retries and, if the store is remote, with timeouts, a limit and hedging.
 class RetryStack {
  public:

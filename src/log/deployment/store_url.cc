@@ -104,8 +104,12 @@ Result<DeploymentUrls> DeploymentUrls::Parse(std::string_view metadata, std::str
   LS_ASSIGN(urls.metadata, StoreUrl::Parse(metadata));
   LS_ASSIGN(urls.wal, StoreUrl::Parse(wal));
   LS_ASSIGN(urls.compacted, StoreUrl::Parse(compacted));
-  if (urls.metadata.kind == StoreUrl::Kind::kFile || urls.metadata.kind == StoreUrl::Kind::kS3) {
-    return InvalidArgument("the metadata URL must start with lmdb:///, postgres:// or oxia://").With("url", urls.metadata.Location());
+  if (urls.metadata.kind == StoreUrl::Kind::kFile) {
+    return InvalidArgument("the metadata URL must start with lmdb:///, postgres://, oxia://, s3://, az:// or gs://")
+        .With("url", urls.metadata.Location());
+  }
+  if (urls.metadata.in_bucket() && !(urls.wal.in_bucket() && urls.compacted.in_bucket())) {
+    return InvalidArgument("metadata in a bucket needs the wal and compacted roots in a bucket too");
   }
   for (const StoreUrl* root : {&urls.wal, &urls.compacted}) {
     if (root->kind != StoreUrl::Kind::kLmdb && !root->remote_metadata()) continue;

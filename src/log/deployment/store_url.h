@@ -32,6 +32,8 @@ struct StoreUrl {
   std::optional<BucketService> service() const { return BucketServiceOf(s3_url); }
   /// A metadata store on a server: other hosts may share it, and a write's outcome may be unknown.
   bool remote_metadata() const { return kind == Kind::kOxia || kind == Kind::kPostgres; }
+  /// As a metadata URL: a journal, which one machine holds at a time.
+  bool in_bucket() const { return kind == Kind::kS3; }
   /// A metadata store that may hold a deployment created by Ursa.
   bool adoptable() const { return kind == Kind::kOxia; }
 };

@@ -60,7 +60,9 @@ TEST(StoreUrl, ABucketIsIdentifiedWithoutItsOptions) {
   EXPECT_TRUE(DeploymentUrls::Parse("lmdb:///lake/meta", "gs://lake", "az://lake/compacted").ok());
   EXPECT_FALSE(DeploymentUrls::Parse("lmdb:///meta", "az://lake", "abfss://lake@acme.dfs.core.windows.net/c").ok());
   EXPECT_EQ(RecordedRoot(urls->metadata, StoreUrl::Parse("gs://lake/wal?endpoint=http://h").value()), "gs://lake/wal");
-  EXPECT_FALSE(DeploymentUrls::Parse("s3://lake/meta", "s3://lake/wal", "s3://lake/compacted").ok());
+  EXPECT_TRUE(DeploymentUrls::Parse("s3://lake/meta", "s3://lake/wal", "s3://lake/compacted").ok());
+  EXPECT_FALSE(DeploymentUrls::Parse("s3://lake/meta", "file:///lake/wal", "s3://lake/compacted").ok());
+  EXPECT_FALSE(DeploymentUrls::Parse("s3://lake/wal/meta", "s3://lake/wal", "s3://lake/compacted").ok());
 }
 
 }  // namespace

@@ -16,6 +16,7 @@ inline constexpr std::string_view kUpgradeRemedy =
 
 /// Why this deployment can never stage, if so.
 inline Status CheckUpgradable(const StoreUrl& metadata, const DeploymentRecord& record) {
+  if (metadata.in_bucket()) return PreconditionFailed("there is nothing to upgrade: metadata in a bucket can stage");
   if (metadata.kind != StoreUrl::Kind::kLmdb && metadata.kind != StoreUrl::Kind::kPostgres) {
     return PreconditionFailed("there is nothing to upgrade: staging needs metadata in LMDB or PostgreSQL");
   }

@@ -20,6 +20,7 @@
 #include "log/deployment/short_grace.h"
 #include "log/deployment/upgradable.h"
 #include "log/doctor/disk_check.h"
+#include "log/doctor/journal_checks.h"
 #include "log/doctor/oxia_checks.h"
 #include "log/doctor/postgres_checks.h"
 #include "log/doctor/probes.h"
@@ -119,7 +120,7 @@ class Doctor {
     }
   }
 
-  /// LMDB is checked by opening the deployment.
+  /// LMDB and a journal are checked by opening the deployment.
   Task<bool> ReachMetadata() {
     if (!distributed()) co_return true;
     if (urls_.metadata.kind == StoreUrl::Kind::kPostgres) {
@@ -318,7 +319,11 @@ class Doctor {
     limits.grace = stores_ ? std::chrono::milliseconds(stores_->record().grace_ms) : options_.times.grace;
     MetadataStore* const meta = stores_ ? &stores_->unrestricted_metadata() : client_.get();
     MetadataStore* const observer = stores_ ? client_.get() : nullptr;
-    if (meta != nullptr) co_await ProbeMetadata(runtime_, *meta, observer, limits, metadata_);
+    if (urls_.metadata.in_bucket()) {
+      co_await ProbeAtomicCreation(runtime_, urls_.metadata, options_.s3, limits, metadata_);
+    } else if (meta != nullptr) {
+      co_await ProbeMetadata(runtime_, *meta, observer, limits, metadata_);
+    }
     for (std::size_t i = 0; i < roots_.size(); ++i) {
       if (roots_[i]) co_await ProbeObjects(runtime_, *roots_[i], limits, root_lists_[i]);
     }

@@ -1,0 +1,55 @@
+#include "cli/gateway_probe.h"
+
+#include <netdb.h>
+#include <sys/socket.h>
+
+#include <memory>
+#include <string_view>
+
+#include "runtime/posix/posix.h"
+
+namespace lakestream {
+namespace {
+
+/// Size 10, API key 18, version 0, correlation ID 0, no client ID.
+constexpr std::string_view kApiVersionsProbe("\0\0\0\x0a\0\x12\0\0\0\0\0\0\xff\xff", 14);
+
+bool RespondsAt(const addrinfo& address, bool tls) {
+  const UniqueFd connection(socket(address.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const int fd = connection.get();
+  const timeval timeout{2, 0};  // Linux applies the timeout for sending to connect, too
+  if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0 ||
+      setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
+      connect(fd, address.ai_addr, address.ai_addrlen) != 0) {
+    return false;
+  }
+  char first = 0;
+  if (tls) return shutdown(fd, SHUT_WR) == 0 && recv(fd, &first, 1, 0) >= 0;
+  if (send(fd, kApiVersionsProbe.data(), kApiVersionsProbe.size(), MSG_NOSIGNAL) < 0) return false;
+  if (recv(fd, &first, 1, 0) <= 0) return false;
+  // Closing with unread bytes would reset the connection.
+  shutdown(fd, SHUT_WR);
+  char rest[4096];
+  for (int reads = 0; reads < 4 && recv(fd, rest, sizeof rest, 0) > 0;) ++reads;
+  return true;
+}
+
+}  // namespace
+
+bool GatewayResponds(const std::string& address, bool tls) {
+  const std::size_t colon = address.rfind(':');
+  if (colon == std::string::npos) return false;
+  std::string host = address.substr(0, colon);
+  if (host.size() >= 2 && host.front() == '[') host = host.substr(1, host.size() - 2);
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), address.c_str() + colon + 1, &hints, &found) != 0) return false;
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(found, freeaddrinfo);
+  for (const addrinfo* next = found; next != nullptr; next = next->ai_next) {
+    if (RespondsAt(*next, tls)) return true;
+  }
+  return false;
+}
+
+}  // namespace lakestream

@@ -1,0 +1,76 @@
+#include "log/deployment/journal_factory.h"
+
+#include <cstdlib>
+#include <utility>
+
+#include "base/try.h"
+#include "log/deployment/record_store.h"
+#include "log/deployment/root.h"
+#include "meta/journal/journal_metadata_store.h"
+#include "objstore/cloud/open_bucket.h"
+#include "objstore/s3/s3_url.h"
+
+namespace lakestream {
+namespace {
+
+Result<JournalStoreOptions> JournalOptionsOf(const DeploymentOptions& options) {
+  LS_ASSIGN(const StoreUrl url, StoreUrl::Parse(options.metadata_url));
+  if (IsS3Url(url.s3_url)) {
+    LS_ASSIGN(const S3Url s3, ParseS3Url(url.s3_url));
+    if (!s3.conditional_writes) {
+      return InvalidArgument(
+          "metadata in a bucket needs atomic conditional writes; remove conditional_writes=false, or keep the "
+          "metadata in LMDB or PostgreSQL");
+    }
+  }
+  JournalStoreOptions journal;
+  journal.location = url.Location();
+  const char* const temporary = std::getenv("TMPDIR");
+  journal.directory = temporary != nullptr && *temporary != 0 ? temporary : "/var/tmp";
+  if (!options.scratch_directory.empty()) journal.directory = options.scratch_directory;
+  journal.read_only = options.read_only;
+  journal.journal = options.journal;
+  journal.remote = RemoteStoreOptionsOf(options.s3);
+  return journal;
+}
+
+Task<Result<std::unique_ptr<ObjectStore>>> OpenJournalBucket(Runtime& runtime, const DeploymentOptions& options) {
+  return RunBlocking(runtime, [&runtime, url = options.metadata_url, timeout = options.s3.request_timeout] {
+    OpenBucketOptions bucket;
+    bucket.list_timeout = timeout;
+    return OpenBucket(runtime, url, bucket);
+  });
+}
+
+}  // namespace
+
+Task<Result<std::unique_ptr<MetadataStore>>> OpenBucketMetadata(Runtime& runtime, DeploymentOptions options,
+                                                                IfAbsent if_absent) {
+  LS_CO_ASSIGN(JournalStoreOptions journal, JournalOptionsOf(options));
+  journal.create = if_absent == IfAbsent::kCreate;
+  LS_CO_ASSIGN(std::unique_ptr<ObjectStore> objects, co_await OpenJournalBucket(runtime, options));
+  Result<std::unique_ptr<MetadataStore>> store = co_await OpenJournalStore(runtime, std::move(objects), journal);
+  if (!store.ok()) co_return store.status().With("metadata", journal.location);
+  co_return store;
+}
+
+Task<Result<bool>> PrepareBucketImport(Runtime& runtime, DeploymentOptions options) {
+  options.journal.exclusive = true;
+  LS_CO_ASSIGN(const std::unique_ptr<MetadataStore> store,
+               co_await OpenBucketMetadata(runtime, options, IfAbsent::kCreate));
+  const Result<std::optional<VersionedRecord>> found = co_await ReadDeploymentRecord(*store, OpContext());
+  LS_CO_TRY(co_await store->Stop(OpContext()));
+  LS_CO_TRY(found.status());
+  co_return found->has_value();
+}
+
+Task<Result<std::int64_t>> ImportIntoBucket(Runtime& runtime, DeploymentOptions options, std::string file,
+                                            DeploymentRecord record) {
+  LS_CO_ASSIGN(const JournalStoreOptions journal, JournalOptionsOf(options));
+  LS_CO_ASSIGN(std::string encoded, EncodeDeploymentRecord(record));
+  LS_CO_ASSIGN(std::unique_ptr<ObjectStore> objects, co_await OpenJournalBucket(runtime, options));
+  co_return co_await ImportJournal(runtime, std::move(objects), journal, std::move(file), std::string(kDeploymentKey),
+                                   Buffer(std::move(encoded)));
+}
+
+}  // namespace lakestream
