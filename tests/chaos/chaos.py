@@ -22,7 +22,7 @@ import harness
 # isort: split
 import faults
 import planted
-from deployments import Cluster, Folder
+from deployments import Bucket, Cluster, Folder
 from judge import Verdict, judge
 from s3_server import skip
 from scenario import Scenario, Stuck
@@ -56,11 +56,12 @@ def report(verdict):
 
 def run_seed(seed, options, java_classes):
     """Returns whether it passed."""
-    on_a_folder, rounds = faults.plan(seed, options.rounds, options.faults)
-    print(f"seed {seed}, on {'a folder' if on_a_folder else 'PostgreSQL and MinIO'}", flush=True)
+    on_a_folder, rounds = faults.plan(seed, options.rounds, options.faults, options.bucket)
+    kind = Bucket if options.bucket else Folder if on_a_folder else Cluster
+    print(f"seed {seed}, on a {kind.__name__.lower()}", flush=True)
     folder, verdict, began = Path(tempfile.mkdtemp(prefix=f"lakestream-chaos-{seed}-")), Verdict(), time.monotonic()
     try:
-        with (Folder if on_a_folder else Cluster)(folder) as deployment:
+        with kind(folder) as deployment:
             deployment.start(sum("postgres-failover" in each for each in rounds))
             with Workload(folder, deployment.bootstrap, seed, java_classes) as workload:
                 restore = options.faults is None or "restore" in options.faults
@@ -94,6 +95,7 @@ def parse_arguments():
     kinds = [*faults.FAULTS, "restore"]
     add("--faults", nargs="*", choices=kinds, metavar="FAULT", help=f"only these, of: {', '.join(kinds)}")
     add("--rounds", type=int, default=faults.ROUNDS, help=f"rounds of faults per seed; default: {faults.ROUNDS}")
+    add("--bucket", action="store_true", help="run on one gateway with nothing but a bucket")
     add("--list", action="store_true", help="print each seed's faults instead of running it")
     add("--keep", action="store_true", help="keep the logs and the evidence of a seed that passes")
     add("--judge", type=Path, metavar="FOLDER", help="judge the evidence of a kept run again")
@@ -108,8 +110,9 @@ def main():
     options = parse_arguments()
     if options.list:
         for seed in options.seeds:
-            on_a_folder, rounds = faults.plan(seed, options.rounds, options.faults)
-            print(f"{seed} {'folder' if on_a_folder else 'cluster'}:", ", ".join(map(" + ".join, rounds)))
+            on_a_folder, rounds = faults.plan(seed, options.rounds, options.faults, options.bucket)
+            kind = "bucket" if options.bucket else "folder" if on_a_folder else "cluster"
+            print(f"{seed} {kind}:", ", ".join(map(" + ".join, rounds)))
         return 0
     if options.judge:
         verdict = Verdict()

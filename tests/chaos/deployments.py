@@ -112,10 +112,8 @@ class Folder(Deployment):
         shutil.rmtree(self.path / "meta")
 
 
-class Cluster(Deployment):
-    """Three gateways in three zones, on PostgreSQL and MinIO."""
-
-    def start(self, failovers):
+class OnMinio(Deployment):
+    def start_minio(self):
         self.minio = self.enter_context(Minio())
         self.environment = self.minio.environment()
         self.table_properties = {
@@ -125,6 +123,32 @@ class Cluster(Deployment):
             "s3.region": "us-east-1",
             "s3.resolve-region": "false",
         }
+
+
+class Bucket(OnMinio):
+    """One gateway on MinIO alone. After a restart it has nothing local, unless a command has the deployment open."""
+
+    def start(self, _failovers):
+        self.start_minio()
+        s3 = self.enter_context(TcpProxy(self.minio.port))
+        roots = {"metadata": "meta", "wal": "wal", "compacted": "compacted"}
+        lines = [f'{key} = "{self.minio.url(root, f"http://{s3.address}")}"' for key, root in roots.items()]
+        # Commands may take over while the gateway is down; it joins them when it is back.
+        tables = "[journal]\nput_budget_per_second = 0\nsnapshot_entries = 500\ntakeover = true\n"
+        self.path = self.folder / "bucket.toml"
+        self.path.write_text("\n".join([*lines, f'scratch = "{self.folder}"']) + CLUSTER_TABLES + tables)
+        self.add_gateway(self.path, {"s3": s3}, {})
+
+    def _lose_metadata(self):
+        for key in self.minio.keys("meta/"):
+            self.minio.request("DELETE", f"/{self.minio.bucket}/{key}")
+
+
+class Cluster(OnMinio):
+    """Three gateways in three zones, on PostgreSQL and MinIO."""
+
+    def start(self, failovers):
+        self.start_minio()
         self.postgres, self._failovers_left = self._enter_postgres(), failovers
         self._add_standby()
         self._to_primary = []

@@ -138,11 +138,11 @@ FAULTS = SERVER | NETWORK | CLIENT
 ON_A_FOLDER = {"kill", "drain", "pause", "deaf-kafka", "late-kafka", "hold-kafka", *CLIENT}
 
 
-def plan(seed, rounds=ROUNDS, allowed=None):
+def plan(seed, rounds=ROUNDS, allowed=None, bucket=False):
     """Returns whether the seed runs on a folder, and the faults of each round."""
-    allowed = set(FAULTS if allowed is None else allowed)
+    allowed = {name for name in (FAULTS if allowed is None else allowed) if not (bucket and "postgres" in name)}
     only_for_clusters = allowed & FAULTS.keys() and not allowed & ON_A_FOLDER
-    folder = seed % FOLDER_EVERY == 0 and not only_for_clusters
+    folder = seed % FOLDER_EVERY == 0 and not only_for_clusters and not bucket
     # Its position among the seeds of its kind of deployment.
     position = seed // FOLDER_EVERY if folder else seed - seed // FOLDER_EVERY - 1
     lanes = []

@@ -11,7 +11,7 @@ import clients
 import producing
 import transacting
 import wire
-from deployments import Cluster
+from deployments import OnMinio
 from faults import FAULTS, Injector
 from observer import Observer
 from topics import CONFIGS, PARTITIONS, TABLES
@@ -157,7 +157,7 @@ class Scenario:
 
     def wal_objects(self):
         """None on a folder, whose default grace period is too long for a collection within the run."""
-        return set(self.deployment.minio.keys("wal/")) if isinstance(self.deployment, Cluster) else None
+        return set(self.deployment.minio.keys("wal/")) if isinstance(self.deployment, OnMinio) else None
 
     def await_maintenance(self, early_objects):
         """A run in which some maintenance never happened has not tested it."""

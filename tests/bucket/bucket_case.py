@@ -1,0 +1,49 @@
+"""What the tests on a bucket share. Importing it makes the test modules of the gateway and of PostgreSQL importable."""
+
+import sys
+import uuid
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "postgres"))
+from postgres_case import CommandTestCase
+
+import wire  # isort: skip
+from s3_server import Minio  # isort: skip
+
+
+class BucketTestCase(CommandTestCase):
+    """One server per class and one prefix per test. As the first base class, it moves a gateway suite to a bucket.
+
+    A machine is a value of $TMPDIR, since that is where processes share a working copy.
+    """
+
+    @classmethod
+    def setUpClass(cls):
+        cls.minio = cls.enterClassContext(Minio())
+        super().setUpClass()
+
+    def setUp(self):
+        self.prefix = uuid.uuid4().hex
+        self.url = self.minio.url(self.prefix)
+        super().setUp()
+
+    def machine(self, name):
+        """The variables that put a process on this machine."""
+        (self.tmp / name).mkdir(exist_ok=True)
+        return {"TMPDIR": str(self.tmp / name)}
+
+    @property
+    def environment(self):
+        return self.minio.environment() | self.machine("a") | {"LAKESTREAM_JOURNAL_PUT_BUDGET_PER_SECOND": "0"}
+
+    def gateway(self, machine="a", **options):
+        if options.get("deployment", self.tmp / "data") == self.tmp / "data":
+            options["deployment"] = self.url
+        options["env"] = (options.get("env") or {}) | self.environment | self.machine(machine)
+        return super().gateway(**options)
+
+    def connect_to(self, gateway):
+        return self.enterContext(wire.Connection(gateway.address))
+
+    def keys(self, folder):
+        return self.minio.keys(f"{self.prefix}/{folder}/")

@@ -1,0 +1,226 @@
+"""Gateways and commands whose metadata is a journal in the bucket (docs/reference/bucket.md)."""
+
+import shutil
+import threading
+import unittest
+
+from bucket_case import BucketTestCase
+
+import producing as p  # isort: skip
+import transacting as t  # isort: skip
+import wire  # isort: skip
+from accounts import PASSWORD, login  # isort: skip
+from group_members import commit, committed  # isort: skip
+from harness import Gateway, GatewayTest, wait_until  # isort: skip
+from postgres_server import Postgres  # isort: skip
+from registry_client import Registry, record  # isort: skip
+from s3_proxy import S3Proxy  # isort: skip
+
+
+def store(connection, topic, records):
+    """Retries as a client does, and returns the offset."""
+
+    def attempt():
+        result = p.produce(connection, topic, records)
+        return result if result.error_code == p.NONE else None
+
+    return wait_until(attempt, 60).base_offset
+
+
+def offsets_of(connection, group):
+    wait_until(lambda: connection.call("OffsetFetch", 7, group_id=group, topics=[]).error_code == 0)
+    return committed(connection, group)
+
+
+class Load(threading.Thread):
+    """Produces to the topic `t` until the gateway is gone. `acknowledged` maps offsets to values."""
+
+    def __init__(self, gateway, name):
+        super().__init__(daemon=True)
+        self.address, self.prefix, self.acknowledged = gateway.address, name, {}
+        self.start()
+        wait_until(lambda: len(self.acknowledged) >= 20, 60)
+
+    def run(self):
+        try:
+            with wire.Connection(self.address) as connection:
+                for number in range(1_000_000):
+                    value = f"{self.prefix}-{number}".encode()
+                    result = p.produce(connection, "t", wire.batch([value]))
+                    if result.error_code == p.NONE:
+                        self.acknowledged[result.base_offset] = value
+        except (OSError, EOFError):
+            pass
+
+
+class ErasedDisk(BucketTestCase):
+    def test_another_machine_continues_with_everything(self):
+        settings = {"super.users": "User:ANONYMOUS;User:alice"}
+        options = {"listeners": ("PLAINTEXT", "SASL_PLAINTEXT"), "settings": settings}
+        first = self.gateway("a", **options)
+        self.on(self.url, "user", "create", "alice", input=PASSWORD + "\n")
+        c = self.connect_to(first)
+        for topic in ("t", "txn"):
+            p.create_topic(c, topic)
+        wait_until(lambda: commit(c, "g", {("t", 0): 7}) == [0])
+        producer = t.Producer(c)
+        producer.send("txn", b"committed")
+        producer.commit()
+        producer.send("txn", b"open")
+        registry = Registry(first, "alice")
+        self.addCleanup(registry.connection.close)
+        schema_id = registry.register("s", record(("a", "int")))
+        load = Load(first, "first")
+        first.kill()
+        load.join()
+        shutil.rmtree(self.tmp / "a")
+
+        second = self.gateway("b", **options)
+        producer.connection = c = self.connect_to(second)
+        end = store(c, "t", wire.batch([b"after"]))
+        self.assertGreater(end, max(load.acknowledged))
+        stored = {r.offset: r.value for r in p.read_all(c, "t")}
+        self.assertEqual({offset: stored.get(offset) for offset in load.acknowledged}, load.acknowledged)
+        self.assertEqual(offsets_of(c, "g"), {("t", 0): 7})
+        producer.send("txn", b"more")
+        self.assertEqual(t.committed(c, "txn"), [b"committed"])
+        producer.commit()
+        wait_until(lambda: t.committed(c, "txn") == [b"committed", b"open", b"more"])
+        login(second, "alice").close()
+        registry = Registry(second, "alice")
+        self.addCleanup(registry.connection.close)
+        self.assertEqual(registry.get("/subjects/s/versions/1")["id"], schema_id)
+        self.on(self.url, "fsck", "--deep", **self.machine("b"))
+
+
+class Takeover(BucketTestCase):
+    def standby(self, machine):
+        """Returns a gateway that is standing by, and the thread that waits until it serves."""
+        gateway = Gateway(deployment=self.url, arguments=["--standby"], env=self.environment | self.machine(machine))
+        self.addCleanup(gateway.close)
+        starting = threading.Thread(target=gateway.start)
+        starting.start()
+        wait_until(lambda: "standing by" in gateway.log(), 60)
+        return gateway, starting
+
+    def assert_deposed(self, gateway):
+        self.assertEqual(gateway.process.wait(60), 1)
+        self.assertIn("another machine", gateway.log())
+        gateway.process = None
+
+    def assert_kept(self, gateway, load):
+        c = self.connect_to(gateway)
+        store(c, "t", wire.batch([b"after"]))
+        stored = {r.offset: r.value for r in p.read_all(c, "t")}
+        self.assertEqual({offset: stored.get(offset) for offset in load.acknowledged}, load.acknowledged)
+
+    def test_a_standby_replaces_a_frozen_holder(self):
+        holder = self.gateway("a")
+        p.create_topic(self.connect_to(holder), "t")
+        standby, starting = self.standby("b")
+        load = Load(holder, "holder")
+        holder.pause()
+        starting.join()
+        holder.resume()
+        self.assert_deposed(holder)
+        load.join()
+        self.assert_kept(standby, load)
+
+    def test_a_standby_follows_a_release(self):
+        holder = self.gateway("a")
+        p.create_topic(self.connect_to(holder), "t")
+        standby, starting = self.standby("b")
+        load = Load(holder, "holder")
+        holder.stop()
+        starting.join()
+        load.join()
+        self.assert_kept(standby, load)
+
+    def test_takeover_stops_a_live_holder(self):
+        holder = self.gateway("a")
+        p.create_topic(self.connect_to(holder), "t")
+        load = Load(holder, "holder")
+        successor = self.gateway("b", arguments=["--takeover"])
+        self.assert_deposed(holder)
+        load.join()
+        self.assert_kept(successor, load)
+
+    def test_commands_write_beside_the_holder_and_read_elsewhere(self):
+        holder = self.gateway("a")
+        self.on(self.url, "stream", "create", "s")
+        self.on(self.url, "append", "s", input="one\n")
+        elsewhere = self.machine("b")
+        self.assertEqual(self.on(self.url, "read", "s", **elsewhere), "one\n")
+        refusal = self.on(self.url, "append", "s", input="two\n", status=1, **elsewhere)
+        for part in (holder.address, "admin API", "LAKESTREAM_JOURNAL_TAKEOVER"):
+            self.assertIn(part, refusal)
+        self.assertEqual(self.keys("meta/claims"), [])
+        holder.kill()
+        self.on(self.url, "append", "s", input="two\n", LAKESTREAM_JOURNAL_TAKEOVER="true", **elsewhere)
+        self.assertEqual(self.on(self.url, "read", "s"), "one\ntwo\n")
+        self.assertEqual(list(self.tmp.glob("*/lakestream-*/*/*")), [], "a working copy was left behind")
+
+
+class Commands(BucketTestCase):
+    def test_short_commands_write_snapshots_and_truncate(self):
+        self.on(self.url, "stream", "create", "s")
+        for number in range(12):
+            variables = self.machine("ab"[number % 2]) | {"LAKESTREAM_JOURNAL_SNAPSHOT_ENTRIES": "10"}
+            self.on(self.url, "append", "s", input=f"{number}\n", **variables)
+        self.assertEqual(len(self.keys("meta/snapshots")), 2)
+        numbers = [int(key.rpartition("/")[2]) for key in self.keys("meta/journal")]
+        self.assertLess(len(numbers), max(numbers) + 1)
+        self.assertEqual(self.on(self.url, "read", "s").split(), [str(number) for number in range(12)])
+
+    def test_a_store_without_conditional_writes_is_refused(self):
+        self.assertEqual(self.doctor(self.url)["metadata.atomic_creation"]["status"], "ok")
+        refusal = self.on(self.url + "&conditional_writes=false", "stream", "create", "s", status=2)
+        self.assertIn("needs atomic conditional writes", refusal)
+        proxy = self.enterContext(S3Proxy(self.minio.endpoint))
+        proxy.ignore_headers(["if-none-match"], self.minio.credentials.secret_key)
+        careless = self.minio.url(self.prefix, proxy.endpoint)
+        self.assertIn("ignores conditional writes", self.on(careless, "stream", "create", "s", status=1))
+        self.assertEqual(self.doctor(careless, status=1)["metadata.atomic_creation"]["status"], "failed")
+
+    def test_a_missing_entry_is_damage(self):
+        self.on(self.url, "stream", "create", "s")
+        self.minio.request("DELETE", f"/{self.minio.bucket}/{self.keys('meta/journal')[3]}")
+        self.assertIn("journal entry is missing", self.on(self.url, "append", "s", input="a\n", status=5))
+
+
+class Migration(BucketTestCase):
+    def test_from_a_folder_to_the_bucket_and_on_to_postgres(self):
+        data = self.tmp / "folder"
+        gateway = GatewayTest.gateway(self, deployment=data)
+        c = self.connect_to(gateway)
+        p.create_topic(c, "t")
+        self.assertEqual([store(c, "t", p.numbered(1, i)) for i in range(2)], [0, 1])
+        wait_until(lambda: commit(c, "g", {("t", 0): 1}) == [0])
+        gateway.stop()
+        before = self.on(data, "read", "t", "--format", "json")
+
+        self.lakestream("migrate", data, "--to", self.url)
+        self.assertIn("already migrated", self.lakestream("migrate", data, "--to", self.url))
+        self.assertIn("was migrated", self.on(data, "read", "t", status=1))
+        shutil.rmtree(data)
+        self.assertEqual(self.on(self.url, "read", "t", "--format", "json"), before)
+        gateway = self.gateway()
+        # The producer's retry is still recognized.
+        self.assertEqual([store(self.connect_to(gateway), "t", p.numbered(1, i)) for i in (1, 2)], [1, 2])
+
+        pg = self.enterContext(Postgres())
+        lake = self.config(pg.new_url(), roots=lambda root: self.minio.url(f"{self.prefix}/{root}"))
+        self.assertIn("still writing", self.lakestream("migrate", self.url, "--to", lake, status=1))
+        gateway.stop()
+        self.lakestream("migrate", self.url, "--to", lake)
+        self.assertIn("was migrated", self.on(self.url, "read", "t", status=1))
+        gateway = self.gateway(deployment=lake)
+        c = self.connect_to(gateway)
+        self.assertEqual(store(c, "t", p.numbered(1, 3)), 3)
+        self.assertEqual(p.values(c, "t"), [b"1:0", b"1:1", b"1:2", b"1:3"])
+        self.assertEqual(offsets_of(c, "g"), {("t", 0): 1})
+        gateway.stop()
+
+
+if __name__ == "__main__":
+    unittest.main()
