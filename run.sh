@@ -3,7 +3,7 @@
 # compact it into Parquet, read it back again, and export it as an Iceberg table.
 #   ./run.sh                          with 5,000 rows of flight data
 #   ./run.sh FILE                     with a file of yours; each line becomes one record
-#   ./run.sh --s3                     on a temporary MinIO server on loopback
+#   ./run.sh --s3                     on nothing but a bucket of a temporary MinIO server; then a gateway loses its disk
 #   ./run.sh --postgres               on PostgreSQL and MinIO on loopback, after killing one of three gateways under load
 #   ./run.sh --cluster                on three Oxia replicas and MinIO on loopback, after killing the leader under load
 #   ./run.sh --deployment FILE.toml   on your own deployment, for example in a bucket (docs/reference/s3.md)
@@ -77,7 +77,9 @@ if [ -n "$on_minio$on_cluster" ] && [ ! -x "${LAKESTREAM_MINIO:-$cache/minio/bin
   micromamba create -q -y -p "$cache/minio" -c conda-forge minio-server || fail 'MinIO could not be installed'
 fi
 
-if [ "$on_cluster" = postgres ]; then
+if [ -n "$on_minio" ]; then
+  [ -n "${LAKESTREAM_SKIP_BUILD:-}" ] || "$root/tools/setup.sh" s3
+elif [ "$on_cluster" = postgres ]; then
   [ -n "${LAKESTREAM_SKIP_BUILD:-}" ] || "$root/tools/setup.sh" postgres
 elif [ -n "$on_cluster" ]; then
   [ -x "$cache/oxia/bin/oxia" ] || echo 'Oxia is built from source once, which takes a few minutes'
@@ -216,14 +218,11 @@ finish() {
 # --- the job ----------------------------------------------------------------------------------------------------------
 
 if [ -n "$on_minio" ]; then
-  config=$work/s3.toml
-  cat >"$config" <<END
-metadata = "lmdb://$work/meta"
-wal = "s3://$LAKESTREAM_TEST_S3_BUCKET/wal?endpoint=$LAKESTREAM_TEST_S3_ENDPOINT"
-compacted = "s3://$LAKESTREAM_TEST_S3_BUCKET/compacted?endpoint=$LAKESTREAM_TEST_S3_ENDPOINT"
-END
+  config="s3://$LAKESTREAM_TEST_S3_BUCKET/demo?endpoint=$LAKESTREAM_TEST_S3_ENDPOINT"
+  # The working copies of the metadata go with the work folder.
+  export TMPDIR=$work LAKESTREAM_WRITER_SETTLE_TIME=2s LAKESTREAM_CLUSTER_SETTLE_SECONDS=3
   data=$config
-  shown_data="s3://$LAKESTREAM_TEST_S3_BUCKET on MinIO at $LAKESTREAM_TEST_S3_ENDPOINT"
+  shown_data="s3://$LAKESTREAM_TEST_S3_BUCKET/demo on MinIO at $LAKESTREAM_TEST_S3_ENDPOINT"
 elif [ -n "$config" ]; then
   data=$config
 else
@@ -314,7 +313,7 @@ for p in 0 1 2; do start "raw$p" "$binary" read "$stream" --partition "$p" "${wh
 finish 'reading before the compaction'
 records_before=$(index_records)
 if [ -n "${LAKESTREAM_CLUSTER_SETTLE_SECONDS:-}" ]; then
-  echo "   waiting $LAKESTREAM_CLUSTER_SETTLE_SECONDS s, because in a cluster records younger than settle_time are not compacted"
+  echo "   waiting $LAKESTREAM_CLUSTER_SETTLE_SECONDS s, because with remote metadata records younger than settle_time are not compacted"
   sleep "$LAKESTREAM_CLUSTER_SETTLE_SECONDS"
 fi
 began=$(now_us)
@@ -389,11 +388,16 @@ END
   echo "   pyiceberg counts $exported rows, one per line"
 fi
 
+if [ -n "$on_minio" ]; then
+  echo '8. Serve Kafka clients, destroy the gateway and its disk, and start again from the bucket'
+  python3 -B "$root/tools/bucket_demo.py" "$binary" "$config" "$file" || fail 'the gateway did not survive'
+fi
+
 echo "
 All of it is right. In the WAL root: $(stored wal) (before this run: $objects_before)
 In the compacted root: $(stored compacted)"
 if [ -n "$on_minio" ]; then
-  echo 'The server and its data are removed now. To use a bucket of your own, see docs/reference/s3.md.'
+  echo 'The server and its data are removed now. To use a bucket of your own, see docs/reference/bucket.md.'
   exit 0
 fi
 [ -z "${LAKESTREAM_CLUSTER_SETTLE_SECONDS:-}" ] || exit 0

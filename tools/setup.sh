@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the Debian 12 packages, wheels, jars and test servers that are missing, and nothing else.
-#   tools/setup.sh [--check] SET...     sets: run, cluster, postgres, short, test, deep, long, data (each includes the ones it needs)
+#   tools/setup.sh [--check] SET...     sets: run, s3, cluster, postgres, short, test, deep, long, data (each includes the ones it needs)
 # With everything in place it neither calls apt nor needs the network. --check only names what is missing.
 # Each wheel has a virtual environment of its own, ~/.cache/lakestream/NAME-VERSION (or below $XDG_CACHE_HOME), and jars a
 # folder there. Servers need micromamba or Go; where that is missing, their tests are skipped.
@@ -48,6 +48,7 @@ test   shellcheck           checks the scripts
 test   openjdk-17-jdk-headless  reads compacted files with the library of the reference
 test   maven                fetches that library
 test   prometheus           evaluates what the dashboard asks; its service is not used
+s3       kcat               a Kafka client
 postgres kcat               a Kafka client
 postgres postgresql-15      a metadata store; no cluster or service is created
 test   pgbouncer            a connection pooler; its service is not used
@@ -153,6 +154,7 @@ for arg in "$@"; do
   case $arg in
     --check) check_only=1 ;;
     run) sets+=' run ' ;;
+    s3) sets+=' run s3 ' ;;
     cluster) sets+=' run minio cluster ' ;;
     postgres) sets+=' run postgres ' ;;
     short) sets+=' run minio postgres short ' ;;
@@ -160,10 +162,10 @@ for arg in "$@"; do
     deep | ci) sets+=' run minio cluster postgres short test deep ' ;;
     long) sets+=' run minio cluster postgres short test long ' ;;
     data) sets+=' data ' ;;
-    *) fail "unknown argument \"$arg\"; expected --check, run, cluster, postgres, short, test, deep, long or data" ;;
+    *) fail "unknown argument \"$arg\"; expected --check, run, s3, cluster, postgres, short, test, deep, long or data" ;;
   esac
 done
-[ -n "$sets" ] || fail 'name at least one set: run, cluster, postgres, short, test, deep, long or data'
+[ -n "$sets" ] || fail 'name at least one set: run, s3, cluster, postgres, short, test, deep, long or data'
 
 if ! command -v dpkg-query >/dev/null; then
   say 'this is not Debian; going on with the tools and libraries that are here'

@@ -106,7 +106,8 @@ class ChartDeep(GatewayTest):
 
 class ChartValuesDeep(unittest.TestCase):
     def render(self, **values):
-        values |= {"image": "i", "metadata": "oxia://o", "wal": "s3://b/w", "compacted": "s3://b/c"}
+        stores = {"metadata": "oxia://o", "wal": "s3://b/w", "compacted": "s3://b/c"}
+        values |= {"image": "i"} | ({} if "bucket" in values else stores)
         command = [image.program("helm"), "template", "lake", CHART, "--set=secrets.tls=tls", "--values=-"]
         result = image.run(*command, input=json.dumps(values), check=False)
         return result.stdout + result.stderr
@@ -121,6 +122,14 @@ class ChartValuesDeep(unittest.TestCase):
         for values in ({"secret": {"credentials": "c"}}, {"secrets": {"credential": "c"}}):
             self.assertRegex(self.render(**values), "'(secret|credential)' not allowed")
         self.assertIn("cannot be NodePort", self.render(external={"domain": "example", "type": "NodePort"}))
+
+    def test_a_bucket_alone_has_one_gateway_and_no_volume(self):
+        text = self.render(bucket="s3://b/prod/?region=r")
+        for part in ('metadata = "s3://b/prod/meta?region=r"\n', 'wal = "s3://b/prod/wal?region=r"\n', "replicas: 1\n"):
+            self.assertIn(part, text)
+        self.assertNotIn("volumeClaim", text)
+        self.assertIn("bucket excludes", self.render(bucket="s3://b", wal="s3://b/w"))
+        self.assertIn("set bucket, or", self.render(bucket=""))
 
     def test_each_backup_has_its_own_folder(self):
         self.assertIn('"s3://b/backups/$(POD)?region=r"', self.render(backup={"url": "s3://b/backups/?region=r"}))

@@ -7,6 +7,7 @@ import unittest
 
 import image
 from harness import ROOT, kcat
+from s3_server import Minio
 
 
 class ImageDeep(unittest.TestCase):
@@ -34,6 +35,15 @@ class ImageDeep(unittest.TestCase):
         with image.container(*arguments, options=["-v", volume]):
             kcat("localhost:9092", "-P", "-t", "orders", input="two\n")
             self.assertEqual(kcat("localhost:9092", "-C", "-t", "orders", "-e").stdout, "one\ntwo\n")
+
+    def test_a_bucket_needs_no_volume(self):
+        with Minio() as minio:
+            arguments, env = ("serve", minio.url("lake")), minio.credentials.environment()
+            with image.container(*arguments, env=env):
+                kcat("localhost:9092", "-P", "-t", "orders", input="one\n")
+            with image.container(*arguments, env=env) as second:
+                read = second.exec("lakestream", "read", "orders", "--deployment", minio.url("lake"))
+                self.assertEqual(read.stdout, "one\n")
 
     def test_it_replaces_a_kafka_image(self):
         for volume, prefix in (("confluent:/var/lib/kafka/data", "KAFKA"), ("bitnami:/bitnami", "KAFKA_CFG")):

@@ -3,7 +3,8 @@ image: ""
 imagePullSecrets: []
 replicas: 3
 
-# The deployment. Keep secrets out of these URLs.
+# The deployment: either `bucket`, or the three URLs after it. Keep secrets out of them.
+bucket: ""     # s3://BUCKET/PREFIX?region=REGION. It needs no database, and runs one gateway whatever `replicas` is.
 metadata: ""   # postgres://USER@HOST/DATABASE or oxia://HOST,HOST,HOST/NAMESPACE
 wal: ""        # s3://BUCKET/wal?region=REGION, az://CONTAINER/wal?account=ACCOUNT or gs://BUCKET/wal
 compacted: ""  # s3://BUCKET/compacted?region=REGION

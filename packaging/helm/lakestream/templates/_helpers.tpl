@@ -4,9 +4,21 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "lakestream.toml" -}}
-metadata = {{ .Values.metadata | quote }}
-wal = {{ .Values.wal | quote }}
-compacted = {{ .Values.compacted | quote }}
+{{- if .Values.bucket -}}
+{{- if or .Values.metadata .Values.wal .Values.compacted .Values.backup.url }}
+{{- fail "bucket excludes metadata, wal, compacted and backup.url" }}
+{{- end }}
+{{- $url := splitn "?" 2 .Values.bucket }}
+{{- $prefix := trimSuffix "/" $url._0 }}
+{{- $options := empty $url._1 | ternary "" (print "?" $url._1) -}}
+metadata = {{ print $prefix "/meta" $options | quote }}
+wal = {{ print $prefix "/wal" $options | quote }}
+compacted = {{ print $prefix "/compacted" $options | quote }}
+{{- else -}}
+metadata = {{ required "set bucket, or metadata, wal and compacted" .Values.metadata | quote }}
+wal = {{ required "set bucket, or metadata, wal and compacted" .Values.wal | quote }}
+compacted = {{ required "set bucket, or metadata, wal and compacted" .Values.compacted | quote }}
+{{- end }}
 {{ .Values.config }}
 [gateway]
 {{- if contains "SSL" .Values.protocol }}

@@ -6,7 +6,7 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "lakestream.labels" . | nindent 4 }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ if .Values.bucket }}{{ min 1 .Values.replicas }}{{ else }}{{ .Values.replicas }}{{ end }}
   serviceName: {{ .Release.Name }}-pods
   podManagementPolicy: Parallel
   minReadySeconds: 10
