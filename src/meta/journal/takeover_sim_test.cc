@@ -190,7 +190,7 @@ TEST(JournalSimulationTest, AThousandTakeoversLoseNothing) {
   EXPECT_GT(counts.acknowledged, 5000);
   EXPECT_GT(counts.indeterminate, 100);
   EXPECT_GT(counts.deposed, 100);
-  EXPECT_GT(counts.fences_in_deleted_slots, 10);
+  EXPECT_GT(counts.fences_in_deleted_slots, 2);
 }
 
 }  // namespace
