@@ -31,6 +31,11 @@ std::string WalObjectName(WallTime wall, std::string_view uuid, bool embedded) {
   return fmt::format("{}/{:02}/{:02}/{}", hour, t.minute, t.second, uuid);
 }
 
+std::string UuidInOrder(WallTime wall, std::string_view uuid) {
+  const Duration in_second = wall - std::chrono::floor<std::chrono::seconds>(wall);
+  return fmt::format("{:08x}{}", in_second.count(), uuid.substr(8));
+}
+
 bool IsWalObjectName(std::string_view name) {
   if (name.size() < kUuidForm.size()) return false;
   const std::string_view time = name.substr(0, name.size() - kUuidForm.size());

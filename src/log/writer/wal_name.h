@@ -12,6 +12,9 @@ namespace lakestream {
 /// Appendix E, "Reclamation"); it cannot parse the second. The UUID makes the name unique.
 std::string WalObjectName(WallTime wall, std::string_view uuid, bool embedded);
 
+/// The UUID with the nanoseconds of `wall` in its first eight digits, so that the names of one second sort by time.
+std::string UuidInOrder(WallTime wall, std::string_view uuid);
+
 /// Whether a name has one of the two forms, with a UUID in lower case.
 bool IsWalObjectName(std::string_view name);
 /// Whether it is such a name followed by ".pack".

@@ -11,6 +11,14 @@ TEST(WalObjectName, BeginsWithTheDateInUtc) {
   EXPECT_EQ(WalObjectName(wall, "u", true), "2023/11/14/22/1320-u");
 }
 
+TEST(WalObjectName, ThoseOfOneSecondSortByTime) {
+  const WallTime wall = WallTimeFromMillis(1'700'000'000'123);
+  const std::string earlier = UuidInOrder(wall, "ffffffff-1c2d-4e3f-8a9b-0c1d2e3f4a5b");
+  EXPECT_EQ(earlier, "0754d4c0-1c2d-4e3f-8a9b-0c1d2e3f4a5b");
+  EXPECT_LT(earlier, UuidInOrder(wall + std::chrono::microseconds(1), "00000000-0000-4000-8000-000000000000"));
+  EXPECT_TRUE(IsWalObjectName(WalObjectName(wall, earlier, false)));
+}
+
 TEST(WalObjectName, OthersAreToldApart) {
   const std::string uuid = "3f2b8f5e-1c2d-4e3f-8a9b-0c1d2e3f4a5b";
   for (const bool embedded : {false, true}) {
