@@ -133,3 +133,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: An Iceberg table cannot be updated. See the log.
+      - alert: LakestreamBackupFails
+        expr: lakestream_gateway_backup_failing > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: The metadata is not being backed up, so losing it would lose more. See the log.

@@ -177,3 +177,11 @@ tests:
       - expr: count(ALERTS{alertname="LakestreamTableFails", alertstate="firing"}) == count(ALERTS)
         eval_time: 1h
         exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'lakestream_gateway_backup_failing', values: 0x10 1x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamBackupFails", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]

@@ -10,6 +10,7 @@
 #include "log/deployment/deployment.h"
 #include "model/config_value.h"
 #include "runtime/when_all.h"
+#include "server/backups/backup_service.h"
 #include "server/console/console_service.h"
 #include "server/core/metric_sink.h"
 #include "server/core/refusals.h"
@@ -94,6 +95,7 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
   monitor_ = &Add<MonitorService>(topics, partitions, groups);
   Add<RegistryService>(topics);
   Add<TablesService>(topics, tables);
+  Add<BackupService>();
   if (settings.Bool("console.enable")) Add<ConsoleService>(router_, topics, partitions, groups, *monitor_, scrape_);
 }
 

@@ -19,6 +19,8 @@ os.environ["AWS_EC2_METADATA_DISABLED"] = os.environ["NO_GCE_CHECK"] = "true"
 os.environ["AZURE_TOKEN_CREDENTIALS"] = "EnvironmentCredential"
 # A variable, because earlier releases have no --http.
 os.environ["LAKESTREAM_HTTP_ADDRESS"] = "127.0.0.1:0"
+# Automatic backups would disturb the tests that count requests, objects or pins.
+os.environ["LAKESTREAM_BACKUP_ENABLE"] = "false"
 
 _HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 

@@ -39,7 +39,7 @@ SERVER_LAYERS = [
     {'cluster', 'net', 'oauth', 'group_state'},
     {'http', 'topics'},
     {'security', 'transactions'},
-    {'sequencer', 'groups', 'quotas', 'registry'},
+    {'sequencer', 'groups', 'quotas', 'registry', 'backups'},
     {'partition', 'tables'},
     {'produce', 'fetch', 'monitor'},
     {'transaction_apis', 'console'},

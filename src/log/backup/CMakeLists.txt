@@ -1,9 +1,9 @@
 lakestream_library(log_backup
-  SOURCES backup.cc bucket_backup.cc manifest.cc migrate.cc move.cc restore.cc restore_marks.cc root_copy.cc snapshot_pin.cc
-    upgrade.cc
+  SOURCES automatic_backups.cc backup.cc backup_folder.cc bucket_backup.cc manifest.cc migrate.cc move.cc restore.cc
+    restore_marks.cc root_copy.cc snapshot_pin.cc upgrade.cc
   DEPS base codec format log_catalog log_deployment log_fsck log_holds meta objstore runtime runtime_posix
-  PRIVATE_DEPS meta_lmdb meta_postgres)
+  PRIVATE_DEPS fmt::fmt meta_lmdb meta_postgres)
 
 lakestream_test(log_backup
-  SOURCES backup_test.cc manifest_test.cc
+  SOURCES automatic_backups_test.cc backup_test.cc manifest_test.cc
   DEPS log_backup meta_lmdb meta_memory runtime_sim)

@@ -25,11 +25,16 @@ namespace {
 
 /// A suspended process may hold the metadata store's write lock.
 constexpr Duration kPinWriteTimeout = std::chrono::seconds(30);
+constexpr Duration kUntilReleased = std::chrono::hours(100 * 365 * 24);
 
 class Backup {
  public:
-  Backup(Runtime& runtime, Deployment& deployment, OpContext context, NewFolder& folder)
-      : runtime_(runtime), deployment_(deployment), context_(std::move(context)), folder_(folder) {}
+  Backup(Runtime& runtime, Deployment& deployment, OpContext context, NewFolder& folder, std::string lasting_pin)
+      : runtime_(runtime),
+        deployment_(deployment),
+        context_(std::move(context)),
+        folder_(folder),
+        lasting_pin_(std::move(lasting_pin)) {}
 
   /// With a `bucket`, the finished folder at `path` is uploaded to it.
   Task<Result<BackupReport>> Run(std::string path, Root* bucket, std::optional<std::string> config) {
@@ -59,7 +64,9 @@ class Backup {
   Task<Status> Fill(std::string path, std::optional<std::string> config) {
     // The hosts of a cluster share no boot-time clock.
     const std::string boot_id = deployment_.distributed() ? "" : BootId();
-    BackupPin pin = NewPin(runtime_, boot_id, path, std::max(kMinPinLifetime, grace()));
+    const bool lasting = !lasting_pin_.empty();
+    BackupPin pin = NewPin(runtime_, boot_id, path, lasting ? kUntilReleased : std::max(kMinPinLifetime, grace()));
+    if (lasting) pin.name = lasting_pin_;
     report_.made_ms = pin.made_ms;
     // Otherwise CopyMetadata reports why not.
     if (deployment_.supports_backup()) LS_CO_TRY(GoOnWithoutPin(co_await Pin(pin, boot_id)));
@@ -69,7 +76,9 @@ class Backup {
     LS_CO_ASSIGN(SnapshotReferences references, co_await reading);
     report_.records = references.records;
     if (pin_) {
-      co_await MeasurePin(deployment_.wal(), deployment_.compacted(), context_, references.hashes, pin);
+      // Listing both roots every few minutes would cost more than all other requests.
+      pin.objects = std::ssize(references.hashes);
+      if (!lasting) co_await MeasurePin(deployment_.wal(), deployment_.compacted(), context_, references.hashes, pin);
       const Status completed = co_await CompletePin(deployment_.metadata(), context_, pin, std::move(references.hashes));
       LS_CO_TRY(GoOnWithoutPin(completed));
       if (completed.ok()) report_.pin = pin;
@@ -92,7 +101,7 @@ class Backup {
 
   /// Returns the failure to pin, unless the backup is worth having without a pin.
   Status GoOnWithoutPin(const Status& failure) {
-    if (failure.ok() || failure.code() == StatusCode::kFenced) return failure;
+    if (failure.ok() || failure.code() == StatusCode::kFenced || !lasting_pin_.empty()) return failure;
     if (failure.code() != StatusCode::kPermissionDenied && grace() < kMinPinLifetime) return failure;
     report_.unpinned = failure;
     return OkStatus();
@@ -125,15 +134,15 @@ class Backup {
   Deployment& deployment_;
   const OpContext context_;
   NewFolder& folder_;
+  const std::string lasting_pin_;  ///< empty for a pin that expires
   std::shared_ptr<MetadataSession> session_;
   std::optional<BackupPin> pin_;  ///< once it is stored
   BackupReport report_;
 };
 
-}  // namespace
-
-Task<Result<BackupReport>> BackUpMetadata(Runtime& runtime, Deployment& deployment, OpContext context,
-                                          std::string folder_path, std::optional<std::string> config) {
+Task<Result<BackupReport>> WriteBackup(Runtime& runtime, Deployment& deployment, OpContext context,
+                                       std::string folder_path, std::optional<std::string> config,
+                                       std::string lasting_pin) {
   if (!deployment.options().postgres.secrets.empty()) config.reset();
   TemporaryFolder temporary;
   std::unique_ptr<Root> bucket;
@@ -149,7 +158,7 @@ Task<Result<BackupReport>> BackUpMetadata(Runtime& runtime, Deployment& deployme
   Task<Begun> beginning = RunBlocking(runtime, std::move(begin));
   LS_CO_ASSIGN(const std::unique_ptr<NewFolder> folder, co_await beginning);
 
-  Backup backup(runtime, deployment, std::move(context), *folder);
+  Backup backup(runtime, deployment, std::move(context), *folder, std::move(lasting_pin));
   std::error_code ignored;
   const std::string absolute = std::filesystem::absolute(folder_path, ignored).string();
   const Result<BackupReport> report = co_await backup.Run(absolute, bucket.get(), std::move(config));
@@ -162,6 +171,18 @@ Task<Result<BackupReport>> BackUpMetadata(Runtime& runtime, Deployment& deployme
     LS_CO_TRY(co_await abandoning);
   }
   co_return report;
+}
+
+}  // namespace
+
+Task<Result<BackupReport>> BackUpMetadata(Runtime& runtime, Deployment& deployment, OpContext context,
+                                          std::string folder, std::optional<std::string> config) {
+  return WriteBackup(runtime, deployment, std::move(context), std::move(folder), std::move(config), "");
+}
+
+Task<Result<BackupReport>> BackUpUntilReleased(Runtime& runtime, Deployment& deployment, OpContext context,
+                                               std::string folder, std::string pin_name) {
+  return WriteBackup(runtime, deployment, std::move(context), std::move(folder), std::nullopt, std::move(pin_name));
 }
 
 }  // namespace lakestream

@@ -32,4 +32,9 @@ struct BackupReport {
 Task<Result<BackupReport>> BackUpMetadata(Runtime& runtime, Deployment& deployment, OpContext context,
                                           std::string folder, std::optional<std::string> config);
 
+/// The same with a pin of this name that stays until it is released, and whose size is not measured. It fails if the
+/// objects cannot be pinned.
+Task<Result<BackupReport>> BackUpUntilReleased(Runtime& runtime, Deployment& deployment, OpContext context,
+                                               std::string folder, std::string pin_name);
+
 }  // namespace lakestream

@@ -110,6 +110,9 @@ inline constexpr auto kRows = std::to_array<Row>({
     Bool("maintenance.enable", true, "Run repacking, retention and garbage collection. Flag: `--no-maintenance`."),
     Millis("compaction.check.interval.ms", 10 * kSecond, 1, "Time between compaction passes."),
     Millis("log.retention.check.interval.ms", kMinute, 1, "Time between retention passes."),
+    Bool("backup.enable", false, "Write [automatic backups](backup.md#automatic-backups) of the metadata into the bucket.")
+        .Computed("`true` in a deployment that this release created"),
+    Millis("backup.interval.ms", 5 * kMinute, 100, "Time between automatic backups."),
 
     Section("Monitoring and quotas"),
     Int("metrics.max.topics", 1000, 0, 100'000, "Topics with [metrics of their own](metrics.md#topics-and-groups)."),

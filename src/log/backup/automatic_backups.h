@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "log/backup/backup_folder.h"
+#include "log/deployment/deployment.h"
+
+// Backups that gateways write beside the roots (docs/adr/0057-automatic-backups.md). Any number of processes may do so
+// at once.
+
+namespace lakestream {
+
+/// Why the deployment cannot have them, if so.
+Status CheckAutomaticBackups(const Deployment& deployment);
+
+/// When the newest one began, by its pin, in milliseconds since the Unix epoch.
+struct AutomaticBackupTimes {
+  std::optional<std::int64_t> begun;
+  std::optional<std::int64_t> completed;  ///< of those that have been copied
+};
+Task<Result<AutomaticBackupTimes>> ReadAutomaticBackupTimes(MetadataStore& meta, OpContext context);
+
+/// Writes one. Whether or not that succeeds, it then deletes those that are no longer needed, and releases their pins.
+Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpContext context);
+
+/// Their pins never expire, so this must follow when they are turned off.
+Task<Status> ReleaseAutomaticPins(MetadataStore& meta, OpContext context);
+
+/// Which backups and pins are retained, by ID.
+class BackupRetention {
+ public:
+  /// `complete`: the IDs of the deployment's complete backups, in ascending order.
+  BackupRetention(const std::vector<std::int64_t>& complete, std::int64_t now_ms);
+  bool Retains(std::int64_t id) const { return kept_.contains(id) || id >= may_be_running_; }
+
+ private:
+  std::set<std::int64_t> kept_;
+  std::int64_t may_be_running_;
+};
+
+}  // namespace lakestream

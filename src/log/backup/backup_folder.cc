@@ -1,0 +1,148 @@
+#include "log/backup/backup_folder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <ranges>
+#include <set>
+#include <utility>
+
+#include "base/bucket_service.h"
+#include "base/try.h"
+#include "log/backup/manifest.h"
+#include "log/deployment/deployment_config.h"
+#include "log/writer/wal_name.h"
+
+namespace lakestream {
+namespace {
+
+constexpr int kBackupKeysPerPage = 1000;
+constexpr std::size_t kBackupIdDigits = 15;
+/// An idle gateway writes nothing but a backup every five minutes, and one of those may fail.
+constexpr Duration kSignOfLife = std::chrono::minutes(11);
+
+/// Empty if the URL names a whole bucket.
+std::optional<std::string> ParentUrl(std::string_view url) {
+  const std::size_t options = std::min(url.find('?'), url.size());
+  std::string_view path = url.substr(0, options);
+  while (path.ends_with('/')) path.remove_suffix(1);
+  const std::size_t slash = path.rfind('/');
+  if (slash == std::string_view::npos || slash < url.find("://") + 3) return std::nullopt;
+  return std::string(path.substr(0, slash)) + std::string(url.substr(options));
+}
+
+std::optional<StoredBackup> BackupOfKey(const std::string& key) {
+  const std::size_t slash = key.find('/');
+  if (slash == std::string::npos || slash <= kBackupIdDigits + 1) return std::nullopt;
+  StoredBackup backup{0, key.substr(kBackupIdDigits + 1, slash - kBackupIdDigits - 1)};
+  std::from_chars(key.data(), key.data() + kBackupIdDigits, backup.id);
+  const std::string_view file = std::string_view(key).substr(slash + 1);
+  const bool known = file == kBackupManifestFile || file == kBackupMetadataFile;
+  if (!known || !key.starts_with(backup.Name() + "/")) return std::nullopt;
+  return backup;
+}
+
+bool SameLocation(const std::string& url, const StoreUrl& root) {
+  const Result<StoreUrl> parsed = StoreUrl::Parse(url);
+  return parsed.ok() && parsed->Location() == root.Location();
+}
+
+/// The time of the newest WAL object that was begun after `since`, as far as one page shows.
+Task<Result<WallTime>> NewestWalObject(Root& wal, OpContext context, WallTime since) {
+  const std::string after = WalObjectName(since, "0", false);
+  LS_CO_ASSIGN(const ListPage page, co_await wal.unguarded().List(context, "", after, kBackupKeysPerPage));
+  WallTime newest;
+  for (const ObjectInfo& object : page.objects) {
+    if (IsWalObjectName(object.key) || IsPackName(object.key)) newest = std::max(newest, object.modified);
+  }
+  co_return newest;
+}
+
+}  // namespace
+
+std::string StoredBackup::Name() const { return fmt::format("{:015}-{}", id, owner_id); }
+
+std::optional<std::string> BackupFolder::UrlOf(const DeploymentOptions& options, const std::string& deployment_id) {
+  if (!IsBucketUrl(options.wal_url) || !IsBucketUrl(options.compacted_url)) return std::nullopt;
+  std::optional<std::string> parent = ParentUrl(options.wal_url);
+  if (!parent) parent = ParentUrl(options.compacted_url);
+  if (!parent) return std::nullopt;
+  return BucketChildUrl(*parent, "backups/" + deployment_id);
+}
+
+Task<Result<BackupFolder>> BackupFolder::Open(Runtime& runtime, DeploymentOptions options, std::string deployment_id) {
+  const std::optional<std::string> url = UrlOf(options, deployment_id);
+  if (!url) co_return PreconditionFailed("automatic backups need both roots in buckets, and one below a prefix");
+  LS_CO_ASSIGN(DeploymentUrls urls,
+               DeploymentUrls::Parse(options.metadata_url, options.wal_url, options.compacted_url));
+  LS_CO_ASSIGN(const StoreUrl parsed, StoreUrl::Parse(*url));
+  LS_CO_ASSIGN(std::unique_ptr<Root> root, co_await Root::Open(runtime, parsed, options.s3, false));
+  co_return BackupFolder(std::move(urls), std::move(root));
+}
+
+std::string BackupFolder::UrlOf(const StoredBackup& backup) const {
+  return BucketChildUrl(root_->url().s3_url, backup.Name());
+}
+
+Task<Result<std::vector<StoredBackup>>> BackupFolder::List(OpContext context) {
+  std::vector<StoredBackup> backups;
+  for (std::optional<std::string> after = ""; after;) {
+    LS_CO_ASSIGN(ListPage page, co_await root_->unguarded().List(context, "", *after, kBackupKeysPerPage));
+    for (const ObjectInfo& object : page.objects) {
+      const std::optional<StoredBackup> backup = BackupOfKey(object.key);
+      if (!backup) continue;
+      if (backups.empty() || backups.back().Name() != backup->Name()) backups.push_back(*backup);
+      backups.back().keys.push_back(object.key);
+      backups.back().complete = backups.back().keys.size() == 2;
+    }
+    after = std::move(page.next);
+  }
+  co_return backups;
+}
+
+Task<Result<bool>> BackupFolder::HasTheseRoots(OpContext context, StoredBackup backup) {
+  const std::string key = backup.Name() + "/" + std::string(kBackupManifestFile);
+  LS_CO_ASSIGN(const Buffer text, co_await root_->unguarded().Get(std::move(context), key, ByteRange()));
+  LS_CO_ASSIGN(const BackupManifest manifest, DecodeBackupManifest(text.text(), key));
+  co_return SameLocation(manifest.wal, urls_.wal) && SameLocation(manifest.compacted, urls_.compacted);
+}
+
+Task<Status> BackupFolder::Delete(OpContext context, std::vector<std::string> keys) {
+  if (keys.empty()) co_return OkStatus();
+  co_return co_await root_->unguarded().Delete(std::move(context), std::move(keys));
+}
+
+Task<Result<LatestBackup>> FindLatestBackup(Runtime& runtime, OpContext context, DeploymentOptions options) {
+  if (!BackupFolder::UrlOf(options, "")) {
+    co_return PreconditionFailed("only a deployment with both roots in buckets has automatic backups; name a backup");
+  }
+  LS_CO_ASSIGN(const StoreUrl wal_url, StoreUrl::Parse(options.wal_url));
+  LS_CO_ASSIGN(const std::unique_ptr<Root> wal, co_await Root::Open(runtime, wal_url, options.s3, false));
+  LS_CO_ASSIGN(const std::vector<std::string> markers, co_await wal->ListMarkers(context));
+  std::set<std::string> ids;
+  for (const std::string& key : markers) ids.insert((co_await wal->ReadMarker(context, key)).deployment_id);
+  ids.erase("");
+  if (ids.size() != 1) {
+    co_return NotFound("the owner markers of the root do not name one deployment; name a backup below backups/")
+        .With("root", wal_url.Location())
+        .With("deployments", ids.size());
+  }
+  LS_CO_ASSIGN(BackupFolder folder, co_await BackupFolder::Open(runtime, options, *ids.begin()));
+  LS_CO_ASSIGN(const std::vector<StoredBackup> backups, co_await folder.List(context));
+  for (const StoredBackup& backup : std::views::reverse(backups)) {
+    if (!backup.complete) continue;
+    LS_CO_ASSIGN(const bool ours, co_await folder.HasTheseRoots(context, backup));
+    if (!ours) continue;
+    const WallTime now = runtime.clock.Wall();
+    LS_CO_ASSIGN(const WallTime written, co_await NewestWalObject(*wal, context, now - kSignOfLife));
+    const Duration idle = std::max(now - std::max(written, WallTimeFromMillis(backup.id)), Duration::zero());
+    LatestBackup latest;
+    latest.url = folder.UrlOf(backup);
+    if (idle < kSignOfLife) latest.last_activity = idle;
+    co_return latest;
+  }
+  co_return NotFound("the deployment has no automatic backup").With("deployment_id", *ids.begin());
+}
+
+}  // namespace lakestream

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+
+#include "server/core/background.h"
+#include "server/core/service.h"
+
+namespace lakestream {
+class Deployment;
+}  // namespace lakestream
+
+namespace lakestream::server {
+
+/// Backs the metadata up into the bucket (docs/adr/0057-automatic-backups.md). There is no leader: a gateway starts a
+/// backup when the newest pin shows that one is due.
+class BackupService final : public Service {
+ public:
+  explicit BackupService(GatewayContext& gateway);
+
+  Task<Status> Start(OpContext context) override;
+  Task<void> Stop(OpContext /*context*/) override { return work_.Stop(); }
+  void Collect(MetricSink& sink) const override;
+
+ private:
+  Task<Duration> Pass(OpContext context);
+  Task<Result<bool>> IsDue(OpContext context);
+  Task<void> ReleasePins(OpContext context);
+  std::int64_t NowMs() const { return ToMillis(runtime_.clock.Wall()); }
+
+  Runtime& runtime_;
+  Deployment& deployment_;
+  const Duration interval_;
+  bool enabled_ = false;
+  std::optional<std::int64_t> log_ids_version_;
+  std::int64_t logs_created_ms_ = 0;     ///< when this gateway last noticed a new log
+  std::atomic<std::int64_t> newest_ms_;  ///< of the newest backup; without one, when this gateway started
+  std::atomic<bool> failed_{false};      ///< this gateway's attempt, and no other has succeeded since
+  std::int64_t failed_ms_ = 0;
+  BackgroundWork work_;
+};
+
+}  // namespace lakestream::server
