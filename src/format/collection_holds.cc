@@ -16,6 +16,10 @@ constexpr std::string_view kHolds = "holds";
 constexpr std::string_view kName = "name";
 constexpr std::string_view kReason = "reason";
 constexpr std::string_view kCreated = "created_ms";
+constexpr std::string_view kSalvageFrom = "salvage_from_ms";
+constexpr std::string_view kSalvageUntil = "salvage_until_ms";
+/// Still a WallTime.
+constexpr std::int64_t kMaxSalvageMillis = std::int64_t{1} << 43;
 
 Result<CollectionHold> TakeHold(JsonFields fields) {
   CollectionHold hold;
@@ -24,6 +28,11 @@ Result<CollectionHold> TakeHold(JsonFields fields) {
   LS_ASSIGN(hold.reason, fields.TakeString(kReason));
   if (!CheckHoldReason(hold.reason).ok()) return fields.Fail("hold reason must be 1 to 1000 bytes long", kReason);
   LS_ASSIGN(hold.created_ms, fields.TakeInt(kCreated, 0));
+  LS_ASSIGN(const std::optional<std::int64_t> from_ms, fields.TakeOptionalInt(kSalvageFrom, 0, kMaxSalvageMillis));
+  if (from_ms) {
+    LS_ASSIGN(const std::int64_t until_ms, fields.TakeInt(kSalvageUntil, 0, kMaxSalvageMillis));
+    hold.salvage = SalvageWindow{*from_ms, until_ms};
+  }
   hold.unknown = fields.TakeRest();
   return hold;
 }
@@ -47,6 +56,9 @@ std::string EncodeCollectionHolds(const CollectionHolds& holds) {
     item.Add(kName, JsonValue::String(hold.name))
         .Add(kReason, JsonValue::String(hold.reason))
         .Add(kCreated, JsonValue::Int(hold.created_ms));
+    if (hold.salvage) {
+      item.Add(kSalvageFrom, JsonValue::Int(hold.salvage->from_ms)).Add(kSalvageUntil, JsonValue::Int(hold.salvage->until_ms));
+    }
     for (const JsonMember& member : hold.unknown) item.Add(member.name, member.value);
     list.Append(std::move(item));
   }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,11 +24,19 @@ Status CheckHoldName(std::string_view name);
 /// ok, or invalid_argument: a reason has 1 to 1000 bytes.
 Status CheckHoldReason(std::string_view reason);
 
+/// The times in the names of the WAL objects that may hold records which a restore has lost. Both are inclusive.
+struct SalvageWindow {
+  std::int64_t from_ms = 0;
+  std::int64_t until_ms = 0;
+  friend bool operator==(const SalvageWindow&, const SalvageWindow&) = default;
+};
+
 struct CollectionHold {
   std::string name;
   std::string reason;               ///< for people
   std::int64_t created_ms = 0;      ///< by the clock of who added it
   std::vector<JsonMember> unknown;  ///< fields of later releases
+  std::optional<SalvageWindow> salvage = {};  ///< of a restore, until it has been salvaged
   friend bool operator==(const CollectionHold&, const CollectionHold&) = default;
 };
 

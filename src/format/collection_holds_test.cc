@@ -35,6 +35,15 @@ TEST(CollectionHoldsTest, Golden) {
   EXPECT_EQ(*DecodeCollectionHolds(EncodeCollectionHolds(Two()), "k"), Two());
 }
 
+TEST(CollectionHoldsTest, SalvageWindow) {
+  const std::string start = R"({"holds":[{"name":"a","reason":"r","created_ms":7,"salvage_from_ms":1)";
+  CollectionHolds holds;
+  holds.holds.push_back(CollectionHold{"a", "r", 7, {}, SalvageWindow{1, 9}});
+  EXPECT_EQ(EncodeCollectionHolds(holds), start + R"(,"salvage_until_ms":9}]})");
+  EXPECT_EQ(*DecodeCollectionHolds(EncodeCollectionHolds(holds), "k"), holds);
+  EXPECT_FALSE(DecodeCollectionHolds(start + "}]}", "k").ok());
+}
+
 TEST(CollectionHoldsTest, KeepsWhatItDoesNotKnow) {
   const std::string value = "{\"holds\":[{\"name\":\"a\",\"reason\":\"r\",\"created_ms\":7,\"until\":8}],\"version\":2}";
   EXPECT_EQ(EncodeCollectionHolds(*DecodeCollectionHolds(value, "k")), value);

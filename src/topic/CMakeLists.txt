@@ -7,3 +7,4 @@ lakestream_test(topic
   DEPS topic meta_memory objstore_memory runtime_sim)
 
 add_subdirectory(cleaning)
+add_subdirectory(salvage)

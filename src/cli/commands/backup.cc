@@ -109,7 +109,7 @@ void PrintRestore(Output& out, const RestoreReport& report) {
 
 Status RepairTransactions(Environment& environment, const RestoreOptions& options) {
   const bool fence = options.fence_producers;
-  if (options.in_place || options.json || !options.backup.empty() || fence != options.discard_transaction.empty()) {
+  if (options.in_place || options.latest || options.force || options.json || !options.backup.empty() || fence != options.discard_transaction.empty()) {
     return InvalidArgument("--fence-producers and --discard-transaction each take only --to");
   }
   LS_ASSIGN(DeploymentOptions target, LocateDeployment(options.to));
@@ -128,7 +128,10 @@ Status RepairTransactions(Environment& environment, const RestoreOptions& option
 Status Restore(Environment& environment, const RestoreOptions& options) {
   if (options.fence_producers || !options.discard_transaction.empty()) return RepairTransactions(environment, options);
   Output& out = environment.out();
-  if (options.in_place != options.backup.empty()) return InvalidArgument("give either BACKUP or --in-place");
+  if (int{options.in_place} + int{options.latest} + int{!options.backup.empty()} != 1) {
+    return InvalidArgument("give either BACKUP or --in-place, or --latest");
+  }
+  if (options.force && !options.latest) return InvalidArgument("--force applies only to --latest");
   LS_ASSIGN(const DeploymentOptions target, LocateDeployment(options.to));
   JsonValue lost = JsonValue::Array();
   const auto on_lost = [&](const LostObject& object) {
@@ -145,9 +148,12 @@ Status Restore(Environment& environment, const RestoreOptions& options) {
                           object.payload_bytes));
   };
   Runtime& runtime = environment.runtime();
-  LS_ASSIGN(const RestoreReport report,
-            Wait(options.in_place ? RestoreInPlace(runtime, OpContext(), target, on_lost)
-                                  : RestoreMetadata(runtime, OpContext(), options.backup, target, on_lost)));
+  const auto restore = [&] {
+    if (options.latest) return RestoreLatest(runtime, OpContext(), target, options.force, on_lost);
+    if (options.in_place) return RestoreInPlace(runtime, OpContext(), target, on_lost);
+    return RestoreMetadata(runtime, OpContext(), options.backup, target, on_lost);
+  };
+  LS_ASSIGN(const RestoreReport report, Wait(restore()));
   environment.NoteChanged("the metadata was restored");
   if (options.json) {
     out.Write(DumpJson(RestoreJson(report, std::move(lost))) + "\n");
@@ -155,6 +161,7 @@ Status Restore(Environment& environment, const RestoreOptions& options) {
     PrintRestore(out, report);
   }
   out.Flush();
+  if (options.latest && !environment.quiet()) PrintNote("next, \"lakestream salvage\" recovers the newer records");
   const std::int64_t now_ms = ToMillis(environment.runtime().clock.Wall());
   if (now_ms >= report.usable_until_ms && !environment.quiet()) {
     PrintNote("the backup was usable until " + UtcText(report.usable_until_ms) +
@@ -233,17 +240,20 @@ void DefineBackup(Command& root) {
 void DefineRestore(Command& root) {
   Command& command = root.Subcommand("restore", "Restore lost metadata from a backup");
   command.Details(
-      "The objects must still be in place. Lists the objects that are newer than the backup; their entries are lost.");
-  command.Examples("  lakestream restore /backups/monday --to data\n");
+      "The objects must still be in place. Lists the objects that are newer than the backup; their entries are lost "
+      "unless \"lakestream salvage\" recovers them.");
+  command.Examples("  lakestream restore /backups/monday --to data\n  lakestream restore --latest --to lake.toml\n");
   RestoreOptions& options = command.Runs(RunRestore);
   command.Text("BACKUP", &options.backup, "A folder or bucket URL written by \"lakestream backup\"");
+  command.Flag("--latest", &options.latest, "Instead, use the newest automatic backup beside the roots of --to");
+  command.Flag("--force", &options.force, "With --latest: restore although the deployment has been active recently");
   command.Flag("--in-place", &options.in_place, "Instead, accept what PostgreSQL holds after a failover or rollback");
   command.Flag("--fence-producers", &options.fence_producers,
                "Instead, only end Kafka transactions, after Oxia's files were put back");
   command.Text("--discard-transaction", &options.discard_transaction,
                "Instead, only delete a transactional ID's record that fsck reports as unreadable")
       .Value("KEY");
-  command.Text("--to", &options.to, "Deployment folder or configuration file; it must have no metadata")
+  command.Text("--to", &options.to, "Deployment folder, bucket URL or configuration file; it must have no metadata")
       .Required()
       .Value("DIR|CONFIG");
   command.Flag("--json", &options.json, "Print one JSON object");

@@ -16,6 +16,8 @@ struct RestoreOptions {
   bool fence_producers = false;
   std::string discard_transaction;  ///< the key of a damaged record
   bool in_place = false;
+  bool latest = false;
+  bool force = false;
   std::string to;      ///< a deployment's folder or configuration, without metadata
   bool json = false;
 };

@@ -48,7 +48,7 @@ std::string Overview(const Command& root) {
       {"Streams and records",
        {"serve", "group", "stream", "append", "read", "export", "table", "registry", "trim", "user"}},
       {"Maintenance",
-       {"run", "compact", "retain", "gc", "grace", "backup", "restore", "move", "migrate", "upgrade", "hold", "pin",
+       {"run", "compact", "retain", "gc", "grace", "backup", "restore", "salvage", "move", "migrate", "upgrade", "hold", "pin",
         "adopt"}},
       {"Diagnostics and help", {"doctor", "fsck", "inspect", "cost", "bench", "completion", "version", "help"}}};
   std::vector<const Command*> left;
@@ -66,8 +66,7 @@ std::string Overview(const Command& root) {
   for (const Command* command : left) text += HelpRow(command->name(), command->summary(), kCommandColumn);
   return text +
          "Examples:\n"
-         "  lakestream stream create greetings\n"
-         "  echo hello | lakestream append greetings && lakestream read greetings\n"
+         "  lakestream stream create notes && echo hello | lakestream append notes\n"
          "Exit codes and options: \"lakestream help COMMAND\". Data is in ./data by default.\n";
 }
 

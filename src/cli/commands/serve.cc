@@ -17,6 +17,7 @@
 #include "cli/gateway_probe.h"
 #include "cli/stop_signals.h"
 #include "codec/utf8.h"
+#include "log/backup/backup_folder.h"
 #include "log/deployment/deployment_config.h"
 #include "log/deployment/upgradable.h"
 #include "runtime/asio/asio_runtime.h"
@@ -37,6 +38,7 @@ constexpr int kDefaultStatusPort = 9464;
 constexpr const char* kDefaultHttpAddress = "127.0.0.1:9465";
 /// After the drain no client waits for an append, and a session that cannot be ended expires.
 constexpr Duration kStoreCloseTimeout = std::chrono::seconds(5);
+constexpr Duration kBackupSearchTimeout = std::chrono::seconds(10);
 /// Less than the usual size, because a miss on a local disk costs little.
 constexpr std::int64_t kEmbeddedCacheBytes = 48 << 20;
 
@@ -189,6 +191,18 @@ void ConfigureHolder(JournalOptions& journal, const server::Endpoint& advertised
   };
 }
 
+/// Never restores by itself, because the metadata may be alive elsewhere.
+void SuggestRecovery(Environment& environment, const CommonOptions& common) {
+  const Result<DeploymentOptions> located = environment.Locate();
+  const OpContext brief = OpContext().WithDeadline(environment.runtime().Now() + kBackupSearchTimeout);
+  if (!located.ok() || !Wait(FindLatestBackup(environment.runtime(), brief, *located)).ok()) return;
+  const bool from_variable = !common.deployment_named && !ConfigVariable("metadata").empty();
+  const std::string name = from_variable ? "FILE.toml" : "'" + Printable(common.deployment) + "'";
+  PrintNote("the bucket has automatic backups; if the metadata is lost for good, recover it with these commands:");
+  PrintNote("  lakestream restore --latest --to " + name);
+  PrintNote("  lakestream salvage --deployment " + name);
+}
+
 Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Settings& settings,
                     const ServeOptions& options) {
   const StopSignals signals;
@@ -218,6 +232,7 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   });
   const Result<Deployment*> opened = environment.Open(true);
   if (opened.status().code() == StatusCode::kCancelled && options.standby) return OkStatus();
+  if (opened.status().code() == StatusCode::kCorrupt) SuggestRecovery(environment, options.common);
   LS_ASSIGN(Deployment * deployment, opened);
   LS_ASSIGN(const StoreUrl metadata, StoreUrl::Parse(deployment->options().metadata_url));
   if (AwaitsUpgrade(metadata, deployment->record(), deployment->metadata())) {

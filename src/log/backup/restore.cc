@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "format/catalog_records.h"
 #include "format/deployment_record.h"
+#include "log/backup/backup_folder.h"
 #include "log/backup/bucket_backup.h"
 #include "log/backup/transaction_repair.h"
 #include "log/backup/manifest.h"
@@ -45,6 +46,8 @@ constexpr Duration kStopTime = std::chrono::seconds(30);
 /// Log ids may have been given out after the copy without leaving a trace in an object. More than a store could give
 /// out in the days that a copy is usable.
 constexpr std::int64_t kSkippedIds = std::int64_t{1} << 32;
+/// For the age of a pack's last member, and for the clocks of other hosts.
+constexpr Duration kSalvageMargin = std::chrono::seconds(5);
 constexpr std::string_view kDataFile = "data.mdb";
 constexpr std::string_view kFolderInVolume = "restored";
 
@@ -123,6 +126,9 @@ class Restore {
     survey_ = true;
     return Run();
   }
+
+  /// The metadata that was backed up is known to be gone, even if it had another address.
+  void ReplaceOriginal() { replaces_original_ = true; }
 
   Task<Result<RestoreReport>> Run() {
     auto verify = [this] { return VerifyBackup(); };
@@ -294,7 +300,7 @@ class Restore {
         if (marker.deployment_id != record_.deployment_id && key != OwnerMarkerKey(record_.owner_id)) continue;
         ours = true;
         // A promoted standby is the same store at another address.
-        const bool own = mode_ == ImportMode::kReplace && key == OwnerMarkerKey(record_.owner_id);
+        const bool own = (mode_ == ImportMode::kReplace || replaces_original_) && key == OwnerMarkerKey(record_.owner_id);
         if (own || !MayStillUseRoot(marker, urls_.metadata, root.url(), recorded)) replaced[i].push_back(key);
       }
       if (ours) continue;
@@ -402,7 +408,18 @@ class Restore {
     report_.hold = "restore-" + std::to_string(report_.epoch);
     const std::string reason = "metadata was restored from a copy; look for lost entries before objects are collected";
     Task<Status> add = AddHold(runtime_, *meta_, context_, report_.hold, reason);
-    co_return co_await add;
+    LS_CO_TRY(co_await add);
+    const std::int64_t lead_ms = record_.publish_deadline_ms + record_.index_deadline_ms + ToMillis(kSalvageMargin);
+    SalvageWindow window;
+    window.from_ms = std::max<std::int64_t>(manifest_.made_ms - lead_ms, 0);
+    window.until_ms = std::max(ToMillis(runtime_.clock.Wall() + kSalvageMargin), window.from_ms);
+    const HoldsChange note = [this, window](CollectionHolds& record) {
+      for (CollectionHold& hold : record.holds) {
+        if (hold.name == report_.hold) hold.salvage = window;
+      }
+      return OkStatus();
+    };
+    co_return co_await ChangeHoldsRecord(*meta_, context_, note);
   }
 
   Task<Status> SetEpoch(std::int64_t version) {
@@ -430,6 +447,7 @@ class Restore {
   std::unique_ptr<NewFolder> folder_;
   bool into_volume_ = false;
   bool survey_ = false;
+  bool replaces_original_ = false;
   std::string replaced_owner_;
   Roots roots_;
   std::unique_ptr<LmdbMetadataStore> meta_;
@@ -507,6 +525,24 @@ Task<Result<RestoreReport>> RestoreInPlace(Runtime& runtime, OpContext context, 
   };
   LS_CO_TRY(co_await RunBlocking(runtime, copy));
   Restore restore(runtime, std::move(context), backup, target, std::move(on_lost), ImportMode::kReplace);
+  co_return co_await restore.Run();
+}
+
+Task<Result<RestoreReport>> RestoreLatest(Runtime& runtime, OpContext context, DeploymentOptions target, bool force,
+                                          std::function<void(const LostObject&)> on_lost) {
+  LS_CO_ASSIGN(const LatestBackup latest, co_await FindLatestBackup(runtime, context, target));
+  if (latest.last_activity && !force) {
+    co_return PreconditionFailed(
+        "the deployment has written to its bucket recently, and may still be running; stop all its processes, and "
+        "pass --force")
+        .With("seconds_ago", ToMillis(*latest.last_activity) / 1000);
+  }
+  TemporaryFolder temporary;
+  LS_CO_TRY(temporary.Create(target));
+  LS_CO_TRY(co_await DownloadBackup(runtime, context, latest.url, target.s3, temporary.path()));
+  Restore restore(runtime, std::move(context), temporary.path(), std::move(target), std::move(on_lost),
+                  ImportMode::kIntoEmpty);
+  restore.ReplaceOriginal();
   co_return co_await restore.Run();
 }
 

@@ -44,6 +44,11 @@ struct RestoreReport {
 Task<Result<RestoreReport>> RestoreMetadata(Runtime& runtime, OpContext context, std::string backup,
                                             DeploymentOptions target, std::function<void(const LostObject&)> on_lost);
 
+/// Does the same with the newest automatic backup of the target's roots, and takes the roots from the metadata that was
+/// backed up, wherever that was. Errors also: precondition_failed (that deployment shows signs of life, and no `force`).
+Task<Result<RestoreReport>> RestoreLatest(Runtime& runtime, OpContext context, DeploymentOptions target, bool force,
+                                          std::function<void(const LostObject&)> on_lost);
+
 /// Does the same to the metadata that a PostgreSQL store holds after a promotion or a point-in-time recovery, and lets
 /// the store accept writes again. Errors also: precondition_failed (nothing shows that it has lost commits).
 Task<Result<RestoreReport>> RestoreInPlace(Runtime& runtime, OpContext context, DeploymentOptions target,

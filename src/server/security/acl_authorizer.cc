@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "format/salvaged_name.h"
 #include "meta/record_update.h"
 #include "server/core/background.h"
 #include "server/core/metric_sink.h"
@@ -17,6 +18,8 @@ namespace {
 constexpr Duration kAclPollInterval = std::chrono::seconds(5);
 // An embedded store also signals writes to unrelated keys.
 constexpr Duration kAclMinRefreshInterval = std::chrono::milliseconds(100);
+/// No topic has a longer name. It bounds the recursion for the names that clients send.
+constexpr std::size_t kMaxSalvagedName = 249;
 constexpr Duration kAclReadTimeout = std::chrono::seconds(10);
 
 std::set<std::string> ReadSuperUsers(Settings& settings) {
@@ -87,6 +90,12 @@ bool AclAuthorizer::IsSuperUser(const ClientSession& client) const {
 bool AclAuthorizer::Allowed(const ClientSession& client, AclOperation operation, ResourceType type,
                             std::string_view name) const {
   if (IsSuperUser(client)) return true;
+  // A pattern may cover the salvaged topic but not its source, and a denial the source alone.
+  if (operation == AclOperation::kRead && type == ResourceType::kTopic && name.ends_with(kSalvagedSuffix) &&
+      name.size() <= kMaxSalvagedName &&
+      !Allowed(client, operation, type, name.substr(0, name.size() - kSalvagedSuffix.size()))) {
+    return false;
+  }
   if (const std::shared_ptr<const AclIndex> acls = index()) {
     const AclIndex::Verdict verdict =
         acls->Evaluate({client.principal, client.host, operation, type, client.former_principal}, name);
