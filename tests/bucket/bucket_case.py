@@ -1,14 +1,48 @@
 """What the tests on a bucket share. Importing it makes the test modules of the gateway and of PostgreSQL importable."""
 
 import sys
+import threading
 import uuid
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "postgres"))
 from postgres_case import CommandTestCase
 
+import producing as p  # isort: skip
 import wire  # isort: skip
+from harness import wait_until  # isort: skip
 from s3_server import Minio  # isort: skip
+
+
+def store(connection, topic, records):
+    """Retries as a client does, and returns the offset."""
+
+    def attempt():
+        result = p.produce(connection, topic, records)
+        return result if result.error_code == p.NONE else None
+
+    return wait_until(attempt, 60).base_offset
+
+
+class Load(threading.Thread):
+    """Produces to a topic until the gateway is gone. `acknowledged` maps offsets to values."""
+
+    def __init__(self, gateway, name, topic="t"):
+        super().__init__(daemon=True)
+        self.address, self.prefix, self.topic, self.acknowledged = gateway.address, name, topic, {}
+        self.start()
+        wait_until(lambda: len(self.acknowledged) >= 20, 60)
+
+    def run(self):
+        try:
+            with wire.Connection(self.address) as connection:
+                for number in range(1_000_000):
+                    value = f"{self.prefix}-{number}".encode()
+                    result = p.produce(connection, self.topic, wire.batch([value]))
+                    if result.error_code == p.NONE:
+                        self.acknowledged[result.base_offset] = value
+        except (OSError, EOFError):
+            pass
 
 
 class BucketTestCase(CommandTestCase):

@@ -4,7 +4,7 @@ import shutil
 import threading
 import unittest
 
-from bucket_case import BucketTestCase
+from bucket_case import BucketTestCase, Load, store
 
 import producing as p  # isort: skip
 import transacting as t  # isort: skip
@@ -17,40 +17,9 @@ from registry_client import Registry, record  # isort: skip
 from s3_proxy import S3Proxy  # isort: skip
 
 
-def store(connection, topic, records):
-    """Retries as a client does, and returns the offset."""
-
-    def attempt():
-        result = p.produce(connection, topic, records)
-        return result if result.error_code == p.NONE else None
-
-    return wait_until(attempt, 60).base_offset
-
-
 def offsets_of(connection, group):
     wait_until(lambda: connection.call("OffsetFetch", 7, group_id=group, topics=[]).error_code == 0)
     return committed(connection, group)
-
-
-class Load(threading.Thread):
-    """Produces to the topic `t` until the gateway is gone. `acknowledged` maps offsets to values."""
-
-    def __init__(self, gateway, name):
-        super().__init__(daemon=True)
-        self.address, self.prefix, self.acknowledged = gateway.address, name, {}
-        self.start()
-        wait_until(lambda: len(self.acknowledged) >= 20, 60)
-
-    def run(self):
-        try:
-            with wire.Connection(self.address) as connection:
-                for number in range(1_000_000):
-                    value = f"{self.prefix}-{number}".encode()
-                    result = p.produce(connection, "t", wire.batch([value]))
-                    if result.error_code == p.NONE:
-                        self.acknowledged[result.base_offset] = value
-        except (OSError, EOFError):
-            pass
 
 
 class ErasedDisk(BucketTestCase):
