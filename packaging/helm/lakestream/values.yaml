@@ -40,7 +40,7 @@ external:
 # Serve the web console, the schema registry and the table catalog on port 9465, with the security of `protocol`.
 http: true
 
-# A backup of the metadata stays restorable for 24 hours, and the bucket cannot be read without the metadata.
+# The gateways of a new deployment back the metadata up beside the roots. These are further backups, good for 24 hours.
 backup:
   # With a URL, a CronJob writes each backup to a folder of its own below it. It must be outside `wal` and `compacted`.
   url: ""  # s3://BUCKET/backups?region=REGION
