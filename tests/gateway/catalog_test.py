@@ -73,7 +73,6 @@ class CatalogChanges(ClientTestCase):
         client = self.connect(gateway)
         client.create("t")
         self.connect(writer).produce("t", [b"takes a lease"])
-        # A process that is paused inside a write transaction would block the store.
         wait_until(lambda: sum(producing.metric(g, "group_slots") for g in (gateway, writer)) == 32)
         writer.pause()
         self.assertEqual(client.delete("t"), 0)

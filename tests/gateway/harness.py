@@ -15,6 +15,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 LAKESTREAM = os.environ.get("LAKESTREAM", str(ROOT / "build/release/bin/lakestream"))
 sys.path[1:1] = [str(ROOT / "tests/servers"), str(ROOT / "tests/compat")]
+sys.path.append(str(ROOT / "tests/crash"))
+from dead_sessions import lock_holder_is  # noqa: E402
+
 os.environ["AWS_EC2_METADATA_DISABLED"] = os.environ["NO_GCE_CHECK"] = "true"
 os.environ["AZURE_TOKEN_CREDENTIALS"] = "EnvironmentCredential"
 # A variable, because earlier releases have no --http.
@@ -107,7 +110,17 @@ class Gateway:
         self.process.wait()
 
     def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
+        """Stops the process, but not inside a write transaction of a folder's LMDB, which would block all others."""
+
+        def stopped_without_the_lock():
+            self.process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+            if os.path.exists(f"{self.deployment}/meta/lock.mdb") and lock_holder_is(self.deployment, self.process.pid):
+                self.resume()
+                return False
+            return True
+
+        wait_until(stopped_without_the_lock)
 
     def resume(self):
         self.process.send_signal(signal.SIGCONT)
