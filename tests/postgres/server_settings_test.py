@@ -137,13 +137,18 @@ class OldSnapshot(FaultTestCase):
             pages = "sum(shared_blks_hit + shared_blks_read) / sum(calls)"
             return float(self.primary.sql(f"select {pages} from pg_stat_statements where query ilike 'call%.write(%'"))
 
-        before = pages_per_write(100)
+        def usual_pages():
+            """The least of several rounds, because one may include the commit of a pack or a new query plan."""
+            return min(pages_per_write(20) for _ in range(10))
+
+        before = usual_pages()
         self.hold(self.primary, "begin isolation level repeatable read; select 1")
         # The renewals of ten minutes, and then more writes.
         renew = "update lakestream.sessions set writes = i"
         self.primary.sql(f"do $$ begin for i in 1..2400 loop {renew}; end loop; end $$")
         pages_per_write(1000)
-        self.assertLess(pages_per_write(100), 1.3 * before)
+        # The indexes have grown by a level.
+        self.assertLess(usual_pages(), 1.5 * before)
 
 
 if __name__ == "__main__":
