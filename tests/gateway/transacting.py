@@ -13,8 +13,8 @@ POLICY_VIOLATION, INVALID_STATE, UNKNOWN_MAPPING, INVALID_TIMEOUT = 44, 48, 49, 
 NOT_ATTEMPTED, UNSTABLE, FENCED, ID_NOT_FOUND = 55, 88, 90, 105
 
 
-def batch(values, producer_id, epoch, sequence):
-    data = bytearray(wire.batch(values, producer_id=producer_id, epoch=epoch, sequence=sequence))
+def batch(values, producer_id, epoch, sequence, **options):
+    data = bytearray(wire.batch(values, producer_id=producer_id, epoch=epoch, sequence=sequence, **options))
     data[22] |= 0x10
     struct.pack_into(">I", data, 17, calc_crc32c(bytes(data[21:])))
     return bytes(data)

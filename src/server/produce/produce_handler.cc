@@ -57,6 +57,10 @@ constexpr Duration kTurnPatience = std::chrono::seconds(1);
 constexpr Duration kWithdrawalPoll = std::chrono::seconds(1);
 
 constexpr KafkaError kProduceTimedOut{ErrorCode::kRequestTimedOut, "the batch was not stored in time, but may yet be"};
+constexpr KafkaError kOlderConnection{ErrorCode::kNotLeaderOrFollower, "the producer has used a newer connection"};
+// With this code librdkafka requires an abort and then raises its epoch, which fences all delayed requests.
+constexpr KafkaError kSequenceReused{ErrorCode::kUnknownProducerId,
+                                     "the transaction has other records with these sequence numbers; abort it"};
 
 /// Counts a request's batches that have no outcome yet. Appends can outlive the handler.
 class BatchCountdown {
@@ -151,6 +155,9 @@ struct ProduceHandler::Call {
     PartitionResponse* response;
     bool log_append_time;
     std::optional<ZoneId> zone;  ///< of an idempotent batch's producer
+    // Of a batch of the older transaction protocol.
+    std::optional<LogId> log = std::nullopt;
+    Buffer bytes = {};
   };
 
   RequestContext& request;
@@ -258,16 +265,45 @@ Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, Pr
   } while (waited.code() == StatusCode::kDeadlineExceeded && context_.runtime.Now() < call.op.deadline &&
            !membership.withdrawn());
   std::optional<ZoneId> refused_zone;
-  for (const Call::Submitted& submitted : call.submitted) {
+  for (std::size_t i = 0; i < call.submitted.size(); ++i) {
+    const Call::Submitted& submitted = call.submitted[i];
     // The client will retry, and nothing detects duplicates of plain batches.
     const bool withdrawn = waited.code() == StatusCode::kDeadlineExceeded && submitted.batch->Cancel();
-    const AppendOutcome outcome = withdrawn ? AppendOutcome{kProduceTimedOut} : submitted.batch->outcome();
+    AppendOutcome outcome = withdrawn ? AppendOutcome{kProduceTimedOut} : submitted.batch->outcome();
+    if (submitted.log && outcome.error.code == ErrorCode::kNone &&
+        submitted.batch->repeats != Submission::Repeats::kNothing) {
+      const KafkaError error = co_await ConfirmRetry(call, i, outcome);
+      if (error.code != ErrorCode::kNone) outcome = AppendOutcome{error};
+    }
     if (outcome.error.code != ErrorCode::kNone) ++context_.stats.failed;
     SetOutcome(outcome, submitted.log_append_time, version, *submitted.response);
     if (outcome.error.code == ErrorCode::kNotLeaderOrFollower) refused_zone = submitted.zone;
   }
   if (refused_zone) co_await zones_.Steer(request_context, *refused_zone);
   co_return response;
+}
+
+Task<KafkaError> ProduceHandler::ConfirmRetry(Call& call, std::size_t index, AppendOutcome stored) {
+  const Call::Submitted& retry = call.submitted[index];
+  // Clients that set timestamps anew have one batch in flight. For others, equal records may still be those of an
+  // aborted transaction, and the batches after them would be committed too.
+  if (retry.batch->repeats == Submission::Repeats::kEarlierBatch && !retry.log_append_time &&
+      retry.batch->batch.max_timestamp != stored.max_timestamp) {
+    co_return kSequenceReused;
+  }
+  SharedPool::Lease validator(validators_, call.request.session().client);
+  const Status turn = co_await validator.Grow(call.op, 1);
+  Result<bool> same = false;
+  if (turn.ok()) {
+    same = co_await RepeatsStoredBatch(context_, call.op, *retry.log, Offset(stored.base_offset), retry.bytes);
+  } else {
+    same = turn;
+  }
+  if (same.ok()) co_return *same ? KafkaError() : kSequenceReused;
+  context_.ReportFailure(same.status().With("log", retry.log->value()));
+  // librdkafka would take the success of its next batch as an acknowledgement of this one.
+  call.request.CloseConnection();
+  co_return ProduceError(same.status());
 }
 
 // The sequencer must not take the producer's next batch for its earliest. Without a cached topic there is no sequencer.
@@ -411,15 +447,26 @@ Task<void> ProduceHandler::SubmitTransactional(Call& call, std::optional<std::st
     const bool joined = one.error.code == ErrorCode::kNone;
     SharedPool::Lease turn;
     if (joined && (one.partition.NoteUse(true) || call.wide)) turn = co_await AwaitTurn(call);
+    Buffer bytes = one.valid.bytes;
     auto batch = std::make_shared<RequestBatch>(std::move(one.valid), call.countdown, std::move(turn));
     batch->transaction = one.entry;
     batch->connection = connection;
     call.submitted.push_back(Call::Submitted{batch, call.transactional_responses[i],
                                              one.partition.topic().config.log_append_time,
                                              ZoneOfProducer(batch->batch.producer_id)});
-    if (joined) {
-      one.partition.Append(*call.request.session().client, std::move(batch));
-    } else {
+    const auto append = [&] { one.partition.Append(*call.request.session().client, batch); };
+    if (joined && call.request.version() >= kFirstProduceThatEnlists) {
+      append();
+    } else if (joined) {
+      call.submitted.back().log = one.partition.log();
+      call.submitted.back().bytes = std::move(bytes);
+      if (!connections_.IfNewest(batch->batch.producer_id, connection, append)) {
+        one.error = kOlderConnection;
+        // A client that is still there gets a newer one.
+        call.request.CloseConnection();
+      }
+    }
+    if (one.error.code != ErrorCode::kNone) {
       one.partition.NoteRefused(batch->batch.producer_id);
       batch->OnOutcome(AppendOutcome{one.error});
     }

@@ -8,6 +8,7 @@
 #include "server/cluster/client_zones.h"
 #include "server/core/request_context.h"
 #include "server/produce/batch_validator.h"
+#include "server/produce/delayed_batches.h"
 #include "server/produce/transactional_batches.h"
 
 namespace lakestream::server {
@@ -38,6 +39,8 @@ class ProduceHandler {
   Task<void> Submit(Call& call, TopicPtr topic, kafka::protocol::ProduceRequest::PartitionProduceData data,
                     kafka::protocol::ProduceResponse::PartitionProduceResponse& response);
   Task<void> SubmitTransactional(Call& call, std::optional<std::string> transactional_id);
+  /// For a batch of the older transaction protocol that the sequencer took for a retry of `stored`.
+  Task<KafkaError> ConfirmRetry(Call& call, std::size_t index, AppendOutcome stored);
 
   ProduceContext& context_;
   TopicCache& topics_;
@@ -48,6 +51,7 @@ class ProduceHandler {
   const std::shared_ptr<SharedPool> validators_;  ///< batches being validated on the blocking pool
   const std::shared_ptr<SharedPool> turns_;       ///< paced batches that are not yet stored
   SubmissionOrder order_;
+  ProducerConnections connections_;
 };
 
 }  // namespace lakestream::server

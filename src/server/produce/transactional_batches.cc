@@ -15,7 +15,6 @@ namespace {
 
 using kafka::protocol::ErrorCode;
 
-constexpr std::int16_t kFirstProduceThatEnlists = 12;
 constexpr std::size_t kConcurrentOpenings = 256;
 
 constexpr KafkaError kNotInTransaction{ErrorCode::kInvalidTxnState, "the partition is not part of an open transaction"};

@@ -14,6 +14,9 @@
 
 namespace lakestream::server {
 
+/// Earlier versions belong to the older transaction protocol.
+inline constexpr std::int16_t kFirstProduceThatEnlists = 12;
+
 /// A transactional batch of a Produce request, before it is appended.
 struct TransactionalBatch {
   KafkaPartition partition;  ///< with its writer open

@@ -8,6 +8,7 @@ namespace lakestream::server {
 namespace {
 
 using kafka::protocol::ErrorCode;
+using Repeats = Submission::Repeats;
 
 constexpr Duration kFirstAttemptLifetime = std::chrono::seconds(30);
 
@@ -49,6 +50,7 @@ void Sequencer::Submit(SequencerStep& step, SubmissionPtr submission) {
     last = &pending->second->batch;
     if (!batch.IsRetryOf(*last)) continue;
     ++step.signals.duplicates;
+    submission->repeats = std::next(pending) == end ? Repeats::kLastBatch : Repeats::kEarlierBatch;
     pending->second->retries.push_back(std::move(submission));
     return;
   }
@@ -57,6 +59,8 @@ void Sequencer::Submit(SequencerStep& step, SubmissionPtr submission) {
     for (const ProducerBatch& stored : producer->batches) {
       if (!batch.IsRetryOf(stored) || stored.base_offset < first_offset) continue;
       ++step.signals.duplicates;
+      const bool is_last = last == nullptr && &stored == &producer->batches.back();
+      submission->repeats = is_last ? Repeats::kLastBatch : Repeats::kEarlierBatch;
       step.replies.emplace_back(std::move(submission), StoredAt(stored));
       return;
     }

@@ -71,6 +71,10 @@ struct Submission {
   /// Stores nothing. Its reply follows the claim and the replies to the producer's earlier batches.
   bool barrier = false;
 
+  /// Set before the reply if the sequence numbers are those of an earlier batch, which stands for this one.
+  enum class Repeats : std::uint8_t { kNothing, kLastBatch, kEarlierBatch };
+  Repeats repeats = Repeats::kNothing;
+
   // The sequencer's, while the batch is in flight.
   bool new_producer = false;
   std::vector<SubmissionPtr> retries;
