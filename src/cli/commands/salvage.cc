@@ -56,6 +56,10 @@ Status SalvageRecords(Environment& environment, const SalvageOptions& options) {
     PrintSalvage(environment.out(), report);
   }
   environment.out().Flush();
+  if (report.past_grace) {
+    environment.Warn(
+        "the backup was older than the grace period, so some newer records may have been deleted for good");
+  }
   if (report.damaged == 0) return OkStatus();
   return Corrupt("some objects are damaged; the rest was salvaged").With("places", report.damaged);
 }

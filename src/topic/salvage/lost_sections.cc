@@ -1,8 +1,10 @@
 #include "topic/salvage/lost_sections.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "base/logging.h"
 #include "base/try.h"
 #include "format/catalog_records.h"
 #include "format/entry_index.h"
@@ -17,6 +19,12 @@ namespace {
 constexpr int kSalvagePage = 1000;
 /// Both forms of a name begin with yyyy/MM/dd/HH.
 constexpr std::size_t kHourInName = 13;
+/// For the age of a pack's first member, and for the stores' clocks.
+constexpr Duration kRepackedEntryMargin = std::chrono::seconds(5);
+/// About 100 MB. Beyond it, repacked entries are salvaged again.
+constexpr std::size_t kMaxRepackedEntries = 2'000'000;
+
+std::size_t HashOfText(std::string_view text) { return std::hash<std::string_view>()(text); }
 
 /// yyyyMMddHHmmss.
 std::string SecondOfName(std::string_view name) {
@@ -30,49 +38,87 @@ std::string SecondOfName(std::string_view name) {
 
 }  // namespace
 
-Task<Result<std::vector<std::string>>> ListObjectsOfWindow(ObjectStore& wal, OpContext context, SalvageWindow window) {
+Task<Result<WindowObjects>> ListObjectsOfWindow(ObjectStore& wal, OpContext context, SalvageWindow window,
+                                                std::string after) {
   const std::string first = WalObjectName(WallTimeFromMillis(window.from_ms), "", false);
   const std::string last = WalObjectName(WallTimeFromMillis(window.until_ms), "", false);
-  std::vector<std::string> names;
-  for (std::optional<std::string> after = first.substr(0, kHourInName); after;) {
-    LS_CO_ASSIGN(ListPage page, co_await wal.List(context, "", *after, kSalvagePage));
-    for (ObjectInfo& object : page.objects) {
-      if (object.key.compare(0, kHourInName, last, 0, kHourInName) > 0) co_return names;
+  WindowObjects objects;
+  for (std::optional<std::string> cursor = std::max(after, first.substr(0, kHourInName)); cursor;) {
+    LS_CO_ASSIGN(ListPage page, co_await wal.List(context, "", *cursor, kSalvagePage));
+    for (const ObjectInfo& object : page.objects) {
+      if (object.key.compare(0, kHourInName, last, 0, kHourInName) > 0) co_return objects;
       if (!IsWalObjectName(object.key) && !IsPackName(object.key)) continue;
       const std::string second = SecondOfName(object.key);
-      if (second >= SecondOfName(first) && second <= SecondOfName(last)) names.push_back(std::move(object.key));
+      if (second >= SecondOfName(first) && second <= SecondOfName(last)) objects[object.key] = object.modified;
     }
-    after = std::move(page.next);
+    cursor = std::move(page.next);
   }
-  co_return names;
+  co_return objects;
 }
 
-Task<Result<bool>> SectionReferences::IsLost(OpContext context, LogId log, std::string location) {
-  if (!logs_.contains(log)) {
-    LS_CO_ASSIGN(OfLog loaded, co_await Load(context, log));
-    logs_.emplace(log, std::move(loaded));
-  }
-  const OfLog& known = logs_.at(log);
-  co_return !known.deleted && !known.locations.contains(std::hash<std::string>()(location));
+bool KeptEntries::HasSection(const std::string& location) const {
+  return deleted_ || locations_.contains(HashOfText(location));
 }
 
-Task<Result<SectionReferences::OfLog>> SectionReferences::Load(OpContext context, LogId log) {
-  OfLog loaded;
+bool KeptEntries::TakeRepacked(const Buffer& payload, WallTime written) {
+  if (repacked_.empty()) return false;
+  const auto found = repacked_.find(HashOfText(payload.text()));
+  // An equal entry that was appended before the object was written is another one.
+  if (found == repacked_.end() || found->second < ToMillis(written - kRepackedEntryMargin)) return false;
+  found->second = 0;
+  return true;
+}
+
+Task<Result<KeptEntries*>> KeptEntriesLoader::Of(OpContext context, LogId log) {
+  if (const auto known = logs_.find(log); known != logs_.end()) co_return &known->second;
+  KeptEntries kept;
   const Partition partition = Partition::OfLog(log);
   LS_CO_ASSIGN(const ReadAnswer fence, co_await meta_.Get(context, partition, WriteFenceKey(log)));
-  loaded.deleted = fence.has_value();
+  kept.deleted_ = fence.has_value();
+  Offset repacked_end(0);
   const KeyRange range{partition, FirstIndexKey(log), LastIndexKey(log)};
   for (std::optional<std::string> cursor = ""; cursor;) {
     LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, kSalvagePage));
     for (const MetadataRecord& record : page.records) {
+      const Result<IndexKey> key = IndexKey::Decode(record.key);
       const Result<EntryIndexValue> index = DecodeEntryIndex(record.value.span(), record.key);
-      if (!index.ok() || index->file_type != FileType::kRaw) continue;
-      if (!objects_.contains(ObjectOfLocation(index->location))) continue;
-      loaded.locations.insert(std::hash<std::string>()(index->location));
+      if (!key.ok() || !index.ok()) continue;
+      if (index->file_type != FileType::kRaw) {
+        if (record.created_ms >= window_.from_ms) repacked_end = key->end;
+      } else if (objects_.contains(ObjectOfLocation(index->location))) {
+        kept.locations_.insert(HashOfText(index->location));
+      }
     }
     cursor = std::move(page.next);
   }
-  co_return loaded;
+  if (repacked_end > Offset(0) && !kept.deleted_) {
+    const Status loaded = co_await LoadRepacked(context, log, repacked_end, kept);
+    if (loaded.code() != StatusCode::kCorrupt) LS_CO_TRY(loaded);
+    if (!loaded.ok()) LogMessage(LogLevel::kWarning, "a damaged log may get more duplicates", loaded);
+  }
+  co_return &logs_.emplace(log, std::move(kept)).first->second;
+}
+
+Task<Status> KeptEntriesLoader::LoadRepacked(OpContext context, LogId log, Offset end, KeptEntries& kept) {
+  std::vector<ReadTarget> targets(1);
+  ReadTarget& target = targets.front();
+  target.log = log;
+  target.bounds.until = end;
+  LS_CO_ASSIGN(target.from, co_await reader_.FindTime(context, log, window_.from_ms));
+  while (target.from < end && repacked_entries_ < kMaxRepackedEntries) {
+    LS_CO_ASSIGN(const std::vector<TargetRead> reads,
+                 co_await reader_.ReadMany(context, targets, target.bounds.max_bytes));
+    LS_CO_TRY(reads.front().status);
+    const LogRead& read = reads.front().read;
+    for (const LogEntry& entry : read.entries) {
+      const auto [stored, is_new] = kept.repacked_.emplace(HashOfText(entry.payload.text()), entry.header.timestamp_ms);
+      if (!is_new) stored->second = 0;
+    }
+    repacked_entries_ += read.entries.size();
+    if (read.entries.empty() || read.entries.back().header.timestamp_ms > window_.until_ms) break;
+    target.from = read.next;
+  }
+  co_return OkStatus();
 }
 
 }  // namespace lakestream

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -28,6 +29,13 @@ constexpr std::size_t kSalvageFetches = 8;
 constexpr std::size_t kSalvageBytesInFlight = std::size_t{32} << 20;
 /// What the writer counts for an append besides its payload, roughly.
 constexpr std::size_t kSalvageAppendOverhead = 1024;
+/// A field of the restore's hold: the last object whose records are durable in their new streams.
+constexpr std::string_view kSalvagedThroughField = "salvaged_through";
+
+std::string SalvagedThrough(const CollectionHold& hold) {
+  const auto field = std::ranges::find(hold.unknown, kSalvagedThroughField, &JsonMember::name);
+  return field != hold.unknown.end() && field->value.kind == JsonValue::Kind::kString ? field->value.text : "";
+}
 
 /// Recognizes the retries and hedges of idempotent producers. Forgetting a batch costs only a duplicate.
 class RecentBatches {
@@ -83,41 +91,47 @@ class Salvager {
 
   Task<Result<SalvageReport>> Run() {
     LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await ListHolds(deployment_.metadata(), context_));
-    std::set<std::string> objects;
+    WindowObjects objects;
+    std::optional<SalvageWindow> window;
     for (const CollectionHold& hold : holds) {
       if (!hold.salvage) continue;
       report_.holds.push_back(hold.name);
-      LS_CO_ASSIGN(const std::vector<std::string> names,
-                   co_await ListObjectsOfWindow(deployment_.wal(), context_, *hold.salvage));
-      objects.insert(names.begin(), names.end());
+      if (!window) window = hold.salvage;
+      window->from_ms = std::min(window->from_ms, hold.salvage->from_ms);
+      window->until_ms = std::max(window->until_ms, hold.salvage->until_ms);
+      LS_CO_ASSIGN(WindowObjects listed,
+                   co_await ListObjectsOfWindow(deployment_.wal(), context_, *hold.salvage, SalvagedThrough(hold)));
+      objects.merge(listed);
     }
-    if (report_.holds.empty()) {
+    if (!window) {
       co_return NotFound("there is nothing to salvage: no restore's hold stands, or it has been salvaged already");
     }
+    report_.past_grace = window->until_ms - window->from_ms > deployment_.record().grace_ms;
     LS_CO_TRY(co_await targets_.Load(context_));
-    Status status = co_await SalvageObjects(std::vector<std::string>(objects.begin(), objects.end()));
-    const Status drained = co_await Drain();
-    if (status.ok()) status = drained;
-    if (status.ok()) status = co_await MarkSalvaged();
+    KeptEntriesLoader kept(deployment_.metadata(), deployment_.reader(), objects, *window);
+    Status status = co_await SalvageObjects(kept, objects);
+    const Status saved = co_await SaveProgress(status.ok());
+    if (status.ok()) status = saved;
     if (status.ok()) co_return report_;
-    co_return Indeterminate("the salvage was interrupted; run it again, which repeats what it has appended")
-        .With("cause", status.ToString());
+    if (report_.records.empty()) co_return status;
+    co_return Indeterminate("the salvage was interrupted; run it again to continue").With("cause", status.ToString());
   }
 
  private:
-  Task<Status> SalvageObjects(std::vector<std::string> names) {
-    SectionReferences references(deployment_.metadata(), names);
-    for (std::size_t first = 0; first < names.size(); first += kSalvageFetches) {
+  Task<Status> SalvageObjects(KeptEntriesLoader& kept, const WindowObjects& objects) {
+    for (auto object = objects.begin(); object != objects.end();) {
       std::vector<Task<Result<Buffer>>> fetches;
-      for (std::size_t i = first; i < std::min(names.size(), first + kSalvageFetches); ++i) {
-        fetches.push_back(deployment_.wal().Get(context_, names[i], ByteRange()));
+      for (auto next = object; next != objects.end() && fetches.size() < kSalvageFetches; ++next) {
+        fetches.push_back(deployment_.wal().Get(context_, next->first, ByteRange()));
       }
       const std::vector<Result<Buffer>> fetched = co_await WhenAll(runtime_, std::move(fetches));
-      for (std::size_t i = 0; i < fetched.size(); ++i) {
-        for (const PackContents::Member& member : MembersOf(names[first + i], fetched[i])) {
-          LS_CO_TRY(co_await SalvageMember(references, member));
+      for (const Result<Buffer>& bytes : fetched) {
+        if (bytes.status().code() != StatusCode::kCorrupt) LS_CO_TRY(bytes.status());
+        for (const PackContents::Member& member : MembersOf(object->first, bytes)) {
+          LS_CO_TRY(co_await SalvageMember(kept, member, object->second));
         }
-        if (fetched[i].status().code() != StatusCode::kCorrupt) LS_CO_TRY(fetched[i].status());
+        submitted_through_ = (object++)->first;
+        if (bytes_in_flight_ >= kSalvageBytesInFlight) LS_CO_TRY(co_await SaveProgress(false));
       }
     }
     co_return OkStatus();
@@ -137,18 +151,19 @@ class Salvager {
     LogMessage(LogLevel::kWarning, "not everything can be salvaged", why.With("location", location));
   }
 
-  Task<Status> SalvageMember(SectionReferences& references, PackContents::Member member) {
+  Task<Status> SalvageMember(KeptEntriesLoader& loader, PackContents::Member member, WallTime written) {
     const Result<WalHeader> header = DecodeWalHeader(member.bytes.span(), member.bytes.size(), member.location);
     if (!header.ok()) {
       NoteDamage(member.location, header.status());
       co_return OkStatus();
     }
     for (const WalSection& section : header->index.sections) {
-      LS_CO_ASSIGN(const bool lost, co_await references.IsLost(context_, section.log, member.location));
+      LS_CO_ASSIGN(KeptEntries* const kept, co_await loader.Of(context_, section.log));
+      const bool referenced = kept->HasSection(member.location);
       for (const WalEntry& entry : section.entries) {
         const Buffer payload = member.bytes.Slice(header->header_size + static_cast<std::size_t>(entry.payload_offset),
                                                   static_cast<std::size_t>(entry.payload_size));
-        if (lost) {
+        if (!kept->TakeRepacked(payload, written) && !referenced) {
           LS_CO_TRY(co_await SalvageEntry(section.log, payload, entry.record_count, member.location));
         } else {
           RememberStored(section.log, payload);
@@ -201,22 +216,22 @@ class Salvager {
     const AppendRequest request{target.log, records, std::move(payload)};
     LS_CO_TRY(deployment_.writer().Submit(context_, request, failure_).status());
     report_.records[target.stream] += records;
-    if (bytes_in_flight_ >= kSalvageBytesInFlight) LS_CO_TRY(co_await Drain());
     co_return OkStatus();
   }
 
-  Task<Status> Drain() {
+  /// The holds stay even when it is `finished`, so that the operator can check the result first.
+  Task<Status> SaveProgress(bool finished) {
     for (const LogId log : written_logs_) LS_CO_TRY(co_await deployment_.writer().Drain(context_, log));
     written_logs_.clear();
     bytes_in_flight_ = 0;
-    co_return failure_->status();
-  }
-
-  /// The holds stay, so that the operator can check the result first.
-  Task<Status> MarkSalvaged() {
-    const HoldsChange mark = [this](CollectionHolds& record) {
+    LS_CO_TRY(failure_->status());
+    const HoldsChange mark = [this, finished](CollectionHolds& record) {
       for (CollectionHold& hold : record.holds) {
-        if (std::ranges::count(report_.holds, hold.name) > 0) hold.salvage.reset();
+        if (std::ranges::count(report_.holds, hold.name) == 0) continue;
+        const std::string through = std::max(SalvagedThrough(hold), submitted_through_);
+        std::erase_if(hold.unknown, [](const JsonMember& member) { return member.name == kSalvagedThroughField; });
+        if (finished) hold.salvage.reset();
+        if (hold.salvage) hold.unknown.push_back({std::string(kSalvagedThroughField), JsonValue::String(through)});
       }
       return OkStatus();
     };
@@ -231,6 +246,7 @@ class Salvager {
   const std::shared_ptr<FirstFailure> failure_ = std::make_shared<FirstFailure>();
   std::set<LogId> written_logs_;
   std::size_t bytes_in_flight_ = 0;
+  std::string submitted_through_;
   SalvageReport report_;
 };
 
