@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bucket_service.h"
+#include "base/logging.h"
 #include "base/try.h"
 #include "format/catalog_records.h"
 #include "log/backup/backup.h"
@@ -42,7 +43,12 @@ Task<Result<bool>> IsOfPredecessor(Runtime& runtime, const DeploymentOptions& op
                                    BackupFolder& folder, StoredBackup backup) {
   if (!backup.complete) co_return false;
   const Result<bool> same_roots = co_await folder.HasTheseRoots(context, backup);
-  if (!same_roots.ok() || !*same_roots) co_return false;
+  const StatusCode code = same_roots.status().code();
+  if (code == StatusCode::kNotFound || code == StatusCode::kCorrupt || code == StatusCode::kUnimplemented) {
+    co_return false;
+  }
+  // It may be the newest, whose pin a failed request must not end.
+  if (!same_roots.ok() || !*same_roots) co_return same_roots;
   LS_CO_ASSIGN(const StoreUrl url, StoreUrl::Parse(options.wal_url));
   LS_CO_ASSIGN(const std::unique_ptr<Root> wal, co_await Root::Open(runtime, url, options.s3, false));
   LS_CO_ASSIGN(const std::vector<std::string> markers, co_await wal->ListMarkers(context));
@@ -79,8 +85,9 @@ Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext co
   for (const StoredBackup& backup : own) {
     if (!retention.Retains(backup.id)) keys.insert(keys.end(), backup.keys.begin(), backup.keys.end());
   }
-  LS_CO_TRY(co_await folder.Delete(context, std::move(keys)));
-  co_return co_await ReleaseUnretained(deployment.metadata(), context, &retention);
+  // First, so that a bucket which refuses deletions cannot make pins pile up.
+  LS_CO_TRY(co_await ReleaseUnretained(deployment.metadata(), context, &retention));
+  co_return co_await folder.Delete(context, std::move(keys));
 }
 
 }  // namespace
@@ -131,7 +138,10 @@ Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpCon
   const Status written = (co_await BackUpUntilReleased(runtime, deployment, writing, folder.UrlOf(next), pin)).status();
   const Status pruned =
       co_await PruneBackups(runtime, deployment, context.WithDeadline(runtime.Now() + kPruneTimeout), folder);
-  co_return written.ok() ? pruned : written;
+  if (written.ok() && !pruned.ok() && pruned.code() != StatusCode::kCancelled) {
+    LogMessage(LogLevel::kWarning, "old automatic backups were not deleted", pruned);
+  }
+  co_return written;
 }
 
 Task<Status> ReleaseAutomaticPins(MetadataStore& meta, OpContext context) {

@@ -23,7 +23,8 @@ struct AutomaticBackupTimes {
 };
 Task<Result<AutomaticBackupTimes>> ReadAutomaticBackupTimes(MetadataStore& meta, OpContext context);
 
-/// Writes one. Whether or not that succeeds, it then deletes those that are no longer needed, and releases their pins.
+/// Writes one. Whether or not that succeeds, it then releases and deletes those that are no longer needed. A failure
+/// of that step is only logged.
 Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpContext context);
 
 /// Their pins never expire, so this must follow when they are turned off.

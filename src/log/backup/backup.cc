@@ -26,6 +26,24 @@ namespace {
 /// A suspended process may hold the metadata store's write lock.
 constexpr Duration kPinWriteTimeout = std::chrono::seconds(30);
 constexpr Duration kUntilReleased = std::chrono::hours(100 * 365 * 24);
+constexpr const char* kAutomaticCopyPrefix = "lakestream-automatic-backup-";
+/// Twice as long as an automatic backup may take.
+constexpr Duration kAbandonedCopyAge = std::chrono::hours(1);
+
+/// Blocks. Removes the temporary folders that killed gateways have left beside `own`.
+void RemoveAbandonedCopies(const std::filesystem::path& own) {
+  namespace fs = std::filesystem;
+  struct stat self = {};
+  if (::lstat(own.c_str(), &self) != 0) return;
+  std::error_code error;
+  for (fs::directory_iterator entry(own.parent_path(), error), end; !error && entry != end; entry.increment(error)) {
+    if (!entry->path().filename().string().starts_with(kAutomaticCopyPrefix)) continue;
+    struct stat other = {};
+    if (::lstat(entry->path().c_str(), &other) != 0 || other.st_uid != self.st_uid) continue;
+    std::error_code ignored;
+    if (std::chrono::seconds(self.st_mtime - other.st_mtime) > kAbandonedCopyAge) fs::remove_all(entry->path(), ignored);
+  }
+}
 
 class Backup {
  public:
@@ -148,7 +166,14 @@ Task<Result<BackupReport>> WriteBackup(Runtime& runtime, Deployment& deployment,
   std::unique_ptr<Root> bucket;
   if (IsBucketUrl(folder_path)) {
     LS_CO_ASSIGN(bucket, co_await OpenEmptyBackupPrefix(runtime, context, folder_path, deployment.options().s3));
-    LS_CO_TRY(temporary.Create(deployment.options()));
+    const auto create = [&]() -> Status {
+      if (lasting_pin.empty()) return temporary.Create(deployment.options());
+      LS_TRY(temporary.Create(deployment.options(), kAutomaticCopyPrefix));
+      RemoveAbandonedCopies(temporary.path());
+      return OkStatus();
+    };
+    Task<Status> creating = RunBlocking(runtime, create);
+    LS_CO_TRY(co_await creating);
     folder_path = temporary.path() + "/backup";
   } else if (const std::size_t scheme = folder_path.find("://"); scheme < folder_path.find('/')) {
     co_return InvalidArgument("the destination of a backup must be a local folder or an s3://, az:// or gs:// URL");
@@ -162,14 +187,14 @@ Task<Result<BackupReport>> WriteBackup(Runtime& runtime, Deployment& deployment,
   std::error_code ignored;
   const std::string absolute = std::filesystem::absolute(folder_path, ignored).string();
   const Result<BackupReport> report = co_await backup.Run(absolute, bucket.get(), std::move(config));
-  if (!report.ok()) {
-    auto abandon = [&folder] {
-      folder->Abandon();
-      return OkStatus();
-    };
-    Task<Status> abandoning = RunBlocking(runtime, std::move(abandon));
-    LS_CO_TRY(co_await abandoning);
-  }
+  // Unlinking a large copy would hold up a gateway's other work.
+  auto clean_up = [&] {
+    if (!report.ok()) folder->Abandon();
+    temporary.Remove();
+    return OkStatus();
+  };
+  Task<Status> cleaning = RunBlocking(runtime, std::move(clean_up));
+  LS_CO_TRY(co_await cleaning);
   co_return report;
 }
 

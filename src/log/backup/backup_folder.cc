@@ -121,7 +121,12 @@ Task<Result<LatestBackup>> FindLatestBackup(Runtime& runtime, OpContext context,
   LS_CO_ASSIGN(const std::unique_ptr<Root> wal, co_await Root::Open(runtime, wal_url, options.s3, false));
   LS_CO_ASSIGN(const std::vector<std::string> markers, co_await wal->ListMarkers(context));
   std::set<std::string> ids;
-  for (const std::string& key : markers) ids.insert((co_await wal->ReadMarker(context, key)).deployment_id);
+  WallTime marked;  // by a restore or a migration whose metadata may have no backup yet
+  for (const std::string& key : markers) {
+    LS_CO_ASSIGN(const ObjectInfo marker, co_await wal->unguarded().Head(context, key));
+    marked = std::max(marked, marker.modified);
+    ids.insert((co_await wal->ReadMarker(context, key)).deployment_id);
+  }
   ids.erase("");
   if (ids.size() != 1) {
     co_return NotFound("the owner markers of the root do not name one deployment; name a backup below backups/")
@@ -136,7 +141,8 @@ Task<Result<LatestBackup>> FindLatestBackup(Runtime& runtime, OpContext context,
     if (!ours) continue;
     const WallTime now = runtime.clock.Wall();
     LS_CO_ASSIGN(const WallTime written, co_await NewestWalObject(*wal, context, now - kSignOfLife));
-    const Duration idle = std::max(now - std::max(written, WallTimeFromMillis(backup.id)), Duration::zero());
+    const WallTime active = std::max(std::max(written, marked), WallTimeFromMillis(backup.id));
+    const Duration idle = std::max(now - active, Duration::zero());
     LatestBackup latest;
     latest.url = folder.UrlOf(backup);
     if (idle < kSignOfLife) latest.last_activity = idle;

@@ -44,7 +44,7 @@ class BackupFolder {
 
 struct LatestBackup {
   std::string url;
-  /// How long ago a backup or a WAL object was last written, if that suggests that the deployment still runs.
+  /// How long ago a backup, a WAL object or an owner marker was written, if that suggests that the deployment runs.
   std::optional<Duration> last_activity;
 };
 

@@ -12,6 +12,7 @@ namespace lakestream {
 namespace {
 
 constexpr std::uint64_t kBackupChunkBytes = std::uint64_t{8} << 20;
+constexpr Duration kBackupAbortTimeout = std::chrono::seconds(2);
 
 Task<Status> SendChunks(Runtime& runtime, OpContext context, std::string path, ObjectUpload& upload) {
   std::ifstream file(path, std::ios::binary);
@@ -70,7 +71,8 @@ Task<Status> UploadBackup(Runtime& runtime, OpContext context, std::string folde
                  co_await prefix.unguarded().StartUpload(context, key, PutMode::kCreate));
     const Status sent = co_await SendChunks(runtime, context, path, *upload);
     if (sent.ok()) continue;
-    (void)co_await upload->Abort(context);
+    // Also after a cancellation: garbage collection does not look for parts outside the roots.
+    (void)co_await upload->Abort(OpContext().WithDeadline(runtime.Now() + kBackupAbortTimeout));
     co_return sent;
   }
   co_return OkStatus();

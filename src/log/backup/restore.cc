@@ -16,6 +16,7 @@
 #include "log/backup/backup_folder.h"
 #include "log/backup/bucket_backup.h"
 #include "log/backup/transaction_repair.h"
+#include "log/backup/lost_objects.h"
 #include "log/backup/manifest.h"
 #include "log/backup/snapshot_pin.h"
 #include "log/backup/temporary_folder.h"
@@ -27,7 +28,6 @@
 #include "log/deployment/root_witnesses.h"
 #include "log/fsck/catalog_pass.h"
 #include "log/fsck/fsck_job.h"
-#include "log/fsck/object_check.h"
 #include "log/holds/holds.h"
 #include "log/holds/pins.h"
 #include "log/reader/staged_object_store.h"
@@ -127,7 +127,7 @@ class Restore {
     return Run();
   }
 
-  /// The metadata that was backed up is known to be gone, even if it had another address.
+  /// The metadata that was backed up is known to be gone, wherever it was, and so is any that has replaced it since.
   void ReplaceOriginal() { replaces_original_ = true; }
 
   Task<Result<RestoreReport>> Run() {
@@ -300,8 +300,8 @@ class Restore {
         if (marker.deployment_id != record_.deployment_id && key != OwnerMarkerKey(record_.owner_id)) continue;
         ours = true;
         // A promoted standby is the same store at another address.
-        const bool own = (mode_ == ImportMode::kReplace || replaces_original_) && key == OwnerMarkerKey(record_.owner_id);
-        if (own || !MayStillUseRoot(marker, urls_.metadata, root.url(), recorded)) replaced[i].push_back(key);
+        const bool own = mode_ == ImportMode::kReplace && key == OwnerMarkerKey(record_.owner_id);
+        if (own || replaces_original_ || !MayStillUseRoot(marker, urls_.metadata, root.url(), recorded)) replaced[i].push_back(key);
       }
       if (ours) continue;
       const Status taken = PreconditionFailed("the root belongs to another deployment, not to the backup's; check the URLs");
@@ -340,41 +340,13 @@ class Restore {
     LS_CO_TRY(co_await compare);
     Task<Status> catalog = CheckCatalog(job);
     LS_CO_TRY(co_await catalog);
-    if (job.table.AllNamed()) co_return OkStatus();
-    // An object whose index record came after the copy was begun at most so long before it.
-    const WallTime since =
-        WallTimeFromMillis(manifest_.made_ms) - job.options.times.publish_deadline - job.options.times.index_deadline;
-    std::optional<std::string> after = "";
-    while (after) {
-      Task<Result<std::vector<ObjectInfo>>> next = job.NextObjects(wal(), &after);
-      LS_CO_ASSIGN(const std::vector<ObjectInfo> objects, co_await next);
-      for (const ObjectInfo& info : objects) {
-        if (info.modified < since || !job.table.Holds(SectionTable::ObjectHash(info.key))) continue;
-        Task<Status> look = LookForLost(job, info);
-        LS_CO_TRY(co_await look);
-      }
-    }
-    co_return OkStatus();
-  }
-
-  Task<Status> LookForLost(FsckJob& job, ObjectInfo info) {
-    LS_CO_ASSIGN(const WalContents contents, co_await FetchWalContents(wal(), context_, info.key, info.size));
-    LostObject lost;
-    for (const auto& [location, header] : contents.objects) {
-      for (const WalSection& section : header.index.sections) {
-        if (job.table.IsNamed(SectionTable::Of(location, section, header.payload_size))) continue;
-        lost.entries += static_cast<std::int64_t>(section.entries.size());
-        lost.payload_bytes += section.PayloadBytes();
-      }
-    }
-    if (lost.entries == 0) co_return OkStatus();
-    lost.key = info.key;
-    lost.bytes = info.size;
-    ++report_.lost_objects;
-    report_.lost_entries += lost.entries;
-    report_.lost_bytes += lost.payload_bytes;
-    on_lost_(lost);
-    co_return OkStatus();
+    const std::function<void(const LostObject&)> count = [this](const LostObject& lost) {
+      ++report_.lost_objects;
+      report_.lost_entries += lost.entries;
+      report_.lost_bytes += lost.payload_bytes;
+      on_lost_(lost);
+    };
+    co_return co_await FindLostObjects(job, wal(), manifest_.made_ms, count);
   }
 
   /// Ends the sessions of the copy, and moves the generator of log ids.

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <string>
+#include <utility>
 
 #include "log/deployment/deployment_options.h"
 #include "runtime/posix/posix.h"
@@ -16,17 +17,20 @@ class TemporaryFolder {
   TemporaryFolder() = default;
   TemporaryFolder(const TemporaryFolder&) = delete;
   TemporaryFolder& operator=(const TemporaryFolder&) = delete;
-  ~TemporaryFolder() {
+  ~TemporaryFolder() { Remove(); }
+
+  /// Blocks.
+  void Remove() {
     std::error_code ignored;
-    if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
+    if (!path_.empty()) std::filesystem::remove_all(std::exchange(path_, ""), ignored);
   }
 
   /// In the scratch directory, else in $TMPDIR or /var/tmp; /tmp is often memory.
-  Status Create(const DeploymentOptions& options) {
+  Status Create(const DeploymentOptions& options, const std::string& prefix = "lakestream-") {
     const char* const variable = getenv("TMPDIR");
     std::string path = options.scratch_directory;
     if (path.empty()) path = variable != nullptr && *variable != 0 ? variable : "/var/tmp";
-    path += "/lakestream-XXXXXX";
+    path += "/" + prefix + "XXXXXX";
     if (mkdtemp(path.data()) == nullptr) {
       return ErrnoStatus(errno, "cannot create a temporary folder; set scratch in the configuration", path);
     }

@@ -18,7 +18,7 @@ namespace {
 
 constexpr Duration kBackupPoll = std::chrono::seconds(10);
 constexpr Duration kBackupRetry = std::chrono::minutes(1);
-/// Between a backup and the next one that new topics cause.
+/// Between a backup and the next one that a new topic or a gateway's start causes.
 constexpr Duration kMinBackupGap = std::chrono::seconds(30);
 constexpr Duration kBackupReadTimeout = std::chrono::seconds(30);
 constexpr Duration kMinOverdueBackup = std::chrono::minutes(15);
@@ -29,6 +29,7 @@ BackupService::BackupService(GatewayContext& gateway)
     : runtime_(gateway.runtime),
       deployment_(DeploymentOf(gateway.catalog)),
       interval_(gateway.settings.Millis("backup.interval.ms")),
+      changed_ms_(NowMs()),
       newest_ms_(NowMs()),
       work_(gateway.runtime) {
   const Status possible = CheckAutomaticBackups(deployment_);
@@ -64,16 +65,17 @@ Task<Result<bool>> BackupService::IsDue(OpContext context) {
   const std::string key(kLogIdGeneratorKey);
   LS_CO_ASSIGN(const ReadAnswer log_ids, co_await meta.Get(context, Partition::OfKey(key), key));
   const std::int64_t version = log_ids ? log_ids->version : -1;
-  if (log_ids_version_.value_or(version) != version) logs_created_ms_ = NowMs();
+  if (log_ids_version_.value_or(version) != version) changed_ms_ = NowMs();
   log_ids_version_ = version;
 
   LS_CO_ASSIGN(const AutomaticBackupTimes times, co_await ReadAutomaticBackupTimes(meta, context));
-  if (times.completed) newest_ms_ = *times.completed;
   if (times.completed.value_or(0) > failed_ms_) failed_ = false;
+  // An upload with an unknown outcome leaves its pin.
+  if (times.completed && !failed_) newest_ms_ = *times.completed;
   if (failed_ || !times.begun) co_return true;
   // A backup from the future, by another gateway's clock, must not hold up the next one.
   const std::int64_t age_ms = std::abs(NowMs() - *times.begun);
-  co_return age_ms >= ToMillis(interval_) || (*times.begun < logs_created_ms_ && age_ms >= ToMillis(kMinBackupGap));
+  co_return age_ms >= ToMillis(interval_) || (*times.begun < changed_ms_ && age_ms >= ToMillis(kMinBackupGap));
 }
 
 Task<Duration> BackupService::Pass(OpContext context) {

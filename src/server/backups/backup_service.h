@@ -34,7 +34,8 @@ class BackupService final : public Service {
   const Duration interval_;
   bool enabled_ = false;
   std::optional<std::int64_t> log_ids_version_;
-  std::int64_t logs_created_ms_ = 0;     ///< when this gateway last noticed a new log
+  /// When this gateway last noticed a new log. At first its start, which may follow a restore or a move.
+  std::int64_t changed_ms_;
   std::atomic<std::int64_t> newest_ms_;  ///< of the newest backup; without one, when this gateway started
   std::atomic<bool> failed_{false};      ///< this gateway's attempt, and no other has succeeded since
   std::int64_t failed_ms_ = 0;
