@@ -12,3 +12,6 @@ lakestream_test(meta_journal
   DEPS meta_journal codec meta_conformance objstore_memory objstore_wrap runtime_sim
   EXCEPT *.WrongPartition* *.ReadBatchOverSeveralPartitions/* *.RangeWithoutAPartitionCoversEveryShard/*
     *.OneKeyInTwoShardsIsTwoRecords/* *.CloseRemovesEphemeralRecordsBeforeItReturns/*)
+
+lakestream_fuzz(journal_entry DEPS meta_journal codec xxHash::xxhash
+  ALONE journal_entry.cc ALONE_DEPS base codec xxHash::xxhash)
