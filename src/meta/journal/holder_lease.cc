@@ -42,12 +42,19 @@ Task<Status> HolderLease::RenewInTurn(OpContext context, std::optional<BootTime>
   Runtime& runtime = journal_.runtime();
   const BootTime began = runtime.clock.Boot();
   if (needed_at && ValidAt(*needed_at)) co_return OkStatus();
+  std::uint64_t earlier_request = 0;
+  {
+    const MutexLock lock(mutex_);
+    earlier_request = last_request_;
+  }
   const Result<AsyncMutex::Lock> turn = co_await renewing_.Acquire(context);
   LS_CO_TRY(turn.status());
   if (needed_at && ValidAt(*needed_at)) co_return OkStatus();
   {
     const MutexLock lock(mutex_);
     LS_CO_TRY(deposed_);
+    // Calls that wait together share one request, which began after all of them.
+    if (!needed_at && confirmed_request_ > earlier_request) co_return OkStatus();
     // During an outage the waiting calls fail together, not one timeout after another.
     if (failed_at_ > began) co_return failure_;
   }
@@ -63,12 +70,15 @@ Task<Status> HolderLease::RenewInTurn(OpContext context, std::optional<BootTime>
 
 Task<Status> HolderLease::AskForClaim(OpContext context) {
   for (int round = 0; round < kMaxClaimsInARow; ++round) {
-    const std::uint64_t indeterminate = copy_.indeterminate_writes();
-    bool in_doubt = false;
+    std::uint64_t request = 0;
+    std::uint64_t resolved = 0;
     {
       const MutexLock lock(mutex_);
-      in_doubt = indeterminate != resolved_writes_;
+      request = ++last_request_;
+      resolved = resolved_writes_;
     }
+    const std::uint64_t indeterminate = copy_.indeterminate_writes();
+    const bool in_doubt = indeterminate != resolved;
     if (in_doubt) LS_CO_TRY(co_await copy_.Apply(context, nullptr));
     LS_CO_ASSIGN(const JournalHead head, co_await copy_.Head(context));
     if (!head.HeldBy(writer_.id())) co_return Depose(DeposedError(head));
@@ -79,6 +89,7 @@ Task<Status> HolderLease::AskForClaim(OpContext context) {
       const MutexLock lock(mutex_);
       valid_until_ = sent + kReadLease;
       resolved_writes_ = indeterminate;
+      confirmed_request_ = request;
       co_return OkStatus();
     }
     // The next round finds out what became of a fence that failed in these ways.
@@ -124,6 +135,17 @@ Task<Status> HolderLease::Release(OpContext context) {
   co_return co_await copy_.Advance(context, release);
 }
 
+/// A copy that cannot be written, as on a full disk, would never apply its successor's fence.
+Task<Status> HolderLease::LookForSuccessor(OpContext context) {
+  LS_CO_ASSIGN(const JournalHead head, co_await copy_.Head(context));
+  // The copy lacks at most one entry of its own, and that may have been truncated since.
+  for (std::int64_t number = head.number + 1; number <= head.number + 2; ++number) {
+    const Result<JournalEntry> entry = co_await journal_.Read(context, number);
+    if (entry.ok() && entry->head.holder.id != writer_.id()) co_return Depose(DeposedError(entry->head));
+  }
+  co_return OkStatus();
+}
+
 Task<void> HolderLease::Run(OpContext context) {
   Runtime& runtime = journal_.runtime();
   bool failing = false;
@@ -131,6 +153,9 @@ Task<void> HolderLease::Run(OpContext context) {
     const MonotonicTime next = runtime.Now() + kRenewalInterval;
     // A later response would be useless, and a claim must be noticed in time.
     const Status renewed = co_await Renew(context.WithDeadline(runtime.Now() + kReadLease));
+    if (!renewed.ok() && deposed().ok()) {
+      (void)co_await LookForSuccessor(context.WithDeadline(runtime.Now() + kRenewalInterval));
+    }
     if (!deposed().ok() || context.cancel.stop_requested()) co_return;
     if (!renewed.ok() && !failing) LogMessage(LogLevel::kWarning, "the journal's lease was not renewed", renewed);
     failing = !renewed.ok();

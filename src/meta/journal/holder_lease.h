@@ -39,6 +39,7 @@ class HolderLease {
   Task<Status> AskForClaim(OpContext context);
   Task<Result<JournalUpdate>> FenceTerm(OpContext context, JournalHead head, std::int64_t term, JournalHolder holder);
   Task<Status> BeginTerm(OpContext context, std::int64_t claimed_term, JournalHolder holder);
+  Task<Status> LookForSuccessor(OpContext context);
   Status Depose(Status why);
 
   Journal& journal_;
@@ -49,6 +50,9 @@ class HolderLease {
   mutable Mutex mutex_;
   BootTime valid_until_ LS_GUARDED_BY(mutex_) = BootTime::min();
   std::uint64_t resolved_writes_ LS_GUARDED_BY(mutex_) = 0;
+  /// Requests for the claim are numbered as they begin.
+  std::uint64_t last_request_ LS_GUARDED_BY(mutex_) = 0;
+  std::uint64_t confirmed_request_ LS_GUARDED_BY(mutex_) = 0;
   Status deposed_ LS_GUARDED_BY(mutex_);
   Status failure_ LS_GUARDED_BY(mutex_);
   BootTime failed_at_ LS_GUARDED_BY(mutex_) = BootTime::min();

@@ -53,7 +53,7 @@ class CopyOpener {
       LS_CO_ASSIGN(const bool joined, co_await JoinAny());
       if (joined) co_return OkStatus();
       if (!own_) {
-        LS_CO_ASSIGN(std::unique_ptr<CopyFolder> folder, CopyFolder::Create(opened_.directory, runtime_.random.Uuid()));
+        LS_CO_ASSIGN(std::unique_ptr<CopyFolder> folder, CopyFolder::Create(opened_.directory, NewCopyId()));
         LS_CO_ASSIGN(own_, co_await OpenCopy(std::move(folder), true));
       }
       if (options_.read_only) {
@@ -80,6 +80,12 @@ class CopyOpener {
 
   Task<Result<std::unique_ptr<LmdbWorkingCopy>>> OpenCopy(std::unique_ptr<CopyFolder> folder, bool create) {
     return LmdbWorkingCopy::Open(journal_, std::move(folder), create, options_.journal.put_budget_per_second);
+  }
+
+  /// Two machines that are taken for one only let a command claim the other's gateway, which a live one refuses.
+  std::string NewCopyId() const {
+    const std::string machine = ThisHostName() + ":" + opened_.directory;
+    return fmt::format("{}@{:016x}", runtime_.random.Uuid(), XXH64(machine.data(), machine.size(), 0));
   }
 
   JournalHolder Self(LmdbWorkingCopy& copy) const {

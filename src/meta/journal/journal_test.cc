@@ -3,6 +3,7 @@
 #include "meta/journal/replayer.h"
 #include "meta/journal/takeover.h"
 #include "meta/journal/testing/simulated_machine.h"
+#include "runtime/when_all.h"
 
 namespace lakestream {
 namespace {
@@ -88,6 +89,44 @@ TEST_F(JournalTest, ACommandDoesNotClaimAGateway) {
   EXPECT_EQ(Take(b_).code(), StatusCode::kPreconditionFailed);
   EXPECT_TRUE(Objects("claims/").empty());
   EXPECT_TRUE(Take(b_, true).ok());
+}
+
+TEST_F(JournalTest, ACommandClaimsAGatewayOfItsOwnMachine) {
+  JournalHolder gateway = b_.self;
+  gateway.id = "first@machine";
+  ASSERT_TRUE(Run(TakeOver(b_.journal, b_.copy, OpContext(), gateway, false)).ok());
+  SimulatedMachine command(bucket_, "command");
+  command.self = JournalHolder{"second@other", "command", ""};
+  EXPECT_EQ(Take(command).code(), StatusCode::kPreconditionFailed);
+  command.self.id = "second@machine";
+  EXPECT_TRUE(Take(command).ok());
+}
+
+TEST_F(JournalTest, TheClaimRipensWhileTheCopyIsLoaded) {
+  Fill(a_, 7);
+  b_.faults.OnNext(ObjectOp::kGet, "snapshots/", Fault::Delay(seconds(2)));
+  const MonotonicTime began = Now();
+  ASSERT_TRUE(Take(b_).ok());
+  EXPECT_EQ(b_.faults.rules_left(), 0);
+  EXPECT_EQ(Now() - began, kClaimWait);
+}
+
+TEST_F(JournalTest, RenewalsThatWaitTogetherShareOneLaterRequest) {
+  a_.faults.Always(ObjectOp::kGet, "claims/", Fault::Delay(std::chrono::milliseconds(20)));
+  std::vector<Task<Status>> renewals;
+  for (int i = 0; i < 100; ++i) renewals.push_back(a_.lease.Renew(OpContext()));
+  const MonotonicTime began = Now();
+  const std::vector<Status> results = bucket_.scheduler.Run(WhenAll(a_.node.runtime(), std::move(renewals))).value();
+  for (const Status& renewed : results) EXPECT_TRUE(renewed.ok());
+  EXPECT_EQ(Now() - began, std::chrono::milliseconds(40));
+}
+
+TEST_F(JournalTest, AHolderThatCannotWriteNoticesItsSuccessor) {
+  KeepAlive(a_);
+  a_.faults.Always(ObjectOp::kPut, "journal/", Fault::Fail(PermissionDenied("expired")));
+  ASSERT_TRUE(Take(b_).ok());
+  ASSERT_TRUE(bucket_.scheduler.RunFor(seconds(5)).ok());
+  EXPECT_EQ(a_.lease.deposed().code(), StatusCode::kFenced);
 }
 
 TEST_F(JournalTest, ANewAddressEndsTheLeasesOfTheOldTerm) {

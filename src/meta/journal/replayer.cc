@@ -11,7 +11,8 @@ namespace lakestream {
 namespace {
 
 constexpr int kMaxLoads = 10;
-constexpr std::int64_t kReplayEntries = 64;
+/// More than the requests in flight, so that one slow response does not leave the others idle.
+constexpr std::int64_t kReplayEntries = 1000;
 constexpr std::uint64_t kReplayBytes = std::uint64_t{16} << 20;
 constexpr Duration kListingInterval = std::chrono::minutes(1);
 

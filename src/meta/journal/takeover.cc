@@ -1,5 +1,6 @@
 #include "meta/journal/takeover.h"
 
+#include <limits>
 #include <optional>
 #include <utility>
 
@@ -7,6 +8,7 @@
 #include "base/try.h"
 #include "meta/journal/replayer.h"
 #include "meta/journal/snapshots.h"
+#include "runtime/when_all.h"
 
 namespace lakestream {
 namespace {
@@ -34,23 +36,61 @@ Status HeldElsewhere(const JournalHolder& holder, const JournalHolder& self) {
       .With("address", holder.address);
 }
 
+/// A claim deposes a gateway that is merely slow, which a command must not risk. On its own machine the command would
+/// have joined a live gateway's copy.
+bool IsSpared(const JournalHolder& holder, const JournalHolder& self) {
+  const std::size_t machine = self.id.find('@');
+  const bool same_machine = machine != std::string::npos && holder.id.ends_with(self.id.substr(machine));
+  return self.address.empty() && !holder.address.empty() && !same_machine;
+}
+
+struct MadeClaim {
+  std::int64_t term = 0;
+  MonotonicTime ripe_at;
+};
+
+Task<Status> MakeClaim(Journal& journal, OpContext context, std::int64_t term, bool force,
+                       std::optional<MadeClaim>* claim) {
+  LS_CO_TRY(co_await journal.Claim(context, term, force ? JournalClaim::kForced : JournalClaim::kIfDead));
+  *claim = MadeClaim{term, journal.runtime().Now() + kClaimWait};
+  co_return OkStatus();
+}
+
+/// Claims the term of the journal's last entry, so that the wait passes while the copy is loaded.
+Task<Status> ClaimEarly(Journal& journal, OpContext context, std::optional<MadeClaim>* claim) {
+  LS_CO_ASSIGN(const std::vector<JournalSnapshot> snapshots, co_await ListSnapshots(journal, context));
+  const std::int64_t after = snapshots.empty() ? 0 : snapshots.back().number - 1;
+  LS_CO_ASSIGN(const std::vector<ListedEntry> entries,
+               co_await journal.List(context, after, std::numeric_limits<std::int64_t>::max()));
+  if (entries.empty()) co_return OkStatus();
+  LS_CO_ASSIGN(const JournalEntry last, co_await journal.Read(context, entries.back().number));
+  if (last.head.released) co_return OkStatus();
+  co_return co_await MakeClaim(journal, context, last.head.term, false, claim);
+}
+
 }  // namespace
 
 Task<Status> TakeOver(Journal& journal, WorkingCopy& copy, OpContext context, JournalHolder self, bool force) {
   LS_CO_TRY(co_await journal.CheckConditionalWrites(context));
   Replayer replayer(journal, copy);
-  std::optional<std::int64_t> claimed;
+  std::optional<MadeClaim> claim;
+  // A forced claim stops the holder, so it waits until the load has succeeded. A command is in no hurry.
+  if (!force && !self.address.empty()) {
+    std::vector<Task<Status>> both;
+    both.push_back(replayer.Refresh(context, false));
+    both.push_back(ClaimEarly(journal, context, &claim));
+    const std::vector<Status> results = co_await WhenAll(journal.runtime(), std::move(both));
+    LS_CO_TRY(results.front());
+  }
   for (int round = 0; round < kMaxTakeoverRounds; ++round) {
     LS_CO_TRY(co_await replayer.Refresh(context, false));
     LS_CO_ASSIGN(const JournalHead head, co_await copy.Head(context));
-    if (!head.released && claimed != head.term) {
-      // A claim deposes a gateway that is merely slow, which a command must not risk.
-      const bool spared = self.address.empty() && !head.holder.address.empty();
-      if (!force && (claimed || spared)) co_return HeldElsewhere(head.holder, self);
-      const JournalClaim claim = force ? JournalClaim::kForced : JournalClaim::kIfDead;
-      LS_CO_TRY(co_await journal.Claim(context, head.term, claim));
-      claimed = head.term;
-      LS_CO_TRY(co_await SleepFor(journal.runtime(), context, kClaimWait));
+    if (!head.released && (!claim || claim->term != head.term)) {
+      if (!force && (claim || IsSpared(head.holder, self))) co_return HeldElsewhere(head.holder, self);
+      LS_CO_TRY(co_await MakeClaim(journal, context, head.term, force, &claim));
+    }
+    if (!head.released && journal.runtime().Now() < claim->ripe_at) {
+      LS_CO_TRY(co_await SleepUntil(journal.runtime(), context, claim->ripe_at));
       continue;
     }
     JournalEntry fence = NextFence(head, self);
