@@ -102,6 +102,14 @@ JsonValue SpaceCostTree(const SpaceSummary& space, const model::StorePrices& pri
   return json;
 }
 
+JsonValue JournalCostTree(std::int64_t objects, std::int64_t bytes, const model::StorePrices& prices) {
+  JsonValue json = JsonValue::Object();
+  json.Add("objects", JsonValue::Int(objects))
+      .Add("bytes", JsonValue::Int(bytes))
+      .Add("usd_a_month", Number(model::CostOfStorageAMonth(bytes, prices)));
+  return json;
+}
+
 JsonValue TableCostTree(std::string_view table, std::int64_t objects, std::int64_t bytes,
                         const model::StorePrices& prices) {
   JsonValue json = JsonValue::Object();

@@ -15,6 +15,9 @@ namespace lakestream {
 /// What is stored: by kind of object, the requests that wrote it, and each stream's share.
 JsonValue SpaceCostTree(const SpaceSummary& space, const model::StorePrices& prices);
 
+/// The objects of metadata in a bucket.
+JsonValue JournalCostTree(std::int64_t objects, std::int64_t bytes, const model::StorePrices& prices);
+
 /// One line of `tables`.
 JsonValue TableCostTree(std::string_view table, std::int64_t objects, std::int64_t bytes,
                         const model::StorePrices& prices);

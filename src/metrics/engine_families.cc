@@ -40,13 +40,14 @@ struct Root {
   const ObjectStoreMetrics* store;
 };
 
-void AddObjects(const DeploymentStats& stats, FamilyList* families) {
-  const Root roots[] = {{"wal", &stats.wal}, {"compacted", &stats.compacted}};
+void AddObjects(const DeploymentStats& stats, const ObjectStoreMetrics* journal, FamilyList* families) {
+  const Root roots[] = {{"wal", &stats.wal}, {"compacted", &stats.compacted}, {"journal", journal}};
   const auto labels = [](const Root& root, ObjectOp op) {
     return Labels{Label{"root", root.name}, Label{"op", std::string(ObjectOpName(op))}};
   };
   const auto each = [&](const auto& add) {
     for (const Root& root : roots) {
+      if (root.store == nullptr) continue;
       for (const ObjectOp op : kObjectOps) add(root.store->of(op), labels(root, op));
     }
   };
@@ -241,11 +242,11 @@ void AddDisk(const DiskStats& disk, FamilyList* families) {
 
 }  // namespace
 
-void AddDeployment(const DeploymentStats& stats, FamilyList* families) {
+void AddDeployment(const DeploymentStats& stats, FamilyList* families, const ObjectStoreMetrics* journal) {
   families->Gauge("lakestream_process_age_seconds", "Time since this process opened the deployment",
                   Seconds(stats.age));
   AddMetadata(stats.metadata, families);
-  AddObjects(stats, families);
+  AddObjects(stats, journal, families);
   AddWriter(stats.writer, stats.writer_latency, families);
   AddReader(stats.reader, families);
   AddSessions(stats.metadata.sessions, families);

@@ -10,7 +10,8 @@
 
 namespace lakestream {
 
-void AddDeployment(const DeploymentStats& stats, FamilyList* families);
+/// `journal`: the requests for metadata in a bucket, or null.
+void AddDeployment(const DeploymentStats& stats, FamilyList* families, const ObjectStoreMetrics* journal = nullptr);
 /// `now`: the ages of successes are told by it.
 void AddUpkeep(const UpkeepStats& stats, MonotonicTime now, FamilyList* families);
 

@@ -4,6 +4,7 @@
 #include <prometheus/summary.h>
 #include <prometheus/text_serializer.h>
 
+#include "log/deployment/journal_factory.h"
 #include "metrics/engine_families.h"
 #include "metrics/process_families.h"
 
@@ -51,7 +52,8 @@ std::string Scraper::Scrape() const {
   const MonotonicTime began = runtime_.Now();
   FamilyList families;
   AddProcess(&families);
-  AddDeployment(deployment_.stats(), &families);
+  const std::optional<ObjectStoreMetrics> journal = JournalRequests(deployment_.options().metadata_url);
+  AddDeployment(deployment_.stats(), &families, journal ? &*journal : nullptr);
   if (upkeep_ != nullptr) AddUpkeep(upkeep_->stats(), began, &families);
   SampleWriter writer(families);
   if (more_) more_(writer);

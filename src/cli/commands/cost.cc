@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <set>
 
+#include "base/bucket_service.h"
 #include "base/try.h"
 #include "cli/byte_source.h"
 #include "cli/command.h"
@@ -14,6 +15,7 @@
 #include "cli/usage_report.h"
 #include "cli/words.h"
 #include "iceberg/table_admin.h"
+#include "log/deployment/journal_factory.h"
 #include "log/upkeep/log_groups.h"
 #include "metrics/metrics_text.h"
 #include "metrics/process_requests.h"
@@ -129,6 +131,10 @@ Result<JsonValue> OfDeployment(Environment& environment, const CostOptions& opti
   const DeploymentOptions& stores = deployment->options();
   const model::StorePrices prices = PricesOf(options, model::PriceListOf(stores.wal_url, stores.compacted_url).prices);
   JsonValue tree = SpaceCostTree(space, prices);
+  if (IsBucketUrl(stores.metadata_url)) {
+    LS_ASSIGN(const JournalSpace journal, Wait(MeasureJournal(environment.runtime(), stores)));
+    tree.Add("journal", JournalCostTree(journal.objects, journal.bytes, prices));
+  }
   JsonValue tables = CostOfTables(environment, *deployment, prices);
   if (!tables.items.empty()) tree.Add("tables", std::move(tables));
   const Result<UsageReport> usage = ReportUsage(environment.runtime(), *deployment);

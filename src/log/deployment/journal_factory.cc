@@ -1,8 +1,10 @@
 #include "log/deployment/journal_factory.h"
 
 #include <cstdlib>
+#include <map>
 #include <utility>
 
+#include "base/mutex.h"
 #include "base/try.h"
 #include "log/deployment/record_store.h"
 #include "log/deployment/root.h"
@@ -34,6 +36,44 @@ Result<JournalStoreOptions> JournalOptionsOf(const DeploymentOptions& options) {
   return journal;
 }
 
+struct MeteredBucket {
+  MeteredBucket(Runtime& runtime, std::unique_ptr<ObjectStore> opened)
+      : backend(std::move(opened)), metrics(runtime, *backend) {}
+  const std::unique_ptr<ObjectStore> backend;
+  MetricsObjectStore metrics;
+};
+
+struct OpenJournals {
+  Mutex mutex;
+  std::multimap<std::string, const MetricsObjectStore*> by_url LS_GUARDED_BY(mutex);  ///< oldest first
+};
+
+OpenJournals& TheOpenJournals() {
+  // Never destroyed: a journal may be closed while static objects are being destroyed.
+  static auto* const journals = new OpenJournals;
+  return *journals;
+}
+
+/// What JournalRequests finds.
+class ListedBucket final : public ForwardingObjectStore {
+ public:
+  ListedBucket(const std::string& url, std::unique_ptr<MeteredBucket> bucket)
+      : ForwardingObjectStore(static_cast<ObjectStore&>(bucket->metrics)), bucket_(std::move(bucket)) {
+    OpenJournals& journals = TheOpenJournals();
+    const MutexLock lock(journals.mutex);
+    journals.by_url.emplace(url, &bucket_->metrics);
+  }
+  ~ListedBucket() override {
+    OpenJournals& journals = TheOpenJournals();
+    const MutexLock lock(journals.mutex);
+    const MetricsObjectStore* const own = &bucket_->metrics;
+    std::erase_if(journals.by_url, [own](const auto& entry) { return entry.second == own; });
+  }
+
+ private:
+  const std::unique_ptr<MeteredBucket> bucket_;
+};
+
 Task<Result<std::unique_ptr<ObjectStore>>> OpenJournalBucket(Runtime& runtime, const DeploymentOptions& options) {
   return RunBlocking(runtime, [&runtime, url = options.metadata_url, timeout = options.s3.request_timeout] {
     OpenBucketOptions bucket;
@@ -49,9 +89,36 @@ Task<Result<std::unique_ptr<MetadataStore>>> OpenBucketMetadata(Runtime& runtime
   LS_CO_ASSIGN(JournalStoreOptions journal, JournalOptionsOf(options));
   journal.create = if_absent == IfAbsent::kCreate;
   LS_CO_ASSIGN(std::unique_ptr<ObjectStore> objects, co_await OpenJournalBucket(runtime, options));
+  objects = std::make_unique<ListedBucket>(options.metadata_url,
+                                           std::make_unique<MeteredBucket>(runtime, std::move(objects)));
   Result<std::unique_ptr<MetadataStore>> store = co_await OpenJournalStore(runtime, std::move(objects), journal);
   if (!store.ok()) co_return store.status().With("metadata", journal.location);
   co_return store;
+}
+
+std::optional<ObjectStoreMetrics> JournalRequests(const std::string& metadata_url) {
+  OpenJournals& journals = TheOpenJournals();
+  const MutexLock lock(journals.mutex);
+  const auto [first, end] = journals.by_url.equal_range(metadata_url);
+  if (first == end) return std::nullopt;
+  return first->second->Snapshot();
+}
+
+Task<Result<JournalSpace>> MeasureJournal(Runtime& runtime, DeploymentOptions options) {
+  constexpr int kObjectsPerListing = 1000;
+  LS_CO_ASSIGN(const std::unique_ptr<ObjectStore> backend, co_await OpenJournalBucket(runtime, options));
+  RemoteObjectStore objects(runtime, *backend, RemoteStoreOptionsOf(options.s3));
+  JournalSpace space;
+  std::optional<std::string> after = std::string();
+  while (after) {
+    LS_CO_ASSIGN(ListPage page, co_await objects.List(OpContext(), std::string(), *after, kObjectsPerListing));
+    for (const ObjectInfo& object : page.objects) {
+      ++space.objects;
+      space.bytes += static_cast<std::int64_t>(object.size);
+    }
+    after = std::move(page.next);
+  }
+  co_return space;
 }
 
 Task<Result<bool>> PrepareBucketImport(Runtime& runtime, DeploymentOptions options) {
