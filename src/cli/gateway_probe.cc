@@ -13,6 +13,8 @@ namespace {
 
 /// Size 10, API key 18, version 0, correlation ID 0, no client ID.
 constexpr std::string_view kApiVersionsProbe("\0\0\0\x0a\0\x12\0\0\0\0\0\0\xff\xff", 14);
+/// A handshake record of TLS 1.0 with 4 bytes: ClientHello, of size 0.
+constexpr std::string_view kClientHelloProbe("\x16\x03\x01\0\x04\x01\0\0\0", 9);
 
 bool RespondsAt(const addrinfo& address, bool tls) {
   const UniqueFd connection(socket(address.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -24,8 +26,8 @@ bool RespondsAt(const addrinfo& address, bool tls) {
     return false;
   }
   char first = 0;
-  if (tls) return shutdown(fd, SHUT_WR) == 0 && recv(fd, &first, 1, 0) >= 0;
-  if (send(fd, kApiVersionsProbe.data(), kApiVersionsProbe.size(), MSG_NOSIGNAL) < 0) return false;
+  const std::string_view probe = tls ? kClientHelloProbe : kApiVersionsProbe;
+  if (send(fd, probe.data(), probe.size(), MSG_NOSIGNAL) < 0) return false;
   if (recv(fd, &first, 1, 0) <= 0) return false;
   // Closing with unread bytes would reset the connection.
   shutdown(fd, SHUT_WR);

@@ -31,6 +31,8 @@ class StatusServer {
   /// Errors: unavailable.
   static Result<std::unique_ptr<StatusServer>> Start(AsioRuntime* asio, const ListenAddress& address,
                                                      StatusSources sources);
+  /// For a standby, which has no deployment yet: it is healthy, but not ready, and has no metrics.
+  static Result<std::unique_ptr<StatusServer>> StartForStandby(AsioRuntime& asio, const ListenAddress& address);
   virtual ~StatusServer() = default;
 
   /// "http://HOST:PORT/metrics", with the port that was chosen if port 0 was asked for.

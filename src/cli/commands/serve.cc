@@ -15,6 +15,7 @@
 #include "cli/environment.h"
 #include "cli/exit_code.h"
 #include "cli/gateway_probe.h"
+#include "cli/standby_listener.h"
 #include "cli/stop_signals.h"
 #include "codec/utf8.h"
 #include "log/backup/backup_folder.h"
@@ -101,6 +102,22 @@ Result<std::unique_ptr<server::Listener>> OpenHttpListener(AsioRuntime& asio, co
 }
 
 /// The default port is only a convenience, so that several gateways can start on one machine without options.
+Result<std::unique_ptr<StatusServer>> AnnounceStatus(Result<std::unique_ptr<StatusServer>> started,
+                                                     const CommonOptions& common) {
+  if (started.ok()) {
+    if (!common.quiet) PrintNote("metrics are served at " + (*started)->url());
+  } else if (!common.metrics) {
+    LogMessage(LogLevel::kWarning, "no metrics or health endpoint; choose another port with --metrics",
+               started.status());
+    return std::unique_ptr<StatusServer>();
+  }
+  return started;
+}
+
+ListenAddress StatusAddress(const CommonOptions& common) {
+  return common.metrics.value_or(ListenAddress{.port = kDefaultStatusPort});
+}
+
 Result<std::unique_ptr<StatusServer>> ServeStatus(AsioRuntime& asio, const StreamCatalog& catalog,
                                                   const server::Gateway& gateway, const CommonOptions& common) {
   const auto collect = [&gateway](SampleWriter& writer) {
@@ -110,16 +127,7 @@ Result<std::unique_ptr<StatusServer>> ServeStatus(AsioRuntime& asio, const Strea
   StatusSources sources{RuntimeOf(catalog), DeploymentOf(catalog), MaintenanceOf(catalog), collect};
   sources.probes["/health"] = [&gateway](OpContext /*op*/) -> Task<Status> { co_return gateway.Health(); };
   sources.probes["/ready"] = [&gateway](OpContext op) { return gateway.Ready(std::move(op)); };
-  const ListenAddress address = common.metrics.value_or(ListenAddress{.port = kDefaultStatusPort});
-  Result<std::unique_ptr<StatusServer>> started = StatusServer::Start(&asio, address, std::move(sources));
-  if (started.ok()) {
-    if (!common.quiet) PrintNote("metrics are served at " + (*started)->url());
-  } else if (!common.metrics) {
-    LogMessage(LogLevel::kWarning, "no metrics or health endpoint; choose another port with --metrics",
-               started.status());
-    return std::unique_ptr<StatusServer>();
-  }
-  return started;
+  return AnnounceStatus(StatusServer::Start(&asio, StatusAddress(common), std::move(sources)), common);
 }
 
 /// Meanwhile watches the event loop, and returns free memory to the kernel, which glibc would keep after a burst such
@@ -137,7 +145,8 @@ void AwaitSignal(AsioRuntime& asio, const StopSignals& signals) {
 }
 
 Status RunGateway(AsioRuntime& asio, const StreamCatalog& catalog, server::Settings& settings, Listeners listeners,
-                  std::unique_ptr<server::Listener> http, const ServeOptions& options, const StopSignals& signals) {
+                  std::unique_ptr<server::Listener> http, std::unique_ptr<StatusServer> standby_status,
+                  const ServeOptions& options, const StopSignals& signals) {
   const std::vector<server::Endpoint> advertised = AdvertisedEndpoints(settings, listeners);
   std::string ready = "ready for Kafka clients";
   for (std::size_t i = 0; i < listeners.size(); ++i) {
@@ -159,6 +168,7 @@ Status RunGateway(AsioRuntime& asio, const StreamCatalog& catalog, server::Setti
   const auto serve = [&]() -> Status {
     LS_TRY(gateway.Prepare());
     LS_TRY(Wait(gateway.Start()));
+    standby_status.reset();
     LS_ASSIGN(const std::unique_ptr<StatusServer> status, ServeStatus(asio, catalog, gateway, options.common));
     if (!options.common.quiet && !http_url.empty()) PrintNote("the HTTP address is " + http_url);
     if (!options.common.quiet && !http_url.empty() && settings.Bool("console.enable")) {
@@ -213,6 +223,13 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
     listeners.push_back(std::move(listener));
   }
   LS_ASSIGN(std::unique_ptr<server::Listener> http, OpenHttpListener(asio, settings));
+  std::unique_ptr<StatusServer> standby_status;
+  if (options.standby) {
+    for (auto& listener : listeners) listener = std::make_unique<StandbyListener>(std::move(listener));
+    if (http) http = std::make_unique<StandbyListener>(std::move(http));
+    LS_ASSIGN(standby_status,
+              AnnounceStatus(StatusServer::StartForStandby(asio, StatusAddress(options.common)), options.common));
+  }
   OpenOptions open;
   open.block_when_full = false;
   open.maintenance.compaction_interval = std::chrono::milliseconds(settings.Int("compaction.check.interval.ms"));
@@ -246,7 +263,8 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
                                          AdvertisedEndpoints(settings, listeners))));
   }
   LS_ASSIGN(const StreamCatalog catalog, AttachCatalog(asio.runtime(), *deployment, open));
-  const Status outcome = RunGateway(asio, catalog, settings, std::move(listeners), std::move(http), options, signals);
+  const Status outcome = RunGateway(asio, catalog, settings, std::move(listeners), std::move(http),
+                                    std::move(standby_status), options, signals);
   const Status closed = catalog.Close();
   return outcome.ok() ? closed : outcome;
 }
