@@ -201,6 +201,14 @@ TEST_F(GcsFaults, ErrorsInGooglesOwnForm) {
   EXPECT_TRUE(FailsWith(HeadStatus("k"), StatusCode::kInvalidArgument, "check the endpoint"));
 }
 
+TEST_F(GcsFaults, APolicyIsNoExistingObject) {
+  proxy_.AddFault({"respond", "POST", "", 1, 412, {}, R"({"error":{"errors":[{"reason":"conditionNotMet"}]}})"});
+  EXPECT_TRUE(FailsWith(Create(*store_, "k", "x"), StatusCode::kAlreadyExists));
+  proxy_.AddFault(
+      {"respond", "POST", "", 1, 412, {}, R"({"error":{"errors":[{"reason":"orgPolicyConstraintFailed"}]}})"});
+  EXPECT_TRUE(FailsWith(Create(*store_, "k", "x"), StatusCode::kPermissionDenied, "organization policy"));
+}
+
 TEST_F(GcsFaults, TheCrc32cMayBeInEitherOfTwoHeaders) {
   proxy_.AddFault(
       {"respond", "GET", "", 2, 200, {{"X-Goog-Hash", "crc32c=4waSgw=="}, {"x-goog-hash", "md5=x"}}, "123456780"});

@@ -273,6 +273,9 @@ CloudClient::Failure GcsClient::ReadFailure(const s3::BucketRequest& request, co
     failure.status = InvalidArgument("bucket does not exist; create it, or correct the URL");
   } else if (http.status == 400 && failure.message.find("CRC32C") != std::string::npos) {
     failure.status = Unavailable("request body did not arrive intact");
+  } else if (failure.code == "orgPolicyConstraintFailed") {
+    // A 412, like the response to the creation of an existing object.
+    failure.status = PermissionDenied("an organization policy forbids the request");
   } else if (http.status == 409) {
     failure.status = Unavailable("a concurrent request conflicted with this one");
   }
