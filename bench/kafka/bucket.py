@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+"""Measures a gateway that has nothing but a bucket, with S3's delays. $LAKESTREAM names the command."""
+
+import argparse
+import contextlib
+import statistics
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import load
+from compare import GATEWAY_SETTINGS, RECORDS_PER_MIB, ROOTS
+from load import Broker, Driver
+from staging import PAYLOAD, produce_at
+
+# isort: split
+import group_members
+import harness
+import producing
+import s3_proxy
+import s3_requests
+import s3_server
+import wire
+
+PARTS = ("latency", "busy", "bulk", "crash", "idle")
+Figures = dict[str, float]
+
+
+class Lab:
+    """One MinIO server. Each deployment has a prefix and a proxy of its own."""
+
+    def __init__(self, stack: contextlib.ExitStack) -> None:
+        self.stack = stack
+        self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="lakestream-bench-")))
+        self.minio = stack.enter_context(s3_server.Minio())
+
+    def proxy(self) -> Any:
+        return self.stack.enter_context(s3_proxy.S3Proxy(self.minio.endpoint, latency=True))
+
+    def gateway(self, deployment: object, settings: dict[str, Any] | None = None, **variables: str) -> Any:
+        """Not yet started, on a machine of its own."""
+        variables = self.minio.environment() | {"TMPDIR": tempfile.mkdtemp(dir=self.folder)} | variables
+        return harness.Gateway(GATEWAY_SETTINGS | (settings or {}), deployment=deployment, env=variables)
+
+    @contextlib.contextmanager
+    def alone(self, prefix: str) -> Iterator[tuple[Broker, Any]]:
+        proxy = self.proxy()
+        with self.gateway(self.minio.url(prefix, proxy.endpoint)) as gateway:
+            yield Broker(prefix, gateway), proxy
+
+
+def idle_median_ms(call: Callable[[int], object]) -> float:
+    times = []
+    for index in range(12):
+        time.sleep(0.13)
+        began = time.monotonic()
+        if call(index):
+            raise RuntimeError("a request failed")
+        times.append(1000 * (time.monotonic() - began))
+    return statistics.median(times[1:])
+
+
+def count_puts(proxy: Any) -> Callable[[], float]:
+    """The result returns the rate, since now, of the requests that are billed as PUTs."""
+    proxy.reset()
+    began = time.monotonic()
+    return lambda: float(sum(proxy.stats()[kind] for kind in ("PUT", "POST", "LIST"))) / (time.monotonic() - began)
+
+
+def latency(lab: Lab, _: argparse.Namespace) -> Figures:
+    with lab.alone("latency") as (broker, proxy), wire.Connection(broker.address) as c:
+        topic = broker.new_topic(1)
+        harness.wait_until(lambda: group_members.commit(c, "g", {(topic, 0): 0}) == [0])
+
+        def put(index: int) -> bool:
+            path = f"/{lab.minio.bucket}/bare/{index}"
+            response = s3_requests.send(proxy.endpoint, lab.minio.credentials, "PUT", path, body=PAYLOAD)
+            return bool(response.status != 200)
+
+        batch = wire.batch([PAYLOAD])
+        return {
+            "p50 ms of a bare PUT": idle_median_ms(put),
+            "produce p50 ms when idle": idle_median_ms(lambda _: producing.produce(c, topic, batch).error_code),
+            "offset commit p50 ms": idle_median_ms(lambda i: any(group_members.commit(c, "g", {(topic, 0): i + 1}))),
+        }
+
+
+def busy(lab: Lab, options: argparse.Namespace) -> Figures:
+    with lab.alone("busy") as (broker, proxy):
+        topic = broker.new_topic(4)
+        produce_at(broker.address, topic, 4, 500, 1)
+        rate = count_puts(proxy)
+        latencies = produce_at(broker.address, topic, 4, 500, options.seconds)
+        return {"PUTs/s at 500 records/s": rate(), "produce p50 ms at 500 records/s": statistics.median(latencies)}
+
+
+def bulk(lab: Lab, options: argparse.Namespace) -> Figures:
+    configuration, endpoint = lab.folder / "lmdb.toml", lab.proxy().endpoint
+    roots = "".join(f'{root} = "{lab.minio.url("lmdb/" + root, endpoint)}"\n' for root in ROOTS)
+    configuration.write_text(f'metadata = "lmdb://{lab.folder}/meta"\n{roots}')
+    records = options.mib * RECORDS_PER_MIB
+    figures = {}
+    with contextlib.closing(Driver(lab.folder)) as driver, lab.gateway(configuration) as lmdb, lab.alone("bulk") as own:
+        driver.run(driver.produce(own[0], own[0].new_topic(1), 20 * RECORDS_PER_MIB, options.client))  # warms the JVM
+        for broker in (own[0], Broker("LMDB", lmdb)):
+            output = driver.run(driver.produce(broker, broker.new_topic(options.partitions), records, options.client))
+            figures[broker.name] = load.produced_mib_per_second(output)
+    alone, peer = figures["bulk"], figures["LMDB"]
+    return {"bulk MiB/s": alone, "bulk MiB/s with LMDB": peer, "bulk, against LMDB": alone / peer}
+
+
+def crash(lab: Lab, options: argparse.Namespace) -> Figures:
+    """Each request adds one index record to each of 1,000 partitions, and nothing merges them."""
+    partitions, settings = 1000, {"maintenance.enable": False}
+    unlimited = {
+        "LAKESTREAM_JOURNAL_PUT_BUDGET_PER_SECOND": "0",
+        "LAKESTREAM_WRITER_INDEX_PUT_BUDGET_PER_SECOND": "1000000",
+    }
+    requests, batch = options.records // partitions, wire.batch([b"x"])
+    with lab.gateway(lab.minio.url("crash"), settings, **unlimited) as first, wire.Connection(first.address) as c:
+        topic = Broker("crash", first).new_topic(partitions)
+        body = wire.encode("ProduceRequest", 8, producing.request(topic, dict.fromkeys(range(partitions), batch)))
+        for _ in range(requests):
+            c.send_body("Produce", 8, body)
+            c.receive_frame()
+        records = producing.metric(first, "lakestream_writer_index_records_total")
+        first.kill()
+    second = lab.gateway(lab.minio.url("crash", lab.proxy().endpoint), settings)
+    began = time.monotonic()
+    with second, wire.Connection(second.address) as c:
+        while (stored := producing.produce(c, topic, batch)).error_code:
+            time.sleep(0.02)
+        seconds = time.monotonic() - began
+        if stored.base_offset != requests:
+            raise RuntimeError(f"the partition continued at {stored.base_offset}, not at {requests}")
+        heap = second.memory_mib("RssAnon")
+    return {"index records": records, "s from a restart to the first acknowledgement": seconds, "MiB of heap": heap}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(PARTS)} (default: all)")
+    parser.add_argument("--seconds", type=float, default=8, help="of busy, and the least of idle")
+    parser.add_argument("--mib", type=int, default=400, help="of bulk")
+    parser.add_argument("--partitions", type=int, default=32, help="of bulk")
+    parser.add_argument("--client", default=load.S3_CLIENT, help="producer properties of bulk")
+    parser.add_argument("--records", type=int, default=1_000_000, help="of crash")
+    options = parser.parse_args()
+    parts = options.parts or PARTS
+    if unknown := set(parts) - set(PARTS):
+        parser.error(f"unknown parts: {', '.join(sorted(unknown))}")
+    with contextlib.ExitStack() as stack:
+        lab = Lab(stack)
+        # The idle gateway is watched while the other parts run.
+        if "idle" in parts:
+            broker, proxy = stack.enter_context(lab.alone("idle"))
+            produce_at(broker.address, broker.new_topic(1), 1, 1, 1)
+            time.sleep(3)
+            idle_rate, idle_since = count_puts(proxy), time.monotonic()
+        for part in (latency, busy, bulk, crash):
+            for figure, value in (part(lab, options) if part.__name__ in parts else {}).items():
+                print(f"{figure:48} {value:.2f}", flush=True)
+        if "idle" in parts:
+            time.sleep(max(0, idle_since + options.seconds - time.monotonic()))
+            print(f"{f'PUTs/s when idle, over {time.monotonic() - idle_since:.0f} s':48} {idle_rate():.3f}")
+
+
+if __name__ == "__main__":
+    main()
