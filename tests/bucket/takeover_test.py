@@ -1,8 +1,14 @@
 """Gateways and commands whose metadata is a journal in the bucket (docs/reference/bucket.md)."""
 
+import contextlib
+import json
+import re
 import shutil
+import socket
+import subprocess
 import threading
 import unittest
+import urllib.error
 
 from bucket_case import BucketTestCase, Load, store
 
@@ -10,11 +16,13 @@ import producing as p  # isort: skip
 import transacting as t  # isort: skip
 import wire  # isort: skip
 from accounts import PASSWORD, login  # isort: skip
+from apache_kafka import free_ports  # isort: skip
 from group_members import commit, committed  # isort: skip
 from harness import Gateway, GatewayTest, wait_until  # isort: skip
 from postgres_server import Postgres  # isort: skip
 from registry_client import Registry, record  # isort: skip
 from s3_proxy import S3Proxy  # isort: skip
+from s3_server import make_certificate  # isort: skip
 
 
 def offsets_of(connection, group):
@@ -23,6 +31,12 @@ def offsets_of(connection, group):
 
 
 class ErasedDisk(BucketTestCase):
+    def await_rows(self, rows):
+        def listed():
+            return self.on(self.url, "table", "list", **self.machine("elsewhere"))
+
+        wait_until(lambda: re.search(rf"rows +active +{rows} ", listed()), 120)
+
     def test_another_machine_continues_with_everything(self):
         settings = {"super.users": "User:ANONYMOUS;User:alice"}
         options = {"listeners": ("PLAINTEXT", "SASL_PLAINTEXT"), "settings": settings}
@@ -39,7 +53,11 @@ class ErasedDisk(BucketTestCase):
         registry = Registry(first, "alice")
         self.addCleanup(registry.connection.close)
         schema_id = registry.register("s", record(("a", "int")))
+        p.create_topic(c, "rows", configs={"lakestream.table": "text", "lakestream.table.commit.interval.ms": "50"})
+        store(c, "rows", wire.batch([b"in the table"]))
+        self.await_rows(1)
         load = Load(first, "first")
+        store(c, "rows", wire.batch([b"perhaps not yet"]))
         first.kill()
         load.join()
         shutil.rmtree(self.tmp / "a")
@@ -59,13 +77,16 @@ class ErasedDisk(BucketTestCase):
         registry = Registry(second, "alice")
         self.addCleanup(registry.connection.close)
         self.assertEqual(registry.get("/subjects/s/versions/1")["id"], schema_id)
+        store(c, "rows", wire.batch([b"after"]))
+        self.await_rows(3)
         self.on(self.url, "fsck", "--deep", **self.machine("b"))
 
 
 class Takeover(BucketTestCase):
-    def standby(self, machine):
+    def standby(self, machine, **options):
         """Returns a gateway that is standing by, and the thread that waits until it serves."""
-        gateway = Gateway(deployment=self.url, arguments=["--standby"], env=self.environment | self.machine(machine))
+        variables = self.environment | self.machine(machine)
+        gateway = Gateway(deployment=self.url, arguments=["--standby"], env=variables, **options)
         self.addCleanup(gateway.close)
         starting = threading.Thread(target=gateway.start)
         starting.start()
@@ -98,12 +119,70 @@ class Takeover(BucketTestCase):
     def test_a_standby_follows_a_release(self):
         holder = self.gateway("a")
         p.create_topic(self.connect_to(holder), "t")
-        standby, starting = self.standby("b")
+        standby, starting = self.standby("b", port=free_ports(1)[0])
+        standby.status_url = re.search(r"served at (\S+)/metrics", standby.log())[1]
+        self.assertEqual(standby.get("/health"), "ok\n")
+        with self.assertRaisesRegex(urllib.error.HTTPError, "503"):
+            standby.get("/ready")
+        with socket.create_connection(("127.0.0.1", standby.port), timeout=60) as turned_away:
+            self.assertEqual(turned_away.recv(1), b"")
         load = Load(holder, "holder")
         holder.stop()
         starting.join()
         load.join()
         self.assert_kept(standby, load)
+        self.assertEqual(standby.get("/health"), "ok\n")
+
+    def test_a_standby_probes_a_holder_with_tls(self):
+        certificate, key = make_certificate(self.tmp)
+        settings = {"ssl.certificate.location": certificate, "ssl.key.location": key}
+        holder = self.gateway("a", listeners=["SSL"], settings=settings)
+        standby, starting = self.standby("b", listeners=["SSL"], settings=settings)
+        wait_until(lambda: sum(n for name, n in holder.metrics().items() if 'reason="tls"' in name) >= 4, 60)
+        self.assertEqual(self.keys("meta/claims"), [])
+        holder.kill()
+        # A proxy in front of a dead gateway accepts connections, and closes them.
+        impostor = self.enterContext(socket.create_server(("127.0.0.1", holder.port)))
+        impostor.settimeout(0.1)
+        while starting.is_alive():
+            with contextlib.suppress(TimeoutError):
+                impostor.accept()[0].close()
+        self.assertIn("ready for Kafka clients", standby.log())
+
+    def test_a_live_holder_refuses_another_gateway(self):
+        holder = self.gateway("a")
+        arguments = ("serve", self.url, "--listen", "127.0.0.1:0", "--metrics", "127.0.0.1:0")
+        refusal = self.lakestream(*arguments, status=1, **self.machine("b"))
+        for part in (holder.address, "--standby", "--takeover"):
+            self.assertIn(part, refusal)
+        p.create_topic(self.connect_to(holder), "t")
+
+    def test_a_full_disk_loses_nothing(self):
+        disk = self.machine("a")["TMPDIR"]
+        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16m", "tmpfs", disk], check=False).returncode != 0:
+            self.skipTest("mounting is not allowed here")
+        self.addCleanup(subprocess.run, ["umount", "-l", disk], check=True)
+        holder = self.gateway("a")
+        c = self.connect_to(holder)
+        p.create_topic(c, "t")
+        p.create_topic(c, "big")
+        load = Load(holder, "holder")
+
+        def fill():
+            with contextlib.suppress(OSError), open(self.tmp / "a/ballast", "wb", buffering=0) as ballast:
+                while ballast.write(bytes(1 << 20)):
+                    pass
+            large = wire.batch([bytes(400_000)])
+            wait_until(lambda: p.produce(self.connect_to(holder), "big", large, timeout_ms=1000).error_code, 60)
+
+        fill()
+        (self.tmp / "a/ballast").unlink()
+        store(c, "t", wire.batch([b"with room again"]))
+        fill()
+        successor = self.gateway("b", arguments=["--takeover"])
+        self.assert_deposed(holder)
+        load.join()
+        self.assert_kept(successor, load)
 
     def test_takeover_stops_a_live_holder(self):
         holder = self.gateway("a")
@@ -126,11 +205,55 @@ class Takeover(BucketTestCase):
         self.assertEqual(self.keys("meta/claims"), [])
         holder.kill()
         self.on(self.url, "append", "s", input="two\n", LAKESTREAM_JOURNAL_TAKEOVER="true", **elsewhere)
-        self.assertEqual(self.on(self.url, "read", "s"), "one\ntwo\n")
+        self.gateway("b").kill()
+        self.on(self.url, "append", "s", input="three\n", **elsewhere)  # there, a dead gateway needs no force
+        self.assertEqual(self.on(self.url, "read", "s"), "one\ntwo\nthree\n")
         self.assertEqual(list(self.tmp.glob("*/lakestream-*/*/*")), [], "a working copy was left behind")
 
 
 class Commands(BucketTestCase):
+    def test_every_command_takes_the_url(self):
+        writing = [
+            ["stream", "create", "s", "--set", "lakestream.table=text"],
+            ["append", "s"],
+            ["user", "create", "alice"],
+            ["trim", "s", "--partition", "0", "--before", "1"],
+            ["compact", "--now"],
+            ["retain"],
+            ["gc"],
+            ["hold", "add", "h"],
+            ["backup", self.tmp / "backup"],
+        ]
+        for arguments in writing:
+            self.on(self.url, *arguments, input=f"{PASSWORD}\n" * (2 if arguments[0] == "append" else 1))
+        reading = [[noun, "list"] for noun in ("stream", "group", "table", "user", "hold", "pin")]
+        reading += [["stream", "describe", "s"], ["read", "s"], ["grace"], ["fsck", "--deep"], ["cost"], ["doctor"]]
+        reading += [["export", "s", self.tmp / "export"], ["inspect", "meta", "--keys"]]
+        holder = self.gateway("a")
+        claims = self.keys("meta/claims")
+        for arguments in reading:
+            with self.subTest(arguments):
+                self.on(self.url, *arguments, **self.machine("b"))
+        self.assertEqual(self.keys("meta/claims"), claims)
+        holder.stop()
+
+        for key in self.keys("meta"):
+            self.minio.request("DELETE", f"/{self.minio.bucket}/{key}")
+        self.assertIn("not the metadata", self.on(self.url, "stream", "create", "other", status=5))
+        self.lakestream("restore", self.tmp / "backup", "--to", self.url)
+        self.assertEqual(self.on(self.url, "read", "s"), f"{PASSWORD}\n")
+
+    def test_the_journal_is_in_the_metrics_and_in_cost(self):
+        gateway = self.gateway()
+        p.create_topic(self.connect_to(gateway), "t")
+        entries = len(self.keys("meta/journal"))
+        page = gateway.get("/metrics")
+        requests = json.loads(self.lakestream("cost", "--metrics", "-", "--json", input=page))["requests"]
+        (puts,) = [row["requests"] for row in requests if (row["root"], row["op"]) == ("journal", "put")]
+        self.assertGreaterEqual(puts, entries)
+        gateway.stop()
+        self.assertEqual(json.loads(self.on(self.url, "cost", "--json"))["journal"]["objects"], len(self.keys("meta")))
+
     def test_short_commands_write_snapshots_and_truncate(self):
         self.on(self.url, "stream", "create", "s")
         for number in range(12):
