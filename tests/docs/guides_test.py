@@ -3,13 +3,23 @@
 import os
 import subprocess
 import sys
+import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
 
 import guide
 import harness
+from s3_server import Minio
+
+
+def use_minio(case):
+    """Makes every s3:// URL of the test lead to a new server, and returns its bucket."""
+    minio = case.enterContext(Minio())
+    case.enterContext(mock.patch.dict(os.environ, minio.environment() | {"TMPDIR": str(case.tmp)}, clear=True))
+    return minio.bucket
 
 
 class Matching(unittest.TestCase):
@@ -37,14 +47,19 @@ class Tour(guide.GuideTestCase):
 
 
 class LibraryGuide(guide.GuideTestCase):
-    def run_cpp(self, code):
+    def run_cpp(self, code, *arguments):
         library = Path(os.environ["LAKESTREAM_LIBRARY"])
         command = [os.environ["CXX"], "-std=c++20", f"-I{harness.ROOT}/include", "-xc++", "-", "-xnone", library]
         subprocess.run([*command, f"-Wl,-rpath,{library.parent}", "-o", "example"], input=code, text=True, check=True)
-        return self.execute("./example")
+        return self.execute("./example", *arguments)
 
     def test_library(self):
         self.follow("library.md")
+
+    def test_the_quickstart_on_a_bucket(self):
+        url = f"s3://{use_minio(self)}/lake"
+        self.assertEqual(self.run_cpp(Path("examples/quickstart.cc").read_text(), url), (0, "0: hello, world\n"))
+        self.assertEqual(self.execute("./example", url), (0, "1: hello, world\n"))
 
 
 class GuidesWithoutGateway(guide.GuideTestCase):
@@ -91,6 +106,24 @@ class GuidesWithGateway(guide.GuideTestCase):
 
     def test_zones(self):
         self.follow("zones.md")
+
+
+class BucketGuide(guide.GuideTestCase):
+    """Each gateway has a machine of its own and kills the one before. The commands run on yet another."""
+
+    holder = None
+
+    def serve(self, command):
+        if self.holder:
+            self.holder.kill()
+        variables = os.environ | {"TMPDIR": tempfile.mkdtemp(dir=self.tmp)}
+        self.holder = self.gateway(deployment=self.localized(command.split()[2]), env=variables)
+        self.places["127.0.0.1:9092"] = self.holder.address
+        return 0, self.holder.log()
+
+    def test_bucket(self):
+        self.places["my-bucket"] = use_minio(self)
+        self.follow("bucket.md")
 
 
 if __name__ == "__main__":
