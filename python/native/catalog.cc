@@ -172,8 +172,9 @@ void BindStream(nb::module_& module) {
              change.set = std::move(set);
              change.remove = std::move(remove);
              const StreamCatalog& catalog = *self->session->catalog;
-             const std::vector<std::string> warnings =
-                 PrepareChange(KindOfStream(catalog, self->binding), self->metadata().properties, change);
+             const StreamKind kind = KindOfStream(catalog, self->binding);
+             if (kind != StreamKind::kRaw) Check(CheckTableFormat(self->metadata().properties, change.set));
+             const std::vector<std::string> warnings = PrepareChange(kind, self->metadata().properties, change);
              return nb::make_tuple(Track(catalog.SetStreamProperties(self->metadata().id.ToString(), change),
                                          [](const StreamProperties& changed) { return ToDict(changed.properties); }),
                                    warnings);

@@ -160,6 +160,7 @@ Result<ExportCheckpoint> Exporter::StartingPoint(const StreamMetadata& stream,
           .With("exported_stream", checkpoint.stream)
           .With("exported_deployment", checkpoint.deployment_id);
     }
+    if (options_.unattended) LS_TRY(ConfirmTableFormat(options_.schema.format, checkpoint.schema));
     LS_TRY(ConfirmExistingSchema(options_.schema, &checkpoint.schema));
   }
   LS_TRY(MatchPartitions(stream.logs, ranges, checkpoint));

@@ -217,6 +217,15 @@ Result<bool> DeclareTypes(const std::vector<RequestedType>& types, TableSchema* 
   return changed;
 }
 
+Status ConfirmTableFormat(std::optional<ValueFormat> wanted, const TableSchema& schema) {
+  if (!wanted || *wanted == schema.format) return OkStatus();
+  return InvalidArgument(
+             "the table has another format than its topic asks for; set lakestream.table to none, and then either set "
+             "the table's format or drop the table")
+      .With("existing", ValueFormatName(schema.format))
+      .With("requested", ValueFormatName(*wanted));
+}
+
 Status ConfirmExistingSchema(const SchemaRequest& request, TableSchema* schema) {
   if (request.format && *request.format != schema->format) {
     return SchemaIsFixed("another value format")

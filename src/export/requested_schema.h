@@ -42,4 +42,7 @@ Result<bool> DeclareTypes(const std::vector<RequestedType>& types, TableSchema* 
 /// Errors: invalid_argument.
 Status ConfirmExistingSchema(const SchemaRequest& request, TableSchema* schema);
 
+/// Errors: invalid_argument, if a topic asks for another format than its table has.
+Status ConfirmTableFormat(std::optional<ValueFormat> wanted, const TableSchema& schema);
+
 }  // namespace lakestream

@@ -145,6 +145,9 @@ Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& ca
     summary.missing_records += std::max<std::int64_t>(unreached, 0);
     return summary;
   }
+  if (const std::optional<model::TableConfig> config = model::ParseTableConfig(topic->properties)) {
+    summary.conflict = ConfirmTableFormat(FindValueFormat(config->format), checkpoint.schema);
+  }
   LS_ASSIGN(const std::vector<Result<LogRange>> found,
             GetTopicRanges(catalog.log_storage(), topic->logs, Isolation::kUncommitted).Get());
   std::vector<LogRange> ranges;

@@ -24,6 +24,7 @@ struct TableSummary {
   std::int64_t parse_errors = 0;     ///< Rows that were added with one.
   std::optional<std::int64_t> lag;   ///< In offsets. None if the topic was deleted, or the table has diverged.
   Status divergence;                 ///< Why the table no longer is a copy of its topic, with the remedy.
+  Status conflict;                   ///< Why the topic's configs stop the table, with the remedy.
 };
 
 /// Errors: not_found, if the table is missing; those of loading it, and of reading its topic.

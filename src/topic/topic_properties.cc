@@ -8,6 +8,7 @@
 #include "base/byte_size.h"
 #include "base/closest_word.h"
 #include "model/default_retention.h"
+#include "model/table_config.h"
 #include "model/topic_config_table.h"
 #include "topic/append_rules.h"
 
@@ -110,6 +111,15 @@ void SetCleaningDefaults(const ConfigMap& before, ConfigMap& after, bool by_defa
   for (const auto& [name, value] : all.values) {
     if (before.contains(name) && !after.contains(name)) model::InheritCleaningConfig(after, name);
   }
+}
+
+Status CheckTableFormat(const ConfigMap& before, const ConfigMap& given) {
+  const std::optional<model::TableConfig> had = model::ParseTableConfig(before);
+  const std::optional<model::TableConfig> wanted = model::ParseTableConfig(given);
+  if (!had || !wanted || had->format == wanted->format) return OkStatus();
+  return InvalidArgument(
+      "a table cannot change its format; set lakestream.table to none, run \"lakestream table drop\", and then set the "
+      "new format");
 }
 
 std::vector<std::string> PrepareChange(StreamKind kind, const ConfigMap& stored, PropertyChange& change) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "lakestream/status.h"
 #include "lakestream/stream.h"
 
 // The properties that a topic gets besides those that its owner has given (docs/adr/0052-one-topic-layer.md).
@@ -19,6 +20,10 @@ bool WantsCleaning(const std::map<std::string, std::string>& properties);
 /// then follows the defaults of its configs, as it does for each whose value the change removes.
 void SetCleaningDefaults(const std::map<std::string, std::string>& before, std::map<std::string, std::string>& after,
                          bool by_default);
+
+/// A table keeps its format, so another one would only stop it. Errors: invalid_argument.
+Status CheckTableFormat(const std::map<std::string, std::string>& before,
+                        const std::map<std::string, std::string>& given);
 
 enum class StreamKind : std::uint8_t {
   kRaw,

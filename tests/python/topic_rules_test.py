@@ -39,6 +39,12 @@ class TopicRules(RulesTestCase):
         self.enterContext(warnings.catch_warnings(action="error", category=UserWarning))
         self.lake = self.open()
 
+    def test_a_table_keeps_its_format(self):
+        stream = self.lake.create_stream("t", properties={"lakestream.table": "json"})
+        self.assertRaisesRegex(ValueError, "cannot change its format", stream.set_properties, {"lakestream.table": "text"})
+        for value_format in ("json", "none", "text"):
+            stream.set_properties({"lakestream.table": value_format})
+
     def test_a_compact_policy_compacts_and_requires_keys(self):
         self.lake.create_stream("python", properties=COMPACT)
         self.lake.create_stream("python-later").set_properties(COMPACT)

@@ -243,8 +243,14 @@ class Gateway(GatewayTableTestCase):
         self.assertEqual(len(list((self.tmp / "data/tables").glob("t-*"))), 1)
 
         # The format is fixed, so changing it takes a new table, which starts from the oldest record.
-        self.run_command("stream", "set", "t", "lakestream.table=binary")
-        wait_until(lambda: metric(gateway, "failing_tables") == 1)
+        refused = self.run_command("stream", "set", "t", "lakestream.table=binary", status=2)
+        self.assertIn("cannot change its format", refused.stderr)
+        self.assertEqual(self.listed()["t"]["state"], "active")
+        for value_format in ("none", "binary"):
+            self.run_command("stream", "set", "t", f"lakestream.table={value_format}")
+        wait_until(lambda: metric(gateway, "failing_tables") == 1 and "another format than its topic" in gateway.log())
+        self.assertEqual(self.listed()["t"]["state"], "stopped")
+        self.assertIn("existing=text", self.run_command("table", "list").stderr)
         self.run_command("stream", "set", "t", "lakestream.table=none")
         wait_until(lambda: metric(gateway, "tables") == 0)
         self.run_command("table", "drop", "t")
@@ -472,6 +478,7 @@ class KeyCompactionTestCase(GatewayTableTestCase):
         create_topic(self.connection, "t", configs={"cleanup.policy": "compact"})
 
     def set_format(self, value_format, **more):
+        self.run_command("stream", "set", "t", "lakestream.table=none")
         self.run_command("stream", "set", "t", *(f"{n}={v}" for n, v in table_configs(value_format, **more).items()))
 
     def stall(self, **more):

@@ -30,11 +30,14 @@ JsonValue DescribeTable(const iceberg::TableRecord& record, const Result<iceberg
   const auto known = [&summary](std::int64_t iceberg::TableSummary::*number) {
     return summary.ok() ? JsonValue::Int((*summary).*number) : JsonValue::Null();
   };
-  const bool diverged =
-      summary.ok() && !summary->divergence.ok() && record.state != iceberg::TableRecord::State::kDropping;
+  std::string_view state = iceberg::TableStateName(record.state);
+  if (summary.ok() && record.state != iceberg::TableRecord::State::kDropping) {
+    if (!summary->conflict.ok()) state = "stopped";
+    if (!summary->divergence.ok()) state = "diverged";
+  }
   return JsonValue::Object()
       .Add("table", JsonValue::String(record.name))
-      .Add("state", JsonValue::String(diverged ? "diverged" : iceberg::TableStateName(record.state)))
+      .Add("state", JsonValue::String(state))
       .Add("rows", known(&iceberg::TableSummary::rows))
       .Add("files", known(&iceberg::TableSummary::data_files))
       .Add("lag", summary.ok() && summary->lag ? JsonValue::Int(*summary->lag) : JsonValue::Null())
@@ -50,7 +53,8 @@ Status PrintTables(Environment& environment, const TableListOptions& options) {
   JsonValue list = JsonValue::Array();
   for (const iceberg::TableRecord& record : records) {
     const Result<iceberg::TableSummary> summary = iceberg::SummarizeTable(tables, environment.catalog(), record);
-    const Status problem = summary.ok() ? summary->divergence : summary.status();
+    Status problem = summary.status();
+    if (summary.ok()) problem = summary->divergence.ok() ? summary->conflict : summary->divergence;
     if (!problem.ok() && !iceberg::IsExpectedOf(record, problem)) {
       environment.Warn(std::string(problem.With("table", record.name).message()));
     }

@@ -15,7 +15,6 @@
 #include "log/catalog/catalog_changes.h"
 #include "meta/record_update.h"
 #include "model/cleaning.h"
-#include "model/table_config.h"
 #include "runtime/when_all.h"
 #include "server/core/admin_log.h"
 #include "server/core/router.h"
@@ -95,16 +94,6 @@ AdminResult ApplyBrokerChange(const Settings& settings, const ConfigChange& chan
   return ApplyConfigChange(setting->syntax.type, normalize, current, change, properties);
 }
 
-/// A table keeps its format, so another one would only stop it.
-AdminResult CheckTableFormat(const Properties& before, const Properties& after) {
-  const std::optional<model::TableConfig> had = model::ParseTableConfig(before);
-  const std::optional<model::TableConfig> wanted = model::ParseTableConfig(after);
-  if (!had || !wanted || had->format == wanted->format) return {};
-  return {ErrorCode::kInvalidConfig,
-          "A table cannot change its format. Set lakestream.table to none, run \"lakestream table drop\", and then set "
-          "the new format."};
-}
-
 struct AlterMode {
   bool replace = false;  ///< configs that the request does not name lose their overrides
   bool validate_only = false;
@@ -131,7 +120,9 @@ Task<AdminResult> AlterTopic(TopicAdmin& admin, const RequestContext& context, P
       AdminResult applied = ApplyTopicChange(*configs, config, change.set);
       if (!applied.ok()) co_return applied;
     }
-    if (AdminResult kept = CheckTableFormat(own, change.set); !kept.ok()) co_return kept;
+    if (const Status kept = CheckTableFormat(own, change.set); !kept.ok()) {
+      co_return AdminResult{ErrorCode::kInvalidConfig, std::string(kept.message())};
+    }
     configs->ReplaceRemovedRetention(own, change.set);
     SetCleaningDefaults(own, change.set, !admin.adopted);
     const Status room = claim.Add(context, topic->name, TopicWeight(topic->partitions(), change.set));
