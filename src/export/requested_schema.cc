@@ -141,6 +141,7 @@ class ColumnFinder {
 
 void DeclareColumn(const RequestedType& requested, TableColumn* column) {
   column->declared = true;
+  column->placeholder = false;
   if (requested.epoch_unit != EpochUnit::kNone) {
     column->epoch_unit = requested.epoch_unit;
     column->epoch_unit_guessed = false;

@@ -76,7 +76,7 @@ struct TableColumn {
   // In tables only.
   bool is_map = false;       ///< Of a list, whose element is a struct of a key and a value.
   bool settled = false;      ///< The type cannot be widened.
-  bool placeholder = false;  ///< JSON text of a record that has no fields yet.
+  bool placeholder = false;  ///< JSON text of a field whose values have all been empty, so that it has no type yet.
   /// The field's latest name in a registry's schemas, if that is not `field`.
   std::string label = {};
   std::vector<std::string> aliases = {};  ///< Its other names there.
@@ -85,6 +85,8 @@ struct TableColumn {
 
   const std::string& latest_name() const { return label.empty() ? field : label; }
 };
+
+inline bool IsPlainList(const TableColumn& column) { return column.type == ColumnType::kList && !column.is_map; }
 
 /// The `field` of the column for decoded keys.
 inline constexpr std::string_view kKeyField = "\001key";

@@ -167,14 +167,16 @@ Status Retreat(const Table& table, const RewriteObstacle& obstacle, const Column
         .With("reason", reason.message());
   }
   const bool json = table.checkpoint().schema.format == ValueFormat::kJson;
+  TableColumn& scalar = IsPlainList(column) ? column.children[0] : column;
   if (obstacle.inexact && json && column.type == ColumnType::kDouble) {
     SetColumnType(column, WideDecimalColumn());
-  } else if (obstacle.inexact && !json && !HoldsBytes(column.type) && !IsNested(column.type)) {
-    SetColumnType(column, TableColumn());
+  } else if (obstacle.inexact && !json && !HoldsBytes(scalar.type) && !IsNested(scalar.type)) {
+    SetColumnType(scalar, TableColumn());
   } else {
     LogMessage(LogLevel::kWarning, "cannot widen a column, so values that do not fit it are parse errors", reason);
     SetColumnType(column, *leaf.before);
     column.settled = true;
+    column.placeholder = false;
   }
   return OkStatus();
 }

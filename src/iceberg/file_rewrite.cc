@@ -18,7 +18,10 @@ namespace {
 class FileRewriter {
  public:
   FileRewriter(const Table& table, const ColumnConversions& conversions, std::int64_t file_bytes, SnapshotDraft& draft)
-      : table_(table), conversions_(conversions), file_bytes_(file_bytes), draft_(draft), rows_(table) {}
+      : table_(table), conversions_(conversions), file_bytes_(file_bytes), draft_(draft), rows_(table) {
+    for (auto& [id, conversion] : conversions_)
+      conversion.json = table.checkpoint().schema.format == ValueFormat::kJson;
+  }
 
   /// An obstacle is unimplemented or corrupt.
   Status Run() {
@@ -85,7 +88,7 @@ class FileRewriter {
   }
 
   const Table& table_;
-  const ColumnConversions& conversions_;
+  ColumnConversions conversions_;
   const std::int64_t file_bytes_;
   SnapshotDraft& draft_;
   LiveRows rows_;

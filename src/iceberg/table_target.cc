@@ -111,11 +111,21 @@ class TableBatch final : public ExportBatch {
 
 void AdoptFieldTypes(const JsonValue& parent, const std::vector<TableColumn>& known, std::vector<TableColumn>& columns);
 
+/// Makes a placeholder the list or struct that `type` is. A struct needs one field, and values bring the others.
+void AdoptShape(const JsonValue& type, TableColumn& column) {
+  const std::vector<JsonValue>& fields = Member(type, "fields").items;
+  if (fields.empty() && type.Find("element") == nullptr) return;
+  TableColumn part = column;
+  part.field = part.name = fields.empty() ? "element" : Member(fields.front(), "name").text;
+  SetColumnType(column, TableColumn{"", "", fields.empty() ? ColumnType::kList : ColumnType::kStruct, {part}});
+}
+
 /// `type` is the column's in the table. `known` is null if the column is new to us.
 void AdoptType(const JsonValue& type, const TableColumn* known, TableColumn& column) {
   const std::vector<TableColumn> none;
   const std::vector<TableColumn>& children = known == nullptr ? none : known->children;
   if (type.kind == JsonValue::Kind::kObject) {
+    if (known == nullptr && column.placeholder) AdoptShape(type, column);
     if (column.type == ColumnType::kStruct) AdoptFieldTypes(type, children, column.children);
     if (column.type == ColumnType::kList) {
       AdoptType(Member(type, "element"), children.empty() ? nullptr : &children.front(), column.children.front());

@@ -51,11 +51,43 @@ class RegistryColumns(TopicColumnsTestCase):
         earlier = (1, 0.5, "é".encode(), Decimal("12.34"), [("k", 1)], "7")
         self.assertEqual(found, [earlier, (3.5, 0.1, b"\xff", Decimal("1.234"), [("k", 0.5)], "x"), earlier])
 
+    def test_a_scalar_that_becomes_a_list_keeps_its_column(self):
+        def array(items):
+            return {"type": "array", "items": items}
+
+        single = avro_record(tag=["null", "string"], n="long", box=avro_record("B", x="int"))
+        several = avro_record(tag=array("string"), n=array("double"), box=avro_record("B", x=array("int")))
+        old = [self.avro("t-value", single, {"tag": tag, "n": 1, "box": {"x": 2}}) for tag in ("[]", None)]
+        new = self.avro("t-value", several, {"tag": ["a", "b"], "n": [0.5], "box": {"x": []}})
+        one, two = [(tag, [1], {"x": [2]}) for tag in (["[]"], None)], (["a", "b"], [0.5], {"x": []})
+        self.assertEqual(self.both_ways("t", [*old, new, *old], "tag", "n", "box"), [*one, two, *one])
+        self.assertEqual(self.table.schema().as_arrow().names[5:-2], ["tag", "n", "box"])
+        self.assertEqual(self.both_ways("late", [new, *old], "tag", "n", "box"), [two, *one])
+
+        old = self.protobuf("p-value", "message M { string tag = 1; }", b"\x0a\x01a")
+        new = self.protobuf("p-value", "message M { repeated string tag = 1; }", b"\x0a\x01b\x0a\x01c")
+        self.assertEqual(self.both_ways("p", [old, new, old], "tag"), [(["a"],), (["b", "c"],), (["a"],)])
+
+        old, new = (
+            self.register("j-value", {"type": "object", "properties": {"n": kind}}, "JSON") + b'{"n":%s}' % value
+            for kind, value in (({"type": "integer"}, b"1"), (array({"type": "integer"}), b"[2,3]"))
+        )
+        self.assertEqual(self.both_ways("j", [old, new, old], "n"), [([1],), ([2, 3],), ([1],)])
+
+    def test_a_scalar_that_gets_another_shape_becomes_text(self):
+        old = self.avro("t-value", avro_record(v="int"), {"v": 1})
+        new = self.avro("t-value", avro_record(v=avro_record("V", a="int")), {"v": {"a": 2}})
+        self.assertEqual(self.both_ways("t", [old, new, old], "v"), [("1",), ('{"a":2}',), ("1",)])
+
     def test_a_long_that_no_double_holds_makes_text(self):
         self.topic("t", "schema")
         self.feed("t", self.avro("t-value", avro_record(n="long"), {"n": 2**60 + 1}))
         table = self.feed("t", self.avro("t-value", avro_record(n="double"), {"n": 0.5}))
         self.assertEqual(rows(table, "n"), [(str(2**60 + 1),), ("0.5",)])
+        self.topic("u", "schema")
+        self.feed("u", self.avro("u-value", avro_record(n="long"), {"n": 2**60 + 1}))
+        table = self.feed("u", self.avro("u-value", avro_record(n={"type": "array", "items": "double"}), {"n": [0.5]}))
+        self.assertEqual(rows(table, "n"), [([str(2**60 + 1)],), (["0.5"],)])
 
     def test_avro_aliases_rename_a_column(self):
         old = self.avro(
@@ -329,6 +361,14 @@ class Rebuild(TopicColumnsTestCase):
         self.run_command("stream", "drop", "t")
         self.assertEqual(self.rebuild("t"), [self.sent["t"], 0, 0])
         self.assert_numbers_once(self.loaded("t"), 0, self.sent["t"])
+
+    def test_empty_values_still_fix_no_type(self):
+        self.topic("t", "json")
+        self.feed("t", {"xs": [], "box": {}})
+        self.run_command("trim", "t", "--before", 1)
+        self.assertEqual(self.rebuild("t"), [1, 0, 0])
+        table = self.feed("t", {"xs": [1], "box": {"a": 2}})
+        self.assertEqual(rows(table, "xs", "box"), [([], {"a": None}), ([1], {"a": 2})])
 
     def test_a_damaged_file_leaves_the_table_as_it_is(self):
         self.topic("t", "json")

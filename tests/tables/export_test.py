@@ -175,7 +175,8 @@ class Export(TableTestCase):
             self.append(records)
             self.assertEqual(self.export("--value", "json")["parse_errors"], 0, records)
         found = rows(load(self.table), "discount", "tags", "before", "user")
-        self.assertEqual([row[:3] for row in found[:5]], [(None, None, None)] * 5)
+        blank = (None, [], {"id": None})
+        self.assertEqual([row[:3] for row in found[:5]], [blank, blank, (None,) * 3, (None,) * 3, blank])
         self.assertEqual(
             found[5:],
             [
@@ -187,12 +188,12 @@ class Export(TableTestCase):
     def test_a_declared_type_needs_no_value_and_nulls_in_a_list_are_kept(self):
         self.create()
         self.append([{"price": None, "xs": [None]}])
-        self.assertEqual(self.export("--value", "json", "--type", "price=double")["parse_errors"], 1)
+        self.assertEqual(self.export("--value", "json", "--type", "price=double")["parse_errors"], 0)
         self.append([{"price": 2, "xs": [None, 3]}])
         self.export()
         self.assertEqual(
             rows(load(self.table), "price", "xs", "raw_value"),
-            [(None, None, b'{"price": null, "xs": [null]}'), (2.0, [None, 3], None)],
+            [(None, [None], None), (2.0, [None, 3], None)],
         )
 
     def test_an_oversized_value_does_not_keep_others_from_getting_columns(self):

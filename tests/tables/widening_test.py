@@ -15,7 +15,7 @@ from tables import DAY, JANUARY_1, TableTestCase, data_files, harness, load, row
 import pyarrow
 import pyarrow.parquet
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat, ManifestContent, ManifestWriterV2
-from pyiceberg.types import StringType, UUIDType
+from pyiceberg.types import ListType, LongType, NestedField, StringType, StructType, UUIDType
 from s3_proxy import S3Proxy
 
 FIXED = ("partition", "offset", "timestamp", "key", "headers", "raw_value")
@@ -57,6 +57,15 @@ class Widening(TableTestCase):
         self.commit({"legs": [{"km": 0.5}]})
         [rewritten] = self.table.glob("data/*-w*.parquet")
         self.assertEqual(pyarrow.parquet.read_table(rewritten)["legs"].to_pylist(), sent[::-1])
+
+    def test_empty_values_get_the_type_of_later_ones(self):
+        self.create()
+        empty = {"xs": [], "box": {"a": None}, "php": [], "n": {}, "text": [], "day": [], "grid": [[], None]}
+        typed = {"xs": [1], "box": {"a": 1}, "php": {"b": 2}, "n": 3, "text": "x", "day": "2026-01-05", "grid": [[4]]}
+        self.assertEqual(rows(self.commit(empty), "xs", "box"), [("[]", '{"a":null}')])
+        self.commit(typed)
+        before = ([], {"a": None}, None, None, "[]", "[]", [[], None])
+        self.assertEqual(rows(self.commit(empty), *typed), [before, tuple(typed.values()), before])
 
     def test_no_value_is_rounded(self):
         self.create()
@@ -106,7 +115,7 @@ class Widening(TableTestCase):
 class Cuts(TableTestCase):
     """However records are cut into commits, the table has the same types, and the values that they said."""
 
-    seeds = range(2, 6)
+    seeds = (2, 3, 4, 5, 7, 9)
     KINDS = [
         lambda chance: chance.choice([chance.randrange(-9, 9)] * 5 + [chance.randrange(99) / 8]),
         lambda chance: chance.choice([7, 7, 7, 0.1, 2**60 + 1, -(2**63), 2**64 - 1]),
@@ -121,19 +130,29 @@ class Cuts(TableTestCase):
             return {f"f{n}": self.shape(chance, depth + 1) for n in range(chance.randint(2, 8 if depth == 0 else 3))}
         return [self.shape(chance, depth + 1)] if depth < 3 and kind < 0.4 else chance.choice(self.KINDS)
 
-    def value(self, chance, shape):
+    def value(self, chance, shape, empty=0.0):
+        """With the probability `empty`, a field has no content, and possibly another shape."""
+
+        def inner(part):
+            if chance.random() >= empty:
+                return self.value(chance, part, empty)
+            return chance.choice([None, [], {}, {"f0": None}, [None] if isinstance(part, list) else []])
+
         if isinstance(shape, dict):
             names = chance.sample(sorted(shape), chance.randint(1, len(shape)))
-            return {name: self.value(chance, shape[name]) for name in names}
+            return {name: inner(shape[name]) for name in names}
         if isinstance(shape, list):
-            return [self.value(chance, shape[0]) for _ in range(chance.randint(1, 3))]
+            return [inner(shape[0]) for _ in range(chance.randint(1, 3))]
         return shape(chance)
 
     def assert_says(self, found, said):
-        if isinstance(said, dict):
-            self.assertEqual({name for name, value in found.items() if value is not None}, set(said))
-            for name, value in said.items():
-                self.assert_says(found[name], value)
+        if said in (None, []) or (isinstance(said, dict) and said == dict.fromkeys(said)):
+            # Text keeps an empty value as it was written, and a column of another shape has null.
+            blank = dict.fromkeys(found) if isinstance(found, dict) else None
+            self.assertIn(found, [blank, json.dumps(said, separators=(",", ":"))])
+        elif isinstance(said, dict):
+            for name in found.keys() | said.keys():
+                self.assert_says(found.get(name), said.get(name))
         elif isinstance(said, list):
             for pair in zip(found, said, strict=True):
                 self.assert_says(*pair)
@@ -142,12 +161,23 @@ class Cuts(TableTestCase):
         else:
             self.assertEqual(found, Decimal(str(said)) if isinstance(found, Decimal) else said)
 
+    def stored(self, table):
+        """The rows of the files, without their nulls. Unlike pyiceberg, this tells every empty list from null."""
+
+        def pruned(value):
+            if isinstance(value, dict):
+                return {name: pruned(each) for name, each in value.items() if each is not None}
+            return [pruned(each) for each in value] if isinstance(value, list) else value
+
+        files = [pyarrow.parquet.read_table(file.file_path.removeprefix("file://")) for file in data_files(table)]
+        return {row["offset"]: pruned(row | {"timestamp": None}) for file in files for row in file.to_pylist()}
+
     def test_values_do_not_depend_on_commits(self):
         compared = 0
         for seed in self.seeds:
             chance = random.Random(seed)
             shape = self.shape(chance)
-            records = [self.value(chance, shape) for _ in range(16)]
+            records = [self.value(chance, shape, 0.6 / (1 + n) if seed % 2 else 0) for n in range(16)]
             results = []
             for cuts in ([], sorted(chance.sample(range(1, 16), 2)), [1, 2, 3, 5, 8]):
                 stream, self.table = f"s{seed}-{len(cuts)}", self.tmp / f"t{seed}-{len(cuts)}"
@@ -158,7 +188,8 @@ class Cuts(TableTestCase):
                 table = load(self.table)
                 found = [{name: nulled(row[name]) for name in row if name not in FIXED} for row in rows(table)]
                 leaves = [name for name in value_columns(table) if table.schema().find_type(name).is_primitive]
-                results.append((dict(zip(leaves, types_of(table, *leaves), strict=True)), found))
+                types = dict(zip(leaves, types_of(table, *leaves), strict=True))
+                results.append((types, found, self.stored(table)))
                 self.assertEqual(results[-1], results[0], f"seed {seed}, cuts {cuts}")
             for row, record in zip(results[0][1], records, strict=True):
                 # A field that begins with a time takes no other text.
@@ -265,6 +296,14 @@ class WideningBesideEngines(TableTestCase):
         self.assertEqual(rows(table, "ticket")[2][0].bytes, b"\xf0" * 16)
         self.assertEqual(rows(table, "n", row_filter="region = 'üs'"), [(2,)])
         self.assertIn(["üs"], [list(file.partition) for file in data_files(table)])
+
+    def test_an_empty_value_fits_another_engines_column(self):
+        with self.commit({"n": 1}).update_schema() as update:
+            update.add_column("xs", ListType(1, LongType(), element_required=False))
+            update.add_column("box", StructType(NestedField(1, "a", LongType()), NestedField(2, "b", StringType())))
+        self.commit({"xs": [], "box": {}})
+        found = rows(self.commit({"xs": [1], "box": {"b": 2}}), "xs", "box")
+        self.assertEqual(found[1:], [([], {"a": None, "b": None}), ([1], {"a": None, "b": "2"})])
 
     def test_deleted_rows_stay_deleted(self):
         table = self.commit(*({"n": n} for n in range(5000)))

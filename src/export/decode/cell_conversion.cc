@@ -105,6 +105,11 @@ bool AppendCell(const Cell& cell, ColumnValues& values) {
     values.AppendString(CellText(cell));
     return true;
   }
+  if (IsPlainList(*values.column)) {
+    if (!AppendCell(cell, values.children[0])) return false;
+    values.FinishCell();
+    return true;
+  }
   if (IsNested(type)) {
     if (type != kStruct || cell.type != kString || cell.bytes != "{}") return false;
     for (ColumnValues& child : values.children) child.AppendNull();

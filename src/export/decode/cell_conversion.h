@@ -23,7 +23,8 @@ struct Cell {
 std::string CellText(const Cell& cell);
 
 /// Appends nothing and returns false unless the column holds the value exactly. A date or timestamp column holds the
-/// years 1 to 9999. A string column takes every scalar as text, and a struct takes the text {}.
+/// years 1 to 9999. A string column takes every scalar as text, a list takes it as its only element, and a struct
+/// takes the text {}.
 bool AppendCell(const Cell& cell, ColumnValues& values);
 
 }  // namespace lakestream

@@ -23,7 +23,16 @@ constexpr std::size_t kBytesPerCell = 8;
 
 void PadColumns(std::vector<ColumnValues>& columns, std::size_t row) {
   for (ColumnValues& values : columns) {
-    if (values.size() == row) values.AppendNull();
+    if (values.size() != row) continue;
+    // A field that is not a list in this record has written to the element of its column.
+    if (IsPlainList(*values.column) && std::cmp_greater(values.children[0].size(), values.offsets.back())) {
+      if (values.children[0].valid.back() != 0) {
+        values.FinishCell();
+        continue;
+      }
+      values.Truncate(row);
+    }
+    values.AppendNull();
   }
 }
 
@@ -84,8 +93,9 @@ void ColumnWriter::BindMembers(const schema::Type& type, const std::vector<Table
 
 void ColumnWriter::Bind(const schema::Type& type, ColumnValues& values, Slot& slot) {
   const TableColumn& column = *values.column;
-  slot.values = &values;
   slot.natural = ColumnTypeFor(type, table_.native_types);
+  if (IsPlainList(column) && slot.natural != ColumnType::kList) return Bind(type, values.children[0], slot);
+  slot.values = &values;
   // Times are also checked against the range that engines read.
   slot.converts = table_.evolves &&
                   (slot.natural != column.type || type.scale != column.scale || column.type == ColumnType::kDate ||

@@ -5,7 +5,7 @@ namespace {
 
 class JsonDecoder final : public RowDecoder {
  public:
-  explicit JsonDecoder(const TableSchema& schema) : RowDecoder(schema), reader_({}, schema.evolves) {}
+  explicit JsonDecoder(const TableSchema& schema) : RowDecoder(schema), reader_(schema) {}
   std::string AppendRow(std::string_view value) override { return reader_.AppendRow(value, columns()); }
 
  private:
@@ -64,15 +64,15 @@ void JsonRowReader::ReadMembers(std::vector<ColumnValues>& fields, const Path* p
     if (index == fields.size()) {
       const std::string name(reader_.text());
       const JsonToken token = reader_.Next();
-      const bool empty = SkipJsonValue(reader_, token);
-      if (evolves_ ? !empty : token != JsonToken::kNull) Note(Path{parent, name}, "is not in the schema");
+      reader_.Finish(token);
+      if (token != JsonToken::kNull) Note(Path{parent, name}, "is not in the schema");
       continue;
     }
     expected = index + 1;
     ColumnValues& values = fields[index];
     const Path path{parent, values.column->field};
     if (values.size() == row) {
-      ReadValue(values, path, std::span(fields).subspan(index + 1));
+      ReadValue(reader_.Next(), values, path, std::span(fields).subspan(index + 1));
       continue;
     }
     Note(path, "appears more than once");
@@ -86,17 +86,20 @@ void JsonRowReader::ReadMembers(std::vector<ColumnValues>& fields, const Path* p
 }
 
 /// Appends one cell, also after a syntax error.
-void JsonRowReader::ReadValue(ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields) {
-  const JsonToken token = reader_.Next();
+void JsonRowReader::ReadValue(JsonToken token, ColumnValues& values, const Path& path,
+                              std::span<ColumnValues> later_fields) {
   if (token == JsonToken::kNull || token == JsonToken::kError) return values.AppendNull();
   const ColumnType type = values.column->type;
   if (type == ColumnType::kString) {
+    if (values.column->placeholder && grows_) return ReadPlaceholder(token, values, path);
     if (token == JsonToken::kString) return values.AppendString(reader_.text());
     reader_.Finish(token, &values.bytes);
   } else if (type == ColumnType::kStruct && token == JsonToken::kObject) {
     ReadMembers(values.children, &path);
   } else if (type == ColumnType::kList && token == JsonToken::kArray && !values.column->is_map) {
     return ReadList(values, path, later_fields);
+  } else if (wraps_ && IsPlainList(*values.column)) {
+    ReadValue(token, values.children[0], path, {});
   } else {
     return ReadScalar(token, values, path, later_fields);
   }
@@ -109,7 +112,7 @@ void JsonRowReader::ReadList(ColumnValues& values, const Path& path, std::span<C
   const std::size_t non_integers = non_integers_;
   const bool had_error = !error_.empty();
   const Path element{&path, {}, true};
-  while (reader_.NextElement()) ReadValue(values.children[0], element, {});
+  while (reader_.NextElement()) ReadValue(reader_.Next(), values.children[0], element, {});
   values.FinishCell();
   if (non_integers_ == non_integers) return;
   // Where an earlier release gave the field a second column, a list with fractions goes into that as a whole.
@@ -127,7 +130,8 @@ void JsonRowReader::ReadScalar(JsonToken token, ColumnValues& values, const Path
                                std::span<ColumnValues> later_fields) {
   const TableColumn& column = *values.column;
   // "12.50" is a number only if the user says so.
-  const bool takes_strings = column.declared || column.type == ColumnType::kDate || IsTimestamp(column.type);
+  const bool takes_strings = column.declared || column.type == ColumnType::kDate || column.type == ColumnType::kTime ||
+                             IsTimestamp(column.type);
   const bool scalar =
       token == JsonToken::kString ? takes_strings : token != JsonToken::kObject && token != JsonToken::kArray;
   const Fit fit = scalar ? values.AppendScalar(reader_.text(), ScalarNotation{'.', true}) : Fit::kNone;
@@ -142,9 +146,21 @@ void JsonRowReader::ReadScalar(JsonToken token, ColumnValues& values, const Path
     }
     ++non_integers_;
   }
+  // An empty value may also have come before the column had a type. One that follows a date makes the column text.
+  std::string text;
+  const bool may_be_empty = grows_ && !scalar && (column.type != ColumnType::kDate || column.declared);
+  reader_.Finish(token, may_be_empty ? &text : nullptr);
+  if (IsEmptyJson(text)) return values.AppendNull();
   if (error_.empty()) Note(path, DescribeMisfit(column, fit));
   if (fit == Fit::kNone) values.Reject();
-  reader_.Finish(token);
+}
+
+void JsonRowReader::ReadPlaceholder(JsonToken token, ColumnValues& values, const Path& path) {
+  std::string text;
+  reader_.Finish(token, &text);
+  if (IsEmptyJson(text)) return values.AppendString(text);
+  Note(path, "is not in the schema");
+  values.AppendNull();
 }
 
 void JsonRowReader::Note(const Path& path, std::string_view problem) {
@@ -153,17 +169,21 @@ void JsonRowReader::Note(const Path& path, std::string_view problem) {
 
 std::unique_ptr<RowDecoder> MakeJsonDecoder(const TableSchema& schema) { return std::make_unique<JsonDecoder>(schema); }
 
-bool SkipJsonValue(JsonReader& reader, JsonToken token, int depth) {
+bool SkipJsonMembers(JsonReader& reader) {
   bool empty = true;
-  if (token == JsonToken::kObject && depth < kMaxNestingDepth) {
-    while (reader.NextMember()) empty &= SkipJsonValue(reader, reader.Next(), depth + 1);
-  } else if (token == JsonToken::kArray && depth < kMaxNestingDepth) {
-    for (; reader.NextElement(); empty = false) SkipJsonValue(reader, reader.Next(), depth + 1);
-  } else {
+  while (reader.NextMember()) {
+    const JsonToken token = reader.Next();
     reader.Finish(token);
-    empty = token == JsonToken::kNull;
+    empty = empty && token == JsonToken::kNull;
   }
   return empty;
+}
+
+bool IsEmptyJson(std::string_view text) {
+  if (!text.starts_with('{') || !text.ends_with("null}")) return text == "[]" || text == "{}";
+  JsonReader reader;
+  reader.Open(text);
+  return SkipJsonMembers(reader) && reader.Close().empty();
 }
 
 }  // namespace lakestream

@@ -64,6 +64,12 @@ bool IsDecimalRecord(const Type& type) {
 /// A column of JSON text.
 TableColumn TextColumnFor(const std::string& field) { return TableColumn{field, field, ColumnType::kString, {}}; }
 
+void WrapInList(TableColumn& column) {
+  TableColumn list{"", "", ColumnType::kList, {TextColumnFor("element")}};
+  SetColumnType(list.children[0], column);
+  SetColumnType(column, list);
+}
+
 /// Describes the columns that a type would have in an empty table.
 class ColumnDesigner {
  public:
@@ -176,6 +182,7 @@ class ColumnMerger {
         SetColumnType(column, TextColumnFor(""));
         found = FindColumn(column, columns);
       }
+      if (found == columns.end() && evolves_) found = Reshape(column, columns);
       if (found != columns.end()) {
         Widen(std::move(column), *found);
       } else if (room_ > 0) {
@@ -223,6 +230,30 @@ class ColumnMerger {
     };
     const auto exact = find(false);
     return exact == columns.end() && evolves_ ? find(true) : exact;
+  }
+
+  /// Finds the column of a field whose shape has changed, and adapts both. A single value is a list of one, and where
+  /// the column has a scalar, any other shape is JSON text. Fails if the column has a struct, list or map there.
+  std::vector<TableColumn>::iterator Reshape(TableColumn& wanted, std::vector<TableColumn>& columns) {
+    const auto found = std::ranges::find(columns, wanted.field, &TableColumn::field);
+    if (found == columns.end()) return found;
+    TableColumn has = *found;
+    TableColumn needs = wanted;
+    const bool wraps = !IsNested(has.type) && IsPlainList(needs) && !has.declared && !has.settled;
+    if (wraps) WrapInList(has);
+    if (IsPlainList(has) && needs.type != ColumnType::kList) WrapInList(needs);
+    if (!CanBecome(has, needs, true)) {
+      const TableColumn* stored = &has;
+      TableColumn* part = &needs;
+      for (; IsPlainList(*stored) && IsPlainList(*part); part = part->children.data()) stored = stored->children.data();
+      // The stored values of a nested column cannot become text.
+      if (IsNested(stored->type) || !distinct_) return columns.end();
+      SetColumnType(*part, TextColumnFor(""));
+    }
+    changed_ = changed_ || wraps;
+    *found = std::move(has);
+    wanted = std::move(needs);
+    return found;
   }
 
   void Widen(TableColumn wanted, TableColumn& column) {
@@ -303,7 +334,11 @@ std::size_t FindColumnFor(std::string_view field, const Type& type, const std::v
   std::size_t best = columns.size();
   int best_rating = 0;
   for (std::size_t i = 0; i < columns.size(); ++i) {
-    const int rating = columns[i].field == field ? RateColumn(type, columns[i], table) : 0;
+    if (columns[i].field != field) continue;
+    const bool wraps = table.evolves && IsPlainList(columns[i]) &&
+                       ColumnTypeFor(type.WithoutNull(), table.native_types) != ColumnType::kList;
+    const int rating =
+        wraps ? std::min(RateColumn(type, columns[i].children[0], table), 1) : RateColumn(type, columns[i], table);
     if (rating > best_rating) best = i;
     best_rating = std::max(best_rating, rating);
   }
@@ -335,7 +370,10 @@ std::size_t FindColumnOf(const TableColumn& earlier, const std::vector<TableColu
     });
     if (found != columns.end()) return static_cast<std::size_t>(found - columns.begin());
   }
-  return columns.size();
+  const auto list = std::ranges::find_if(columns, [&](const TableColumn& column) {
+    return column.field == key && IsPlainList(column) && CanBecome(column.children[0], earlier, true);
+  });
+  return static_cast<std::size_t>(list - columns.begin());
 }
 
 bool ColumnGrowth::Add(std::string_view value, TableSchema* table, bool of_key) {

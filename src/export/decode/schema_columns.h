@@ -23,8 +23,9 @@ inline constexpr std::string_view kWholeValueField = "value";
 /// Adds what `table` lacks for records of `type`, as far as kMaxTableColumns allows. Returns whether it changed.
 ///
 /// Existing columns keep their order. New columns, also nested ones, go after their siblings. If the table `evolves`,
-/// a column follows its field's name, and a scalar is widened to a type that holds both. Otherwise only a decimal's
-/// precision may grow. A field whose type has changed beyond that gets another column with the same `field`.
+/// a column follows its field's name, and a scalar is widened to a type that holds both, such as a list. Otherwise only
+/// a decimal's precision may grow. A field whose type has changed beyond that gets another column with the same
+/// `field`.
 bool AddColumnsForType(const schema::Type& type, TableSchema* table, bool of_key = false, std::int32_t schema_id = 0);
 
 /// The same for the values in the columns of an earlier table. Several of those may share one column of `table`.

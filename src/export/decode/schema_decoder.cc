@@ -24,7 +24,9 @@ void HideOtherVersions(const schema::Type& type, const std::vector<TableColumn>&
     }
     const schema::Type* inner = field.type;
     const TableColumn* column = &columns[best];
-    for (; column->type == ColumnType::kList; column = column->children.data()) inner = inner->element;
+    for (; column->type == ColumnType::kList; column = column->children.data()) {
+      if (inner->element != nullptr) inner = inner->element;
+    }
     if (column->type == ColumnType::kStruct) HideOtherVersions(*inner, column->children, table, hidden);
   }
 }
@@ -98,7 +100,7 @@ class SchemaDecoder final : public RowDecoder {
       wrapper.fields.push_back(schema::Field{std::string(field), record.type});
       std::set<const TableColumn*> hidden;
       HideOtherVersions(whole ? wrapper : *record.type, table_.columns, table_, &hidden);
-      binding.json = std::make_unique<JsonRowReader>(std::move(hidden));
+      binding.json = std::make_unique<JsonRowReader>(table_, std::move(hidden));
     }
     if (!whole) return binding.json->AppendRow(schema::SchemaIdOf(value) ? value : record.body, columns());
     // Checked on its own first, or its text could end the object early.

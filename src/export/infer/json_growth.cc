@@ -16,6 +16,12 @@ namespace {
 
 TableColumn ColumnOfType(ColumnType type) { return TableColumn{"", "", type, {}}; }
 
+TableColumn PlaceholderColumn() {
+  TableColumn column{"element", "element", ColumnType::kString, {}};
+  column.placeholder = true;
+  return column;
+}
+
 /// Up to 17 digits are what some programs print of a double, although fewer would do.
 bool HasMoreDigitsThanDouble(const NumberText& number) {
   constexpr std::size_t kDoubleDigits = 17;
@@ -95,7 +101,7 @@ class JsonGrowth {
     return complete;
   }
 
-  /// The column for a field's first value, which `token` began. Nothing if that shows no type, or there is no room.
+  /// The column for a field's first value, which `token` began. Nothing if that is null, or there is no room.
   std::optional<TableColumn> Design(std::string field, JsonToken token, int depth) {
     TableColumn column{std::move(field), "element", ColumnType::kString, {}};
     const std::size_t bytes = token == JsonToken::kNull ? 0 : OwnMetadataBytes(column);
@@ -108,7 +114,11 @@ class JsonGrowth {
     const Room before = room_;
     if (token == JsonToken::kArray && depth < kMaxNestingDepth) {
       column.type = ColumnType::kList;
-      AddElements(column.children, depth);
+      const bool has_nulls = AddElements(column.children, depth) && column.children.empty();
+      if (const std::size_t more = OwnMetadataBytes(PlaceholderColumn()); has_nulls && more <= room_.bytes) {
+        column.children.push_back(PlaceholderColumn());
+        room_ = Room{room_.leaves - 1, room_.bytes - more};
+      }
     } else if (token == JsonToken::kObject && depth < kMaxNestingDepth) {
       column.type = ColumnType::kStruct;
       if (!AddMembers(column.children, depth)) {
@@ -119,10 +129,22 @@ class JsonGrowth {
       SetColumnType(column, FirstScalarType(token));
       reader_.Finish(token);
     }
+    if (IsNested(column.type) && column.children.empty()) SetColumnType(column, PlaceholderColumn());
     if (!IsNested(column.type)) --room_.leaves;
-    if (!IsNested(column.type) || !column.children.empty()) return column;
-    room_.bytes += bytes;
-    return std::nullopt;
+    return column;
+  }
+
+  void ReplacePlaceholder(TableColumn& column, JsonToken token, int depth) {
+    const Room before = room_;
+    room_ = Room{room_.leaves + 1, room_.bytes + OwnMetadataBytes(column)};
+    const std::optional<TableColumn> typed = Design(column.field, token, depth);
+    if (!typed || typed->placeholder) {
+      room_ = before;
+      return;
+    }
+    // As if the empty values had followed the date.
+    SetColumnType(column, typed->type == ColumnType::kDate ? ColumnOfType(ColumnType::kString) : *typed);
+    changed_ = true;
   }
 
   TableColumn FirstScalarType(JsonToken token) const {
@@ -138,18 +160,25 @@ class JsonGrowth {
     return time ? time->type : ColumnType::kString;
   }
 
-  void AddElements(std::vector<TableColumn>& element, int depth) {
-    while (reader_.NextElement()) {
+  /// Returns whether the array has any.
+  bool AddElements(std::vector<TableColumn>& element, int depth) {
+    bool any = false;
+    for (; reader_.NextElement(); any = true) {
       if (!element.empty()) {
         Widen(element[0], reader_.Next(), depth + 1);
       } else if (std::optional<TableColumn> first = Design("element", reader_.Next(), depth + 1)) {
         element.push_back(*std::move(first));
       }
     }
+    return any;
   }
 
   void Widen(TableColumn& column, JsonToken token, int depth) {
-    if (column.type == ColumnType::kList && token == JsonToken::kArray) return AddElements(column.children, depth);
+    if (column.placeholder) return ReplacePlaceholder(column, token, depth);
+    if (column.type == ColumnType::kList && token == JsonToken::kArray) {
+      AddElements(column.children, depth);
+      return;
+    }
     if (column.type == ColumnType::kStruct && token == JsonToken::kObject) {
       AddMembers(column.children, depth);
       return;

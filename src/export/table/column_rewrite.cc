@@ -7,6 +7,7 @@
 
 #include <utility>
 
+#include "export/decode/json_decoder.h"
 #include "export/table/arrow_cells.h"
 #include "export/table/arrow_fields.h"
 #include "export/table/value_decoder.h"
@@ -34,14 +35,23 @@ bool ChangeParts(FieldPtr& field, DataPtr& data, Change change) {
   return true;
 }
 
-bool ConvertField(const TableField& ids, const TableColumn& column, FieldPtr& field, DataPtr& data) {
+/// Appends what JsonRowReader would for `text`, which IsEmptyJson.
+void AppendEmptyJson(std::string_view text, ColumnValues& values) {
+  if (values.column->type != (text == "[]" ? ColumnType::kList : ColumnType::kStruct)) return values.AppendNull();
+  if (values.column->type == ColumnType::kStruct) {
+    for (ColumnValues& child : values.children) child.AppendNull();
+  }
+  values.FinishCell();
+}
+
+bool ConvertField(const TableField& ids, const TableColumn& column, bool json, FieldPtr& field, DataPtr& data) {
   const arrow::Type::type type = field->type()->id();
   const bool list = type == arrow::Type::LIST || type == arrow::Type::LARGE_LIST;
   if (column.type == ColumnType::kList && (column.is_map ? type == arrow::Type::MAP : list)) {
     const std::vector<TableColumn>& parts = column.is_map ? column.children[0].children : column.children;
     field = WithFieldId(field, ids.id);
     return ChangeParts(field, data, [&](std::size_t i, FieldPtr& part, DataPtr& cells) {
-      return ConvertField(ids.children[i], parts[i], part, cells);
+      return ConvertField(ids.children[i], parts[i], json, part, cells);
     });
   }
   const std::shared_ptr<arrow::Array> array = arrow::MakeArray(data);
@@ -50,7 +60,12 @@ bool ConvertField(const TableField& ids, const TableColumn& column, FieldPtr& fi
   for (std::int64_t row = 0; row < array->length(); ++row) {
     if (array->IsNull(row)) {
       values.AppendNull();
-    } else if (const std::optional<Cell> cell = CellAt(*array, row); !cell || !AppendCell(*cell, values)) {
+      continue;
+    }
+    const std::optional<Cell> cell = CellAt(*array, row);
+    if (cell && json && !HoldsBytes(column.type) && IsEmptyJson(cell->bytes)) {
+      AppendEmptyJson(cell->bytes, values);
+    } else if (!cell || !AppendCell(*cell, values)) {
       return false;
     }
   }
@@ -61,7 +76,8 @@ bool ConvertField(const TableField& ids, const TableColumn& column, FieldPtr& fi
 
 int ConvertWithin(const ColumnConversions& conversions, FieldPtr& field, DataPtr& data) {
   if (const auto found = conversions.find(FieldIdOf(*field)); found != conversions.end()) {
-    return ConvertField(found->second.field, found->second.column, field, data) ? 0 : found->first;
+    const ColumnConversion& to = found->second;
+    return ConvertField(to.field, to.column, to.json, field, data) ? 0 : found->first;
   }
   int failed = 0;
   if (field->type()->num_fields() == 0) return failed;

@@ -11,10 +11,11 @@
 
 namespace lakestream {
 
-/// What a field becomes: a scalar or a struct, possibly within lists and maps.
+/// What a field becomes: it was a scalar, possibly within lists and maps.
 struct ColumnConversion {
   TableField field;  ///< With the new IDs.
   TableColumn column;
+  bool json = false;  ///< The table's format is, so text may stand for an empty list or object.
 };
 /// By the ID that the field has in the files.
 using ColumnConversions = std::map<int, ColumnConversion>;

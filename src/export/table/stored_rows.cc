@@ -98,10 +98,10 @@ void AppendJsonValue(const TableColumn& column, const StoredColumn& stored, std:
   } else {
     const std::string text = CellText(*stored.cell(row));
     // Earlier releases made a field that began as null a column of JSON text.
-    const bool was_json = column.type == ColumnType::kString && target != nullptr &&
-                          target->type != ColumnType::kString && ParseJson(text, "").ok();
-    const bool quoted =
-        column.type == ColumnType::kString || column.type == ColumnType::kDate || IsTimestamp(column.type);
+    const bool was_json = column.placeholder || (column.type == ColumnType::kString && target != nullptr &&
+                                                 target->type != ColumnType::kString && ParseJson(text, "").ok());
+    const bool quoted = column.type == ColumnType::kString || column.type == ColumnType::kDate ||
+                        column.type == ColumnType::kTime || IsTimestamp(column.type);
     out += quoted && !was_json ? DumpJson(JsonValue::String(text)) : text;
   }
 }
@@ -151,9 +151,12 @@ class CellCopier {
       return nullptr;
     }
     if (!IsNested(column.type)) return AppendCell(*stored.cell(row), values) ? nullptr : &column;
-    if (values.column->type != column.type) return &column;
+    const bool wraps = column.type == ColumnType::kStruct && IsPlainList(*values.column);
+    if (values.column->type != column.type && !wraps) return &column;
     const TableColumn* failed = nullptr;
-    if (column.type == ColumnType::kStruct) {
+    if (wraps) {
+      failed = Copy(column, stored, row, values.children[0]);
+    } else if (column.type == ColumnType::kStruct) {
       failed = CopyMembers(column.children, stored.children, row, values.column->children, values.children);
     } else {
       for (std::int64_t i = stored.start(row); failed == nullptr && i < stored.start(row + 1); ++i) {

@@ -96,7 +96,7 @@ DecodedValues DecodeWithoutColumns(const arrow::BinaryArray& values) {
   for (std::int64_t row = 0; row < values.length(); ++row) {
     if (values.IsNull(row)) continue;
     reader.Open(values.GetView(row));
-    const bool empty = SkipJsonValue(reader, JsonToken::kObject);
+    const bool empty = SkipJsonMembers(reader);
     const std::string error = reader.Close();
     if (!error.empty() || !empty)
       decoded.errors.emplace(row, error.empty() ? "no field of the value has a column" : error);
