@@ -9,7 +9,7 @@ lakestream_library(iceberg
   SOURCES data_writer.cc file_catalog.cc rest_catalog.cc rest_client.cc row_retention.cc snapshot_expiry.cc
     table.cc table_commit.cc table_files.cc table_storage.cc
     table_target.cc upkeep.cc
-    column_changes.cc file_rewrite.cc live_rows.cc partition_writer.cc table_rebuild.cc
+    column_changes.cc column_names.cc file_rewrite.cc live_rows.cc partition_writer.cc table_rebuild.cc
   DEPS export iceberg_format objstore_s3
   PRIVATE_DEPS fmt::fmt runtime_posix)
 

@@ -6,6 +6,7 @@
 
 #include "base/invariant.h"
 #include "base/try.h"
+#include "iceberg/column_names.h"
 #include "iceberg/row_retention.h"
 #include "iceberg/snapshot_expiry.h"
 #include "runtime/backoff.h"
@@ -112,6 +113,7 @@ Task<Status> Table::Adopt(TableMetadata loaded) {
           .With("table", files_.location());
     }
     LS_ASSIGN(checkpoint_, DecodeExportCheckpoint(text, metadata_.file));
+    RestoreOwnNames(metadata_);
     return OkStatus();
   };
   LS_CO_TRY(co_await RunBlocking(runtime_, decode));
@@ -202,8 +204,11 @@ Task<Status> Table::PrepareColumns(std::vector<TableField>& fields, const Export
   if (exists_) {
     std::erase_if(schema.members, [](const JsonMember& member) { return member.name == "schema-id"; });
     schema.Add("schema-id", JsonValue::Int(NextSchemaId()));
+    properties.Add(kNamesProperty, JsonValue::String(EncodeFieldNames(schema, checkpoint.schema)));
     JsonValue updates = JsonValue::Array();
-    updates.Append(Update("add-schema", "schema", schema).Add("last-column-id", JsonValue::Int(last_id)))
+    updates
+        .Append(Update("add-schema", "schema", WithEngineNames(schema, metadata_))
+                    .Add("last-column-id", JsonValue::Int(last_id)))
         .Append(Update("set-current-schema", "schema-id", JsonValue::Int(-1)))
         .Append(Update("set-properties", "updates", properties));
     LS_CO_TRY(co_await Alter(catalog_->Commit(metadata_, updates)));
@@ -292,7 +297,7 @@ Task<Status> Table::Commit(const SnapshotDraft& draft, const ExportCheckpoint& c
   TableCommit commit(position(), draft.replaces);
   for (Action action = Action::kPublish; action != Action::kDone;) {
     if (action == Action::kPublish) {
-      action = commit.OnPublished(co_await Publish(draft, text));
+      action = commit.OnPublished(co_await Publish(draft, text, checkpoint.schema));
     } else if (action == Action::kBackOff) {
       const Status slept = co_await kCommitBackoff.Sleep(runtime_, files_.context, commit.attempts() - 1);
       action = commit.OnBackedOff(slept);
@@ -306,7 +311,7 @@ Task<Status> Table::Commit(const SnapshotDraft& draft, const ExportCheckpoint& c
   co_return commit.result();
 }
 
-Task<Status> Table::Publish(const SnapshotDraft& draft, const std::string& checkpoint) {
+Task<Status> Table::Publish(const SnapshotDraft& draft, const std::string& checkpoint, const TableSchema& ours) {
   const std::int64_t sequence = Member(metadata_.json, "last-sequence-number").integer + 1;
   std::vector<ManifestFile> manifests = draft.added;
   for (ManifestFile& manifest : manifests) {
@@ -321,7 +326,7 @@ Task<Status> Table::Publish(const SnapshotDraft& draft, const std::string& check
   const std::string list = NewFileName(runtime_.random, "metadata", last_commit() + 1, "-list.avro");
   JsonValue updates;
   const auto encode = [&] {
-    updates = SnapshotUpdates(draft, checkpoint, list);
+    updates = SnapshotUpdates(draft, checkpoint, ours, list);
     const JsonValue* const parent = metadata_.current_snapshot();
     const JsonValue parent_id = parent == nullptr ? JsonValue() : Member(*parent, "snapshot-id");
     return EncodeManifestList(manifests, {{"snapshot-id", std::to_string(draft.id)},
@@ -335,24 +340,26 @@ Task<Status> Table::Publish(const SnapshotDraft& draft, const std::string& check
   co_return co_await Adopt(std::move(committed));
 }
 
-JsonValue Table::SnapshotUpdates(const SnapshotDraft& draft, const std::string& checkpoint,
+JsonValue Table::SnapshotUpdates(const SnapshotDraft& draft, const std::string& checkpoint, const TableSchema& ours,
                                  const std::string& list) const {
   const std::int64_t commit = last_commit() + 1;
   const std::int64_t sequence = Member(metadata_.json, "last-sequence-number").integer + 1;
   const JsonValue* const parent = metadata_.current_snapshot();
   const std::int64_t now_ms =
       std::max(ToMillis(runtime_.clock.Wall()), Member(metadata_.json, "last-updated-ms").integer);
+  const JsonValue& schema = draft.columns ? draft.columns->schema : metadata_.schema();
   JsonValue snapshot = JsonValue::Object();
   snapshot.Add("snapshot-id", JsonValue::Int(draft.id));
   if (parent != nullptr) snapshot.Add("parent-snapshot-id", Member(*parent, "snapshot-id"));
   snapshot.Add("sequence-number", JsonValue::Int(sequence))
       .Add("timestamp-ms", JsonValue::Int(now_ms))
       .Add("manifest-list", JsonValue::String(files_.UriOf(list)))
-      .Add("schema-id", Member(draft.columns ? draft.columns->schema : metadata_.schema(), "schema-id"))
+      .Add("schema-id", Member(schema, "schema-id"))
       .Add("summary", Summarize(draft, parent, commit));
   const std::int64_t missing = NumberIn(metadata_.properties(), kMissingProperty).value_or(0) + draft.missing_records;
   JsonValue properties = JsonValue::Object();
   properties.Add(kCheckpointProperty, JsonValue::String(checkpoint))
+      .Add(kNamesProperty, JsonValue::String(EncodeFieldNames(schema, ours)))
       .Add(kCommitProperty, NumberText(commit))
       .Add(kSequenceProperty, NumberText(sequence))
       .Add(kMissingProperty, NumberText(missing));
@@ -362,7 +369,7 @@ JsonValue Table::SnapshotUpdates(const SnapshotDraft& draft, const std::string& 
     const SchemaDraft& columns = *draft.columns;
     if (!columns.replaced_fields.empty()) properties.Add(kReplacedProperty, JsonValue::String(columns.replaced_fields));
     updates
-        .Append(Update("add-schema", "schema", columns.schema)
+        .Append(Update("add-schema", "schema", WithEngineNames(columns.schema, metadata_))
                     .Add("last-column-id", JsonValue::Int(columns.last_column_id)))
         .Append(Update("set-current-schema", "schema-id", JsonValue::Int(-1)));
   }

@@ -121,8 +121,9 @@ class Table {
   /// Adopts the result of a commit that has no rows.
   Task<Status> Alter(Task<Result<TableMetadata>> commit);
   TablePosition position() const;
-  Task<Status> Publish(const SnapshotDraft& draft, const std::string& checkpoint);
-  JsonValue SnapshotUpdates(const SnapshotDraft& draft, const std::string& checkpoint, const std::string& list) const;
+  Task<Status> Publish(const SnapshotDraft& draft, const std::string& checkpoint, const TableSchema& ours);
+  JsonValue SnapshotUpdates(const SnapshotDraft& draft, const std::string& checkpoint, const TableSchema& ours,
+                            const std::string& list) const;
   void NoteRowTimes(std::int64_t now_ms, JsonValue& properties) const;
 
   Runtime& runtime_;

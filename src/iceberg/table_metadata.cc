@@ -168,7 +168,7 @@ Result<TableMetadata> TableMetadata::Check(JsonValue json, std::string file) {
   return metadata;
 }
 
-const JsonValue& TableMetadata::schema() const {
+const JsonValue& TableMetadata::stored_schema() const {
   const JsonValue* const found =
       FindById(Member(json, "schemas"), "schema-id", Member(json, "current-schema-id").integer);
   return found == nullptr ? Member(json, "") : *found;

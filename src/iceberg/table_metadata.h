@@ -33,14 +33,17 @@ struct TableMetadata {
   const std::string& location() const { return Member(json, "location").text; }
   const JsonValue& properties() const { return Member(json, "properties"); }
   const std::vector<JsonValue>& snapshots() const { return Member(json, "snapshots").items; }
-  const JsonValue& schema() const;
+  /// The current schema, with our names for the columns that another engine has renamed.
+  const JsonValue& schema() const { return own_schema ? *own_schema : stored_schema(); }
+  const JsonValue& stored_schema() const;
   /// Each is null if there is none.
   const JsonValue* FindSnapshot(const JsonValue& id) const;
   const JsonValue* current_snapshot() const { return FindSnapshot(Member(json, "current-snapshot-id")); }
   const JsonValue* FindSpec(std::int64_t id) const { return FindById(Member(json, "partition-specs"), "spec-id", id); }
 
   JsonValue json;
-  std::string file;  ///< The URI of the metadata file.
+  std::string file;                          ///< The URI of the metadata file.
+  std::optional<JsonValue> own_schema = {};  ///< Set only if the names differ (column_names.h).
 };
 
 /// Sets the IDs of `fields` from the columns of the same names in `schema`, and adds those that it lacks, counting up

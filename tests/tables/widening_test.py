@@ -297,6 +297,32 @@ class WideningBesideEngines(TableTestCase):
         self.assertEqual(rows(table, "n", row_filter="region = 'üs'"), [(2,)])
         self.assertIn(["üs"], [list(file.partition) for file in data_files(table)])
 
+    def test_columns_that_another_engine_renamed_keep_their_values(self):
+        with self.commit({"n": 1, "a": "a", "b": "b", "legs": [{"km": 1}], "old": 1}).update_schema() as update:
+            for old, new in (("n", "total"), ("legs.km", "far"), ("timestamp", "at"), ("a", "c"), ("old", "new")):
+                update.rename_column(old, new)
+        with self.load().update_schema() as update:
+            update.rename_column("b", "a")
+            update.add_column("old", StringType())
+        names = self.load().schema().column_names
+        table = self.commit({"n": 2, "a": "a", "b": "b", "legs": [{"km": 2}], "old": 2})
+        self.assertEqual(table.schema().column_names, names)
+        # They are also widened under their new names, which a new field cannot take.
+        self.commit({"n": 2.5, "legs": [{"km": 0.5}], "total": "other"})
+        table = self.commit({"total": "again"})
+        self.assertEqual(set(table.schema().column_names) ^ set(names), {"total_2"})
+        self.assertEqual(
+            [nulled(list(row)) for row in rows(table, "total", "c", "a", "legs", "new", "old", "total_2")],
+            [
+                [1, "a", "b", [{"far": 1}], 1, None, None],
+                [2, "a", "b", [{"far": 2}], 2, None, None],
+                [2.5, None, None, [{"far": 0.5}], None, None, "other"],
+                [None, None, None, None, None, None, "again"],
+            ],
+        )
+        self.assertEqual(len(rows(table, row_filter="at = '2024-01-01T00:00:00+00:00'")), 4)
+        self.assertEqual(len(table.specs()), 1)
+
     def test_an_empty_value_fits_another_engines_column(self):
         with self.commit({"n": 1}).update_schema() as update:
             update.add_column("xs", ListType(1, LongType(), element_required=False))
