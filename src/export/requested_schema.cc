@@ -177,9 +177,10 @@ Result<RequestedType> ParseRequestedType(std::string_view text) {
   }
   const ColumnType type = FindColumnType(name).value_or(ColumnType::kStruct);
   const bool stray_arguments = open != std::string::npos && type != ColumnType::kDecimal && !IsTimestamp(type);
-  if (type > ColumnType::kTimestampTz || stray_arguments || equals == 0 || !IsUtf8(text)) {
+  if ((type > ColumnType::kTimestampTz && type != ColumnType::kTime) || stray_arguments || equals == 0 ||
+      !IsUtf8(text)) {
     return InvalidArgument(
-        "must be COLUMN=TYPE, where TYPE is string, int64, double, decimal(P,S), boolean, date, timestamp or "
+        "must be COLUMN=TYPE, where TYPE is string, int64, double, decimal(P,S), boolean, date, time, timestamp or "
         "timestamptz");
   }
   RequestedType requested{std::string(text.substr(0, equals)), type};

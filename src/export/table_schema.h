@@ -27,7 +27,7 @@ enum class ColumnType : std::uint8_t {
   kTimestampTz,  ///< an instant, in UTC
   kList,
   kStruct,
-  // Only from a registry's schema.
+  // Only from a registry's schema, except for a declared time.
   kBinary,
   kFloat,
   kTime,

@@ -52,7 +52,7 @@ bool IsDeclarableType(const TermCall& type) {
   const std::vector<std::string>& arguments = type.arguments;
   if (!type.bracketed) {
     constexpr auto kNames = std::to_array<std::string_view>(
-        {"string", "int64", "double", "decimal", "boolean", "date", "timestamp", "timestamptz"});
+        {"string", "int64", "double", "decimal", "boolean", "date", "time", "timestamp", "timestamptz"});
     return std::ranges::count(kNames, type.name) > 0;
   }
   if (type.name == "decimal" && arguments.size() == 2) {
@@ -91,8 +91,8 @@ Result<std::vector<std::string>> ParseTableTypes(std::string_view text) {
     const std::string field(TrimSpace(std::string_view(item).substr(0, equals)));
     if (equals == std::string::npos || field.empty() || !IsDeclarableType(TermCall(item.substr(equals + 1)))) {
       return InvalidArgument(
-          "must be a list of FIELD=TYPE, where TYPE is string, int64, double, decimal(P,S), boolean, date, timestamp "
-          "or timestamptz");
+          "must be a list of FIELD=TYPE, where TYPE is string, int64, double, decimal(P,S), boolean, date, time, "
+          "timestamp or timestamptz");
     }
     if (std::ranges::count(fields, field) > 0) return InvalidArgument("must name each field once");
     item.replace(0, equals, field);

@@ -67,7 +67,8 @@ class _EveryType:
         self.topic("typed", "schema", partitioning="day, bucket(4, city), identity(born)")
         common = {"f": "float", "u": logical("string", "uuid"), "m": {"type": "map", "values": "int"}, "city": "string"}
         common["born"] = logical("int", "io.debezium.time.Date")
-        value = {"f": 0.5, "u": self.UUID, "m": {"k": 2}, "city": "Oslo", "born": 1}
+        common["opens"] = logical("int", "time-millis")
+        value = {"opens": 3_600_000, "f": 0.5, "u": self.UUID, "m": {"k": 2}, "city": "Oslo", "born": 1}
         key = self.avro("typed-key", avro_record("K", id="int"), {"id": 7})
         self.feed(
             "typed", *[self.avro("typed-value", avro_record(late="long", **common), value | {"late": 12})] * 3, key=key
@@ -76,8 +77,8 @@ class _EveryType:
         return self.feed("typed", self.avro("typed-value", later, value | {"delay": 30.5, "city": "Lima"}), key=key)
 
     def assert_sql(self, sql, table):
-        totals = "avg(delay), sum(f), sum(m['k']), sum(decoded_key.id), cast(max(born) AS string)"
-        self.assertEqual(sql(f"SELECT {totals} FROM {table}"), [[16.625, 2, 8, 28, "1970-01-02"]])
+        totals = "avg(delay), sum(f), sum(m['k']), sum(decoded_key.id), cast(max(born) AS string), max(opens)"
+        self.assertEqual(sql(f"SELECT {totals} FROM {table}"), [[16.625, 2, 8, 28, "1970-01-02", "01:00:00"]])
         flat = f"SELECT delay, cast(u AS string) FROM {table} WHERE timestamp > '2024-01-01' AND u = '{self.UUID}'"
         self.assertEqual(sql(f"{flat} AND city = 'Lima'"), [[30.5, self.UUID]])
         self.assertEqual(sql(f"{flat} AND city = 'Oslo' AND born = '1970-01-02'"), [[12, self.UUID]] * 3)
@@ -111,7 +112,7 @@ class DuckDbDeep(TopicColumnsTestCase, _EveryType):
     def test_attaches_and_reads_every_type(self):
         self.fill()
         self.assert_sql(self.sql, 'lake."default".typed')
-        self.topic("times", "schema")
+        self.topic("times", "schema", types="t=time")
         self.feed("times", self.avro("times-value", avro_record(t=logical("int", "time-millis")), {"t": 1500}))
         self.run_command("table", "rebuild", "times")
         self.assertEqual(self.sql('SELECT count(*), max(t)::string FROM lake."default".times'), [[1, "00:00:01.5"]])

@@ -307,7 +307,7 @@ void DefineExport(Command& root) {
   command
       .Custom("--type", std::bind_front(StoreColumnType, schema),
               "Set the type of a column, or of a nested field such as order.items[].price:\n"
-              "string, int64, double, decimal(P,S), boolean, date, timestamp or timestamptz")
+              "string, int64, double, decimal(P,S), boolean, date, time, timestamp or timestamptz")
       .Value("COLUMN=TYPE")
       .Repeated();
   command

@@ -58,6 +58,13 @@ Fit ConvertTime(std::string_view text, const TableColumn& column, ScalarNotation
   return column.type == ColumnType::kTimestampTz && notation.json ? Fit::kApproximate : Fit::kNone;
 }
 
+Fit ConvertTimeOfDay(std::string_view text, std::int64_t* word) {
+  const std::optional<TimeText> time = ParseTimeText(std::string("1970-01-01T").append(text));
+  if (!time || time->type != ColumnType::kTimestamp || time->micros >= kMicrosPerDay) return Fit::kNone;
+  *word = time->micros;
+  return Fit::kExact;
+}
+
 Fit ConvertDouble(std::string_view text, const TableColumn& column, ScalarNotation notation, std::int64_t* word) {
   NumberText number;
   double value = 0;
@@ -85,6 +92,7 @@ Fit ConvertToWord(std::string_view text, const TableColumn& column, ScalarNotati
     case ColumnType::kBoolean:
       if (column.declared && (text == "0" || text == "1")) return StoreIfPresent(text[0] - '0', word);
       return StoreIfPresent(ParseBooleanText(text), word);
+    case ColumnType::kTime: return ConvertTimeOfDay(text, word);
     case ColumnType::kDate:
     case ColumnType::kTimestamp:
     case ColumnType::kTimestampTz: return ConvertTime(text, column, notation, word);

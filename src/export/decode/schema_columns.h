@@ -56,7 +56,7 @@ inline bool HasMembers(const schema::Type& type) {
          (type.kind == schema::Kind::kUnion && type.element == nullptr);
 }
 
-/// The type of a new column for values of `type`, which is not a union with null.
+/// The column type that holds values of `type` unconverted. `type` is not a union with null.
 ColumnType ColumnTypeFor(const schema::Type& type, bool native_types);
 
 /// The index of the column for a field, or columns.size() if none can hold its values.
