@@ -31,6 +31,11 @@ Result<std::string> StoreNameOf(std::string location) {
   return location.substr(0, path) + s3::UriEncodePath(location.substr(path));
 }
 
+bool IsOnAnotherCloud(std::string_view location) {
+  return location.find("://") != std::string_view::npos && !location.starts_with("s3") &&
+         !location.starts_with("file:");
+}
+
 /// From the longest matching prefix among the storage credentials, or else from the table's configuration.
 std::optional<s3::Credentials> VendedKeys(const JsonValue& response) {
   const std::string folder = Member(Member(response, "metadata"), "location").text + "/";
@@ -100,6 +105,12 @@ Result<std::optional<TableFiles>> OpenTableStorage(const TableFiles& requested, 
   TableFiles files = requested;
   files.folder.clear();
   files.placed = NameWithin(requested.location(), location) != "";
+  if (UsesVendedCredentials() && IsOnAnotherCloud(location)) {
+    return InvalidArgument(
+               "vended credentials are supported only on S3; unset LAKESTREAM_CATALOG_VENDED_CREDENTIALS, and give "
+               "this process credentials of its own")
+        .With("location", location);
+  }
   const std::optional<s3::Credentials> keys = UsesVendedCredentials() ? VendedKeys(response) : std::nullopt;
   if (!files.placed && !(keys && IsS3Url(requested.location()))) return std::optional<TableFiles>();
   LS_ASSIGN(const std::string name, StoreNameOf(files.placed ? location : requested.location()));

@@ -214,6 +214,20 @@ class OutsideCatalogs(GatewayTableTestCase):
         self.assertEqual(({realm for realm, _ in seen}, set(grants)), ({"north"}, {None}))
         self.assertNotEqual(seen[2][1], seen[1][1])
 
+    def test_vended_credentials_for_other_clouds_are_refused(self):
+        def front(request):
+            status, response = self.forward(request)
+            if "metadata" in (response or {}):
+                response["metadata"]["location"] = location
+            return status, response
+
+        self.env["LAKESTREAM_CATALOG_VENDED_CREDENTIALS"] = "true"
+        self.create()
+        self.append_numbers(0, 1)
+        options = self.options(front)
+        for location in ("gs://bucket/s", "abfss://container@account.invalid/s"):
+            self.assertIn("vended credentials are supported only on S3", self.refusal(options), location)
+
     def test_vended_credentials_are_used_and_renewed(self):
         folder = f"s3://{self.minio.bucket}/{self.namespace}"
         arns = [f"arn:aws:s3:::{self.minio.bucket}", f"arn:aws:s3:::{self.minio.bucket}/{self.namespace}/*"]
