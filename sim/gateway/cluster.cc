@@ -90,6 +90,7 @@ void Cluster::StartClients() {
 Task<void> Cluster::RunTableWorkloads() {
   co_await CreateTopicWithTable(AddClient("admin"));
   StartKeyWriters();
+  if (world_.plan().table_widens) Spawn("queries", QueryTable(world_));
   if (world_.plan().backup_after) restore_ = co_await BackUpMetadata(world_);
 }
 

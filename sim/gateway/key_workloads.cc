@@ -19,6 +19,7 @@
 #include "kafka/records/record_cursor.h"
 #include "log/upkeep/upkeep.h"
 #include "runtime/gate.h"
+#include "sim/gateway/table_workloads.h"
 #include "sim/world.h"
 #include "topic/cleaning/key_cleaner.h"
 
@@ -118,8 +119,9 @@ class Writer {
     for (std::uint64_t left = 1 + client_.random().Below(4); left > 0; --left, ++identity_.base_sequence) {
       const KeyedRecord record{partition_, static_cast<int>(client_.random().Below(kKeys)),
                                client_.random().Below(5) == 0};
+      const std::string text = client_.world().plan().table_widens ? WideningValue(std::ssize(written_)) : "v";
       const std::optional<std::string_view> value =
-          record.tombstone ? std::nullopt : std::optional<std::string_view>("v");
+          record.tombstone ? std::nullopt : std::optional<std::string_view>(text);
       LS_INVARIANT(builder.Append(std::ssize(written_), std::to_string(record.key), value).ok(), "it fits");
       pending_.push_back(written_.size());
       written_.emplace_back(record).open = id_.has_value();

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <utility>
 
 #include "base/invariant.h"
@@ -31,8 +32,26 @@ Task<std::optional<iceberg::TableRecord>> FindTable(World& world) {
   co_return *record;
 }
 
+std::map<std::string, double> WideningFields(std::int64_t place) {
+  const std::int64_t field = place / 16;
+  const auto number = static_cast<double>(place);
+  return {{fmt::format("n{}", field + 1), number}, {fmt::format("n{}", field), number + 0.5}};
+}
+
+/// Engines find a column in a file by its ID, and would miss a value under any other.
+Status CheckNumbers(World& world, const JsonValue& schema, const TableRow& row, const RowNumbers& numbers) {
+  std::map<std::string, double> found;
+  for (const auto& [id, number] : numbers) {
+    const JsonValue* const field = iceberg::FindStructField(schema, id);
+    if (field != nullptr) found[iceberg::Member(*field, "name").text] = number;
+  }
+  const bool tombstone = world.evidence().kafka.keys.written.at(static_cast<std::size_t>(row.place)).tombstone;
+  if (tombstone ? found.empty() : found == WideningFields(row.place)) return OkStatus();
+  return Corrupt("a row does not have the values of its record").With("record", row.place);
+}
+
 /// Blocks.
-Status ReadRows(iceberg::TopicTables& tables, const iceberg::TableRecord& record, TableReading& reading) {
+Status ReadRows(World& world, iceberg::TopicTables& tables, const iceberg::TableRecord& record, TableReading& reading) {
   LS_ASSIGN(const std::unique_ptr<iceberg::Table> table, tables.Open(record, OpContext()));
   LS_TRY(Wait(table->Refresh()));
   if (!table->exists()) return NotFound("the table is missing");
@@ -44,9 +63,13 @@ Status ReadRows(iceberg::TopicTables& tables, const iceberg::TableRecord& record
       if (entry.status != iceberg::ManifestEntry::State::kDeleted) files.push_back(entry.path);
     }));
   }
+  std::vector<RowNumbers> numbers;
   for (const std::string& file : files) {
     LS_ASSIGN(const Buffer bytes, Wait(table->Read(file)));
-    LS_TRY(DecodeTableRows(bytes, reading.rows));
+    LS_TRY(DecodeTableRows(bytes, reading.rows, numbers));
+  }
+  for (std::size_t i = 0; world.plan().table_widens && i < numbers.size(); ++i) {
+    LS_TRY(CheckNumbers(world, table->metadata().schema(), reading.rows[i], numbers[i]));
   }
   return OkStatus();
 }
@@ -65,8 +88,8 @@ Task<Status> WithTable(World& world, Call call) {
 }
 
 Task<void> ReadTable(World& world, TableReading reading) {
-  const auto read = [&reading](iceberg::TopicTables& tables, const iceberg::TableRecord& record) {
-    return ReadRows(tables, record, reading);
+  const auto read = [&](iceberg::TopicTables& tables, const iceberg::TableRecord& record) {
+    return ReadRows(world, tables, record, reading);
   };
   const Status status = co_await WithTable(world, read);
   if (!status.ok()) reading.error = status.ToString();
@@ -104,7 +127,7 @@ Task<void> CreateTopicWithTable(KafkaClient& client) {
       {"segment.ms", "1000"},
       {"max.compaction.lag.ms", "2000"},
       {"retention.ms", "8000"},
-      {"lakestream.table", "binary"},
+      {"lakestream.table", plan.table_widens ? "json" : "binary"},
       {"lakestream.table.commit.interval.ms", std::to_string(ToMillis(plan.table_interval.value_or(plan.time)))},
       {"lakestream.table.max.wait.ms", std::to_string(ToMillis(plan.table_wait))}};
   // What is deleted before a table begins is no gap in it, so the writers wait for it.
@@ -113,6 +136,21 @@ Task<void> CreateTopicWithTable(KafkaClient& client) {
     wire::CreateTopicsResponse response;
     (void)co_await client.Call(client.AnyHost(), request, 7, response);
     record = co_await tabled::FindTable(client.world());
+  }
+}
+
+std::string WideningValue(std::int64_t place) {
+  std::string text;
+  for (const auto& [name, number] : tabled::WideningFields(place)) {
+    text += fmt::format("{}\"{}\":{}", text.empty() ? '{' : ',', name, number);
+  }
+  return text + '}';
+}
+
+Task<void> QueryTable(World& world) {
+  while (world.goes_on()) {
+    co_await tabled::ReadTable(world, TableReading());
+    (void)co_await SleepFor(world.far().runtime, OpContext(), std::chrono::seconds(10));
   }
 }
 

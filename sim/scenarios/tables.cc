@@ -31,11 +31,18 @@ void FillRestores(Plan& plan, Random& random) {
   plan.backup_after = 40 + random.Below(70);
 }
 
+void FillWidening(Plan& plan, Random& random) {
+  FillTables(plan, random);
+  plan.operations = 30;
+  plan.table_widens = true;
+}
+
 const ScenarioRegistration kRegistered[] = {
     ScenarioRegistration(
         {"gateway_tables", "a table follows a topic that expires and is compacted by key", FillTables}),
     ScenarioRegistration(
         {"gateway_table_restores", "the same, and a backup is restored under the table", FillRestores}),
+    ScenarioRegistration({"gateway_table_widening", "a table's columns are widened while it is queried", FillWidening}),
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <vector>
 
 #include "lakestream/buffer.h"
@@ -8,7 +9,10 @@
 
 namespace lakestream::sim {
 
-/// Adds the rows of one of a table's Parquet files. Errors: corrupt.
-Status DecodeTableRows(const Buffer& file, std::vector<TableRow>& rows);
+/// The numbers in a row's value, by field ID.
+using RowNumbers = std::map<int, double>;
+
+/// Adds the rows of one of a table's Parquet files, and the numbers of each. Errors: corrupt.
+Status DecodeTableRows(const Buffer& file, std::vector<TableRow>& rows, std::vector<RowNumbers>& numbers);
 
 }  // namespace lakestream::sim
