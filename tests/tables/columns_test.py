@@ -74,6 +74,14 @@ class RegistryColumns(TopicColumnsTestCase):
         )
         self.assertEqual(self.both_ways("j", [old, new, old], "n"), [([1],), ([2, 3],), ([1],)])
 
+    def test_a_scalar_that_becomes_a_union_is_its_branch(self):
+        old = [self.avro("t-value", avro_record(v=["null", "int"]), {"v": v}) for v in (1, None)]
+        new = [self.avro("t-value", avro_record(v=["null", "string", "long"]), {"v": v}) for v in ("x", 2)]
+        before, after = [({"string": None, "long": 1},), (None,)], [({"string": "x", "long": None},)]
+        after.append(({"string": None, "long": 2},))
+        self.assertEqual(self.both_ways("t", old + new + old, "v"), before + after + before)
+        self.assertEqual(self.both_ways("late", new + old, "v"), after + before)
+
     def test_a_scalar_that_gets_another_shape_becomes_text(self):
         old = self.avro("t-value", avro_record(v="int"), {"v": 1})
         new = self.avro("t-value", avro_record(v=avro_record("V", a="int")), {"v": {"a": 2}})

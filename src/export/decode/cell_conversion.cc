@@ -1,5 +1,6 @@
 #include "export/decode/cell_conversion.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <charconv>
@@ -97,6 +98,17 @@ std::string CellText(const Cell& cell) {
   }
 }
 
+std::size_t FindBranchFor(ColumnType type, const TableColumn& column) {
+  constexpr auto kPrimitives =
+      std::to_array<std::string_view>({"boolean", "int", "long", "float", "double", "bytes", "string"});
+  if (column.type != ColumnType::kStruct || IsNested(type)) return column.children.size();
+  const auto found = std::ranges::find_if(column.children, [&](const TableColumn& branch) {
+    const bool fits = branch.type == type || (type == ColumnType::kTime && branch.type == ColumnType::kString);
+    return fits && std::ranges::count(kPrimitives, branch.field) > 0;
+  });
+  return static_cast<std::size_t>(found - column.children.begin());
+}
+
 bool AppendCell(const Cell& cell, ColumnValues& values) {
   using enum ColumnType;
   const ColumnType type = values.column->type;
@@ -111,8 +123,15 @@ bool AppendCell(const Cell& cell, ColumnValues& values) {
     return true;
   }
   if (IsNested(type)) {
-    if (type != kStruct || cell.type != kString || cell.bytes != "{}") return false;
-    for (ColumnValues& child : values.children) child.AppendNull();
+    const std::size_t branch = FindBranchFor(cell.type, *values.column);
+    if (branch < values.children.size()) {
+      if (!AppendCell(cell, values.children[branch])) return false;
+    } else if (type != kStruct || cell.type != kString || cell.bytes != "{}") {
+      return false;
+    }
+    for (ColumnValues& child : values.children) {
+      if (child.size() == values.size()) child.AppendNull();
+    }
     values.FinishCell();
     return true;
   }

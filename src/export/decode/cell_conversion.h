@@ -22,9 +22,12 @@ struct Cell {
 /// The value as text that does not depend on which type held it. Times are in ISO 8601.
 std::string CellText(const Cell& cell);
 
+/// The member of the struct for an Avro union that takes scalars of `type`, or the number of its members.
+std::size_t FindBranchFor(ColumnType type, const TableColumn& column);
+
 /// Appends nothing and returns false unless the column holds the value exactly. A date or timestamp column holds the
-/// years 1 to 9999. A string column takes every scalar as text, a list takes it as its only element, and a struct
-/// takes the text {}.
+/// years 1 to 9999. A string column takes every scalar as text, and a list as its only element. A struct takes it in
+/// its branch, or takes the text {}.
 bool AppendCell(const Cell& cell, ColumnValues& values);
 
 }  // namespace lakestream

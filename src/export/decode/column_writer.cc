@@ -21,17 +21,20 @@ constexpr std::int64_t kCellsPerByte = 16;
 constexpr std::int64_t kMaxCellsPerRow = std::int64_t{1} << 24;
 constexpr std::size_t kBytesPerCell = 8;
 
+/// Gives each column a cell for `row`. A field that is not a list or a union in this record has written only to the
+/// element or a branch of its column.
 void PadColumns(std::vector<ColumnValues>& columns, std::size_t row) {
   for (ColumnValues& values : columns) {
     if (values.size() != row) continue;
-    // A field that is not a list in this record has written to the element of its column.
-    if (IsPlainList(*values.column) && std::cmp_greater(values.children[0].size(), values.offsets.back())) {
-      if (values.children[0].valid.back() != 0) {
-        values.FinishCell();
-        continue;
-      }
-      values.Truncate(row);
+    const std::size_t cells = values.offsets.empty() ? row : static_cast<std::size_t>(values.offsets.back());
+    const auto part =
+        std::ranges::find_if(values.children, [cells](const ColumnValues& c) { return c.size() > cells; });
+    if (part != values.children.end() && part->valid.back() != 0) {
+      PadColumns(values.children, cells);
+      values.FinishCell();
+      continue;
     }
+    if (part != values.children.end()) part->Truncate(cells);
     values.AppendNull();
   }
 }
@@ -95,6 +98,9 @@ void ColumnWriter::Bind(const schema::Type& type, ColumnValues& values, Slot& sl
   const TableColumn& column = *values.column;
   slot.natural = ColumnTypeFor(type, table_.native_types);
   if (IsPlainList(column) && slot.natural != ColumnType::kList) return Bind(type, values.children[0], slot);
+  if (const std::size_t branch = FindBranchFor(slot.natural, column); branch < values.children.size()) {
+    return Bind(type, values.children[branch], slot);
+  }
   slot.values = &values;
   // Times are also checked against the range that engines read.
   slot.converts = table_.evolves &&

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "export/decode/cell_conversion.h"
 #include "export/decode/field_identity.h"
 #include "schema/framed_record.h"
 #include "schema/store/writer_schemas.h"
@@ -64,10 +65,15 @@ bool IsDecimalRecord(const Type& type) {
 /// A column of JSON text.
 TableColumn TextColumnFor(const std::string& field) { return TableColumn{field, field, ColumnType::kString, {}}; }
 
-void WrapInList(TableColumn& column) {
-  TableColumn list{"", "", ColumnType::kList, {TextColumnFor("element")}};
-  SetColumnType(list.children[0], column);
-  SetColumnType(column, list);
+/// Makes `column` the element of a list, or a scalar the branch of a union, if `other` is such. Returns whether it did.
+bool WrapLike(const TableColumn& other, TableColumn& column) {
+  const bool list = IsPlainList(other) && column.type != ColumnType::kList;
+  const std::size_t branch = FindBranchFor(column.type, other);
+  if (!list && branch == other.children.size()) return false;
+  TableColumn outer{"", "", other.type, {TextColumnFor(list ? "element" : other.children[branch].field)}};
+  SetColumnType(outer.children[0], column);
+  SetColumnType(column, outer);
+  return true;
 }
 
 /// Describes the columns that a type would have in an empty table.
@@ -234,16 +240,15 @@ class ColumnMerger {
     return exact == columns.end() && evolves_ ? find(true) : exact;
   }
 
-  /// Finds the column of a field whose shape has changed, and adapts both. A single value is a list of one, and where
-  /// the column has a scalar, any other shape is JSON text. Fails if the column has a struct, list or map there.
+  /// Finds the column of a field whose shape has changed, and adapts both. A single value becomes a list of one or a
+  /// union's branch. Any other shape is JSON text where the column has a scalar, and otherwise fails.
   std::vector<TableColumn>::iterator Reshape(TableColumn& wanted, std::vector<TableColumn>& columns) {
     const auto found = std::ranges::find(columns, wanted.field, &TableColumn::field);
     if (found == columns.end()) return found;
     TableColumn has = *found;
     TableColumn needs = wanted;
-    const bool wraps = !IsNested(has.type) && IsPlainList(needs) && !has.declared && !has.settled;
-    if (wraps) WrapInList(has);
-    if (IsPlainList(has) && needs.type != ColumnType::kList) WrapInList(needs);
+    const bool wraps = !IsNested(has.type) && !has.declared && !has.settled && WrapLike(needs, has);
+    if (!wraps) WrapLike(has, needs);
     if (!CanBecome(has, needs, true)) {
       const TableColumn* stored = &has;
       TableColumn* part = &needs;
@@ -310,6 +315,14 @@ int RateColumn(const Type& nullable, const TableColumn& column, const TableSchem
   return value == 0 ? 0 : value + 2;
 }
 
+/// Whether the column can hold the type as its only element, or as a branch.
+bool HoldsAsPart(const Type& nullable, const TableColumn& column, const TableSchema& table) {
+  const ColumnType wanted = ColumnTypeFor(nullable.WithoutNull(), table.native_types);
+  if (!table.evolves || wanted == ColumnType::kList) return false;
+  if (IsPlainList(column)) return RateColumn(nullable, column.children[0], table) > 0;
+  return FindBranchFor(wanted, column) < column.children.size();
+}
+
 }  // namespace
 
 ColumnType ColumnTypeFor(const Type& type, bool native_types) {
@@ -337,10 +350,7 @@ std::size_t FindColumnFor(std::string_view field, const Type& type, const std::v
   int best_rating = 0;
   for (std::size_t i = 0; i < columns.size(); ++i) {
     if (columns[i].field != field) continue;
-    const bool wraps = table.evolves && IsPlainList(columns[i]) &&
-                       ColumnTypeFor(type.WithoutNull(), table.native_types) != ColumnType::kList;
-    const int rating =
-        wraps ? std::min(RateColumn(type, columns[i].children[0], table), 1) : RateColumn(type, columns[i], table);
+    const int rating = std::max(RateColumn(type, columns[i], table), HoldsAsPart(type, columns[i], table) ? 1 : 0);
     if (rating > best_rating) best = i;
     best_rating = std::max(best_rating, rating);
   }
@@ -372,10 +382,11 @@ std::size_t FindColumnOf(const TableColumn& earlier, const std::vector<TableColu
     });
     if (found != columns.end()) return static_cast<std::size_t>(found - columns.begin());
   }
-  const auto list = std::ranges::find_if(columns, [&](const TableColumn& column) {
-    return column.field == key && IsPlainList(column) && CanBecome(column.children[0], earlier, true);
+  const auto outer = std::ranges::find_if(columns, [&](const TableColumn& column) {
+    TableColumn wrapped = earlier;
+    return column.field == key && WrapLike(column, wrapped) && CanBecome(column, wrapped, true);
   });
-  return static_cast<std::size_t>(list - columns.begin());
+  return static_cast<std::size_t>(outer - columns.begin());
 }
 
 bool ColumnGrowth::Add(std::string_view value, TableSchema* table, bool of_key) {
