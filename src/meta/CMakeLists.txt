@@ -1,5 +1,5 @@
 lakestream_library(meta
-  SOURCES checks.cc forwarding.cc page_cursor.cc record_update.cc sequence.cc shard_sessions.cc
+  SOURCES checks.cc first_keys.cc forwarding.cc page_cursor.cc record_update.cc sequence.cc shard_sessions.cc
   DEPS base runtime
   PRIVATE_DEPS fmt::fmt)
 

@@ -14,6 +14,7 @@
 #include "log/catalog/catalog_homes.h"
 #include "log/deployment/root_claim.h"
 #include "log/fsck/object_check.h"
+#include "meta/first_keys.h"
 
 namespace lakestream {
 namespace {

@@ -17,6 +17,7 @@
 #include "log/deployment/root_claim.h"
 #include "log/deployment/root_witnesses.h"
 #include "log/deployment/split_metadata_store.h"
+#include "meta/first_keys.h"
 #include "meta/postgres/postgres_metadata_store.h"
 #include "meta/wrap/retry_metadata_store.h"
 

@@ -4,7 +4,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "format/deployment_record.h"
 #include "meta/metadata_store.h"
@@ -32,8 +31,5 @@ inline constexpr std::string_view kUrsaFamily = "ursa";
 
 /// Fails with permission_denied while Ursa's compaction service holds its leader key.
 Task<Status> CheckUrsaCompactorStopped(MetadataStore& meta, OpContext context);
-
-/// Up to `limit` keys of a range; fewer only if it has no more.
-Task<Result<std::vector<std::string>>> FirstKeys(MetadataStore& meta, OpContext context, KeyRange range, int limit);
 
 }  // namespace lakestream

@@ -25,6 +25,7 @@
 #include "log/doctor/postgres_checks.h"
 #include "log/doctor/probes.h"
 #include "log/holds/holds.h"
+#include "meta/first_keys.h"
 #include "meta/lmdb/no_sync_mark.h"
 #include "objstore/s3/s3_probe.h"
 #include "runtime/when_all.h"

@@ -2,9 +2,11 @@
 
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/try.h"
 #include "log/staging/staged_keys.h"
+#include "meta/first_keys.h"
 
 namespace lakestream {
 namespace {
@@ -12,16 +14,6 @@ namespace {
 constexpr int kStagedRecordsPerPage = 256;
 constexpr Duration kLeftoverSessionTimeout = std::chrono::seconds(15);
 constexpr Duration kLeftoverCloseTimeout = std::chrono::seconds(5);
-
-Task<Result<std::optional<std::string>>> FirstKeyIn(MetadataStore& meta, OpContext context, KeyRange range) {
-  std::optional<std::string> first;
-  for (std::optional<std::string> cursor = ""; cursor && !first;) {
-    LS_CO_ASSIGN(KeyPage page, co_await meta.List(context, range, *cursor, 1));
-    if (!page.keys.empty()) first = std::move(page.keys.front());
-    cursor = std::move(page.next);
-  }
-  co_return first;
-}
 
 /// Requires: the owner's session has ended, so that the pack gains no members.
 Task<Status> PackLeftover(MetadataStore& meta, ObjectStore& wal, OpContext context, std::string pack,
@@ -60,10 +52,10 @@ Task<Result<int>> PackEachLeftover(MetadataStore& meta, MetadataStore& sessions,
   Status failure;
   KeyRange range = AllStagedKeys();
   while (true) {
-    LS_CO_ASSIGN(const std::optional<std::string> key, co_await FirstKeyIn(meta, context, range));
-    if (!key) break;
-    const std::optional<PackMember> member = MemberOfStagedKey(*key);
-    range.from = member ? StagedKeysOf(member->pack).to : *key + "!";
+    LS_CO_ASSIGN(const std::vector<std::string> keys, co_await FirstKeys(meta, context, range, 1));
+    if (keys.empty()) break;
+    const std::optional<PackMember> member = MemberOfStagedKey(keys.front());
+    range.from = member ? StagedKeysOf(member->pack).to : keys.front() + "!";
     if (!member) continue;  // fsck reports it
     const std::string owner_key = PackOwnerKey(OwnerOfPack(member->pack));
     LS_CO_ASSIGN(const ReadAnswer owner, co_await meta.Get(context, StagedPartition(), owner_key));
