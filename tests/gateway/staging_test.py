@@ -127,7 +127,7 @@ class Staging(GatewayTest):
         turned_off.stop()
         self.assertEqual(self.packs(), [])
 
-        gateway.run("append", "u", "--staging", input="e\n")
+        self.assertIn("; 1 object written", gateway.run("append", "u", "--staging", input="e\n").stderr)
         self.assertEqual(len(self.packs()), 1)
         self.assertEqual(gateway.run("read", "u").stdout.split(), ["c", "d", "e"])
 

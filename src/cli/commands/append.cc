@@ -23,6 +23,7 @@
 #include "cli/progress.h"
 #include "cli/stop_signals.h"
 #include "lakestream/stream_io.h"
+#include "runtime/wait.h"
 
 namespace lakestream {
 namespace {
@@ -64,6 +65,7 @@ constexpr Duration kMaxLinger = std::chrono::milliseconds(250);
 constexpr Duration kMaxBatchAge = std::chrono::seconds(1);
 // After a pause, input waits this long at most to learn of new partitions and configs.
 constexpr std::chrono::milliseconds kMaxTopicWait(500);
+constexpr std::chrono::seconds kMaxPackWait(30);
 
 /// One run of the command: a loop on one thread that reads, appends, and collects results.
 class AppendRun {
@@ -282,6 +284,11 @@ class AppendRun {
     AppendReport::Circumstances circumstances;
     circumstances.stream = stream_.logical_id().ToString();
     circumstances.elapsed = environment_.runtime().Now() - started_;
+    if (deployment_.writer().stats().unpacked_bytes > 0) {
+      // Stopping writes the last pack. Its records are durable even if that fails.
+      const MonotonicTime deadline = environment_.runtime().Now() + kMaxPackWait;
+      (void)Wait(deployment_.writer().Stop(OpContext().WithDeadline(deadline)));
+    }
     circumstances.objects = deployment_.writer().stats().objects;
     circumstances.in_batches = batches_.has_value();
     circumstances.ended_in_lf =
