@@ -61,7 +61,10 @@ SharedFetch::SharedFetch(Runtime& runtime, const BackgroundTasks* background, co
     : done(runtime.executor),
       done_or_backing_off(std::make_shared<Event>(runtime.executor)),
       started(runtime.Now()),
-      deadline(FetchDeadline(background, caller)) {}
+      deadline(FetchDeadline(background, caller)) {
+  // Work without a deadline may hang for minutes. Read-ahead has one, and is there to be shared.
+  if (caller.deadline > started + kMaxFetchTime) done_or_backing_off->Set();
+}
 
 Task<Result<bool>> SharedFetch::Await(Runtime& runtime, const BackgroundTasks* background, OpContext waiter) {
   Event* awaited = &done;

@@ -393,6 +393,34 @@ TEST_F(FetchCost, AReadWithADeadlineDoesNotWaitForBackgroundWorkThatHangs) {
   }
 }
 
+Task<void> ReadWithoutDeadline(LogReader& reader, LogId log) {
+  const OpContext unlimited;
+  const ReadBounds bounds;
+  (void)co_await ReadLogOnce(reader, unlimited, log, Offset(0), bounds);
+}
+
+TEST_F(FetchCost, AReadWithADeadlineNeverSharesTheFetchOfOneWithout) {
+  Write(1, 4, 8, 64 * kKiB);
+  SimNode& job = world_.sim.AddNode("job");
+  for (const bool has_directory : {false, true}) {
+    if (reader_ != nullptr) {
+      ASSERT_TRUE(world_.sim.Run(reader_->Stop()).ok());
+    }
+    StartReader();
+    if (has_directory) ReadInTurn({0});
+    wal_.stuck_gets = 1;
+    job.Spawn(ReadWithoutDeadline(*reader_, LogId(2)));
+    ASSERT_TRUE(world_.sim.RunFor(std::chrono::milliseconds(100)).ok());
+    ASSERT_EQ(wal_.in_flight, 1);
+    // Enough for two requests of its own.
+    const OpContext request = OpContext().WithDeadline(world_.sim.Now() + std::chrono::milliseconds(110));
+    const auto read = world_.sim.Run(ReadLogOnce(*reader_, request, LogId(2), Offset(0), ReadBounds()));
+    ASSERT_EQ(read.status().ToString(), "ok") << has_directory;
+    EXPECT_EQ(Verify(2, *read), log_bytes_);
+    ASSERT_TRUE(world_.sim.RunUntilIdle().ok());
+  }
+}
+
 TEST_F(FetchCost, ASlowLinkIsNotMistakenForABackoff) {
   Write(40, 1, 1, kKiB);
   StartReader();
