@@ -152,6 +152,13 @@ enum class Rule : std::uint8_t {
   kTrimmedIsReclaimed,
   kCandidateKeepsItsTime,
   kRangeClosesForWhatItPins,
+  // Staging.
+  kPackedBeforeDeleted,
+  kPackWaitsForItsCommits,
+  kOnlyLeftoversArePacked,
+  kLeftoversArePacked,
+  kStagedRecordIsReadFirst,
+  kMemberReferencesItsPack,
   // Tables.
   kCopyIsCheckedAfterRestore,
   kCommitYieldsToAnotherWriter,
