@@ -40,6 +40,12 @@ class RewriteKills(TopicColumnsTestCase):
         self.assertIn(victim.wait(), (0, -9))
         return victim.returncode != 0
 
+    def current(self, stream):
+        """Not by the version hint, which a late write may take back."""
+        versions = [key for key in self.minio.keys(f"{self.tmp.name}/{stream}/") if key.endswith(".metadata.json")]
+        newest = max(versions, key=lambda key: (len(key), key))
+        return load(f"s3://{self.minio.bucket}/{newest}", **self.reader_properties)
+
     def test_a_widening_is_killed_at_each_write(self):
         seen = set()
         for step in itertools.count():
@@ -50,7 +56,7 @@ class RewriteKills(TopicColumnsTestCase):
             self.export("--value", "json", stream=stream)
             self.append([{"n": 3.5}], stream)
             killed = self.kill_at_write(step, "export", stream, self.table, "--iceberg")
-            table = load(self.table.split("?")[0], **self.reader_properties)
+            table = self.current(stream)
             found = rows(table, "n")
             self.assertIn(found, ([(1,), (2,)], [(1,), (2,), (3.5,)]), step)
             seen.add((*types_of(table, "n"), len(found)))
@@ -58,7 +64,7 @@ class RewriteKills(TopicColumnsTestCase):
             self.proxy.reset()
             self.append([{"n": 4}], stream)
             self.export(stream=stream)
-            table = load(self.table.split("?")[0], **self.reader_properties)
+            table = self.current(stream)
             self.assertEqual(rows(table, "n"), [(1,), (2,), (3.5,), (4,)], step)
             if not killed:
                 break
