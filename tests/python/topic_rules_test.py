@@ -41,7 +41,8 @@ class TopicRules(RulesTestCase):
 
     def test_a_table_keeps_its_format(self):
         stream = self.lake.create_stream("t", properties={"lakestream.table": "json"})
-        self.assertRaisesRegex(ValueError, "cannot change its format", stream.set_properties, {"lakestream.table": "text"})
+        with self.assertRaisesRegex(ValueError, "cannot change its format"):
+            stream.set_properties({"lakestream.table": "text"})
         for value_format in ("json", "none", "text"):
             stream.set_properties({"lakestream.table": value_format})
 
