@@ -195,6 +195,7 @@ class CompactedLifecycle(KeyCompactionTestCase):
         self.client.create("t", configs=COMPACT | configs)
         secret = [([(1, b"user", b"a secret value", [])], 0), ([(2, b"user", None, [])], 0)]
         history = write(self.client, "t", secret) + self.more(1)
+        producing.await_packs(self.server)  # until then, no file has the secret
         expected = survivors(history, history[-1][0], tombstones=False)
         wait_until(lambda: consume(self.client, "t") == expected, 60)
 

@@ -75,5 +75,10 @@ def await_cluster(gateways):
     wait_until(agreed)
 
 
+def await_packs(gateway):
+    """Waits until all that the gateway has staged is in the WAL root, and deleted from the metadata store."""
+    wait_until(lambda: gateway.metrics()["lakestream_writer_unpacked_bytes"] == 0, 60)
+
+
 def metric(gateway, name):
     return gateway.metrics()["lakestream_gateway_" + name]

@@ -11,6 +11,7 @@ from pathlib import Path
 from unittest import mock
 
 import harness
+import producing as p
 import wire
 from harness import GatewayTest, kcat, wait_until
 
@@ -133,6 +134,7 @@ class GracePeriod(SpaceTestCase):
         os.utime(unfinished, (time.time() - 3600,) * 2)
         gateway = self.gateway()
         kcat(gateway, "-P", "-t", "gone", input=noise(2000))
+        p.await_packs(gateway)  # kcat's batches are staged if it sends them before they are full
         kcat(gateway, "-P", "-t", "stays", input="one\ntwo\n")
         self.assertGreater(stored_bytes(self.data), MIB)
         self.command("stream", "drop", "gone")

@@ -11,7 +11,6 @@ import wire
 from harness import LAKESTREAM, GatewayTest, wait_until
 
 STAGED = "lakestream_writer_staged_objects_total"
-UNPACKED = "lakestream_writer_unpacked_bytes"
 
 
 class Staging(GatewayTest):
@@ -54,7 +53,8 @@ class Staging(GatewayTest):
         gateway = self.with_topic()
         values = [str(i) for i in range(200)]
         self.produce(gateway, "t", values)
-        wait_until(lambda: gateway.metrics()[STAGED] == len(values) and gateway.metrics()[UNPACKED] == 0)
+        wait_until(lambda: gateway.metrics()[STAGED] == len(values))
+        p.await_packs(gateway)
         self.assertEqual(self.staged_keys(gateway), [])
         self.expect_whole(gateway, values)
 
@@ -84,6 +84,7 @@ class Staging(GatewayTest):
         gateway.start()
         wait_until(lambda: not self.staged_keys(gateway), 120)
         self.produce(gateway, "t", ["later", "and later"])
+        p.await_packs(gateway)
         gateway.stop()
 
         shutil.rmtree(self.tmp / "data/meta")
@@ -108,6 +109,7 @@ class Staging(GatewayTest):
     def test_fsck_finds_a_lost_pack(self):
         gateway = self.with_topic()
         self.produce(gateway, "t", ["a"])
+        p.await_packs(gateway)
         gateway.stop()
         (pack,) = self.packs()
         pack.unlink()
@@ -125,7 +127,7 @@ class Staging(GatewayTest):
         turned_off = self.gateway(env={**os.environ, "LAKESTREAM_WRITER_STAGING": "false"})
         self.produce(turned_off, "u", ["d"])
         turned_off.stop()
-        self.assertEqual(self.packs(), [])
+        self.assertEqual((self.packs(), self.staged_keys(gateway)), ([], []))
 
         self.assertIn("; 1 object written", gateway.run("append", "u", "--staging", input="e\n").stderr)
         self.assertEqual(len(self.packs()), 1)

@@ -42,6 +42,7 @@ class LateBatch(PostgresTestCase):
 
     def check(self, old, new, partition, everything):
         self.assertEqual(self.store(old, partition, 0), 0)
+        p.await_packs(old)  # the deletion of a staged record also has the year in it
         year = time.strftime("%Y/", time.gmtime()).encode()
         self.proxy.hold_request(lambda data: b".write(" in data and year in data, everything)
         c = self.enterContext(wire.Connection(old.address))

@@ -62,7 +62,7 @@ class Rollback(FaultTestCase):
         self.primary.take_snapshot()
         gateway = self.serve()
         self.store(gateway, "lost")
-        wait_until(lambda: gateway.metrics()["lakestream_writer_unpacked_bytes"] == 0)  # only packs can be counted
+        p.await_packs(gateway)  # only packs can be counted
         gateway.pause()
         self.forget_witnesses()
         self.primary.revert_to_snapshot()
