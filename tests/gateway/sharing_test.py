@@ -1,6 +1,7 @@
 """No request is absurdly large, and no user keeps the others from their share of a pool."""
 
 import contextlib
+import select
 import struct
 import threading
 import unittest
@@ -157,8 +158,16 @@ class SharedPools(SharingTestCase):
         version, build = wide_requests.bodies(5000)["Produce"]
         team.send_body("Produce", version, build())
         wait_until(lambda: self.usage("write_buffer") == 1)
-        self.login("other").produce("other.t", [bytes(150_000)])
-        self.assertEqual(p.first(team.receive()).base_offset, 1)
+        other = self.login("other")
+
+        def flushed():
+            """The last of the team's batches may not fill an object either."""
+            other.produce("other.t", [bytes(150_000)])
+            return select.select([team.socket], [], [], 0.1)[0]
+
+        wait_until(flushed)
+        results = team.receive().responses[0].partition_responses
+        self.assertEqual([result.base_offset for result in results], list(range(1, 5001)))
         self.assert_reported("write_buffer")
 
     def test_new_partitions_reach_the_writer_a_few_at_a_time(self):
