@@ -139,6 +139,7 @@ class DashboardData(harness.TestCase):
             wanted = [expression for expression in wanted if not self.has_data(expression)]
             if not wanted or time.monotonic() > deadline:
                 return wanted
+            time.sleep(0.2)
 
     def values_of(self, variable, count):
         """What Grafana has for "All" of a variable, once it has so many values."""
@@ -149,6 +150,7 @@ class DashboardData(harness.TestCase):
             if len(values) == count:
                 return "(" + "|".join(one.replace(".", "\\\\.") for one in values) + ")"
             self.assertLess(time.monotonic(), deadline, values)
+            time.sleep(0.2)
 
     def keep_appending(self, append):
         """A line, its acknowledgement, the next line."""

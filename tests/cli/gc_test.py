@@ -50,13 +50,17 @@ class Gc(harness.TestCase):
             self.assertEqual(line["outcome"], outcome)
         return [line["object"] for line in lines[:-1]], lines[-1]
 
+    def pause_before_a_pass(self, began):
+        self.assertLess(time.monotonic() - began, LONGEST)
+        time.sleep(0.4)
+
     def test_garbage_goes_and_entries_stay(self):
         [named] = self.objects()
         orphan = self.orphan()
         began = time.monotonic()
         deleted = []
         while not deleted:
-            self.assertLess(time.monotonic() - began, LONGEST)
+            self.pause_before_a_pass(began)
             deleted, report = self.gc()
             self.assertEqual(report["wal"]["all"]["objects"], 2)
         self.assertGreater(time.monotonic() - began, 2 * GRACE, "older than the grace, then unnamed for the grace")
@@ -74,7 +78,7 @@ class Gc(harness.TestCase):
         began = time.monotonic()
         self.ok("hold", "add", "h", "--reason", "until it is garbage")
         while not self.gc()[1]["wal"]["garbage"]["objects"]:
-            self.assertLess(time.monotonic() - began, LONGEST)
+            self.pause_before_a_pass(began)
         self.ok("hold", "release", "h")
         failed = self.without_unlink("gc", "--json", only=[os.path.basename(orphan)])
         self.assertEqual(failed.returncode, 3, failed.stderr)
@@ -90,7 +94,7 @@ class Gc(harness.TestCase):
             file.write(b"half a file")
         began = time.monotonic()
         while True:
-            self.assertLess(time.monotonic() - began, LONGEST)
+            self.pause_before_a_pass(began)
             _, report = self.gc()
             if report["compacted"]["leftovers"]["objects"]:
                 break
@@ -131,7 +135,7 @@ class Gc(harness.TestCase):
         self.ok("hold", "add", "audit", "--reason", "a look at it")
         began = time.monotonic()
         while True:
-            self.assertLess(time.monotonic() - began, LONGEST)
+            self.pause_before_a_pass(began)
             told, report = self.gc()
             self.assertEqual((told, report["holds"]), ([], ["audit"]))
             if report["wal"]["garbage"]["objects"] == 1:

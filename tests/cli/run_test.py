@@ -75,6 +75,7 @@ class TestCase(harness.TestCase):
         deadline = time.monotonic() + harness.TIMEOUT
         while not condition():
             self.assertLess(time.monotonic(), deadline, what)
+            time.sleep(0.2)
 
 
 class Run(TestCase):
