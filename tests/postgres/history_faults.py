@@ -28,7 +28,8 @@ class PostgresFaultLoop(FaultLoop):
         self.stack = stack
         self.server = stack.enter_context(Postgres())
         self.proxy = stack.enter_context(TcpProxy(self.server.port))
-        cluster = types.SimpleNamespace(url=self.server.new_url(self.proxy.address), logs=lambda: self.server.log())
+        url = self.server.new_url(self.proxy.address)
+        cluster = types.SimpleNamespace(url=url, logs=lambda: self.server.log()[-4000:])
         super().__init__(options, folder, cluster, types.SimpleNamespace(url=lambda root: f"file://{folder}/{root}"))
         with self.config.open("a") as config:
             config.write('[postgres]\nsynchronous_failover = true\nrequest_timeout = "3s"\n')

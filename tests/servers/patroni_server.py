@@ -148,7 +148,7 @@ class PatroniCluster(contextlib.ExitStack):
         return self
 
     def logs(self) -> str:
-        return "\n".join(f"{node.name}:\n{node.log()}" for node in self.nodes)
+        return "\n".join(f"{node.name}:\n{node.log()[-4000:]}" for node in self.nodes)
 
     def _with_role(self, role: str) -> list[PatroniNode]:
         time.sleep(0.3)

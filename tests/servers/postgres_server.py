@@ -29,7 +29,7 @@ def _wait(condition: Callable[[], object], describe: Callable[[], str]) -> None:
     deadline = time.monotonic() + _TIMEOUT_SECONDS
     while not condition():
         if time.monotonic() > deadline:
-            raise TimeoutError(describe())
+            raise TimeoutError(describe()[-4000:])
         time.sleep(0.02)
 
 
@@ -73,7 +73,7 @@ class _Server:
     def _await(self, condition: Callable[[], object]) -> None:
         def ready() -> object:
             if self._process is None or self._process.poll() is not None:
-                raise RuntimeError(f"the server has exited:\n{self.log()}")
+                raise RuntimeError(f"the server has exited:\n{self.log()[-4000:]}")
             return condition()
 
         _wait(ready, self.log)
@@ -115,7 +115,7 @@ class _Server:
         return f"postgres://lake@{address or self.address}/lake?schema=test_{next(_schemas)}"
 
     def log(self) -> str:
-        return (self.directory / "log").read_text(errors="replace")[-4000:]
+        return (self.directory / "log").read_text(errors="replace")
 
     def close(self) -> None:
         self._stack.close()
