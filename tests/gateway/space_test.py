@@ -54,9 +54,10 @@ def released_command():
     return str(command)
 
 
-def create_with_release(deployment):
+def create_with_release(folder, configuration=None):
     """That release refuses the layout of a deployment that this one creates."""
-    if not deployment.exists():
+    if not folder.exists():
+        deployment = configuration or folder
         subprocess.run([released_command(), "stream", "create", "steady", "--deployment", deployment], check=True)
 
 

@@ -555,7 +555,7 @@ class KeyCompaction(KeyCompactionTestCase):
 
 class KeyCompactionDeep(KeyCompactionTestCase):
     def gateway(self, **options):
-        create_with_release(self.tmp / "data")
+        create_with_release(self.tmp / "data", self.deployment)
         return super().gateway(**options)
 
     def test_a_log_that_begins_within_a_batch_is_read_from_there(self):
