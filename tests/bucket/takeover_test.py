@@ -216,16 +216,17 @@ class Commands(BucketTestCase):
         writing = [
             ["stream", "create", "s", "--set", "lakestream.table=text"],
             ["append", "s"],
+            ["append", "s"],
             ["user", "create", "alice"],
             ["trim", "s", "--partition", "0", "--before", "1"],
             ["compact", "--now"],
             ["retain"],
             ["gc"],
-            ["hold", "add", "h"],
+            ["hold", "add", "h", "--reason", "a test"],
             ["backup", self.tmp / "backup"],
         ]
         for arguments in writing:
-            self.on(self.url, *arguments, input=f"{PASSWORD}\n" * (2 if arguments[0] == "append" else 1))
+            self.on(self.url, *arguments, input=f"{PASSWORD}\n")
         reading = [[noun, "list"] for noun in ("stream", "group", "table", "user", "hold", "pin")]
         reading += [["stream", "describe", "s"], ["read", "s"], ["grace"], ["fsck", "--deep"], ["cost"], ["doctor"]]
         reading += [["export", "s", self.tmp / "export"], ["inspect", "meta", "--keys"]]
