@@ -6,6 +6,7 @@ import http.client
 import json
 import shutil
 import ssl
+import sys
 import urllib.parse
 from pathlib import Path
 from typing import Any
@@ -39,6 +40,7 @@ class Azurite(_Emulator):
 
     name = "azurite"
     account = "testaccount"
+    host = f"{account}.dfs.core.windows.net"  # for abfss:// URLs, whose endpoint still decides where requests go
     key = base64.b64encode(b"the key of the account for tests").decode()
 
     @classmethod
@@ -109,3 +111,22 @@ class FakeGcs(_Emulator):
     def keys(self, prefix: str = "") -> list[str]:
         page = self.request("GET", f"/storage/v1/b/{self.bucket}/o?prefix={urllib.parse.quote(prefix)}")
         return [item["name"] for item in json.loads(page.body).get("items", [])]
+
+
+class _StandIn(_Emulator):
+    """Runs cloud_stand_in.py in place of an emulator."""
+
+    @classmethod
+    def find(cls) -> str | None:
+        return sys.executable
+
+    def _command(self, data: Path) -> tuple[list[str], dict[str, str]]:
+        return [self.program, str(Path(__file__).with_name("cloud_stand_in.py")), self.name, str(self.port)], {}
+
+
+class AzureStandIn(_StandIn, Azurite):
+    name = "azure"
+
+
+class GcsStandIn(_StandIn, FakeGcs):
+    name = "gcs"
