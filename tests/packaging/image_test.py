@@ -3,9 +3,11 @@
 import json
 import re
 import shlex
+import ssl
 import unittest
 
 import image
+from cloud_servers import AzuriteWithTokens, FakeGcs
 from harness import ROOT, kcat
 from s3_server import Minio
 
@@ -38,12 +40,29 @@ class ImageDeep(unittest.TestCase):
 
     def test_a_bucket_needs_no_volume(self):
         with Minio() as minio:
-            arguments, env = ("serve", minio.url("lake")), minio.credentials.environment()
-            with image.container(*arguments, env=env):
-                kcat("localhost:9092", "-P", "-t", "orders", input="one\n")
-            with image.container(*arguments, env=env) as second:
-                read = second.exec("lakestream", "read", "orders", "--deployment", minio.url("lake"))
-                self.assertEqual(read.stdout, "one\n")
+            self.check_bucket(minio.url("lake"), minio.credentials.environment())
+
+    def test_azure_over_tls_with_the_images_certificates(self):
+        with AzuriteWithTokens() as azurite:
+            url = azurite.url("lake").partition("&ca_bundle=")[0]
+            trust = ["-v", f"{azurite.ca_bundle}:/etc/ssl/certs/ca-certificates.crt:ro"]
+            self.check_bucket(url, {"AZURE_STORAGE_KEY": azurite.key}, trust)
+        # Azure's and Google's own certificates lead to these.
+        with image.container() as plain:
+            bundle = plain.exec("cat", "/etc/ssl/certs/ca-certificates.crt").stdout
+        trusted = ssl.create_default_context(cadata=bundle).get_ca_certs()
+        names = {value for certificate in trusted for ((_, value), *_) in certificate["subject"]}
+        self.assertLessEqual({"DigiCert Global Root G2", "GTS Root R1"}, names)
+
+    def test_google_cloud(self):
+        with FakeGcs() as server:
+            self.check_bucket(server.url("lake"), {"STORAGE_EMULATOR_HOST": server.endpoint})
+
+    def check_bucket(self, url, env, options=()):
+        with image.container("serve", url, env=env, options=options):
+            kcat("localhost:9092", "-P", "-t", "orders", input="one\n")
+        with image.container("serve", url, env=env, options=options) as second:
+            self.assertEqual(second.exec("lakestream", "read", "orders", "--deployment", url).stdout, "one\n")
 
     def test_it_replaces_a_kafka_image(self):
         for volume, prefix in (("confluent:/var/lib/kafka/data", "KAFKA"), ("bitnami:/bitnami", "KAFKA_CFG")):

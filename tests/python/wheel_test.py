@@ -17,6 +17,7 @@ from image import CACHE, ROOT, program, run, skip
 from stores import metadata_store
 
 import harness
+from cloud_servers import Azurite, FakeGcs
 from s3_proxy import S3Proxy
 from s3_server import Minio, make_certificate
 from wheels import installed
@@ -130,6 +131,12 @@ class WheelDeep(unittest.TestCase):
                 (self.root / f"{kind}.toml").write_text(f'metadata = "{url}"\n{"".join(roots)}')
                 self.check_round_trip(f"/{kind}.toml", server.environment() | env)
                 self.assertTrue(server.keys(f"{kind}/wal/"))
+
+    def test_azure_and_google_cloud(self):
+        for server_class in (Azurite, FakeGcs):
+            with self.subTest(server_class.name), server_class() as server:
+                self.check_round_trip(server.url("lake"), server.environment() | {"TMPDIR": "/var/tmp"})
+                self.assertTrue(server.keys("lake/meta/journal/"))
 
     def test_beside_pyarrow(self):
         shutil.copytree(next(installed("pyarrow").glob("lib/*/site-packages/pyarrow")), self.root / "own/pyarrow")
