@@ -2,21 +2,16 @@
 """Compares the clients for Azure and Google Cloud with the vendors' SDKs, on the emulators. Run by hand:
 
     pip install azure-storage-blob google-cloud-storage
-    tests/cloud/compare_sdks.py [MIB]
+    tests/cloud/compare_sdks.py
 
-Checks that each side reads what the other wrote, prints both sides' requests, compares their speed on the same objects,
-and counts the requests of the same work on all three services.
+Checks that each side reads what the other wrote, and prints both sides' requests. bench/clouds.py compares their speed.
 """
 
 import os
 import random
-import statistics
 import subprocess
-import sys
 import tempfile
-import time
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -25,9 +20,7 @@ import cloud_case  # noqa: F401
 import harness  # isort: skip
 from cloud_servers import Azurite, FakeGcs  # isort: skip
 from s3_proxy import S3Proxy  # isort: skip
-from s3_server import Minio  # isort: skip
 
-ROUNDS, THREADS = 5, 4
 NOISE = ("host", "user-agent", "accept", "connection", "authorization", "x-ms-date", "x-goog-api", "x-ms-client")
 
 
@@ -72,6 +65,9 @@ class GoogleSdk:
 
     def delete(self, key: str) -> None:
         self.bucket.blob(key).delete()
+
+
+SDKS: dict[Any, Any] = {Azurite: AzureSdk, FakeGcs: GoogleSdk}
 
 
 def deployment(server: Any, endpoint: str, folder: Path, prefix: str) -> Callable[..., bytes]:
@@ -120,53 +116,12 @@ def cross_check(server: Any, sdk_class: Any, folder: Path) -> None:
         run("fsck", "--deep")
 
 
-def timed(work: Callable[..., Any], *arguments: Any, **options: Any) -> tuple[float, Any]:
-    start = time.monotonic()
-    result = work(*arguments, **options)
-    return time.monotonic() - start, result
-
-
-def compare_speed(server: Any, sdk_class: Any, folder: Path, lines: bytes) -> None:
-    """The whole command, with its start and its metadata, against the SDK's transfer of the same WAL objects."""
-    rounds = []
-    with ThreadPoolExecutor(THREADS) as pool:
-        for n in range(ROUNDS):
-            sdk = sdk_class(server, server.endpoint)
-            run = deployment(server, server.endpoint, folder, f"speed{n}")
-            append, _ = timed(run, "append", "s", stdin=lines)
-            read, output = timed(run, "read", "s")
-            assert output == lines
-            keys = sdk.keys(f"speed{n}/wal/")
-            get, objects = timed(lambda: list(pool.map(sdk.get, keys)))  # noqa: B023
-            put, _ = timed(lambda: list(pool.map(sdk.create, [key + "-copy" for key in keys], objects)))  # noqa: B023
-            rounds.append((put / append, get / read))
-            list(pool.map(sdk.delete, sdk.keys(f"speed{n}/")))
-    appends, reads = (statistics.median(ratios) for ratios in zip(*rounds, strict=True))
-    print(f"  speed relative to the SDK: appends {appends:.2f}, reads {reads:.2f}")
-
-
-def count_requests(server: Any, folder: Path, lines: bytes) -> None:
-    with S3Proxy(server.endpoint) as proxy:
-        run = deployment(server, proxy.endpoint, folder, "count")
-        for arguments in (["append", "s"], ["compact", "--now"], ["read", "s"]):
-            proxy.reset()
-            run(*arguments, stdin=lines if arguments[0] == "append" else b"")
-            stats = proxy.stats()
-            writes, reads = stats["PUT"] + stats["POST"], stats["GET"] + stats["HEAD"]
-            print(f"  {arguments[0]}: {writes} writes, {reads} reads, {stats['LIST']} listings")
-
-
 def main() -> None:
     os.environ["NO_PROXY"] = os.environ["no_proxy"] = "127.0.0.1"
-    chance, mib = random.Random(1), int(sys.argv[1]) if sys.argv[1:] else 64
-    lines = b"".join(chance.randbytes(65535).replace(b"\n", b" ").replace(b"\r", b" ") + b"\n" for _ in range(16 * mib))
-    for server_class, sdk_class in ((Minio, None), (Azurite, AzureSdk), (FakeGcs, GoogleSdk)):
+    for server_class, sdk_class in SDKS.items():
         print(server_class.name, flush=True)
         with server_class() as server, tempfile.TemporaryDirectory() as folder:
-            if sdk_class:
-                cross_check(server, sdk_class, Path(folder))
-                compare_speed(server, sdk_class, Path(folder), lines)
-            count_requests(server, Path(folder), lines)
+            cross_check(server, sdk_class, Path(folder))
 
 
 if __name__ == "__main__":
