@@ -1,15 +1,18 @@
-"""The gateway's own suites, with the metadata in a bucket."""
+"""The gateway's own suites, with the metadata in a bucket. Cases that change a folder's files are set to None."""
 
 import unittest
 
 from bucket_case import BucketTestCase
 
 import consumer_groups_test  # isort: skip
+import fetch_test  # isort: skip
 import group_failover_test  # isort: skip
 import group_limits_test  # isort: skip
 import groups_test  # isort: skip
+import registry_test  # isort: skip
 import sequencer_test  # isort: skip
 import topics_test  # isort: skip
+import transactions_test  # isort: skip
 
 
 class GroupDeletion(BucketTestCase, group_limits_test.GroupDeletion):
@@ -38,6 +41,26 @@ class GroupFailoverDeep(BucketTestCase, group_failover_test.GroupFailover):
 
 class KillLoopDeep(BucketTestCase, sequencer_test.KillLoop):
     pass
+
+
+class FetchDeep(BucketTestCase, fetch_test.FetchTest):
+    test_damage_is_reported_and_never_skipped = None
+
+
+class TransactionRequestsDeep(BucketTestCase, transactions_test.TransactionRequests):
+    pass
+
+
+class TransactionOffsetsDeep(BucketTestCase, transactions_test.TransactionOffsets):
+    pass
+
+
+class TransactionStateDeep(BucketTestCase, transactions_test.TransactionState):
+    test_a_producer_that_outlives_a_restore_cannot_commit_half_a_transaction = None
+
+
+class RegistryDeep(BucketTestCase, registry_test.RegistryApi):
+    test_a_restore_reuses_no_id = test_survives_a_kill_and_a_restore_and_passes_fsck = None
 
 
 if __name__ == "__main__":
