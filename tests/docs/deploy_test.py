@@ -77,6 +77,8 @@ class Deploy(harness.GatewayTest):
         with log.open("w") as output, background(service, env=environment(), stderr=output) as gateway:
             harness.wait_until(lambda: gateway.poll() is not None or "ready for Kafka" in log.read_text(), 120)
             self.assertIsNone(gateway.poll(), log.read_text())
+            # The manual's IAM policy must allow automatic backups.
+            harness.wait_until(lambda: any(key.endswith("/backup.json") for key in minio.keys("prod/backups/")), 120)
             self.assertIn("hello\n", shell(load + "".join(steps), self.tmp, **variables))
 
         database.sql("drop schema lakestream cascade")
