@@ -233,6 +233,12 @@ TEST_F(JournalTest, TheBudgetAllowsABurstAndThenItsRate) {
   EXPECT_EQ(writer.NextTurn(), Now() + seconds(1));
 }
 
+TEST_F(JournalTest, TheNextEntryWaitsBrieflyForTheCallersOfTheLast) {
+  a_.faults.OnNext(ObjectOp::kPut, "journal/", Fault::Delay(std::chrono::milliseconds(96)));
+  ASSERT_TRUE(Put(a_, "k").ok());
+  EXPECT_EQ(a_.copy.writer().NextTurn(), Now() + std::chrono::milliseconds(3));
+}
+
 class OverwritingStore final : public ForwardingObjectStore {
  public:
   using ForwardingObjectStore::ForwardingObjectStore;

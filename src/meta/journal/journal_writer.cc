@@ -10,6 +10,9 @@ namespace {
 
 /// Unused budget accumulates for this long. A topic with 1,000 partitions takes about 100 entries.
 constexpr Duration kBudgetBurst = std::chrono::seconds(10);
+/// Callers often write again as soon as they have their result. Waiting for this part of a PUT saves them a whole one.
+constexpr int kGatheringDivisor = 32;
+constexpr Duration kMaxGathering = std::chrono::milliseconds(4);
 
 Duration IntervalOf(double per_second) {
   if (per_second <= 0) return Duration::zero();
@@ -45,12 +48,18 @@ Task<Result<JournalUpdate>> JournalWriter::Append(OpContext context, JournalHead
   if (!head.HeldBy(id_)) co_return DeposedError(head);
   const Buffer bytes = SealJournalEntry(entry);
   LS_CO_TRY(pending_.Save(entry.head.number, bytes));
+  const MonotonicTime began = journal_.runtime().Now();
   {
     const MutexLock lock(mutex_);
-    spent_until_ = std::max(spent_until_, journal_.runtime().Now()) + interval_;
+    spent_until_ = std::max(spent_until_, began) + interval_;
   }
   // From here on no failure is definite, because Recover offers the entry again.
   const Result<Buffer> stored = co_await journal_.Offer(std::move(context), entry.head.number, bytes);
+  {
+    const MonotonicTime now = journal_.runtime().Now();
+    const MutexLock lock(mutex_);
+    gathered_at_ = now + std::min<Duration>((now - began) / kGatheringDivisor, kMaxGathering);
+  }
   if (!stored.ok()) {
     co_return Indeterminate("a metadata write was not confirmed by the bucket, and may still happen")
         .With("cause", stored.status().ToString());
@@ -62,7 +71,7 @@ Task<Result<JournalUpdate>> JournalWriter::Append(OpContext context, JournalHead
 
 MonotonicTime JournalWriter::NextTurn() const {
   const MutexLock lock(mutex_);
-  return spent_until_ - kBudgetBurst;
+  return std::max(spent_until_ - kBudgetBurst, gathered_at_);
 }
 
 Status DeposedError(const JournalHead& head) {

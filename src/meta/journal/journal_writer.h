@@ -41,7 +41,7 @@ class JournalWriter {
     return next_version > head.next_version + kUnjournaledVersions;
   }
 
-  /// When the budget allows the next entry.
+  /// When to begin the next entry: within the budget, and a moment after the last one.
   MonotonicTime NextTurn() const;
 
  private:
@@ -52,6 +52,7 @@ class JournalWriter {
 
   mutable Mutex mutex_;
   MonotonicTime spent_until_ LS_GUARDED_BY(mutex_);
+  MonotonicTime gathered_at_ LS_GUARDED_BY(mutex_) = MonotonicTime::min();
 };
 
 /// The error for a working copy that has lost the journal to the holder of `head`.
