@@ -18,7 +18,7 @@ import wire  # isort: skip
 from accounts import PASSWORD, login  # isort: skip
 from apache_kafka import free_ports  # isort: skip
 from group_members import commit, committed  # isort: skip
-from harness import Gateway, GatewayTest, wait_until  # isort: skip
+from harness import ROOT, Gateway, GatewayTest, wait_until  # isort: skip
 from postgres_server import Postgres  # isort: skip
 from registry_client import Registry, record  # isort: skip
 from s3_proxy import S3Proxy  # isort: skip
@@ -274,6 +274,17 @@ class Commands(BucketTestCase):
         careless = self.minio.url(self.prefix, proxy.endpoint)
         self.assertIn("ignores conditional writes", self.on(careless, "stream", "create", "s", status=1))
         self.assertEqual(self.doctor(careless, status=1)["metadata.atomic_creation"]["status"], "failed")
+
+    def test_the_documented_rights_are_enough(self):
+        (policy,) = re.findall(r"```json\n(.*?)```", (ROOT / "docs/reference/s3.md").read_text(), re.DOTALL)
+        policy = policy.replace("my-bucket", self.minio.bucket).replace("prod/", f"{self.prefix}/")
+        writer = self.minio.credentials_with_policy(json.loads(policy)["Statement"]).environment()
+        self.on(self.url, "stream", "create", "s", **writer)
+        for value in "abc":
+            self.on(self.url, "append", "s", input=value, LAKESTREAM_JOURNAL_SNAPSHOT_ENTRIES="1", **writer)
+        self.assertEqual(len(self.keys("meta/snapshots")), 2)
+        reader = self.minio.credentials_for(["s3:GetObject", "s3:ListBucket"]).environment()
+        self.assertEqual(self.on(self.url, "read", "s", **reader), "a\nb\nc\n")
 
     def test_a_missing_entry_is_damage(self):
         self.on(self.url, "stream", "create", "s")
