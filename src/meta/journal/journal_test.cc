@@ -167,6 +167,17 @@ TEST_F(JournalTest, TruncationKeepsTwoSnapshotsAndEveryFence) {
   EXPECT_EQ(Stored().value(), b_.copy.records());
 }
 
+TEST_F(JournalTest, AnInterruptedTruncationIsRepeated) {
+  Fill(a_, 8);
+  ASSERT_TRUE(Put(a_, "due").ok());
+  a_.faults.Always(ObjectOp::kList, "journal/", Fault::Fail(PermissionDenied("expired")));
+  EXPECT_FALSE(Run(a_.snapshots.WriteIfDue(OpContext())).ok());
+  ASSERT_EQ(Objects("snapshots/").size(), 2U);
+  a_.faults.Heal();
+  ASSERT_TRUE(Run(a_.snapshots.WriteIfDue(OpContext())).ok());
+  EXPECT_EQ(Objects("journal/").size(), 2U + 5U);
+}
+
 TEST_F(JournalTest, AFenceInADeletedSlotDoesNotCount) {
   const Hold hold = b_.faults.HoldNext(ObjectOp::kPut, Journal::EntryKey(2), HoldPoint::kBeforeApply);
   std::optional<Status> taken;

@@ -142,12 +142,16 @@ Task<Status> LoadSnapshot(Journal& journal, OpContext context, JournalSnapshot s
 
 Task<Status> SnapshotKeeper::WriteIfDue(OpContext context) {
   LS_CO_ASSIGN(const JournalHead head, co_await copy_.Head(context));
-  if (newest_ && !IsDue(head)) co_return OkStatus();
+  if (newest_ && !IsDue(head) && !interrupted_) co_return OkStatus();
   // Another process of this machine may have written one.
   LS_CO_TRY(co_await FindNewest(context));
-  if (!IsDue(head)) co_return OkStatus();
-  LS_CO_TRY(co_await Write(context));
-  co_return co_await DeleteCovered(context);
+  if (IsDue(head)) {
+    interrupted_ = true;
+    LS_CO_TRY(co_await Write(context));
+  }
+  if (interrupted_) LS_CO_TRY(co_await DeleteCovered(context));
+  interrupted_ = false;
+  co_return OkStatus();
 }
 
 bool SnapshotKeeper::IsDue(const JournalHead& head) const {

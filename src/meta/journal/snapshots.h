@@ -46,6 +46,7 @@ class SnapshotKeeper {
   WorkingCopy& copy_;
   const std::int64_t max_entries_;
   std::optional<JournalSnapshot> newest_;
+  bool interrupted_ = false;  ///< a snapshot may have been written without the deletions that follow it
 };
 
 }  // namespace lakestream
