@@ -82,7 +82,7 @@ class ErasedDisk(BucketTestCase):
         self.on(self.url, "fsck", "--deep", **self.machine("b"))
 
 
-class Takeover(BucketTestCase):
+class TakeoverTestCase(BucketTestCase):
     def standby(self, machine, **options):
         """Returns a gateway that is standing by, and the thread that waits until it serves."""
         variables = self.environment | self.machine(machine)
@@ -104,6 +104,8 @@ class Takeover(BucketTestCase):
         stored = {r.offset: r.value for r in p.read_all(c, "t")}
         self.assertEqual({offset: stored.get(offset) for offset in load.acknowledged}, load.acknowledged)
 
+
+class Takeover(TakeoverTestCase):
     def test_a_standby_replaces_a_frozen_holder(self):
         holder = self.gateway("a")
         p.create_topic(self.connect_to(holder), "t")
@@ -132,6 +134,36 @@ class Takeover(BucketTestCase):
         load.join()
         self.assert_kept(standby, load)
         self.assertEqual(standby.get("/health"), "ok\n")
+
+    def test_takeover_stops_a_live_holder(self):
+        holder = self.gateway("a")
+        p.create_topic(self.connect_to(holder), "t")
+        load = Load(holder, "holder")
+        successor = self.gateway("b", arguments=["--takeover"])
+        self.assert_deposed(holder)
+        load.join()
+        self.assert_kept(successor, load)
+
+    def test_commands_write_beside_the_holder_and_read_elsewhere(self):
+        holder = self.gateway("a")
+        self.on(self.url, "stream", "create", "s")
+        self.on(self.url, "append", "s", input="one\n")
+        elsewhere = self.machine("b")
+        self.assertEqual(self.on(self.url, "read", "s", **elsewhere), "one\n")
+        refusal = self.on(self.url, "append", "s", input="two\n", status=1, **elsewhere)
+        for part in (holder.address, "admin API", "LAKESTREAM_JOURNAL_TAKEOVER"):
+            self.assertIn(part, refusal)
+        self.assertEqual(self.keys("meta/claims"), [])
+        holder.kill()
+        self.on(self.url, "append", "s", input="two\n", LAKESTREAM_JOURNAL_TAKEOVER="true", **elsewhere)
+        self.gateway("b").kill()
+        self.on(self.url, "append", "s", input="three\n", **elsewhere)  # there, a dead gateway needs no force
+        self.assertEqual(self.on(self.url, "read", "s"), "one\ntwo\nthree\n")
+        self.assertEqual(list(self.tmp.glob("*/lakestream-*/*/*")), [], "a working copy was left behind")
+
+
+class TakeoverDeep(TakeoverTestCase):
+    """A holder that is to stay must respond within seconds, which a loaded machine does not promise."""
 
     def test_a_standby_probes_a_holder_with_tls(self):
         certificate, key = make_certificate(self.tmp)
@@ -184,32 +216,6 @@ class Takeover(BucketTestCase):
         load.join()
         self.assert_kept(successor, load)
 
-    def test_takeover_stops_a_live_holder(self):
-        holder = self.gateway("a")
-        p.create_topic(self.connect_to(holder), "t")
-        load = Load(holder, "holder")
-        successor = self.gateway("b", arguments=["--takeover"])
-        self.assert_deposed(holder)
-        load.join()
-        self.assert_kept(successor, load)
-
-    def test_commands_write_beside_the_holder_and_read_elsewhere(self):
-        holder = self.gateway("a")
-        self.on(self.url, "stream", "create", "s")
-        self.on(self.url, "append", "s", input="one\n")
-        elsewhere = self.machine("b")
-        self.assertEqual(self.on(self.url, "read", "s", **elsewhere), "one\n")
-        refusal = self.on(self.url, "append", "s", input="two\n", status=1, **elsewhere)
-        for part in (holder.address, "admin API", "LAKESTREAM_JOURNAL_TAKEOVER"):
-            self.assertIn(part, refusal)
-        self.assertEqual(self.keys("meta/claims"), [])
-        holder.kill()
-        self.on(self.url, "append", "s", input="two\n", LAKESTREAM_JOURNAL_TAKEOVER="true", **elsewhere)
-        self.gateway("b").kill()
-        self.on(self.url, "append", "s", input="three\n", **elsewhere)  # there, a dead gateway needs no force
-        self.assertEqual(self.on(self.url, "read", "s"), "one\ntwo\nthree\n")
-        self.assertEqual(list(self.tmp.glob("*/lakestream-*/*/*")), [], "a working copy was left behind")
-
 
 class Commands(BucketTestCase):
     def test_every_command_takes_the_url(self):
@@ -260,7 +266,7 @@ class Commands(BucketTestCase):
         for number in range(12):
             variables = self.machine("ab"[number % 2]) | {"LAKESTREAM_JOURNAL_SNAPSHOT_ENTRIES": "10"}
             self.on(self.url, "append", "s", input=f"{number}\n", **variables)
-        self.assertEqual(len(self.keys("meta/snapshots")), 2)
+        self.assertIn(len(self.keys("meta/snapshots")), (2, 3))  # a cancelled upload can arrive late
         numbers = [int(key.rpartition("/")[2]) for key in self.keys("meta/journal")]
         self.assertLess(len(numbers), max(numbers) + 1)
         self.assertEqual(self.on(self.url, "read", "s").split(), [str(number) for number in range(12)])
@@ -282,7 +288,7 @@ class Commands(BucketTestCase):
         self.on(self.url, "stream", "create", "s", **writer)
         for value in "abc":
             self.on(self.url, "append", "s", input=value, LAKESTREAM_JOURNAL_SNAPSHOT_ENTRIES="1", **writer)
-        self.assertEqual(len(self.keys("meta/snapshots")), 2)
+        self.assertIn(len(self.keys("meta/snapshots")), (2, 3))  # a cancelled upload can arrive late
         reader = self.minio.credentials_for(["s3:GetObject", "s3:ListBucket"]).environment()
         self.assertEqual(self.on(self.url, "read", "s", **reader), "a\nb\nc\n")
 
