@@ -202,10 +202,13 @@ void ConfigureHolder(JournalOptions& journal, const server::Endpoint& advertised
 }
 
 /// Never restores by itself, because the metadata may be alive elsewhere.
-void SuggestRecovery(Environment& environment, const CommonOptions& common) {
+void SuggestRecovery(Environment& environment, const CommonOptions& common, StatusCode failure) {
+  if (failure != StatusCode::kCorrupt && failure != StatusCode::kPreconditionFailed) return;
   const Result<DeploymentOptions> located = environment.Locate();
+  // The second is what a WAL root with nothing but its owner marker causes, but also a journal's live holder.
+  if (!located.ok() || (failure != StatusCode::kCorrupt && IsBucketUrl(located->metadata_url))) return;
   const OpContext brief = OpContext().WithDeadline(environment.runtime().Now() + kBackupSearchTimeout);
-  if (!located.ok() || !Wait(FindLatestBackup(environment.runtime(), brief, *located)).ok()) return;
+  if (!Wait(FindLatestBackup(environment.runtime(), brief, *located)).ok()) return;
   const bool from_variable = !common.deployment_named && !ConfigVariable("metadata").empty();
   const std::string name = from_variable ? "FILE.toml" : "'" + Printable(common.deployment) + "'";
   PrintNote("the bucket has automatic backups; if the metadata is lost for good, recover it with these commands:");
@@ -249,7 +252,7 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
   });
   const Result<Deployment*> opened = environment.Open(true);
   if (opened.status().code() == StatusCode::kCancelled && options.standby) return OkStatus();
-  if (opened.status().code() == StatusCode::kCorrupt) SuggestRecovery(environment, options.common);
+  if (!opened.ok()) SuggestRecovery(environment, options.common, opened.status().code());
   LS_ASSIGN(Deployment * deployment, opened);
   LS_ASSIGN(const StoreUrl metadata, StoreUrl::Parse(deployment->options().metadata_url));
   if (AwaitsUpgrade(metadata, deployment->record(), deployment->metadata())) {
