@@ -106,6 +106,7 @@ class Salvager {
     if (!window) {
       co_return NotFound("there is nothing to salvage: no restore's hold stands, or it has been salvaged already");
     }
+    window->from_ms -= window->from_ms % 1000;  // as the names of the objects do
     report_.past_grace = window->until_ms - window->from_ms > deployment_.record().grace_ms;
     LS_CO_TRY(co_await targets_.Load(context_));
     KeptEntriesLoader kept(deployment_.metadata(), deployment_.reader(), objects, *window);
