@@ -379,10 +379,11 @@ class Rebuild(TopicColumnsTestCase):
     def test_empty_values_still_fix_no_type(self):
         self.topic("t", "json")
         self.feed("t", {"xs": [], "box": {}})
+        self.feed("t", {})
         self.run_command("trim", "t", "--before", 1)
-        self.assertEqual(self.rebuild("t"), [1, 0, 0])
+        self.assertEqual(self.rebuild("t"), [2, 1, 0])
         table = self.feed("t", {"xs": [1], "box": {"a": 2}})
-        self.assertEqual(rows(table, "xs", "box"), [([], {"a": None}), ([1], {"a": 2})])
+        self.assertEqual(rows(table, "xs", "box"), [([], {"a": None}), (None, None), ([1], {"a": 2})])
 
     def test_a_damaged_file_leaves_the_table_as_it_is(self):
         self.topic("t", "json")
