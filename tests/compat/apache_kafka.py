@@ -1,5 +1,6 @@
 """Apache Kafka's tools, and its broker on loopback to compare the gateway with."""
 
+import atexit
 import shutil
 import socket
 import subprocess
@@ -39,11 +40,13 @@ def run_tool(main, *arguments, input="", check=True, timeout=180, **options):
 
 
 def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
+    """They stay bound, so that no other test gets them, but a server with SO_REUSEADDR can listen on them."""
+    holders = [socket.socket() for _ in range(count)]
+    for holder in holders:
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        atexit.register(holder.close)
+    return [holder.getsockname()[1] for holder in holders]
 
 
 class ApacheKafka:
