@@ -66,6 +66,7 @@ class RecoveryTestCase(BucketTestCase):
         wait_until(lambda: packs() >= enough, 60)
 
     def lose_folder(self, gateway):
+        p.await_packs(gateway)  # a gateway that stops waits only briefly for them
         gateway.stop()
         shutil.rmtree(self.tmp / "meta")
         self.proxy.reset()
