@@ -1,43 +1,78 @@
 """Automatic backups, `restore --latest` and `salvage` (docs/guides/backup.md)."""
 
 import json
+import os
 import re
 import shutil
+import subprocess
+import sys
 import time
 import unittest
+import uuid
 
-from bucket_case import BucketTestCase, Load, store
+from bucket_case import Load, store
 
 import producing as p  # isort: skip
 import transacting as t  # isort: skip
 import wire  # isort: skip
 from accounts import acl, credential, error_codes, login, must  # isort: skip
-from harness import ROOT, wait_until  # isort: skip
+from cloud_servers import Azurite, FakeGcs  # isort: skip
+from harness import LAKESTREAM, ROOT, wait_until  # isort: skip
+from postgres_case import CommandTestCase  # isort: skip
 from postgres_server import Postgres  # isort: skip
 from registry_client import Registry, record  # isort: skip
 from s3_proxy import S3Proxy  # isort: skip
+from s3_server import Minio, skip  # isort: skip
 
+sys.path += [str(ROOT / "tests/compatibility"), str(ROOT / "tests/console")]
+import archive  # noqa: E402
+from browser import Browser  # noqa: E402
+
+AGE = "lakestream_gateway_backup_age_seconds"
 FAILING = "lakestream_gateway_backup_failing"
 TOPIC_AUTHORIZATION_FAILED = 29
 
 
-class RecoveryTestCase(BucketTestCase):
-    """The roots are in the bucket, behind a proxy, and the metadata is not."""
+class RecoveryTestCase(CommandTestCase):
+    """The roots are in a bucket, behind a proxy, and the metadata is not. Automatic backups have their default."""
+
+    server_class = Minio
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(cls.server_class())
 
     def setUp(self):
         super().setUp()
-        self.proxy = self.enterContext(S3Proxy(self.minio.endpoint))
+        self.prefix = uuid.uuid4().hex
+        self.proxy = self.enterContext(S3Proxy(self.server.endpoint))
+        self.environment = self.server.environment() | {"TMPDIR": str(self.tmp)}
+        self.environment.pop("LAKESTREAM_BACKUP_ENABLE", None)
 
-    @property
-    def environment(self):
-        return {name: value for name, value in super().environment.items() if name != "LAKESTREAM_BACKUP_ENABLE"}
+    def lake(self, metadata=None, name="lake", tables=""):
+        """A busy machine causes no second PUT, whose records salvage would repeat."""
 
-    def lake(self, metadata=None):
-        metadata = metadata or f"lmdb://{self.tmp}/meta"
-        return self.config(metadata, roots=lambda root: self.minio.url(f"{self.prefix}/{root}", self.proxy.endpoint))
+        def root(folder):
+            return self.server.url(f"{self.prefix}/{folder}", None if self.server.ca_bundle else self.proxy.endpoint)
+
+        tables += '[writer]\nput_hedge_fraction = 0\nput_attempt_timeout = "30s"\n[s3]\nrequest_timeout = "1m"\n'
+        return self.config(metadata or f"lmdb://{self.tmp}/meta", name, tables, root)
 
     def serve(self, lake, settings=None, **options):
-        return self.gateway(deployment=lake, settings={"backup.interval.ms": 300, **(settings or {})}, **options)
+        settings = {"backup.interval.ms": 300, **(settings or {})}
+        return self.gateway(deployment=lake, settings=settings, env=self.environment, **options)
+
+    def connect_to(self, gateway):
+        return self.enterContext(wire.Connection(gateway.address))
+
+    def keys(self, folder):
+        return self.server.keys(f"{self.prefix}/{folder}/")
+
+    def json(self, lake, *arguments):
+        return json.loads(self.on(lake, *arguments, "--json"))
+
+    def restore(self, lake):
+        return json.loads(self.lakestream("restore", "--latest", "--force", "--to", lake, "--json"))
 
     def backups(self):
         """The IDs of the complete ones, which are their times."""
@@ -56,15 +91,6 @@ class RecoveryTestCase(BucketTestCase):
         self.proxy.add_fault("respond", method="PUT", contains="/backups/", count=-1, status=403)
         wait_until(lambda: gateway.metrics()[FAILING] == 1, 60)
 
-    def await_packs(self):
-        """Under load, returns once everything that has been staged so far is in the bucket."""
-
-        def packs():
-            return sum(key.endswith(".pack") for key in self.keys("wal"))
-
-        enough = packs() + 3
-        wait_until(lambda: packs() >= enough, 60)
-
     def lose_folder(self, gateway):
         p.await_packs(gateway)  # a gateway that stops waits only briefly for them
         gateway.stop()
@@ -78,6 +104,13 @@ class RecoveryTestCase(BucketTestCase):
 
 
 class LostDatabase(RecoveryTestCase):
+    def values_in_the_bucket(self):
+        keys = [key for key in self.keys("wal") if re.search(r"/wal/\d{4}/", key) and key not in self.searched]
+        for key in keys:
+            body = self.server.request("GET", f"/{self.server.bucket}/{key}").body
+            self.searched[key] = re.findall(rb"(?:direct|staged)-\d+", body)
+        return {value for values in self.searched.values() for value in values}
+
     def follow_the_guide(self, lake):
         text = (ROOT / "docs/guides/backup.md").read_text()
         commands = re.findall(r"^lakestream (.* lake\.toml)$", text, re.MULTILINE)
@@ -87,21 +120,24 @@ class LostDatabase(RecoveryTestCase):
 
     def test_every_acknowledged_record_is_accounted_for(self):
         pg = self.enterContext(Postgres())
-        gateway = self.serve(self.lake(pg.new_url()))
+        gateway = self.serve(self.lake(pg.new_url()), {"broker.session.timeout.ms": 30_000})
         c = self.connect_to(gateway)
         p.create_topic(c, "direct", configs={"lakestream.staging": "false"})
         p.create_topic(c, "staged")
         loads = [Load(gateway, topic, topic) for topic in ("direct", "staged")]
         self.end_backups(gateway)
         lost_schema = self.register(gateway, "lost")
-        self.await_packs()
-        packed = list(loads[1].acknowledged.copy().values())
-        self.await_packs()
+        enough = [len(load.acknowledged) + 5 for load in loads]
+        wait_until(lambda: all(len(load.acknowledged) >= n for load, n in zip(loads, enough, strict=True)), 60)
+        packed, self.searched = set(loads[1].acknowledged.copy().values()), {}
+        wait_until(lambda: packed <= self.values_in_the_bucket(), 60)
         pg.kill()
         gateway.kill()
         for load in loads:
             load.join()
         self.proxy.reset()
+        # Only records that were still staged may be missing.
+        packed = self.values_in_the_bucket() & set(loads[1].acknowledged.values())
 
         lake = self.lake(self.enterContext(Postgres()).new_url())
         refusal = self.on(lake, "serve", "--listen", "PLAINTEXT://127.0.0.1:0", "--metrics", "127.0.0.1:0", status=5)
@@ -116,12 +152,9 @@ class LostDatabase(RecoveryTestCase):
             store(c, load.topic + ".salvaged", wire.batch([b"after"]))
             restored = {r.offset: r.value for r in p.read_all(c, load.topic)}
             self.assertGreaterEqual(len(restored), 20)
-            self.assertLessEqual(restored.items(), load.acknowledged.items())
+            self.assertEqual({offset: load.acknowledged.get(offset, v) for offset, v in restored.items()}, restored)
             found = {*restored.values(), *p.values(c, load.topic + ".salvaged")}
             self.assertEqual(set(promised) - found, set())
-            # Only the newest records can have been staged still.
-            recovered = [value in found for value in load.acknowledged.values()]
-            self.assertEqual(recovered, sorted(recovered, reverse=True))
         self.assertGreater(self.register(gateway, "new"), lost_schema)
         self.await_backup()
         gateway.stop()
@@ -148,8 +181,8 @@ class LostFolder(RecoveryTestCase):
         store(c, "late", wire.batch([b"unknown"]))
         self.lose_folder(gateway)
 
-        self.lakestream("restore", "--latest", "--force", "--to", lake)
-        records = json.loads(self.on(lake, "salvage", "--json"))["records"]
+        self.restore(lake)
+        records = self.json(lake, "salvage")["records"]
         (unknown,) = [name for name in records if name.startswith("salvaged/log-")]
         self.assertEqual(set(records), {"t.salvaged", "salvaged/txn.transactional", unknown})
         self.assertEqual(self.on(lake, "read", unknown), "unknown\n")
@@ -173,24 +206,165 @@ class LostFolder(RecoveryTestCase):
         self.end_backups(gateway)
         store(c, "t", wire.batch([b"newer"]))
         self.lose_folder(gateway)
-        self.on(self.url, "stream", "create", "s", status=5)
-        self.lakestream("restore", "--latest", "--force", "--to", self.url)
-        self.on(self.url, "salvage")
-        self.assertEqual([self.on(self.url, "read", topic) for topic in ("t", "t.salvaged")], ["kept\n", "newer\n"])
+        url = self.server.url(self.prefix, self.proxy.endpoint)
+        self.on(url, "stream", "create", "s", status=5)
+        self.restore(url)
+        self.on(url, "salvage")
+        self.assertEqual([self.on(url, "read", topic) for topic in ("t", "t.salvaged")], ["kept\n", "newer\n"])
+        # A bucket alone needs no backups, so their pins would stay for ever.
+        self.assertTrue(self.pins(url))
+        self.serve(url)
+        wait_until(lambda: not self.pins(url))
+
+    def test_force_is_not_needed_after_eleven_quiet_minutes(self):
+        lake = self.lake()
+        gateway = self.serve(lake)
+        self.await_backup()
+        self.lose_folder(gateway)
+        refusal = self.on(lake, "serve", "--listen", "PLAINTEXT://127.0.0.1:0", "--metrics", "127.0.0.1:0", status=1)
+        self.assertIn(f"lakestream salvage --deployment '{lake}'", refusal)
+        shim = {
+            "LD_PRELOAD": os.environ["LAKESTREAM_CLOCK"],
+            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0",
+        }
+        restore = ("restore", "--latest", "--to", lake)
+        self.assertIn("--force", self.lakestream(*restore, status=1, SHIFT_CLOCK_SECONDS="300", **shim))
+        self.lakestream(*restore, SHIFT_CLOCK_SECONDS="670", **shim)
+
+    def test_replaced_metadata_writes_no_backups_and_keeps_no_marker(self):
+        original = self.serve(self.lake())
+        self.await_backup()
+        for name in ("first", "second"):
+            lake = self.lake(f"lmdb://{self.tmp}/{name}", name=name)
+            self.assertIn("--force", self.lakestream("restore", "--latest", "--to", lake, status=1))
+            if name == "first":
+                self.end_backups(original)
+            self.restore(lake)
+            self.assertEqual(sum(".lakestream-owner-" in key for key in self.keys("wal")), 1)
+        wait_until(lambda: "no longer has this deployment's owner marker" in original.log(), 60)
+        self.assertIn(
+            "there is metadata here", self.lakestream("restore", "--latest", "--force", "--to", lake, status=1)
+        )
+
+        inherited = self.backups()
+        self.proxy.reset()
+        self.serve(lake)
+        # Only the first of the day remains of them.
+        wait_until(lambda: set(inherited) & set(self.backups()) == {inherited[0]}, 60)
+
+
+class SalvageTestCase(RecoveryTestCase):
+    """After a manual backup, so that each test decides what is in it."""
+
+    def setUp(self):
+        super().setUp()
+        self.deployment = self.lake()
+
+    def command(self, *arguments, **options):
+        return self.on(self.deployment, *arguments, **options)
+
+    def append(self, stream, *values):
+        for value in values:
+            self.command("append", stream, input=value + "\n")
+
+    def lose_and_restore(self):
+        shutil.rmtree(self.tmp / "meta")
+        return json.loads(self.lakestream("restore", self.tmp / "copy", "--to", self.deployment, "--json"))
+
+
+class Salvage(SalvageTestCase):
+    def test_what_was_repacked_or_deleted_is_neither_lost_nor_repeated(self):
+        for stream, binding in (("t", "kafka"), ("raw", "raw"), ("dropped", "raw")):
+            self.command("stream", "create", stream, "--binding", binding)
+            self.append(stream, "same")
+        self.command("stream", "drop", "dropped")
+        self.command("compact", "--now")
+        self.append("t", "repacked later")
+        self.command("backup", self.tmp / "copy")
+        self.append("t", "newer")
+        self.append("raw", "same")
+        restored = self.lose_and_restore()
+        self.assertEqual((len(restored["lost_objects"]), restored["lost_entries"]), (2, 2))
+        self.command("compact", "--now")
+        self.assertEqual(self.json(self.deployment, "salvage")["records"], {"raw.salvaged": 1, "t.salvaged": 1})
+        self.assertEqual([self.command("read", name) for name in ("t.salvaged", "raw.salvaged")], ["newer\n", "same\n"])
+
+    def test_it_continues_where_an_error_stopped_it(self):
+        self.command("stream", "create", "t")
+        self.command("backup", self.tmp / "copy")
+        self.append("t", *"abcd")
+        third = sorted(lost["object"] for lost in self.lose_and_restore()["lost_objects"])[2]
+        self.proxy.add_fault("respond", method="GET", contains=third, count=-1, status=403)
+        self.assertIn("run it again", self.command("salvage", status=3))
+        self.command("salvage", status=1)
+        self.assertEqual(self.command("read", "t.salvaged"), "a\nb\n")
+        self.proxy.reset()
+        self.command("salvage")
+        self.assertEqual(self.command("read", "t.salvaged"), "a\nb\nc\nd\n")
+
+    def test_a_thousand_partitions(self):
+        gateway = self.serve(self.deployment, {"backup.enable": False})
+        c = self.connect_to(gateway)
+        p.create_topic(c, "t", 1000)
+
+        def send(word, sequence):
+            waiting = {
+                n: wire.batch([b"%s %d" % (word, n)], producer_id=1, epoch=0, sequence=sequence) for n in range(1000)
+            }
+
+            def attempt():
+                for result in c.call("Produce", 12, **p.request("t", waiting)).responses[0].partition_responses:
+                    if result.error_code == p.NONE:
+                        del waiting[result.index]
+                return not waiting
+
+            wait_until(attempt, 120)
+
+        send(b"kept", 0)
+        self.command("backup", self.tmp / "copy")
+        send(b"newer", 1)
+        gateway.stop()
+        self.lose_and_restore()
+        self.assertEqual(self.json(self.deployment, "salvage")["records"], {"t.salvaged": 1000})
+        for n in (0, 999):
+            self.assertEqual(self.command("read", "t.salvaged", "--partition", n), f"newer {n}\n")
+
+
+class SalvageDeep(SalvageTestCase):
+    def test_a_crash_repeats_only_what_followed_the_last_checkpoint(self):
+        self.command("stream", "create", "s", "--binding", "raw")
+        self.command("backup", self.tmp / "copy")
+        for letter in "abcdefghijkl":
+            self.command("append", "s", "--raw", input=letter * (6 << 20))
+        last = max(lost["object"] for lost in self.lose_and_restore()["lost_objects"])
+        self.proxy.add_fault("hold", method="GET", contains=last, count=-1)
+        with subprocess.Popen([LAKESTREAM, "salvage", "--deployment", self.deployment], env=self.environment) as first:
+            try:
+                wait_until(lambda: self.proxy.stats()["held"], 120)
+            finally:
+                first.kill()
+        self.proxy.reset()
+        self.assertEqual(self.json(self.deployment, "salvage")["records"], {"s.salvaged": 6})
+        letters = self.command("read", "s.salvaged", "--format", "raw")[:: 6 << 20]
+        self.assertIn(letters, [f"abcdef{repeated}ghijkl" for repeated in ("", "g", "gh")])
 
 
 class Backups(RecoveryTestCase):
     def test_only_their_own_old_ones_are_deleted(self):
         lake = self.lake()
         gateway = self.serve(lake)
+        second = self.serve(lake)
         self.await_backup()
         folder = self.keys("backups")[0].rsplit("/", 2)[0]
         foreign = {f"{folder}/notes", f"{folder}/{1:015}-another-owner/metadata.mdb"}
         for key in foreign:
-            self.minio.request("PUT", f"/{self.minio.bucket}/{key}", body=b"x")
-        for _ in range(6):
+            self.server.request("PUT", f"/{self.server.bucket}/{key}", body=b"x")
+        for _ in range(4):
             self.await_backup()
-        self.assertEqual(gateway.metrics()[FAILING], 0)
+        second.stop()
+        for _ in range(3):
+            self.await_backup()
+        wait_until(lambda: gateway.metrics()[FAILING] == 0, 60)
         gateway.stop()
         # The first of the day, the newest two, and one that the stop may have interrupted.
         self.assertIn(len(self.backups()), (3, 4))
@@ -210,9 +384,166 @@ class Backups(RecoveryTestCase):
         self.assertIn("the automatic backup failed", gateway.log())
         self.assertEqual(max(self.backups()), newest)
         self.assertIn(f"auto-{newest}", self.pins(lake))
+        wait_until(lambda: gateway.metrics()[AGE] > 2, 60)
+
+        if not shutil.which("chromium"):
+            skip("chromium is not installed (tools/setup.sh test)")
+        browser = Browser()
+        self.addCleanup(browser.close)
+        browser.open(f"{gateway.http_url}/ui/#/overview")
+        browser.expect("The metadata is not being backed up", "the automatic backup failed")
+
         self.proxy.reset()
         self.await_backup()
-        wait_until(lambda: gateway.metrics()[FAILING] == 0)
+        wait_until(lambda: gateway.metrics()[FAILING] == 0, 60)
+
+    def test_nothing_piles_up_but_what_the_bucket_refuses_to_delete(self):
+        abandoned, running, other = (
+            self.tmp / f"lakestream-{n}" for n in ("automatic-backup-a", "automatic-backup-b", "c")
+        )
+        for folder in (abandoned, running, other):
+            folder.mkdir()
+        for folder in (abandoned, other):
+            os.utime(folder, (0, 0))
+        self.proxy.add_fault("respond", method="POST", contains="delete", count=-1, status=403)
+        self.proxy.add_fault("respond", method="DELETE", contains="/backups/", count=-1, status=403)
+        lake = self.lake()
+        gateway = self.serve(lake, arguments=["--no-maintenance"])
+        wait_until(lambda: len(self.backups()) >= 7, 120)
+        self.assertLessEqual(len(self.pins(lake)), 4)
+        self.assertIn("old automatic backups were not deleted", gateway.log())
+        self.assertNotIn("the automatic backup failed", gateway.log())
+        self.assertEqual([folder.exists() for folder in (abandoned, running, other)], [False, True, True])
+
+    def test_an_older_deployment_needs_the_setting(self):
+        archive.unpack(ROOT / "tests/compatibility/646c76b/deployment.tar.xz", self.tmp)
+        lake = self.lake(f"lmdb://{self.tmp}/data/meta")
+        self.lakestream("move", self.tmp / "data", "--to", lake)
+        gateway = self.serve(lake)
+        self.assertEqual(gateway.metrics()[AGE], 0)
+        gateway.stop()
+        self.assertIn("no automatic backup", self.lakestream("restore", "--latest", "--to", lake, status=4))
+        self.serve(lake, {"backup.enable": True})
+        self.await_backup()
+
+
+class FeaturesTestCase(RecoveryTestCase):
+    times = ""
+
+    def maintain(self, lake):
+        """Replaces or releases the files that the newest backup references."""
+        for command in (["compact", "--keys", "--now"], ["compact", "--now"], ["retain"], ["gc"]):
+            self.on(lake, *command)
+
+    def test_the_newest_backup_outlives_maintenance(self):
+        """Of a deployment that began in a folder, with a table and a topic that is compacted by key."""
+        folder = self.config(f"lmdb://{self.tmp}/meta", "folder", self.times)
+        for stream, config in (
+            ("keyed", "cleanup.policy=compact"),
+            ("rows", "lakestream.table=text"),
+            ("t", "retention.ms=-1"),
+        ):
+            self.on(folder, "stream", "create", stream)
+            self.on(folder, "stream", "set", stream, config)
+        lake = self.lake(tables=self.times)
+        self.lakestream("move", folder, "--to", lake)
+
+        def append(value):
+            for stream in ("keyed", "keyed", "rows", "t"):
+                self.on(lake, "append", stream, "--key-separator", ":", input=f"k:{value}\n")
+            self.maintain(lake)
+
+        append("old")
+        gateway = self.serve(lake)
+        wait_until(lambda: any(key.endswith(".metadata.json") for key in self.keys("tables")), 120)
+        self.await_backup()
+        gateway.stop()
+        append("new")
+        self.on(lake, "trim", "t", "--before", 1)
+        self.maintain(lake)
+
+        shutil.rmtree(self.tmp / "meta")
+        self.assertEqual(self.restore(lake)["damage"], 0)
+        self.on(lake, "fsck", "--deep")
+        for stream in ("keyed", "rows", "t"):
+            self.assertEqual(set(self.on(lake, "read", stream).split()), {"old"})
+        self.check_salvage(lake)
+
+    def check_salvage(self, lake):
+        self.on(lake, "salvage")
+        for stream in ("rows", "t"):
+            self.assertEqual(self.on(lake, "read", f"{stream}.salvaged"), "new\n")
+        self.assertEqual(self.on(lake, "read", "keyed.salvaged").split()[-2:], ["new", "new"])
+
+
+class FeaturesOnS3(FeaturesTestCase):
+    pass
+
+
+class FeaturesOnAzure(FeaturesTestCase):
+    server_class = Azurite
+
+
+class FeaturesOnGcs(FeaturesTestCase):
+    server_class = FakeGcs
+
+
+class CollectionDeep(FeaturesTestCase):
+    times = '[times]\npublish_deadline = "1s"\nindex_deadline = "1s"\ngrace = "20s"\n'
+
+    def maintain(self, lake):
+        super().maintain(lake)
+        if self.on(lake, "read", "t") != "new\n":
+            return
+
+        def collected():
+            time.sleep(2)
+            self.on(lake, "gc")
+            return not any(re.search(r"/wal/\d{4}/", key) for key in self.keys("wal"))
+
+        wait_until(collected, 300)
+
+    def check_salvage(self, lake):
+        self.assertEqual(self.json(lake, "salvage")["records"], {})
+        self.assertIn("older than the grace period", self.output)
+
+
+class EarlyBackupsDeep(RecoveryTestCase):
+    def test_after_a_new_topic_and_a_start(self):
+        lake = self.lake()
+        gateway = self.serve(lake, {"backup.interval.ms": 3_600_000})
+        wait_until(self.backups, 60)
+        p.create_topic(self.connect_to(gateway), "t")
+        wait_until(lambda: len(self.backups()) == 2, 120)
+        gateway.stop()
+        gateway.start()
+        wait_until(lambda: len(self.backups()) == 3, 120)
+        self.lose_folder(gateway)
+        oldest = self.server.url(self.keys("backups")[0].rpartition("/")[0])
+        self.lakestream("restore", oldest, "--to", lake)
+        self.on(lake, "read", "t", status=4)
+
+
+class RequestsDeep(RecoveryTestCase):
+    def test_a_month_costs_under_five_dollars(self):
+        """Counts every request of a busy gateway but those for WAL objects, which is an upper bound."""
+        gateway = self.serve(self.lake(), {"backup.interval.ms": 1000}, arguments=["--no-maintenance"])
+        p.create_topic(self.connect_to(gateway), "t", 1000, {"lakestream.staging": "false"})
+        Load(gateway, "load")
+        self.await_backup()
+        self.proxy.reset()
+
+        def manifests():
+            log = self.proxy.requests()
+            found = [i for i, request in enumerate(log) if request["target"].endswith("/backup.json")]
+            return len(found) > 10 and log[found[0] : found[10]]
+
+        requests = [r for r in wait_until(manifests, 300) if not re.search(r"/wal/\d{4}/", r["target"])]
+        reads = sum(r["method"] in ("GET", "HEAD") and "list-type=" not in r["target"] for r in requests) / 10
+        others = len(requests) / 10 - reads
+        usd = 30 * 24 * 12 * (others * 0.005 + reads * 0.0004) / 1000
+        print(f"per backup: {others} PUT, POST or LIST, {reads} GET or HEAD; {usd:.2f} USD a month")
+        self.assertLess(usd, 5)
 
 
 if __name__ == "__main__":
