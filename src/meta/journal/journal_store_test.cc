@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <future>
 
@@ -8,6 +9,7 @@
 #include "meta/journal/journal_metadata_store.h"
 #include "meta/metadata_admin.h"
 #include "meta/testing/metadata_store_conformance.h"
+#include "objstore/cloud/open_bucket.h"
 #include "objstore/memory/memory_object_store.h"
 #include "objstore/wrap/fault_object_store.h"
 #include "runtime/thread_runtime.h"
@@ -32,12 +34,21 @@ class JournalBackend final : public MetadataBackend {
   std::unique_ptr<MetadataStore> OpenClient(Runtime& runtime) override {
     JournalStoreOptions options = OptionsOn(machine_);
     options.journal.snapshot_entries = 20;
-    auto opened = Wait(OpenJournalStore(runtime, std::make_unique<MemoryObjectStore>(runtime, bucket_), options));
+    auto opened = Wait(OpenJournalStore(runtime, Objects(runtime), options));
     EXPECT_TRUE(opened.ok()) << opened.status().ToString();
     return *std::move(opened);
   }
 
  private:
+  /// In memory, unless tests/servers/with_s3.py has started a server.
+  std::unique_ptr<ObjectStore> Objects(Runtime& runtime) {
+    const char* const url = std::getenv("LAKESTREAM_TEST_S3_URL");
+    if (url == nullptr) return std::make_unique<MemoryObjectStore>(runtime, bucket_);
+    OpenBucketOptions options;
+    options.prefix = std::filesystem::path(machine_.path()).filename().string();
+    return OpenBucket(runtime, url, options).value();
+  }
+
   MemoryObjectStore bucket_;
   TempDirectory machine_;
 };
