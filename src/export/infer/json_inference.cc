@@ -103,6 +103,7 @@ Result<std::optional<TableSchema>> InferJsonSchema(const SchemaRequest& request,
   JsonReader reader;
   std::string first_error;
   for (const SampledRecord& record : sample.records) {
+    if (sample.evolves && shape.has_fields()) break;  // a table's types need no votes
     // A value votes only if all of it is valid.
     reader.Open(record.value);
     reader.Finish(JsonToken::kObject);
