@@ -18,14 +18,10 @@ constexpr std::int64_t kDefaultSnapshotAgeMs = 5 * kDayMs;
 /// These expire only by their age.
 constexpr std::int64_t kNewestSnapshots = 100;
 // Every commit and every query reads the whole metadata, so older snapshots must fit a budget.
-constexpr std::size_t kDefaultHistoryBytes = std::size_t{4} << 20;
+constexpr std::size_t kDefaultHistoryBytes = std::size_t{2} << 20;
 constexpr std::size_t kRequestedHistoryBytes = std::size_t{16} << 20;
 /// One of ours, with its entry in the snapshot log.
 constexpr std::size_t kSnapshotBytes = 700;
-// Once so many are younger than a day, those of the next day still fit the budget at this pace, with their merges.
-constexpr std::int64_t kUnpacedSnapshots = 3000;
-constexpr std::int64_t kPaceMs = 40'000;
-static_assert((kUnpacedSnapshots + kDayMs / kPaceMs * 6 / 5) * kSnapshotBytes < kDefaultHistoryBytes);
 
 /// A setting of the main branch overrides the table's.
 std::optional<std::int64_t> RetentionSetting(const TableMetadata& metadata, const std::string& name) {
@@ -35,17 +31,6 @@ std::optional<std::int64_t> RetentionSetting(const TableMetadata& metadata, cons
 }
 
 }  // namespace
-
-std::int64_t MinCommitIntervalMs(const TableMetadata& metadata, std::int64_t now_ms, const ExpiryRules& rules) {
-  if (rules.max_age_ms || RetentionSetting(metadata, "max-snapshot-age-ms") ||
-      Member(metadata.properties(), "gc.enabled").text == "false") {
-    return 0;
-  }
-  const auto recent = [now_ms](const JsonValue& each) {
-    return Member(each, "timestamp-ms").integer >= now_ms - kDayMs;
-  };
-  return std::ranges::count_if(metadata.snapshots(), recent) < kUnpacedSnapshots ? 0 : kPaceMs;
-}
 
 std::vector<std::int64_t> ExpiredSnapshots(const TableMetadata& metadata, std::int64_t now_ms,
                                            const ExpiryRules& rules) {

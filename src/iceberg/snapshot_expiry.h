@@ -14,9 +14,6 @@ struct ExpiryRules {
   bool all = false;                        ///< Every snapshot expires that has no tag or branch of its own.
 };
 
-/// How far apart commits must be from `now_ms` on, for the default day of snapshots to fit the metadata. Usually 0.
-std::int64_t MinCommitIntervalMs(const TableMetadata& metadata, std::int64_t now_ms, const ExpiryRules& rules);
-
 /// The IDs of the snapshots that a commit at `now_ms` expires (docs/reference/tables.md).
 std::vector<std::int64_t> ExpiredSnapshots(const TableMetadata& metadata, std::int64_t now_ms,
                                            const ExpiryRules& rules);

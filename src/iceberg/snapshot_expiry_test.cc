@@ -46,8 +46,6 @@ class History {
     ApplyUpdates(JsonValue::Array().Append(Update("add-schema", "schema", schema)), now_ms_, metadata_.json);
   }
 
-  std::int64_t MinIntervalMs(ExpiryRules rules = {}) const { return MinCommitIntervalMs(metadata_, now_ms_, rules); }
-  std::size_t DueCount() const { return ExpiredSnapshots(metadata_, now_ms_, {}).size(); }
   std::size_t size() const { return metadata_.snapshots().size(); }
   const TableMetadata& metadata() const { return metadata_; }
 
@@ -79,31 +77,14 @@ TEST(SnapshotExpiry, TheNewestHundredLastFiveDays) {
 
 TEST(SnapshotExpiry, FrequentCommitsAndLargeSchemasAreBounded) {
   History history;
-  history.Commit(6100, 10, /*expire=*/false);
+  history.Commit(4000, 10, /*expire=*/false);
   history.Commit(2, 10);
-  EXPECT_EQ(history.size(), 5992U);
+  EXPECT_EQ(history.size(), 2996U);
   for (int i = 0; i < 120; ++i) {
-    history.AddSchema(60'000);
+    history.AddSchema(30'000);
     history.Commit(1, 10);
   }
   EXPECT_EQ(history.size(), 100U);
-}
-
-TEST(SnapshotExpiry, PacedCommitsKeepADayWithinTheBound) {
-  History history;
-  history.Commit(2999, 10, /*expire=*/false);
-  EXPECT_EQ(history.MinIntervalMs(), 0);
-  history.Commit(1, 10, /*expire=*/false);
-  EXPECT_EQ(history.MinIntervalMs({kHour}), 0);
-  // Until just before the first is a day old. Every tenth commit is followed by a merge.
-  for (int round = 0; round < 215; ++round) {
-    ASSERT_EQ(history.MinIntervalMs(), 40'000);
-    history.Commit(10, history.MinIntervalMs(), /*expire=*/false);
-    history.Commit(1, 10, /*expire=*/false);
-  }
-  EXPECT_EQ(history.DueCount(), 0U);
-  history.Commit(1, kHour, /*expire=*/false);
-  EXPECT_EQ(history.MinIntervalMs(), 0);
 }
 
 TEST(SnapshotExpiry, FollowsTheTablesProperties) {

@@ -8,7 +8,6 @@
 #include "base/invariant.h"
 #include "base/logging.h"
 #include "base/try.h"
-#include "iceberg/snapshot_expiry.h"
 #include "log/trim/table_offset.h"
 #include "runtime/when_all.h"
 #include "server/registry/producer_rights.h"
@@ -76,27 +75,13 @@ Task<Status> TableJob::Maintain(bool thorough, RoundOutcome& outcome) {
     const bool due = upkeep_due_ || thorough || upkeep_.ExpiryDue(*table_);
     const Result<bool> more = due ? upkeep_.Run(*table_, thorough) : false;
     if (thorough) table_->files().store->RemoveAbandonedUploads(context_.gateway.runtime);
-    if (table_->exists()) UpdatePace();
     table_->Unload();
     return more;
   };
   const Result<bool> more = co_await RunBlocking(context_.threads, maintain);
   upkeep_due_ = more.ok() && *more;
   outcome.more |= upkeep_due_;
-  outcome.min_interval = min_interval_;
   co_return more.status();
-}
-
-void TableJob::UpdatePace() {
-  const std::int64_t now_ms = ToMillis(context_.gateway.runtime.clock.Wall());
-  const std::int64_t ms = iceberg::MinCommitIntervalMs(table_->metadata(), now_ms, {table_->retention().snapshots_ms});
-  if (config_ && ms > config_->interval_ms && min_interval_ == Duration::zero()) {
-    LogMessage(LogLevel::kWarning, "a table commits less often, to keep a day of snapshots",
-               ResourceExhausted("for more frequent commits, set a shorter lakestream.table.snapshot.age.ms")
-                   .With("topic", topic_)
-                   .With("interval_ms", ms));
-  }
-  min_interval_ = std::chrono::milliseconds(ms);
 }
 
 Task<Result<TableRecord>> TableJob::CreateRecord(const Topic& topic) {

@@ -71,8 +71,6 @@ class TableJob {
   /// Blocks.
   Status Open(const iceberg::TableRecord& record, const std::optional<model::TableConfig>& config);
   bool ShouldYield();
-  /// Requires: the table is loaded.
-  void UpdatePace();
 
   TableJobContext& context_;
   const std::string topic_;
@@ -87,7 +85,6 @@ class TableJob {
 
   iceberg::TableUpkeep upkeep_{kDefaultExportFileBytes};
   bool upkeep_due_ = false;
-  Duration min_interval_{};  // as of the last round that loaded the table
   MonotonicTime next_thorough_upkeep_ = MonotonicTime::min();
   std::vector<Offset> published_;
   std::atomic<std::int64_t> parse_errors_ = 0;

@@ -92,7 +92,7 @@ bool TableSchedule::Finish(MonotonicTime now, const std::string& id, bool ok, Ro
   } else if (failed && !outcome.caught_up) {  // a failure of maintenance does not hold back new rows
     entry.due = now + kTableRetryBackoff.Delay(jitter, entry.failures - 1);
   } else {
-    entry.due = std::max(now, *started + std::max(entry.table.interval, outcome.min_interval));
+    entry.due = std::max(now, *started + entry.table.interval);
   }
   if (entry.withdrawn || (entry.table.topic == nullptr && !outcome.more)) entries_.erase(found);
   return failed;

@@ -14,9 +14,8 @@ namespace lakestream::server {
 
 /// What one round of work on a table has achieved, even if it then failed.
 struct RoundOutcome {
-  bool caught_up = false;   ///< The table has all that the topic held when the round began.
-  bool more = false;        ///< Another round is due at once.
-  Duration min_interval{};  ///< Overrides a shorter interval of the table.
+  bool caught_up = false;  ///< The table has all that the topic held when the round began.
+  bool more = false;       ///< Another round is due at once.
 };
 
 /// Decides which of a gateway's tables gets a round, and when (ADR 53). A table has one round at a time, and the one
