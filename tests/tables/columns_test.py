@@ -155,8 +155,7 @@ class RegistryColumns(TopicColumnsTestCase):
         }
         schema = avro_record(**{name: field[0] for name, field in fields.items()})
         sent = {name: field[1] for name, field in fields.items()}
-        times = "millis=time, micros=time, nano=time"
-        self.topic("t", "schema", partitioning="identity(born), identity(millis)", types=times)
+        self.topic("t", "schema", partitioning="identity(born), identity(millis)")
         # Enough commits for a merge, each with two partitions.
         for _ in range(11):
             table = self.feed("t", *(self.avro("t-value", schema, sent | {"born": n}) for n in (1, 2)))
@@ -232,14 +231,17 @@ class DeclaredTypes(TopicColumnsTestCase):
         self.declare("")
         self.assertEqual(rows(self.feed("t", {"price": 1}), "price")[2:], [(Decimal("0.125"),), (1,)])
 
-    def test_a_time_is_text_unless_it_is_declared(self):
+    def test_a_time_converts_to_what_spark_reads_and_back(self):
         self.topic("t", "schema", types="a=int64")
         time = logical("int", "time-millis")
         record = self.avro("t-value", avro_record(a=time, b=time), {"a": 1, "b": 1500})
-        self.assertEqual(rows(self.feed("t", record), "a", "b"), [(1000, "00:00:01.500")])
+        self.feed("t", record)
+        self.declare("a=int64,b=string")
+        wait_until(lambda: types_of(self.loaded("t"), "b") == ["string"])
+        self.assertEqual(rows(self.feed("t", record), "a", "b"), [(1000, "00:00:01.500")] * 2)
         self.declare("a=int64,b=time")
         wait_until(lambda: types_of(self.loaded("t"), "b") == ["time"])
-        self.assertEqual(rows(self.feed("t", record), "a", "b"), [(1000, datetime.time(0, 0, 1, 500_000))] * 2)
+        self.assertEqual(rows(self.feed("t", record), "a", "b"), [(1000, datetime.time(0, 0, 1, 500_000))] * 3)
 
         self.topic("j", "json", types="at=time")
         table = self.feed("j", *({"at": at} for at in ("23:59:59.999999", "24:00:00", "10:00:00Z", "", 5)))

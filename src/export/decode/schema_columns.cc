@@ -98,8 +98,6 @@ class ColumnDesigner {
   TableColumn Design(const std::string& field, const Type& nullable) {
     const Type& type = nullable.WithoutNull();
     TableColumn column{field, field, ColumnTypeFor(type, table_.native_types), {}};
-    // Spark refuses a whole table that has a time column, so that type must be declared.
-    if (column.type == ColumnType::kTime) column.type = ColumnType::kString;
     if (column.type == ColumnType::kDecimal && type.kind == Kind::kRecord) {
       SetColumnType(column, WideDecimalColumn());
     } else if (column.type == ColumnType::kDecimal) {
