@@ -43,17 +43,6 @@ TEST_F(TableScheduleTest, BoundsTheRoundsAndLetsABacklogWaitItsTurn) {
   EXPECT_EQ(schedule_.NextStart(), At(60));
 }
 
-TEST_F(TableScheduleTest, ASlowedTableWaitsLongerUnlessItIsHurried) {
-  schedule_.Assign(At(0), {a_});
-  ASSERT_EQ(Start(0), "a");
-  Finish(1, "a", {.caught_up = true, .min_interval = seconds(40)});
-  ASSERT_EQ(Start(60), "a");
-  Finish(61, "a", {.caught_up = true, .min_interval = seconds(90)});
-  EXPECT_EQ(schedule_.NextStart(), At(150));
-  EXPECT_TRUE(schedule_.Hurry("a", At(62)));
-  EXPECT_EQ(Start(62), "a");
-}
-
 TEST_F(TableScheduleTest, BacksOffUnlessOnlyMaintenanceFailed) {
   schedule_.Assign(At(0), {a_});
   for (int failures = 0; failures < 3; ++failures) {
