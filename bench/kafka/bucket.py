@@ -143,7 +143,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(PARTS)} (default: all)")
     parser.add_argument("--seconds", type=float, default=8, help="of busy, and the least of idle")
-    parser.add_argument("--mib", type=int, default=200, help="of bulk")
+    parser.add_argument("--mib", type=int, default=600, help="of bulk")
     parser.add_argument("--partitions", type=int, default=32, help="of bulk")
     parser.add_argument("--client", default=load.S3_CLIENT, help="producer properties of bulk")
     parser.add_argument("--records", type=int, default=1_000_000, help="of crash")
