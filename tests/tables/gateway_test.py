@@ -627,7 +627,8 @@ class Commands(GatewayTableTestCase):
 
     def test_deleting_the_topic_reports_the_gap(self):
         self.append_numbers(5, 8)
-        self.run_command("stream", "set", "s", "lakestream.table=binary")  # which stops the table
+        for table_format in ("none", "binary"):  # another format stops the table
+            self.run_command("stream", "set", "s", f"lakestream.table={table_format}")
         self.server.start()
         must(self.connect(self.server), "DeleteTopics", 6, topics=[{"name": "s"}], timeout_ms=60000)
         wait_until(lambda: "gap in its table" in self.server.log() and self.listed()["s"]["missing"] == 3)
