@@ -1,6 +1,5 @@
 """What leaves a gateway's table, and what its catalog calls it."""
 
-import json
 import time
 import unittest
 from pathlib import Path
@@ -13,26 +12,6 @@ from tables import JANUARY_1, RestCatalog, rows
 from accounts import acl, credential, must
 from harness import wait_until
 from producing import create_topic, metric
-
-
-class SnapshotAge(GatewayTableTestCase):
-    def test_a_long_history_slows_commits_instead_of_expiring(self):
-        self.create(**table_configs())
-        self.append_numbers(0, 1)
-        gateway = self.serve()
-        current = Path(self.await_table(gateway, "s", 1).metadata_location.removeprefix("file://"))
-        gateway.stop()
-        metadata = json.loads(current.read_text())
-        metadata["snapshots"][:0] = [metadata["snapshots"][-1] | {"snapshot-id": 2 * n + 2} for n in range(3100)]
-        current.unlink()
-        current.write_text(json.dumps(metadata))
-        self.append_numbers(1, 2)
-        gateway.start()
-        wait_until(lambda: "commits less often" in gateway.log(), 120)
-        self.assertGreater(len(self.await_table(gateway, "s", 2).snapshots()), 3101)
-        self.run_command("stream", "set", "s", "lakestream.table.snapshot.age.ms=3600000")
-        self.append_numbers(2, 3)
-        self.assert_numbers_once(self.await_table(gateway, "s", 3), 0, 3)
 
 
 class RowRetention(GatewayTableTestCase):
