@@ -1,10 +1,8 @@
 #pragma once
 
-#include <algorithm>
-#include <string>
 #include <string_view>
 
-#include "format/deployment_record.h"
+#include "format/deployment_mark.h"
 
 // The field of the deployment record that makes automatic backups the default (docs/adr/0057-automatic-backups.md).
 
@@ -12,14 +10,10 @@ namespace lakestream {
 
 inline constexpr std::string_view kAutomaticBackupsField = "automatic_backups";
 
-inline void MarkAutomaticBackups(DeploymentRecord& record) {
-  record.unknown.push_back({std::string(kAutomaticBackupsField), JsonValue::Bool(true)});
-}
+inline void MarkAutomaticBackups(DeploymentRecord& record) { AddDeploymentMark(record, kAutomaticBackupsField); }
 
 inline bool HasAutomaticBackups(const DeploymentRecord& record) {
-  return std::ranges::any_of(record.unknown, [](const JsonMember& member) {
-    return member.name == kAutomaticBackupsField && member.value == JsonValue::Bool(true);
-  });
+  return HasDeploymentMark(record, kAutomaticBackupsField);
 }
 
 }  // namespace lakestream
