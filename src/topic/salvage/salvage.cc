@@ -104,7 +104,7 @@ class Salvager {
       objects.merge(listed);
     }
     if (!window) {
-      co_return NotFound("there is nothing to salvage: no restore's hold stands, or it has been salvaged already");
+      co_return NotFound("there is nothing to salvage: no restore has a hold, or salvage has already run");
     }
     window->from_ms -= window->from_ms % 1000;  // as the names of the objects do
     report_.past_grace = window->until_ms - window->from_ms > deployment_.record().grace_ms;
