@@ -96,19 +96,24 @@ function(lakestream_precompile target)
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 endfunction()
 
-add_library(precompiled_std OBJECT ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
-lakestream_precompile(precompiled_std)
+# lakestream_precompiled_kind(KIND HEADERS...): with the project's headers that most folders include.
+function(lakestream_precompiled_kind kind)
+  add_library(precompiled_${kind} OBJECT ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
+  lakestream_precompile(precompiled_${kind} <base/logging.h> <base/mutex.h> <format/json.h> <meta/metadata_store.h>
+    <runtime/runtime.h> ${ARGN})
+  target_include_directories(precompiled_${kind} PRIVATE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/src)
+endfunction()
+
+lakestream_precompiled_kind(std)
 # The libraries that work per record or per request. In a release build the others get -O1, which compiles a quarter faster.
 set(LAKESTREAM_DATA_PATH "^(api|base|bench|bindings|cli|codec.*|export_(baseline|decode|table)|format|kafka_.*\
 |log_(compactor|reader|writer)|meta_(lmdb|memory|oxia|wrap)|model|objstore_(local|memory|s3|wrap)|parquet.*|runtime.*\
 |schema(_compatibility|_protobuf|_store)?|server_(core|fetch|net|partition|produce|sequencer|socket)|topic.*)$")
-add_library(precompiled_light OBJECT ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
-lakestream_precompile(precompiled_light)
+lakestream_precompiled_kind(light)
 # Coroutines need tail calls. At this level g++ 12 has false alarms in std::variant.
 target_compile_options(precompiled_light PRIVATE "$<$<CONFIG:Release>:-O1;-foptimize-sibling-calls;-Wno-maybe-uninitialized>")
 if(LAKESTREAM_TESTS)
-  add_library(precompiled_test OBJECT ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
-  lakestream_precompile(precompiled_test <gtest/gtest.h>)
+  lakestream_precompiled_kind(test <gtest/gtest.h>)
   target_link_libraries(precompiled_test PRIVATE GTest::gtest)
   # To optimize the body of a test takes far longer than to run it. The libraries that it calls are the product's.
   # With -Og g++ 12 has a false alarm in std::stop_source.

@@ -3,6 +3,8 @@
 #include <concepts>
 #include <coroutine>
 #include <cstddef>
+#include <memory>
+#include <new>
 #include <optional>
 #include <source_location>
 #include <type_traits>
@@ -57,13 +59,24 @@ struct TaskPromiseBase : Waiting, RecycledFrame {
 
 template <class T>
 struct TaskPromise : TaskPromiseBase {
-  std::optional<T> value;
+  TaskPromise() {}
+  TaskPromise(const TaskPromise&) = delete;
+  ~TaskPromise() {
+    if (returned) value.~T();
+  }
   Task<T> get_return_object();
   template <class U>
   void return_value(U&& v) {
-    value.emplace(std::forward<U>(v));
+    ::new (const_cast<void*>(static_cast<const void*>(std::addressof(value)))) T(std::forward<U>(v));
+    returned = true;
   }
-  T Take() { return std::move(*value); }
+  T Take() { return std::move(value); }
+
+  // Not std::optional, which takes longer to compile.
+  union {
+    T value;
+  };
+  bool returned = false;
 };
 
 template <>

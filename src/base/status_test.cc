@@ -56,6 +56,31 @@ TEST(Result, HoldsAValueOrAStatus) {
   EXPECT_EQ(CheckQuarter(5).message(), "odd n=5");
 }
 
+TEST(Result, IsCopiedAndMovedAsItsValueIs) {
+  static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
+  static_assert(std::is_nothrow_move_assignable_v<Result<std::unique_ptr<int>>>);
+  static_assert(std::is_copy_constructible_v<Result<const int>> && !std::is_move_assignable_v<Result<const int>>);
+  using Shared = Result<std::shared_ptr<int>>;
+  const auto value = std::make_shared<int>(7);
+  const auto make = [&value](bool ok) { return ok ? Shared(value) : Shared(NotFound("gone")); };
+  for (const bool was_ok : {false, true}) {
+    for (const bool ok : {false, true}) {
+      const Shared source = make(ok);
+      Shared copied = make(was_ok);
+      Shared moved = make(was_ok);
+      copied = source;
+      copied = std::as_const(copied);
+      moved = Shared(source);
+      for (const Shared* result : {&source, &std::as_const(copied), &std::as_const(moved)}) {
+        ASSERT_EQ(result->ok(), ok);
+        EXPECT_EQ(result->status().message(), ok ? "" : "gone");
+      }
+      EXPECT_EQ(value.use_count(), ok ? 4 : 1);
+    }
+  }
+  EXPECT_EQ(value.use_count(), 1);
+}
+
 TEST(ResultDeathTest, ReadingAMissingValueEndsTheProcess) {
   const Result<int> missing = Half(1);
   EXPECT_DEATH((void)missing.value(), "called on an error: invalid_argument: odd n=1");
