@@ -38,6 +38,8 @@ void AddStrings(std::string_view name, const std::vector<std::string>& strings, 
 
 void AddTableDetails(const TableColumn& column, JsonValue& json) {
   if (column.is_map) json.Add("map", JsonValue::Bool(true));
+  if (column.is_union) json.Add("union", JsonValue::Bool(true));
+  AddStrings("records", column.records, json);
   if (column.settled) json.Add("settled", JsonValue::Bool(true));
   if (column.placeholder) json.Add("placeholder", JsonValue::Bool(true));
   if (!column.label.empty()) json.Add("label", JsonValue::String(column.label));
@@ -58,6 +60,9 @@ Status TakeTableDetails(JsonFields& fields, TableColumn& column) {
   if (column.is_map && (column.type != ColumnType::kList || column.children[0].children.size() != 2)) {
     return fields.Fail("a map is not a list of keys and values", "map");
   }
+  LS_ASSIGN(column.is_union, fields.TakeOptionalBool("union", false));
+  LS_TRY(TakeStrings(fields, "records", column.records));
+  if (column.is_union && column.type != ColumnType::kStruct) return fields.Fail("a union is not a struct", "union");
   LS_ASSIGN(column.settled, fields.TakeOptionalBool("settled", false));
   LS_ASSIGN(column.placeholder, fields.TakeOptionalBool("placeholder", false));
   LS_ASSIGN(const std::optional<std::string> label, fields.TakeOptionalString("label"));
@@ -150,6 +155,8 @@ Result<TableSchema> TakeSchema(JsonFields& fields) {
     return fields.Fail("the columns do not match the value format", "columns");
   }
   LS_ASSIGN(schema.native_types, fields.TakeOptionalBool("native_types", false));
+  LS_TRY(TakeStrings(fields, "whole_records", schema.whole_records));
+  LS_TRY(TakeStrings(fields, "branch_records", schema.branch_records));
   if (format != ValueFormat::kCsv) return schema;
   LS_ASSIGN(const std::string delimiter, fields.TakeString("delimiter"));
   if (delimiter.size() != 1) return fields.Fail("the delimiter is not one character", "delimiter");
@@ -198,6 +205,8 @@ std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint) {
     json.Add("header_changes", std::move(bounds));
   }
   if (schema.native_types) json.Add("native_types", JsonValue::Bool(true));
+  AddStrings("whole_records", schema.whole_records, json);
+  AddStrings("branch_records", schema.branch_records, json);
   if (checkpoint.parse_errors > 0) json.Add("parse_errors", JsonValue::Int(checkpoint.parse_errors));
   if (checkpoint.restore) json.Add("restore", JsonValue::String(*checkpoint.restore));
   JsonValue partitions = JsonValue::Array();

@@ -10,6 +10,15 @@
 namespace lakestream {
 namespace {
 
+/// A change of shape adds a level, and each takes three of those that ParseJson allows the table's metadata.
+constexpr int kMaxColumnDepth = kMaxNestingDepth + 2;
+
+int ColumnDepth(const std::vector<TableColumn>& columns) {
+  int depth = 0;
+  for (const TableColumn& column : columns) depth = std::max(depth, 1 + ColumnDepth(column.children));
+  return depth;
+}
+
 /// Sets the name of `columns[index]` to `base`, with a suffix if engines could not tell it from another column.
 void SetFreeName(std::vector<TableColumn>& columns, std::size_t index, const std::string& base, bool nested) {
   std::set<std::string> taken;
@@ -50,7 +59,13 @@ bool GrowFromRegistry(const RowBlock& block, ColumnGrowth& growth, TableSchema& 
 
 }  // namespace
 
-bool FitsTableMetadata(const TableSchema& schema) { return MetadataBytes(schema.columns) <= kMaxTableSchemaBytes; }
+bool FitsTableMetadata(const TableSchema& schema) {
+  std::size_t bytes = MetadataBytes(schema.columns);
+  for (const auto* names : {&schema.whole_records, &schema.branch_records}) {
+    for (const std::string& name : *names) bytes += name.size() + 3;
+  }
+  return bytes <= kMaxTableSchemaBytes && ColumnDepth(schema.columns) <= kMaxColumnDepth;
+}
 
 void AdaptNamesForIceberg(const TableSchema& known, TableSchema& schema) {
   // The metadata columns of Iceberg's specification, "Reserved Field IDs".

@@ -67,6 +67,8 @@ void SetColumnType(TableColumn& column, const TableColumn& like) {
   column.epoch_unit_guessed = like.epoch_unit_guessed;
   column.date_order = like.date_order;
   column.is_map = like.is_map;
+  column.is_union = like.is_union;
+  column.records = like.records;
   column.placeholder = like.placeholder;
 }
 
@@ -134,6 +136,7 @@ std::size_t OwnMetadataBytes(const TableColumn& column) {
   std::size_t bytes = kBytesBesideName + size(column.field) + column.label.size();
   for (const std::string& alias : column.aliases) bytes += size(alias);
   for (const std::string& number : column.numbers) bytes += size(number);
+  for (const std::string& record : column.records) bytes += size(record);
   return bytes;
 }
 

@@ -75,6 +75,7 @@ struct TableColumn {
 
   // In tables only.
   bool is_map = false;       ///< Of a list, whose element is a struct of a key and a value.
+  bool is_union = false;     ///< Of a struct, of whose fields at most one has a value.
   bool settled = false;      ///< The type cannot be widened.
   bool placeholder = false;  ///< JSON text of a field whose values have all been empty, so that it has no type yet.
   /// The field's latest name in a registry's schemas, if that is not `field`.
@@ -82,11 +83,20 @@ struct TableColumn {
   std::vector<std::string> aliases = {};  ///< Its other names there.
   std::vector<std::string> numbers = {};  ///< MESSAGE=NUMBER for each Protobuf message that has it.
   std::int32_t named_by = 0;              ///< The highest ID of a Protobuf schema that has it.
+  /// Of a struct for records of a registry's schemas: their short names. Earlier releases stored neither this nor
+  /// `is_union`.
+  std::vector<std::string> records = {};
 
   const std::string& latest_name() const { return label.empty() ? field : label; }
 };
 
 inline bool IsPlainList(const TableColumn& column) { return column.type == ColumnType::kList && !column.is_map; }
+
+/// The element of a list, or the value of a map.
+template <class Column>
+Column& ContentOf(Column& list) {
+  return list.is_map ? list.children[0].children[1] : list.children[0];
+}
 
 /// The `field` of the column for decoded keys.
 inline constexpr std::string_view kKeyField = "\001key";
@@ -117,6 +127,10 @@ struct TableSchema {
   bool header_guessed = false;  ///< The header line could be data, so its repetitions get a row with an error.
   /// For kSchema only: it uses maps, floats, times and UUIDs, and decodes keys. Tables of earlier releases do not.
   bool native_types = false;
+  /// With those: Avro records that first were a whole value, so that their fields are columns, and records that first
+  /// were a branch of one, which is a column. Each keeps its place if it later comes in the other way.
+  std::vector<std::string> whole_records = {};
+  std::vector<std::string> branch_records = {};
   /// Not stored: the columns are a table's, which can gain columns and widen them.
   bool evolves = false;
   /// For kSchema only, and not stored: where decoders find the schemas of records (decode/schema_columns.h).

@@ -75,11 +75,11 @@ Result<std::string> Checked(std::string text, Result<Record> (*decode)(std::stri
 
 }  // namespace
 
-KeyBounds MarkedIndexKeys() { return KeyBounds{"0", std::string(kIndexMarkKey) + "~"}; }
+KeyBounds MarkedIndexKeys() { return KeyBounds{"0", std::string(kIndexMarkKey).append("~")}; }
 
 KeyBounds MarkedCompactionKeys() {
   KeyBounds bounds = CompactionRecordKeys();
-  bounds.end = std::string(kCompactionMarkKey) + "~";
+  bounds.end = std::string(kCompactionMarkKey).append("~");
   return bounds;
 }
 

@@ -1,6 +1,7 @@
 #include "iceberg/column_changes.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -9,6 +10,7 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "export/decode/column_shapes.h"
 #include "format/log_records.h"
 #include "iceberg/file_rewrite.h"
 #include "runtime/wait.h"
@@ -16,7 +18,7 @@
 namespace lakestream::iceberg {
 namespace {
 
-/// From the ID that a field had to the one that it has now, or to 0 if a rebuild has dropped it.
+/// From the ID that a field had to the one that it has now, or to 0 if a rebuild has dropped it or its shape changed.
 using ReplacedFields = std::map<int, int>;
 
 ReplacedFields ReplacedFieldsOf(const TableMetadata& metadata) {
@@ -56,13 +58,7 @@ JsonValue* FieldNamed(JsonValue& parent, const std::string& name) {
   return nullptr;
 }
 
-/// The element of a list, or the value of a map.
-template <class Column>
-Column& ContentOf(Column& list) {
-  return list.is_map ? list.children[0].children[1] : list.children[0];
-}
-
-/// The type of that, in the `type` of `list`. Null if another engine has put something else there.
+/// The type of its element or value, in the `type` of `list`. Null if another engine has put something else there.
 JsonValue* ContentTypeOf(JsonValue* type, const TableColumn& list) {
   const char* const role = list.is_map ? "value" : "element";
   return type == nullptr || type->Find(role) == nullptr ? nullptr : &MemberSlot(*type, role);
@@ -86,7 +82,7 @@ class ColumnChange {
   };
 
   explicit ColumnChange(const TableMetadata& metadata)
-      : schema(metadata.schema()), last_id(Member(metadata.json, "last-column-id").integer) {
+      : schema(metadata.schema()), last_id(Member(metadata.json, "last-column-id").integer), last_old_id_(last_id) {
     for (const JsonValue& spec : Member(metadata.json, "partition-specs").items) {
       for (const JsonValue& field : Member(spec, "fields").items) partition_names_.insert(Member(field, "name").text);
     }
@@ -98,12 +94,7 @@ class ColumnChange {
       JsonValue* const field = FieldNamed(parent, after[i].name);
       if (field == nullptr) continue;
       Leaf leaf{&before[i], &after[i], after[i].name};
-      JsonValue* type = &MemberSlot(*field, "type");
-      while (leaf.before->type == ColumnType::kList && leaf.after->type == ColumnType::kList) {
-        type = ContentTypeOf(type, *leaf.before);
-        leaf.before = &ContentOf(*leaf.before);
-        leaf.after = &ContentOf(*leaf.after);
-      }
+      JsonValue* const type = Descend(*field, leaf);
       if (type == nullptr) continue;
       if (leaf.before->type == ColumnType::kStruct && leaf.after->type == ColumnType::kStruct) {
         LS_TRY(Apply(*type, leaf.before->children, leaf.after->children));
@@ -122,8 +113,67 @@ class ColumnChange {
   std::int64_t last_id;
   ColumnConversions conversions;
   std::map<int, Leaf> leaves;  ///< For each of those.
+  ColumnMoves moves;
+  std::map<int, Leaf> moved;  ///< For each of its old IDs: the outermost column that was wrapped.
 
  private:
+  /// Follows lists and maps, and wraps what has become a part. Returns the type of the leaf, as ContentTypeOf does.
+  JsonValue* Descend(JsonValue& field, Leaf& leaf) {
+    JsonValue* holder = &field;
+    std::string role = "type";
+    while (holder->Find(role) != nullptr) {
+      JsonValue& type = MemberSlot(*holder, role);
+      if (WasWrapped(*leaf.before, *leaf.after)) {
+        if (Member(field, "id").integer <= last_old_id_) Renumber(field, leaf);
+        Wrap(Member(*holder, role == "type" ? "id" : role + "-id").integer, type, leaf);
+      }
+      if (leaf.before->type != ColumnType::kList || leaf.after->type != ColumnType::kList) return &type;
+      holder = &type;
+      role = leaf.before->is_map ? "value" : "element";
+      leaf.before = &ContentOf(*leaf.before);
+      leaf.after = &ContentOf(*leaf.after);
+    }
+    return nullptr;
+  }
+
+  /// Gives new IDs to a field and all that is within it, including other engines' columns.
+  void Renumber(JsonValue& json, const Leaf& leaf) {
+    for (JsonValue& item : json.items) Renumber(item, leaf);
+    for (JsonMember& member : json.members) {
+      if (member.name != "id" && !member.name.ends_with("-id")) {
+        Renumber(member.value, leaf);
+        continue;
+      }
+      const auto id = static_cast<int>(member.value.integer);
+      member.value = JsonValue::Int(++last_id);
+      moves.new_ids[id] = static_cast<int>(last_id);
+      moved[id] = leaf;
+    }
+  }
+
+  /// Puts `type` and `leaf.before` into a list or a struct, as `leaf.after` is.
+  void Wrap(std::int64_t id, JsonValue& type, Leaf& leaf) {
+    const bool list = leaf.after->type == ColumnType::kList;
+    const std::string& name = leaf.after->children[0].name;
+    const JsonValue part_id = JsonValue::Int(++last_id);
+    moves.wrappers[static_cast<int>(id)] = {list, static_cast<int>(last_id), name};
+    JsonValue outer = JsonValue::Object();
+    outer.Add("type", JsonValue::String(list ? "list" : "struct"));
+    if (list) {
+      outer.Add("element-id", part_id).Add("element-required", JsonValue::Bool(false)).Add("element", std::move(type));
+    } else {
+      JsonValue part = JsonValue::Object();
+      part.Add("id", part_id).Add("name", JsonValue::String(name)).Add("required", JsonValue::Bool(false));
+      part.Add("type", std::move(type));
+      outer.Add("fields", JsonValue::Array());
+      MemberSlot(outer, "fields").Append(std::move(part));
+    }
+    type = std::move(outer);
+    TableColumn& wrapper = wrappers_.emplace_back(TableColumn{"", "", leaf.after->type, {*leaf.before}});
+    wrapper.children[0].name = name;
+    leaf.before = &wrapper;
+  }
+
   /// BindFields makes these changes, which need no new files.
   static bool IsPromotion(const TableColumn& before, const TableColumn& after) {
     if (before.type == ColumnType::kFloat && after.type == ColumnType::kDouble) return true;
@@ -153,6 +203,8 @@ class ColumnChange {
     }
   }
 
+  const std::int64_t last_old_id_;
+  std::deque<TableColumn> wrappers_;
   std::set<std::string> partition_names_;
 };
 
@@ -300,13 +352,20 @@ Status ChangeColumns(Table& table, std::int64_t file_bytes, TableSchema& grown) 
     MemberSlot(change.schema, "schema-id") = JsonValue::Int(table.NextSchemaId());
     ReplacedFields replaced;
     for (const auto& [id, conversion] : change.conversions) replaced[id] = conversion.field.id;
+    for (const auto& [id, new_id] : change.moves.new_ids) replaced[id] = 0;
     SnapshotDraft draft = table.NewSnapshot(/*replaces=*/true);
     draft.columns = SchemaDraft{change.schema, change.last_id, ReplacedFieldsAfter(table.metadata(), replaced)};
-    LS_ASSIGN(const RewriteObstacle obstacle, RewriteFiles(table, change.conversions, file_bytes, draft));
+    LS_ASSIGN(const RewriteObstacle obstacle, RewriteFiles(table, change.moves, change.conversions, file_bytes, draft));
     if (obstacle.reason.ok()) {
       ExportCheckpoint checkpoint = table.checkpoint();
       checkpoint.schema = grown;
       return CommitColumns(table, draft, checkpoint);
+    }
+    // One at a time, because the leaves within it go with it.
+    if (const auto moved = obstacle.field_id == 0 ? change.moved.begin() : change.moved.find(obstacle.field_id);
+        moved != change.moved.end()) {
+      LS_TRY(Retreat(table, obstacle, moved->second));
+      continue;
     }
     for (const auto& [id, leaf] : change.leaves) {
       if (obstacle.field_id == 0 || obstacle.field_id == id) LS_TRY(Retreat(table, obstacle, leaf));
@@ -320,13 +379,14 @@ Status ConvertAfterRollback(Table& table, std::int64_t file_bytes) {
   ReplacedFields dropped = replaced;
   std::erase_if(dropped, [](const auto& pair) { return pair.second != 0; });
   if (MayHaveReplacedFields(table.metadata(), dropped)) {
-    return PreconditionFailed("the table was rolled back to before it was rebuilt; make a later snapshot current");
+    return PreconditionFailed(
+        "the table was rolled back to before a rebuild or a new shape; make a later snapshot current");
   }
   JsonValue schema = table.metadata().schema();
   ColumnConversions conversions;
   LS_TRY(AddFormerFields(schema, table.checkpoint().schema.columns, replaced, conversions));
   SnapshotDraft draft = table.NewSnapshot(/*replaces=*/true);
-  LS_ASSIGN(const RewriteObstacle obstacle, RewriteFiles(table, conversions, file_bytes, draft));
+  LS_ASSIGN(const RewriteObstacle obstacle, RewriteFiles(table, ColumnMoves(), conversions, file_bytes, draft));
   if (obstacle.reason.ok()) return CommitColumns(table, draft, table.checkpoint());
   return PreconditionFailed("the table was rolled back to before a column was widened, and cannot be converted again")
       .With("reason", obstacle.reason.message());

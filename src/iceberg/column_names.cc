@@ -43,8 +43,7 @@ void AddFieldNames(const JsonValue& parent, const std::vector<TableColumn>& colu
     if (found == columns.end()) continue;
     names.Add(std::to_string(IdOfField(field)), JsonValue::String(found->name));
     const TableColumn* inner = &*found;
-    while (inner->type == ColumnType::kList)
-      inner = inner->is_map ? &inner->children[0].children[1] : &inner->children[0];
+    while (inner->type == ColumnType::kList) inner = &ContentOf(*inner);
     AddFieldNames(field, inner->children, names);
   }
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -17,17 +18,21 @@ namespace {
 
 class FileRewriter {
  public:
-  FileRewriter(const Table& table, const ColumnConversions& conversions, std::int64_t file_bytes, SnapshotDraft& draft)
-      : table_(table), conversions_(conversions), file_bytes_(file_bytes), draft_(draft), rows_(table) {
-    for (auto& [id, conversion] : conversions_)
+  FileRewriter(const Table& table, const ColumnMoves& moves, const ColumnConversions& conversions,
+               std::int64_t file_bytes, SnapshotDraft& draft)
+      : table_(table), moves_(moves), conversions_(conversions), file_bytes_(file_bytes), draft_(draft), rows_(table) {
+    for (const auto& [id, new_id] : moves.new_ids) ids_.insert(id);
+    for (auto& [id, conversion] : conversions_) {
       conversion.json = table.checkpoint().schema.format == ValueFormat::kJson;
+      ids_.insert(id);
+    }
   }
 
   /// An obstacle is unimplemented or corrupt.
   Status Run() {
     LS_ASSIGN(const std::vector<ManifestFile> manifests, Wait(table_.CurrentManifests()));
     LS_TRY(rows_.LoadDeletes(manifests));
-    for (const auto& [id, conversion] : conversions_) {
+    for (const int id : ids_) {
       if (!IsSourceField(table_.metadata(), id) && !rows_.compared_fields().contains(id)) continue;
       obstacle_.field_id = id;
       return Unimplemented("partitions, a sort order, a key or equality deletes depend on the column");
@@ -51,7 +56,7 @@ class FileRewriter {
       LS_ASSIGN(const std::unique_ptr<TableFileStream> stream, rows_.Open(file));
       const std::vector<int>& ids = stream->field_ids();
       if (std::ranges::count(ids, 0) > 0) return Unimplemented("a data file has no field IDs").With("file", file.path);
-      if (std::ranges::none_of(ids, [this](int id) { return conversions_.contains(id); })) continue;
+      if (std::ranges::none_of(ids, [this](int id) { return ids_.contains(id); })) continue;
       if (!known_spec) return Unimplemented("a data file has partition values of an unsupported type");
       LS_TRY(RewriteFile(file, *stream, added).With("file", file.path));
       file.status = ManifestEntry::State::kDeleted;
@@ -67,6 +72,7 @@ class FileRewriter {
     DataWriter writer(table_, SuffixAfter(file.path), 2 * file_bytes_);
     const TablePartition partition{file.spec_id, file.partition};
     LS_TRY(rows_.Read(file, stream, [&](RowBlock block) {
+      LS_TRY(MoveColumns(moves_, block));
       obstacle_.field_id = ConvertColumns(conversions_, block);
       obstacle_.inexact = obstacle_.field_id != 0;
       if (obstacle_.inexact) return Unimplemented("the column has a value that the new type cannot hold");
@@ -88,7 +94,9 @@ class FileRewriter {
   }
 
   const Table& table_;
+  const ColumnMoves& moves_;
   ColumnConversions conversions_;
+  std::set<int> ids_;  // of the fields that change
   const std::int64_t file_bytes_;
   SnapshotDraft& draft_;
   LiveRows rows_;
@@ -97,10 +105,10 @@ class FileRewriter {
 
 }  // namespace
 
-Result<RewriteObstacle> RewriteFiles(const Table& table, const ColumnConversions& conversions, std::int64_t file_bytes,
-                                     SnapshotDraft& draft) {
-  if (conversions.empty()) return RewriteObstacle();
-  FileRewriter rewriter(table, conversions, file_bytes, draft);
+Result<RewriteObstacle> RewriteFiles(const Table& table, const ColumnMoves& moves, const ColumnConversions& conversions,
+                                     std::int64_t file_bytes, SnapshotDraft& draft) {
+  if (moves.new_ids.empty() && conversions.empty()) return RewriteObstacle();
+  FileRewriter rewriter(table, moves, conversions, file_bytes, draft);
   const Status status = rewriter.Run();
   if (status.code() != StatusCode::kUnimplemented && status.code() != StatusCode::kCorrupt) LS_TRY(status);
   rewriter.obstacle().reason = status;

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "export/table/column_moves.h"
 #include "export/table/column_rewrite.h"
 #include "iceberg/table.h"
 
@@ -9,7 +10,7 @@ namespace lakestream::iceberg {
 
 /// Why a rewrite is not possible.
 struct RewriteObstacle {
-  int field_id = 0;      ///< Of the conversion that it concerns, or 0 for all.
+  int field_id = 0;      ///< Of the moved or converted field that it concerns, or 0 for all.
   bool inexact = false;  ///< The new type cannot hold one of the values.
   Status reason;         ///< OK if there is no obstacle.
 };
@@ -17,8 +18,8 @@ struct RewriteObstacle {
 /// Rewrites the data files that have one of these fields, whoever wrote them, and adds the manifests to `draft`. Other
 /// columns, partitions and equality deletes stay as they are, and position deletes are applied. Its memory does not
 /// depend on the size of the table or its files. After an obstacle, the draft must be discarded. Blocks.
-/// Errors: those of the store.
-Result<RewriteObstacle> RewriteFiles(const Table& table, const ColumnConversions& conversions, std::int64_t file_bytes,
-                                     SnapshotDraft& draft);
+/// The conversions follow the moves. Errors: those of the store.
+Result<RewriteObstacle> RewriteFiles(const Table& table, const ColumnMoves& moves, const ColumnConversions& conversions,
+                                     std::int64_t file_bytes, SnapshotDraft& draft);
 
 }  // namespace lakestream::iceberg

@@ -230,6 +230,8 @@ class Rebuild {
     for (const bool native : {true, false}) {
       schema_.columns.clear();
       schema_.native_types = native;
+      schema_.whole_records = checkpoint_.schema.whole_records;
+      schema_.branch_records = checkpoint_.schema.branch_records;
       if (!native) schema_.key_writers = nullptr;
       LS_TRY(DeclareTypes(options_.types, &schema_).status());
       ColumnGrowth growth;

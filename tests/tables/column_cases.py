@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 from gateway_test import GatewayTableTestCase, call, table_configs
-from tables import wheels
+from tables import rows, wheels
 
 # isort: split
 import wire
@@ -77,6 +77,19 @@ class TopicColumnsTestCase(GatewayTableTestCase):
 
     def loaded(self, topic):
         return self.await_table(self.server, topic, self.sent[topic])
+
+    def both_ways(self, name, records, *columns):
+        """The rows, which must be the same after a commit for each record as after one for all."""
+        self.topic(name, "schema")
+        self.topic(name + "-whole", "schema")
+        for record in records:
+            table = self.feed(name, record)
+        whole = self.feed(name + "-whole", *records)
+        self.assertEqual(sorted(table.schema().column_names), sorted(whole.schema().column_names))
+        self.assertEqual(rows(table, *columns), rows(whole, *columns))
+        self.assertEqual(set(rows(table, "parse_error")), {(None,)})
+        self.table = table
+        return rows(table, *columns)
 
     def register(self, subject, schema, language="AVRO"):
         """Returns the prefix of its records."""

@@ -24,19 +24,6 @@ def decimal(precision, scale):
 
 
 class RegistryColumns(TopicColumnsTestCase):
-    def both_ways(self, name, records, *columns):
-        """The rows, which must be the same after a commit for each record as after one for all."""
-        self.topic(name, "schema")
-        self.topic(name + "-whole", "schema")
-        for record in records:
-            table = self.feed(name, record)
-        whole = self.feed(name + "-whole", *records)
-        self.assertEqual(sorted(table.schema().column_names), sorted(whole.schema().column_names))
-        self.assertEqual(rows(table, *columns), rows(whole, *columns))
-        self.assertEqual(set(rows(table, "parse_error")), {(None,)})
-        self.table = table
-        return rows(table, *columns)
-
     def test_changed_types_share_a_column(self):
         def version(n, f, b, d, m, other):
             return avro_record(n=n, f=f, b=b, d=d, m={"type": "map", "values": m}, other=other)

@@ -1,8 +1,8 @@
 # Record values to columns, without Arrow.
 lakestream_library(export_decode
-  SOURCES cell_conversion.cc column_values.cc column_writer.cc csv_decoder.cc csv_header.cc csv_row.cc field_identity.cc
-    json_decoder.cc json_reader.cc number_text.cc row_decoder.cc schema_columns.cc schema_decoder.cc time_text.cc
-    value_text.cc
+  SOURCES cell_conversion.cc column_shapes.cc column_values.cc column_writer.cc csv_decoder.cc csv_header.cc csv_row.cc
+    field_identity.cc json_decoder.cc json_reader.cc number_text.cc row_decoder.cc schema_columns.cc schema_decoder.cc
+    time_text.cc value_text.cc
   DEPS base codec export_schema format schema schema_store)
 
 lakestream_test(export_decode

@@ -98,14 +98,33 @@ std::string CellText(const Cell& cell) {
   }
 }
 
+std::string_view ScalarBranchName(ColumnType type) {
+  switch (type) {
+    case ColumnType::kBoolean: return "boolean";
+    case ColumnType::kDate: return "int";
+    case ColumnType::kFloat: return "float";
+    case ColumnType::kDouble: return "double";
+    case ColumnType::kBinary:
+    case ColumnType::kDecimal: return "bytes";
+    case ColumnType::kString:
+    case ColumnType::kUuid: return "string";
+    default: return "long";
+  }
+}
+
 std::size_t FindBranchFor(ColumnType type, const TableColumn& column) {
   constexpr auto kPrimitives =
       std::to_array<std::string_view>({"boolean", "int", "long", "float", "double", "bytes", "string"});
-  if (column.type != ColumnType::kStruct || IsNested(type)) return column.children.size();
-  const auto found = std::ranges::find_if(column.children, [&](const TableColumn& branch) {
+  if (column.type != ColumnType::kStruct || IsNested(type) || !column.records.empty()) return column.children.size();
+  auto found = std::ranges::find_if(column.children, [&](const TableColumn& branch) {
     const bool fits = branch.type == type || (type == ColumnType::kTime && branch.type == ColumnType::kString);
     return fits && std::ranges::count(kPrimitives, branch.field) > 0;
   });
+  // The scalar may have become the element of a list before that became a branch.
+  for (const std::string_view name : {ScalarBranchName(type), std::string_view("array")}) {
+    if (found != column.children.end() || !column.is_union) break;
+    found = std::ranges::find(column.children, name, &TableColumn::field);
+  }
   return static_cast<std::size_t>(found - column.children.begin());
 }
 

@@ -22,7 +22,9 @@ struct Cell {
 /// The value as text that does not depend on which type held it. Times are in ISO 8601.
 std::string CellText(const Cell& cell);
 
-/// The member of the struct for an Avro union that takes scalars of `type`, or the number of its members.
+/// The name of the Avro type that scalars of `type` have.
+std::string_view ScalarBranchName(ColumnType type);
+/// The member of the struct for a union that takes scalars of `type`, or the number of its members.
 std::size_t FindBranchFor(ColumnType type, const TableColumn& column);
 
 /// Appends nothing and returns false unless the column holds the value exactly. A date or timestamp column holds the

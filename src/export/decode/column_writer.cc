@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "export/decode/column_shapes.h"
 #include "export/decode/field_identity.h"
 #include "export/decode/schema_columns.h"
 #include "export/decode/time_text.h"
@@ -21,21 +22,30 @@ constexpr std::int64_t kCellsPerByte = 16;
 constexpr std::int64_t kMaxCellsPerRow = std::int64_t{1} << 24;
 constexpr std::size_t kBytesPerCell = 8;
 
-/// Gives each column a cell for `row`. A field that is not a list or a union in this record has written only to the
-/// element or a branch of its column.
-void PadColumns(std::vector<ColumnValues>& columns, std::size_t row) {
-  for (ColumnValues& values : columns) {
-    if (values.size() != row) continue;
-    const std::size_t cells = values.offsets.empty() ? row : static_cast<std::size_t>(values.offsets.back());
-    const auto part =
-        std::ranges::find_if(values.children, [cells](const ColumnValues& c) { return c.size() > cells; });
-    if (part != values.children.end() && part->valid.back() != 0) {
+void PadColumns(std::vector<ColumnValues>& columns, std::size_t row);
+
+/// A value that is not a list or a union in this record has been written only to an element or a branch of its column.
+/// Completes the cell, and returns false if there is no such value.
+bool FinishWrappedCell(ColumnValues& values) {
+  const std::size_t cells = values.offsets.empty() ? values.size() : static_cast<std::size_t>(values.offsets.back());
+  for (ColumnValues& part : values.children) {
+    if (part.size() == cells && (!values.column->records.empty() || !FinishWrappedCell(part))) continue;
+    if (part.valid.back() == 0) {
+      part.Truncate(cells);
+      values.AppendNull();
+    } else {
       PadColumns(values.children, cells);
       values.FinishCell();
-      continue;
     }
-    if (part != values.children.end()) part->Truncate(cells);
-    values.AppendNull();
+    return true;
+  }
+  return false;
+}
+
+/// Gives each column a cell for `row`.
+void PadColumns(std::vector<ColumnValues>& columns, std::size_t row) {
+  for (ColumnValues& values : columns) {
+    if (values.size() == row && !FinishWrappedCell(values)) values.AppendNull();
   }
 }
 
@@ -69,13 +79,22 @@ Int128 InColumnUnit(schema::Annotation annotation, std::int64_t value) {
 
 ColumnWriter::ColumnWriter(const schema::Type& type, const TableSchema& table, std::vector<ColumnValues>& values,
                            bool of_key)
-    : table_(table), values_(values), root_has_members_(HasMembers(type.WithoutNull()) && !of_key) {
-  if (root_has_members_) {
-    BindMembers(type.WithoutNull(), table.columns, values, root_);
+    : table_(table), values_(values) {
+  const schema::Type& whole = type.WithoutNull();
+  if (const std::optional<std::string> field = WholeValueField(whole, table, of_key)) {
+    const std::string key = ResolveFields({{*field, *field, ColumnType::kString, {}}}, table.columns).front();
+    const std::size_t index = FindColumnFor(key, whole, table.columns, table);
+    if (index < values.size()) Bind(whole, values[index], root_);
     return;
   }
-  const std::size_t index = FindColumnFor(of_key ? kKeyField : kWholeValueField, type, table.columns, table);
-  if (index < values.size()) Bind(type.WithoutNull(), values[index], root_);
+  root_.spreads = true;
+  BindMembers(whole, table.columns, values, root_);
+  for (std::size_t i = 0; whole.kind == schema::Kind::kUnion && i < whole.fields.size(); ++i) {
+    if (!HasTopLevelFields(*whole.fields[i].type, table)) continue;
+    root_.children[i] = Slot();
+    root_.children[i].spreads = true;
+    BindMembers(*whole.fields[i].type, table.columns, values, root_.children[i]);
+  }
 }
 
 void ColumnWriter::BindMembers(const schema::Type& type, const std::vector<TableColumn>& columns,
@@ -96,11 +115,11 @@ void ColumnWriter::BindMembers(const schema::Type& type, const std::vector<Table
 
 void ColumnWriter::Bind(const schema::Type& type, ColumnValues& values, Slot& slot) {
   const TableColumn& column = *values.column;
-  slot.natural = ColumnTypeFor(type, table_.native_types);
-  if (IsPlainList(column) && slot.natural != ColumnType::kList) return Bind(type, values.children[0], slot);
-  if (const std::size_t branch = FindBranchFor(slot.natural, column); branch < values.children.size()) {
-    return Bind(type, values.children[branch], slot);
+  const TableColumn shape = ShapeOf(type, table_);
+  if (const std::size_t part = FindPartFor(shape, column); part < values.children.size()) {
+    return Bind(type, values.children[part], slot);
   }
+  slot.natural = shape.type;
   slot.values = &values;
   // Times are also checked against the range that engines read.
   slot.converts = table_.evolves &&
@@ -108,8 +127,11 @@ void ColumnWriter::Bind(const schema::Type& type, ColumnValues& values, Slot& sl
                    IsTimestamp(column.type) || column.type == ColumnType::kTime || column.type == ColumnType::kUuid);
   slot.limit = 1;
   for (int digit = 0; digit < column.precision; ++digit) slot.limit *= 10;
-  if (column.type == ColumnType::kList)
-    Bind(type.element->WithoutNull(), values.children[0], slot.children.emplace_back());
+  if (column.type == ColumnType::kList) {
+    Slot& element = slot.children.emplace_back();
+    Bind(type.element->WithoutNull(), values.children[0], element);
+    if (element.values != values.children.data()) element.element = values.children.data();
+  }
   if (column.type != ColumnType::kStruct) return;
   slot.leaves = static_cast<std::int64_t>(CountLeafColumns(column.children));
   BindMembers(type, column.children, values.children, slot);
@@ -146,6 +168,13 @@ void ColumnWriter::Problem(std::string_view problem) {
     }
   }
   error_ = path.empty() ? "the value " + std::string(problem) : FieldError(path, problem);
+}
+
+/// Completes the previous element of a list. Returns false if the value is part of JSON text.
+bool ColumnWriter::StartValue() {
+  if (json_.open()) return false;
+  if (current_->element != nullptr) FinishWrappedCell(*current_->element);
+  return true;
 }
 
 ColumnValues* ColumnWriter::Target() {
@@ -216,13 +245,13 @@ void ColumnWriter::FinishMap(ColumnValues& map) {
 }
 
 void ColumnWriter::Null() {
-  if (json_.open()) return json_.Null();
+  if (!StartValue()) return json_.Null();
   if (!frames_.empty() && !HasMembers(*frames_.back().type)) Charge(current_->leaves);
   if (current_->values != nullptr) current_->values->AppendNull();
 }
 
 void ColumnWriter::Integer(const schema::Type& type, std::int64_t value) {
-  if (json_.open()) return json_.Integer(type, value);
+  if (!StartValue()) return json_.Integer(type, value);
   if (decimal_) {
     if (decimal_->at_scale) decimal_->scale = value;
     return;
@@ -232,13 +261,13 @@ void ColumnWriter::Integer(const schema::Type& type, std::int64_t value) {
 }
 
 void ColumnWriter::Real(const schema::Type& type, double value) {
-  if (json_.open()) return json_.Real(type, value);
+  if (!StartValue()) return json_.Real(type, value);
   if (current_->converts) return Convert({.type = current_->natural, .real = value});
   AppendWord(std::bit_cast<std::int64_t>(value));
 }
 
 void ColumnWriter::Decimal(const schema::Type& type, __int128 value) {
-  if (json_.open()) return json_.Decimal(type, value);
+  if (!StartValue()) return json_.Decimal(type, value);
   if (current_->converts) return Convert({ColumnType::kDecimal, value, type.scale});
   if (current_->values == nullptr || value >= current_->limit || value <= -current_->limit) return Misfit();
   const auto halves = std::bit_cast<std::array<std::int64_t, 2>>(value);
@@ -247,14 +276,14 @@ void ColumnWriter::Decimal(const schema::Type& type, __int128 value) {
 }
 
 void ColumnWriter::WideDecimal(const schema::Type& type, std::string_view bytes) {
-  if (json_.open()) return json_.WideDecimal(type, bytes);
+  if (!StartValue()) return json_.WideDecimal(type, bytes);
   if (current_->values != nullptr && current_->values->column->type == ColumnType::kBinary) return Binary(bytes);
   const std::optional<__int128> value = schema::ReadUnscaled(bytes);
   return value ? Decimal(type, *value) : Misfit();
 }
 
 void ColumnWriter::Time(const schema::Type& type, std::int64_t seconds, std::int64_t nanos) {
-  if (json_.open()) return json_.Time(type, seconds, nanos);
+  if (!StartValue()) return json_.Time(type, seconds, nanos);
   const __int128 micros = static_cast<__int128>(seconds) * 1'000'000 + nanos / 1000;
   if (current_->converts) return Convert({current_->natural, micros});
   const auto word = static_cast<std::int64_t>(micros);
@@ -262,13 +291,13 @@ void ColumnWriter::Time(const schema::Type& type, std::int64_t seconds, std::int
 }
 
 void ColumnWriter::Text(std::string_view text) {
-  if (json_.open()) return json_.Text(text);
+  if (!StartValue()) return json_.Text(text);
   Charge(static_cast<std::int64_t>(text.size() / kBytesPerCell));
   return current_->converts ? ConvertText(text) : AppendBytes(text);
 }
 
 void ColumnWriter::Binary(std::string_view bytes) {
-  if (json_.open()) return json_.Binary(bytes);
+  if (!StartValue()) return json_.Binary(bytes);
   if (decimal_) {
     decimal_->unscaled = schema::ReadUnscaled(bytes);
     return;
@@ -279,14 +308,13 @@ void ColumnWriter::Binary(std::string_view bytes) {
 }
 
 void ColumnWriter::Begin(const schema::Type& type) {
-  if (json_.open()) return json_.Begin(type);
+  if (!StartValue()) return json_.Begin(type);
   if (!frames_.empty() && !HasMembers(*frames_.back().type)) Charge(current_->leaves);
   if (current_->values != nullptr && current_->natural == ColumnType::kDecimal) {
     decimal_ = DecimalParts{&type};
     return;
   }
-  const bool root = current_ == &root_ && root_has_members_;
-  if (root || (current_->values != nullptr && current_->values->column->type != ColumnType::kString)) {
+  if (current_->spreads || (current_->values != nullptr && current_->values->column->type != ColumnType::kString)) {
     frames_.push_back(Frame{current_, &type, 0});
     if (!HasMembers(type)) current_ = current_->children.data();
     return;
@@ -320,6 +348,7 @@ void ColumnWriter::End() {
     if (!overflowed()) values->FinishCell();
     return;
   }
+  StartValue();
   current_ = frames_.back().slot;
   frames_.pop_back();
   ColumnValues* const values = current_->values;

@@ -46,6 +46,8 @@ class ColumnWriter final : public schema::ValueVisitor {
     std::int64_t leaves = 1;
     __int128 limit = 0;                        // above the magnitude of a decimal
     ColumnType natural = ColumnType::kString;  // of the values, which need not be the column's
+    bool spreads = false;                      // its members have the table's own columns
+    ColumnValues* element = nullptr;           // of a list, if `values` is only a part of that
     bool converts = false;                     // they must pass through AppendCell
   };
   struct Frame {
@@ -64,6 +66,7 @@ class ColumnWriter final : public schema::ValueVisitor {
   void Bind(const schema::Type& type, ColumnValues& values, Slot& slot);
   void BindMembers(const schema::Type& type, const std::vector<TableColumn>& columns, std::vector<ColumnValues>& values,
                    Slot& slot);
+  bool StartValue();
   ColumnValues* Target();
   void AppendWord(std::int64_t word);
   void Convert(const Cell& cell);
@@ -76,7 +79,6 @@ class ColumnWriter final : public schema::ValueVisitor {
 
   const TableSchema& table_;
   std::vector<ColumnValues>& values_;
-  const bool root_has_members_;
   Slot root_;
   Slot nowhere_;
   Slot* current_ = nullptr;  // of the next value

@@ -43,6 +43,9 @@ bool HasAliasedName(const TableColumn& field, const TableColumn& column) {
 void SetFieldIdentity(const schema::Type& record, const schema::Field& field, TableColumn& column) {
   column.field = field.name;
   column.aliases = field.aliases;
+  if (record.kind == schema::Kind::kUnion) {
+    for (const std::string& alias : field.type->aliases) column.aliases.push_back(alias.substr(alias.rfind('.') + 1));
+  }
   if (field.number != 0 && !record.map_entry) column.numbers = {record.name + "=" + std::to_string(field.number)};
 }
 

@@ -1,5 +1,7 @@
 #include "export/decode/json_decoder.h"
 
+#include <algorithm>
+
 namespace lakestream {
 namespace {
 
@@ -94,6 +96,8 @@ void JsonRowReader::ReadValue(JsonToken token, ColumnValues& values, const Path&
     if (values.column->placeholder && grows_) return ReadPlaceholder(token, values, path);
     if (token == JsonToken::kString) return values.AppendString(reader_.text());
     reader_.Finish(token, &values.bytes);
+  } else if (values.column->is_union) {
+    ReadBranch(token, values, path);
   } else if (type == ColumnType::kStruct && token == JsonToken::kObject) {
     ReadMembers(values.children, &path);
   } else if (type == ColumnType::kList && token == JsonToken::kArray && !values.column->is_map) {
@@ -104,6 +108,16 @@ void JsonRowReader::ReadValue(JsonToken token, ColumnValues& values, const Path&
     return ReadScalar(token, values, path, later_fields);
   }
   values.FinishCell();
+}
+
+/// The record's schema has hidden the other branches.
+void JsonRowReader::ReadBranch(JsonToken token, ColumnValues& values, const Path& path) {
+  const auto shown = [this](const ColumnValues& branch) { return !hidden_.contains(branch.column); };
+  const auto found = std::ranges::find_if(values.children, shown);
+  ReadValue(token, found == values.children.end() ? values.children.front() : *found, path, {});
+  for (ColumnValues& branch : values.children) {
+    if (branch.size() == values.size()) branch.AppendNull();
+  }
 }
 
 void JsonRowReader::ReadList(ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields) {

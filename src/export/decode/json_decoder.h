@@ -32,6 +32,7 @@ class JsonRowReader {
   std::size_t FindField(const std::vector<ColumnValues>& fields, std::size_t expected, std::string_view name);
   void ReadMembers(std::vector<ColumnValues>& fields, const Path* parent);
   void ReadValue(JsonToken token, ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields);
+  void ReadBranch(JsonToken token, ColumnValues& values, const Path& path);
   void ReadList(ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields);
   void ReadScalar(JsonToken token, ColumnValues& values, const Path& path, std::span<ColumnValues> later_fields);
   void ReadPlaceholder(JsonToken token, ColumnValues& values, const Path& path);

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "export/decode/cell_conversion.h"
+#include "export/decode/column_shapes.h"
 #include "export/decode/field_identity.h"
 #include "schema/framed_record.h"
 #include "schema/store/writer_schemas.h"
@@ -65,14 +65,21 @@ bool IsDecimalRecord(const Type& type) {
 /// A column of JSON text.
 TableColumn TextColumnFor(const std::string& field) { return TableColumn{field, field, ColumnType::kString, {}}; }
 
-/// Makes `column` the element of a list, or a scalar the branch of a union, if `other` is such. Returns whether it did.
-bool WrapLike(const TableColumn& other, TableColumn& column) {
-  const bool list = IsPlainList(other) && column.type != ColumnType::kList;
-  const std::size_t branch = FindBranchFor(column.type, other);
-  if (!list && branch == other.children.size()) return false;
-  TableColumn outer{"", "", other.type, {TextColumnFor(list ? "element" : other.children[branch].field)}};
-  SetColumnType(outer.children[0], column);
-  SetColumnType(column, outer);
+bool IsAvroRecord(const Type& type) {
+  return type.kind == Kind::kRecord && HasMembers(type) && !type.name.empty() && type.field_indexes.empty() &&
+         !type.fields.empty();
+}
+
+bool HasRecordName(const std::vector<std::string>& names, const Type& type) {
+  return IsAvroRecord(type) && std::ranges::count(names, type.short_name()) > 0;
+}
+
+/// Remembers where a record at the top of a value has its place. Returns whether it had none.
+bool PlaceRecord(const Type& type, std::vector<std::string>& names, const TableSchema& table) {
+  if (!IsAvroRecord(type) || HasRecordName(table.whole_records, type) || HasRecordName(table.branch_records, type)) {
+    return false;
+  }
+  names.emplace_back(type.short_name());
   return true;
 }
 
@@ -97,7 +104,8 @@ class ColumnDesigner {
 
   TableColumn Design(const std::string& field, const Type& nullable) {
     const Type& type = nullable.WithoutNull();
-    TableColumn column{field, field, ColumnTypeFor(type, table_.native_types), {}};
+    TableColumn column = ShapeOf(type, table_);
+    column.field = column.name = field;
     if (column.type == ColumnType::kDecimal && type.kind == Kind::kRecord) {
       SetColumnType(column, WideDecimalColumn());
     } else if (column.type == ColumnType::kDecimal) {
@@ -115,7 +123,7 @@ class ColumnDesigner {
       path_.push_back(&type);
       column.children.push_back(Design("element", *type.element));
       path_.pop_back();
-      column.is_map = table_.native_types && type.kind == Kind::kMap && column.children[0].children.size() == 2;
+      column.is_map = column.is_map && column.children[0].children.size() == 2;
     }
     if (!column.children.empty() && steps_ <= kMaxStepsPerField) return column;
     column = TextColumnFor(field);
@@ -128,25 +136,6 @@ class ColumnDesigner {
   std::vector<const Type*> path_;
   int steps_ = 0;
 };
-
-/// With `widening`, also if the column's type must change for that.
-bool CanBecome(const TableColumn& column, const TableColumn& wanted, bool widening) {
-  if (column.is_map != wanted.is_map) return false;
-  if (column.is_map) {
-    const std::vector<TableColumn>& has = column.children[0].children;
-    const std::vector<TableColumn>& needs = wanted.children[0].children;
-    return CanBecome(has[0], needs[0], false) && CanBecome(has[1], needs[1], widening);
-  }
-  if (column.type == ColumnType::kList && wanted.type == ColumnType::kList) {
-    return CanBecome(column.children[0], wanted.children[0], widening);
-  }
-  if (column.type == wanted.type && column.scale == wanted.scale) return true;
-  if (!widening) return false;
-  if (column.type == ColumnType::kStruct) return wanted.placeholder;
-  if (column.declared && column.type == ColumnType::kString) return true;
-  if (wanted.type == ColumnType::kStruct) return column.placeholder && !column.settled;
-  return !IsNested(column.type) && !IsNested(wanted.type);
-}
 
 /// A scalar type for the values of both.
 TableColumn JoinScalars(const TableColumn& a, const TableColumn& b) {
@@ -170,6 +159,7 @@ class ColumnMerger {
   /// Unless the wanted columns are `distinct` fields, each is merged on its own.
   ColumnMerger(const TableSchema& table, std::int32_t schema_id, bool distinct = true)
       : evolves_(table.evolves),
+        native_(table.evolves && table.native_types),
         distinct_(distinct),
         schema_id_(schema_id),
         room_(kMaxTableColumns - std::min(CountLeafColumns(table.columns), kMaxTableColumns)) {}
@@ -184,14 +174,16 @@ class ColumnMerger {
     if (evolves_) FollowIdentities(wanted, top_level, columns);
     for (TableColumn& column : wanted) {
       auto found = FindColumn(column, columns);
-      if (found == columns.end() && CountLeafColumns(column.children) > room_) {
+      const auto same = std::ranges::find(columns, column.field, &TableColumn::field);
+      const bool wraps = native_ && same != columns.end() && IsNested(same->type);
+      if (found == columns.end() && !wraps && CountLeafColumns(column.children) > room_) {
         SetColumnType(column, TextColumnFor(""));
         found = FindColumn(column, columns);
       }
-      if (found == columns.end() && evolves_) found = Reshape(column, columns);
+      if (found == columns.end() && evolves_ && same != columns.end() && Reshape(column, *same)) found = same;
       if (found != columns.end()) {
         Widen(std::move(column), *found);
-      } else if (room_ > 0) {
+      } else if (room_ > 0 && !(native_ && distinct_ && same != columns.end())) {
         column.name = NameFor(column, columns, top_level);
         if (!column.numbers.empty()) column.named_by = schema_id_;
         std::vector<TableColumn> children = std::exchange(column.children, {});
@@ -238,27 +230,24 @@ class ColumnMerger {
     return exact == columns.end() && evolves_ ? find(true) : exact;
   }
 
-  /// Finds the column of a field whose shape has changed, and adapts both. A single value becomes a list of one or a
-  /// union's branch. Any other shape is JSON text where the column has a scalar, and otherwise fails.
-  std::vector<TableColumn>::iterator Reshape(TableColumn& wanted, std::vector<TableColumn>& columns) {
-    const auto found = std::ranges::find(columns, wanted.field, &TableColumn::field);
-    if (found == columns.end()) return found;
-    TableColumn has = *found;
+  bool Reshape(TableColumn& wanted, TableColumn& column) {
+    TableColumn has = column;
     TableColumn needs = wanted;
-    const bool wraps = !IsNested(has.type) && !has.declared && !has.settled && WrapLike(needs, has);
-    if (!wraps) WrapLike(has, needs);
-    if (!CanBecome(has, needs, true)) {
-      const TableColumn* stored = &has;
-      TableColumn* part = &needs;
-      for (; IsPlainList(*stored) && IsPlainList(*part); part = part->children.data()) stored = stored->children.data();
-      // The stored values of a nested column cannot become text.
-      if (IsNested(stored->type) || !distinct_) return columns.end();
-      SetColumnType(*part, TextColumnFor(""));
-    }
-    changed_ = changed_ || wraps;
-    *found = std::move(has);
+    if (!AdaptShapes(has, needs, ShapeRules{native_, distinct_})) return false;
+    changed_ = changed_ || MetadataBytes(has.children) != MetadataBytes(column.children);
+    column = std::move(has);
     wanted = std::move(needs);
-    return found;
+    return true;
+  }
+
+  void LearnShape(const TableColumn& wanted, TableColumn& column) {
+    changed_ = changed_ || (wanted.is_union && !column.is_union);
+    column.is_union = column.is_union || wanted.is_union;
+    for (const std::string& name : wanted.records) {
+      if (std::ranges::count(column.records, name) > 0) continue;
+      column.records.push_back(name);
+      changed_ = true;
+    }
   }
 
   void Widen(TableColumn wanted, TableColumn& column) {
@@ -267,6 +256,7 @@ class ColumnMerger {
       SetColumnType(column, TableColumn{"", "", ColumnType::kStruct, {}});
       ++room_;
     }
+    if (column.type == ColumnType::kStruct) LearnShape(wanted, column);
     if (IsNested(column.type)) return Merge(std::move(wanted.children), false, column.children);
     const TableColumn joined = JoinScalars(column, wanted);
     const bool same_type = joined.type == column.type && joined.scale == column.scale;
@@ -276,6 +266,7 @@ class ColumnMerger {
   }
 
   const bool evolves_;
+  const bool native_;
   const bool distinct_;
   const std::int32_t schema_id_;
   std::size_t room_;
@@ -293,7 +284,12 @@ TableColumn AsWanted(TableColumn column) {
 /// 0 if the column cannot hold the type; otherwise higher for fewer conversions and levels of JSON text.
 int RateColumn(const Type& nullable, const TableColumn& column, const TableSchema& table) {
   const Type& type = nullable.WithoutNull();
-  const ColumnType wanted = ColumnTypeFor(type, table.native_types);
+  const TableColumn shape = ShapeOf(type, table);
+  const ColumnType wanted = shape.type;
+  if (const std::size_t part = FindPartFor(shape, column); table.evolves && part < column.children.size()) {
+    return std::min(RateColumn(type, column.children[part], table), 1);
+  }
+  if (wanted == ColumnType::kStruct && column.type == wanted && !CanBecome(column, shape, false)) return 0;
   // Earlier releases gave a wide decimal a column of bytes.
   if (type.precision > schema::kMaxDecimalDigits && column.type == ColumnType::kBinary) return 1;
   if (IsNested(wanted) && wanted != column.type) return column.type == ColumnType::kString ? 1 : 0;
@@ -311,14 +307,6 @@ int RateColumn(const Type& nullable, const TableColumn& column, const TableSchem
   };
   const int value = rate(0) == 2 ? rate(1) : 0;
   return value == 0 ? 0 : value + 2;
-}
-
-/// Whether the column can hold the type as its only element, or as a branch.
-bool HoldsAsPart(const Type& nullable, const TableColumn& column, const TableSchema& table) {
-  const ColumnType wanted = ColumnTypeFor(nullable.WithoutNull(), table.native_types);
-  if (!table.evolves || wanted == ColumnType::kList) return false;
-  if (IsPlainList(column)) return RateColumn(nullable, column.children[0], table) > 0;
-  return FindBranchFor(wanted, column) < column.children.size();
 }
 
 }  // namespace
@@ -342,29 +330,56 @@ ColumnType ColumnTypeFor(const Type& type, bool native_types) {
   return type.kind == Kind::kFloat ? ColumnType::kFloat : PlainTypeFor(type);
 }
 
+TableColumn ShapeOf(const Type& type, const TableSchema& table) {
+  TableColumn shape{"", "", ColumnTypeFor(type, table.native_types), {}};
+  shape.is_map = table.native_types && type.kind == Kind::kMap;
+  if (shape.type != ColumnType::kStruct || !table.native_types || type.fields.empty()) return shape;
+  shape.is_union = type.kind == Kind::kUnion;
+  if (!shape.is_union) shape.records.emplace_back(IsAvroRecord(type) ? type.short_name() : kUnnamedRecord);
+  return shape;
+}
+
+std::optional<std::string> WholeValueField(const Type& type, const TableSchema& table, bool of_key) {
+  if (of_key || !HasMembers(type)) return std::string(of_key ? kKeyField : kWholeValueField);
+  return HasRecordName(table.branch_records, type) ? std::optional<std::string>(type.short_name()) : std::nullopt;
+}
+
+bool HasTopLevelFields(const Type& branch, const TableSchema& table) {
+  return HasRecordName(table.whole_records, branch);
+}
+
 std::size_t FindColumnFor(std::string_view field, const Type& type, const std::vector<TableColumn>& columns,
                           const TableSchema& table) {
   std::size_t best = columns.size();
   int best_rating = 0;
   for (std::size_t i = 0; i < columns.size(); ++i) {
     if (columns[i].field != field) continue;
-    const int rating = std::max(RateColumn(type, columns[i], table), HoldsAsPart(type, columns[i], table) ? 1 : 0);
+    const int rating = RateColumn(type, columns[i], table);
     if (rating > best_rating) best = i;
     best_rating = std::max(best_rating, rating);
   }
   return best;
 }
 
-bool AddColumnsForType(const Type& type, TableSchema* table, bool of_key, std::int32_t schema_id) {
+bool AddColumnsForType(const Type& nullable, TableSchema* table, bool of_key, std::int32_t schema_id) {
+  const Type& type = nullable.WithoutNull();
+  bool changed = table->native_types && !of_key && PlaceRecord(type, table->whole_records, *table);
   std::vector<TableColumn> wanted;
-  if (HasMembers(type.WithoutNull()) && !of_key) {
-    wanted = ColumnDesigner(*table).Members(type.WithoutNull());
+  if (const std::optional<std::string> field = WholeValueField(type, *table, of_key)) {
+    wanted.push_back(ColumnDesigner(*table).Design(*field, type));
   } else {
-    wanted.push_back(ColumnDesigner(*table).Design(std::string(of_key ? kKeyField : kWholeValueField), type));
+    wanted = ColumnDesigner(*table).Members(type);
+    for (const schema::Field& branch : type.fields) {
+      if (type.kind != Kind::kUnion || !table->native_types) break;
+      changed = PlaceRecord(*branch.type, table->branch_records, *table) || changed;
+      if (!HasTopLevelFields(*branch.type, *table)) continue;
+      std::erase_if(wanted, [&branch](const TableColumn& column) { return column.field == branch.name; });
+      changed = AddColumnsForType(*branch.type, table, false, schema_id) || changed;
+    }
   }
   ColumnMerger merger(*table, schema_id);
   merger.Merge(std::move(wanted), true, table->columns);
-  return merger.changed();
+  return merger.changed() || changed;
 }
 
 void AddColumnsOf(const std::vector<TableColumn>& earlier, TableSchema* table) {
@@ -380,10 +395,8 @@ std::size_t FindColumnOf(const TableColumn& earlier, const std::vector<TableColu
     });
     if (found != columns.end()) return static_cast<std::size_t>(found - columns.begin());
   }
-  const auto outer = std::ranges::find_if(columns, [&](const TableColumn& column) {
-    TableColumn wrapped = earlier;
-    return column.field == key && WrapLike(column, wrapped) && CanBecome(column, wrapped, true);
-  });
+  const auto outer = std::ranges::find_if(
+      columns, [&](const TableColumn& column) { return column.field == key && HoldsShape(column, earlier); });
   return static_cast<std::size_t>(outer - columns.begin());
 }
 

@@ -2,7 +2,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -23,10 +25,11 @@ inline constexpr std::string_view kWholeValueField = "value";
 /// Adds what `table` lacks for records of `type`, as far as kMaxTableColumns allows. Returns whether it changed.
 ///
 /// Existing columns keep their order. New columns, also nested ones, go after their siblings. If the table `evolves`,
-/// a column follows its field's name, and a scalar is widened to a type that holds both, such as a list. Otherwise only
-/// a decimal's precision may grow. A field whose type has changed beyond that gets another column with the same
-/// `field`.
-bool AddColumnsForType(const schema::Type& type, TableSchema* table, bool of_key = false, std::int32_t schema_id = 0);
+/// a column follows its field's name, and is widened to a type that holds both (column_shapes.h). Otherwise only a
+/// decimal's precision may grow. A field whose type has changed beyond that gets another column with the same `field`,
+/// but none in a table with `native_types`.
+bool AddColumnsForType(const schema::Type& nullable, TableSchema* table, bool of_key = false,
+                       std::int32_t schema_id = 0);
 
 /// The same for the values in the columns of an earlier table. Several of those may share one column of `table`.
 void AddColumnsOf(const std::vector<TableColumn>& earlier, TableSchema* table);
@@ -58,6 +61,14 @@ inline bool HasMembers(const schema::Type& type) {
 
 /// The column type that holds values of `type` unconverted. `type` is not a union with null.
 ColumnType ColumnTypeFor(const schema::Type& type, bool native_types);
+
+/// The same as a column without children, which says what kind of struct or list it is.
+TableColumn ShapeOf(const schema::Type& type, const TableSchema& table);
+
+/// The field of the column that holds whole values of `type`. Nothing if its members have columns.
+std::optional<std::string> WholeValueField(const schema::Type& type, const TableSchema& table, bool of_key);
+/// Whether a branch of a whole value has no column, because its fields do.
+bool HasTopLevelFields(const schema::Type& branch, const TableSchema& table);
 
 /// The index of the column for a field, or columns.size() if none can hold its values.
 std::size_t FindColumnFor(std::string_view field, const schema::Type& type, const std::vector<TableColumn>& columns,

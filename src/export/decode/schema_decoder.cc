@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "export/decode/column_shapes.h"
 #include "export/decode/column_writer.h"
 #include "export/decode/json_decoder.h"
 #include "export/decode/schema_columns.h"
@@ -22,10 +23,19 @@ void HideOtherVersions(const schema::Type& type, const std::vector<TableColumn>&
     for (const TableColumn& column : columns) {
       if (column.field == field.name && &column != &columns[best]) hidden->insert(&column);
     }
-    const schema::Type* inner = field.type;
+    const schema::Type* inner = &field.type->WithoutNull();
     const TableColumn* column = &columns[best];
-    for (; column->type == ColumnType::kList; column = column->children.data()) {
-      if (inner->element != nullptr) inner = inner->element;
+    while (IsNested(column->type)) {
+      const std::size_t part = FindPartFor(ShapeOf(*inner, table), *column);
+      if (column->type == ColumnType::kList) {
+        if (part != 0 && inner->element != nullptr) inner = &inner->element->WithoutNull();
+        column = column->children.data();
+        continue;
+      }
+      if (!column->is_union || part == column->children.size()) break;
+      for (const TableColumn& branch : column->children) hidden->insert(&branch);
+      column = &column->children[part];
+      hidden->erase(column);
     }
     if (column->type == ColumnType::kStruct) HideOtherVersions(*inner, column->children, table, hidden);
   }

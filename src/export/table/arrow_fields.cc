@@ -1,5 +1,6 @@
 #include "export/table/arrow_fields.h"
 
+#include <arrow/array/data.h>
 #include <arrow/type.h>
 #include <arrow/util/key_value_metadata.h>
 
@@ -26,6 +27,21 @@ std::shared_ptr<arrow::DataType> WithParts(const std::shared_ptr<arrow::DataType
     case arrow::Type::MAP: return std::make_shared<arrow::MapType>(parts[0], parts[1]);
     default: return type;
   }
+}
+
+bool ChangeParts(FieldPtr& field, DataPtr& data, const std::function<bool(std::size_t, FieldPtr&, DataPtr&)>& change) {
+  arrow::FieldVector parts = PartsOf(*field->type());
+  const bool map = field->type()->id() == arrow::Type::MAP;
+  data = data->Copy();
+  if (map) data->child_data[0] = data->child_data[0]->Copy();
+  arrow::ArrayData& parent = map ? *data->child_data[0] : *data;
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    if (!change(i, parts[i], parent.child_data[i])) return false;
+  }
+  field = field->WithType(WithParts(field->type(), parts));
+  data->type = field->type();
+  if (map) parent.type = data->type->field(0)->type();
+  return true;
 }
 
 int FieldIdOf(const arrow::Field& field) {

@@ -2,6 +2,8 @@
 
 #include <arrow/type_fwd.h>
 
+#include <cstddef>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -9,11 +11,16 @@
 
 namespace lakestream {
 
+using FieldPtr = std::shared_ptr<arrow::Field>;
+using DataPtr = std::shared_ptr<arrow::ArrayData>;
+
 /// The fields of a struct, the element of a list, or a map's key and value.
 const arrow::FieldVector& PartsOf(const arrow::DataType& type);
 /// A type of the same kind with other `parts`.
 std::shared_ptr<arrow::DataType> WithParts(const std::shared_ptr<arrow::DataType>& type,
                                            const arrow::FieldVector& parts);
+/// Replaces a nested column by one whose parts `change` has seen. Stops if that returns false.
+bool ChangeParts(FieldPtr& field, DataPtr& data, const std::function<bool(std::size_t, FieldPtr&, DataPtr&)>& change);
 
 /// Its ID in Parquet and Iceberg, or 0.
 int FieldIdOf(const arrow::Field& field);

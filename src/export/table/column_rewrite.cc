@@ -15,26 +15,6 @@
 namespace lakestream {
 namespace {
 
-using FieldPtr = std::shared_ptr<arrow::Field>;
-using DataPtr = std::shared_ptr<arrow::ArrayData>;
-
-/// Replaces a nested column by one whose parts `change` has seen. Stops if that returns false.
-template <class Change>
-bool ChangeParts(FieldPtr& field, DataPtr& data, Change change) {
-  arrow::FieldVector parts = PartsOf(*field->type());
-  const bool map = field->type()->id() == arrow::Type::MAP;
-  data = data->Copy();
-  if (map) data->child_data[0] = data->child_data[0]->Copy();
-  arrow::ArrayData& parent = map ? *data->child_data[0] : *data;
-  for (std::size_t i = 0; i < parts.size(); ++i) {
-    if (!change(i, parts[i], parent.child_data[i])) return false;
-  }
-  field = field->WithType(WithParts(field->type(), parts));
-  data->type = field->type();
-  if (map) parent.type = data->type->field(0)->type();
-  return true;
-}
-
 /// Appends what JsonRowReader would for `text`, which IsEmptyJson.
 void AppendEmptyJson(std::string_view text, ColumnValues& values) {
   if (values.column->type != (text == "[]" ? ColumnType::kList : ColumnType::kStruct)) return values.AppendNull();

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "export/decode/column_shapes.h"
 #include "export/decode/schema_columns.h"
 #include "export/table/arrow_cells.h"
 #include "export/table/arrow_fields.h"
@@ -151,11 +152,15 @@ class CellCopier {
       return nullptr;
     }
     if (!IsNested(column.type)) return AppendCell(*stored.cell(row), values) ? nullptr : &column;
-    const bool wraps = column.type == ColumnType::kStruct && IsPlainList(*values.column);
+    const std::size_t part = FindPartFor(column, *values.column);
+    const bool wraps = part < values.children.size();
     if (values.column->type != column.type && !wraps) return &column;
     const TableColumn* failed = nullptr;
     if (wraps) {
-      failed = Copy(column, stored, row, values.children[0]);
+      for (std::size_t i = 0; i < values.children.size(); ++i) {
+        if (i != part) values.children[i].AppendNull();
+      }
+      failed = Copy(column, stored, row, values.children[part]);
     } else if (column.type == ColumnType::kStruct) {
       failed = CopyMembers(column.children, stored.children, row, values.column->children, values.children);
     } else {
