@@ -36,6 +36,8 @@ def nulled(value):
     """Without empty lists, which is how pyiceberg reads a null list of structs."""
     if isinstance(value, dict):
         return {name: nulled(each) for name, each in value.items()}
+    if isinstance(value, tuple):
+        return tuple(map(nulled, value))
     return [nulled(each) for each in value] or None if isinstance(value, list) else value
 
 
@@ -86,7 +88,7 @@ class TopicColumnsTestCase(GatewayTableTestCase):
             table = self.feed(name, record)
         whole = self.feed(name + "-whole", *records)
         self.assertEqual(sorted(table.schema().column_names), sorted(whole.schema().column_names))
-        self.assertEqual(rows(table, *columns), rows(whole, *columns))
+        self.assertEqual(nulled(rows(table, *columns)), nulled(rows(whole, *columns)))
         self.assertEqual(set(rows(table, "parse_error")), {(None,)})
         self.table = table
         return rows(table, *columns)

@@ -59,7 +59,7 @@ class ClickHouseDeep(GatewayTableTestCase):
 
 
 class _EveryType:
-    """A table that was widened, renamed and partitioned, with each type that Spark has."""
+    """A table that was widened, reshaped, renamed and partitioned, with each type that Spark has."""
 
     UUID = "f79c3e09-677c-4bbd-a479-3f349cb785e7"
 
@@ -69,16 +69,20 @@ class _EveryType:
         common["born"] = logical("int", "io.debezium.time.Date")
         common["opens"] = logical("int", "time-millis")
         value = {"opens": 3_600_000, "f": 0.5, "u": self.UUID, "m": {"k": 2}, "city": "Oslo", "born": 1}
+        item, leg = avro_record("A", x="int"), avro_record("L", km="int")
+        value |= {"item": {"x": 1}, "legs": {"km": 1}}
         key = self.avro("typed-key", avro_record("K", id="int"), {"id": 7})
-        self.feed(
-            "typed", *[self.avro("typed-value", avro_record(late="long", **common), value | {"late": 12})] * 3, key=key
-        )
-        later = avro_record(delay=("double", "late"), **common)
-        return self.feed("typed", self.avro("typed-value", later, value | {"delay": 30.5, "city": "Lima"}), key=key)
+        first = avro_record(late="long", item=item, legs=leg, **common)
+        self.feed("typed", *[self.avro("typed-value", first, value | {"late": 12})] * 3, key=key)
+        legs = {"type": "array", "items": leg}
+        later = avro_record(delay=("double", "late"), item=[item, "string"], legs=legs, **common)
+        value |= {"delay": 30.5, "city": "Lima", "legs": [{"km": 2}]}
+        return self.feed("typed", self.avro("typed-value", later, value), key=key)
 
     def assert_sql(self, sql, table):
         totals = "avg(delay), sum(f), sum(m['k']), sum(decoded_key.id), cast(max(born) AS string), max(opens)"
         self.assertEqual(sql(f"SELECT {totals} FROM {table}"), [[16.625, 2, 8, 28, "1970-01-02", "01:00:00"]])
+        self.assertEqual(sql(f"SELECT sum(item.A.x), count(legs) FROM {table}"), [[4, 4]])
         flat = f"SELECT delay, cast(u AS string) FROM {table} WHERE timestamp > '2024-01-01' AND u = '{self.UUID}'"
         self.assertEqual(sql(f"{flat} AND city = 'Lima'"), [[30.5, self.UUID]])
         self.assertEqual(sql(f"{flat} AND city = 'Oslo' AND born = '1970-01-02'"), [[12, self.UUID]] * 3)

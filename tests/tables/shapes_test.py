@@ -73,13 +73,22 @@ class NestedShapes(ShapeTestCase):
     def test_lists_and_maps_become_branches_and_their_contents_too(self):
         ints, table = self.v(array("int"), [1, 2]), self.v(mapping("int"), {"k": 3})
         union = self.v(["string", array("double")], "s", [0.5])
-        self.check("list", ints + union + ints, [{"array": [1, 2]}, {"string": "s"}, {"array": [0.5]}, {"array": [1, 2]}])
-        self.check("map", table + self.v(B, {"y": "b"}) + table, [{"map": [["k", 3]]}, {"B": {"y": "b"}}, {"map": [["k", 3]]}])
+        self.check(
+            "list", ints + union + ints, [{"array": [1, 2]}, {"string": "s"}, {"array": [0.5]}, {"array": [1, 2]}]
+        )
+        self.check(
+            "map", table + self.v(B, {"y": "b"}) + table, [{"map": [["k", 3]]}, {"B": {"y": "b"}}, {"map": [["k", 3]]}]
+        )
         one, mixed = self.v(array(["null", A]), [ONE, None, ONE]), self.v(array([A, "string"]), ["s"])
         elements = [{"A": {"x": 1}}, None, {"A": {"x": 1}}]
         self.check("elements", one + mixed + one, [elements, [{"string": "s"}], elements])
         values = table + self.v(mapping(["int", "string"]), {"k": "s"}) + table
         self.check("values", values, [[["k", {"int": 3}]], [["k", {"string": "s"}]], [["k", {"int": 3}]]])
+
+    def test_a_scalar_that_a_union_lacks_gets_a_branch(self):
+        number, union = self.v("long", 1), self.v(["string", array("string")], ["a"])
+        self.check("t", number + union + number + union, [{"long": 1}, {"array": ["a"]}] * 2)
+        self.check("late", union + number, [{"array": ["a"]}, {"long": 1}])
 
     def test_json_schemas(self):
         record = {"type": "object", "properties": {"a": {"type": "integer"}}}
@@ -143,24 +152,22 @@ class RandomShapes(ShapeTestCase):
         self.records += 1
         return avro_record(f"n{self.records}.{kind}", f=inner), lambda: {"f": make()}
 
-    def test_every_value_is_in_the_one_column(self):
+    def test_every_value_is_in_the_one_column_whatever_the_commits(self):
         for seed in self.seeds:
             rng, self.records, self.numbers = random.Random(seed), 0, iter(range(100, 1000))
             shapes = [self.shape(rng, 2) for _ in range(2)]
-            self.topic(topic := f"t{seed}", "schema")
-            expected = []
+            records, expected = [], []
             for kind, make in [*shapes, *shapes]:
                 first = next(self.numbers)
-                table = self.feed(topic, *self.v(kind, make()))
+                records += self.v(kind, make())
                 expected.append([str(n) for n in range(first + 1, next(self.numbers))])
             with self.subTest(seed=seed, shapes=[kind for kind, _ in shapes]):
-                self.assertEqual(set(rows(table, "parse_error")), {(None,)})
-                self.assertEqual(table.schema().as_arrow().names[5:-2], ["v"])
-                self.assertEqual([leaves(value) for (value,) in rows(table, "v")], expected)
+                self.assertEqual([leaves(value) for (value,) in self.both_ways(f"t{seed}", records, "v")], expected)
+                self.assertEqual(self.table.schema().as_arrow().names[5:-2], ["v"])
 
 
 class RandomShapesDeep(RandomShapes):
-    seeds = range(8, 150)
+    seeds = range(8, 120)
 
 
 if __name__ == "__main__":

@@ -37,6 +37,8 @@ void WrapColumn(TableColumn& column, ColumnType outer_type, const std::string& p
 bool WrapLike(const TableColumn& other, TableColumn& column) {
   const std::size_t part = FindPartFor(column, other);
   if (part == other.children.size()) return false;
+  // A union's list takes other values only for want of a branch.
+  if (other.is_union && other.children[part].field == "array" && !IsPlainList(column)) return false;
   WrapColumn(column, other.type, other.children[part].field, other.is_union);
   return true;
 }
@@ -46,7 +48,12 @@ void WrapAsBranch(TableColumn& column) { WrapColumn(column, ColumnType::kStruct,
 /// Wraps one of two columns whose shapes differ. Returns false if neither can be.
 bool WrapOnce(TableColumn& column, TableColumn& wanted, bool wraps_nested) {
   const bool changeable = !column.declared && !column.settled;
-  if (!IsNested(column.type)) return changeable && WrapLike(wanted, column);
+  if (!IsNested(column.type)) {
+    if (!changeable) return false;
+    if (WrapLike(wanted, column)) return true;
+    if (wanted.is_union) WrapAsBranch(column);
+    return wanted.is_union;
+  }
   const bool is_branch = IsPlainList(column) && FindPartFor(column, wanted) < wanted.children.size();
   if (!is_branch && WrapLike(column, wanted)) return true;
   if (!wraps_nested) return false;
