@@ -19,7 +19,7 @@ sets=(test)
 case "$#:${1:-}" in
   0:)
     sets=(short)
-    echo 'On two cores this takes about half an hour the first time, mostly to compile, and about 5 minutes afterwards.'
+    echo 'On two cores this takes about 25 minutes the first time, of which ./run.sh may have done half, and about 5 minutes afterwards.'
     ;;
   1:--ci) ;;
   *:--deep)

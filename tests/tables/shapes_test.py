@@ -4,8 +4,13 @@ import json
 import random
 import unittest
 
+import tables
 from column_cases import TopicColumnsTestCase, avro_record, logical, nulled
 from tables import rows
+
+# isort: split
+import pyarrow
+from pyiceberg.types import StringType
 
 A = avro_record("A", x="long", id=["null", logical("string", "uuid")])
 B = avro_record("B", y="string")
@@ -125,6 +130,35 @@ class NestedShapes(ShapeTestCase):
             self.run_command("table", "rebuild", "t")
             self.assertEqual(rows(self.loaded("t"), "v"), before)
         self.assertEqual(self.findings("--deep"), [])
+
+
+class ShapesBesideEngines(ShapeTestCase):
+    def test_their_columns_move_too_and_a_rollback_stops_the_table(self):
+        uri = self.enterContext(tables.rest_catalog_server())
+        self.env["LAKESTREAM_CATALOG_TOKEN"] = tables.CATALOG_TOKEN
+        export = ("export", "s", self.table, "--iceberg", "--value", "schema", "--catalog", uri)
+
+        def commit(records, status=0):
+            self.feed("s", *records, wait=False)
+            return self.run_command(*export, status=status), tables.user_catalog(uri).load_table("default.s")
+
+        self.topic("s", "none")
+        _, table = commit(self.v(B, {"y": "ours"}))
+        with table.update_schema() as update:
+            update.add_column(("v", "note"), StringType())
+        with table.update_spec() as update:
+            update.remove_field("timestamp_day")
+        theirs = {"partition": 9, "offset": 0, "v": {"y": "theirs", "note": "kept"}}
+        table.append(pyarrow.Table.from_pylist([theirs], table.schema().as_arrow()))
+        before = table.current_snapshot().snapshot_id
+        _, table = commit(self.v([B, "long"], 1))
+        expected = [[{"B": {"y": "ours"}}], [{"long": 1}], [{"B": {"y": "theirs", "note": "kept"}}]]
+        self.assertEqual(present(rows(table, "v")), expected)
+
+        table.manage_snapshots().rollback_to_snapshot(before).commit()
+        refusal, table = commit(self.v(B, {"y": "later"}), status=1)
+        self.assertIn("make a later snapshot current", refusal.stderr)
+        self.assertEqual(table.current_snapshot().snapshot_id, before)
 
 
 class RandomShapes(ShapeTestCase):
