@@ -34,7 +34,7 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(LAKESTREAM_MOLD mold)
 endif()
 if(LAKESTREAM_CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${LAKESTREAM_CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER sh ${PROJECT_SOURCE_DIR}/cmake/cached-compile.sh ${LAKESTREAM_CCACHE})
 endif()
 
 # There are a hundred programs to link. The product is left to the system's linker.
@@ -81,10 +81,6 @@ function(lakestream_unity target)
 endfunction()
 
 set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
-if(LAKESTREAM_CCACHE)
-  # What ccache needs to know to take a precompiled header for unchanged.
-  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros)
-endif()
 
 # lakestream_precompile(TARGET HEADERS...): these and the usual ones of the standard library.
 # Without fmt: it changes the optimization for a few lines, and what g++ loads then defines __OPTIMIZE__ at -O0.

@@ -10,6 +10,7 @@ set_tests_properties(lint PROPERTIES TIMEOUT 3600 PROCESSORS 2 SKIP_RETURN_CODE 
 
 add_test(NAME mutant_snippets COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/tools/mutants.py check)
 add_test(NAME Scripts.Lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
+add_test(NAME Scripts.CachedCompile COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cached_compile_test.sh ${PROJECT_SOURCE_DIR})
 add_test(NAME Scripts.Fuzz COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_test.py)
 
 if(TARGET lakestream)
