@@ -121,6 +121,13 @@ class NestedShapes(ShapeTestCase):
                 table = self.feed(topic, record)
             self.assertEqual(rows(table, "v", "raw_value"), [(ONE, None), (None, new[0]), (ONE, None)])
 
+        self.topic("later", "schema")
+        self.feed("later", *old)
+        self.run_command("stream", "set", "later", "lakestream.table.types=v.x=int64")
+        self.server.stop()  # so that it has the new config before the next record
+        self.start_gateway()
+        self.assertEqual(rows(self.feed("later", *new), "v", "raw_value"), [(ONE, None), (None, new[0])])
+
     def test_a_rebuild_moves_the_rows_that_the_topic_has_lost(self):
         self.topic("t", "schema")
         self.feed("t", *self.v(A, ONE))

@@ -11,6 +11,11 @@ namespace {
 
 bool IsRecord(const TableColumn& column) { return column.type == ColumnType::kStruct && !column.records.empty(); }
 
+/// A declaration's path would no longer lead to its values if they moved.
+bool HasDeclaredPart(const TableColumn& column) {
+  return column.declared || std::ranges::any_of(column.children, HasDeclaredPart);
+}
+
 bool AreSameKindOfList(const TableColumn& a, const TableColumn& b) {
   return a.type == ColumnType::kList && b.type == ColumnType::kList && a.is_map == b.is_map;
 }
@@ -47,7 +52,7 @@ void WrapAsBranch(TableColumn& column) { WrapColumn(column, ColumnType::kStruct,
 
 /// Wraps one of two columns whose shapes differ. Returns false if neither can be.
 bool WrapOnce(TableColumn& column, TableColumn& wanted, bool wraps_nested) {
-  const bool changeable = !column.declared && !column.settled;
+  const bool changeable = !column.settled && !HasDeclaredPart(column);
   if (!IsNested(column.type)) {
     if (!changeable) return false;
     if (WrapLike(wanted, column)) return true;
