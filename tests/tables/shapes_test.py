@@ -132,6 +132,7 @@ class NestedShapes(ShapeTestCase):
         self.topic("t", "schema")
         self.feed("t", *self.v(A, ONE))
         before = rows(self.feed("t", *self.v([B, A], ("B", {"y": "b"})), *self.v(A, ONE)), "v")
+        self.assertEqual(present(before), [[{"A": {"x": 1}}], [{"B": {"y": "b"}}], [{"A": {"x": 1}}]])
         for offset in (1, 2):
             self.run_command("trim", "t", "--before", offset)
             self.run_command("table", "rebuild", "t")
