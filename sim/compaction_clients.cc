@@ -18,13 +18,18 @@ constexpr int kMostPasses = 2000;
 constexpr Duration kNearCompaction = std::chrono::milliseconds(500);
 constexpr Duration kOneCompaction = std::chrono::minutes(5);
 
-Task<void> OnePass(World& world, Process& process, OpContext context, std::vector<LogId> logs) {
+enum class PassKind : std::uint8_t { kOrdinary, kSweep, kSweepWithoutDisk };
+
+Task<void> OnePass(World& world, Process& process, OpContext context, std::vector<LogId> logs,
+                   PassKind kind = PassKind::kOrdinary) {
   const std::size_t number = world.BeginPass(process);
   CompactionObserver observer = [&world, number](const CompactionOutcome& outcome) {
     world.PassOf(number).outcomes.push_back(outcome);
   };
-  const Result<CompactionTotals> totals =
-      co_await process.Compact(std::move(context), std::move(logs), std::move(observer));
+  Task<Result<CompactionTotals>> pass = kind == PassKind::kOrdinary
+                                            ? process.Compact(context, logs, observer)
+                                            : process.SweepLogs(context, logs, kind == PassKind::kSweep, observer);
+  const Result<CompactionTotals> totals = co_await pass;
   world.EndPass(number, totals);
 }
 
@@ -62,7 +67,8 @@ Task<void> RunCompactor(World& world, Process& process, int client) {
     if (!slept.ok()) co_return;
     OpContext context = DrawContext(process, random, kNearCompaction);
     std::vector<LogId> logs = DrawLogs(world, random);
-    Task<void> pass = OnePass(world, process, std::move(context), std::move(logs));
+    const PassKind kind = world.plan().sweeps ? static_cast<PassKind>(random.Below(3)) : PassKind::kOrdinary;
+    Task<void> pass = OnePass(world, process, std::move(context), std::move(logs), kind);
     co_await pass;
   }
 }

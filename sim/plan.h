@@ -129,6 +129,7 @@ struct Plan {
   MetadataRetryOptions metadata_retries;
   WriterOptions writer;
   ReaderOptions reader;
+  bool sweeps = false;  ///< compactors make sweeps in place of some passes
   CompactorOptions compactor;  ///< its settle_time is the writer's
   Duration compaction_pause{std::chrono::seconds(2)};  ///< between the passes of one compactor, at most
   CollectorOptions collector;  ///< its full grace is the writer's

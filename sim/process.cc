@@ -5,6 +5,7 @@
 #include "base/invariant.h"
 #include "format/collection_records.h"
 #include "format/index_key.h"
+#include "log/compactor/sweep.h"
 #include "log/reader/staged_object_store.h"
 #include "log/staging/staged_keys.h"
 #include "meta/wrap/metadata_op.h"
@@ -381,6 +382,21 @@ Task<Result<CompactionTotals>> Process::Compact(OpContext context, std::vector<L
                                                 CompactionObserver observer) {
   if (restarting_) co_return Unavailable("the process is stopping");
   co_return co_await engine_.compactor->Pass(std::move(context), std::move(logs), std::move(observer));
+}
+
+Task<Result<CompactionTotals>> Process::SweepLogs(OpContext context, std::vector<LogId> logs, bool scratch,
+                                                  CompactionObserver observer) {
+  SweepRequest request;
+  request.logs = std::move(logs);
+  Sweep sweep(*engine_.compactor, std::move(request));
+  CompactionTotals totals;
+  scratch_.Set(scratch, true);
+  Status status;
+  while (!sweep.done() && !restarting_) status = co_await sweep.Step(context, observer, &totals);
+  scratch_.Set(true, false);
+  if (!sweep.done()) co_return Unavailable("the process is stopping");
+  LS_CO_TRY(status);
+  co_return totals;
 }
 
 Task<Status> Process::Stop(OpContext context) {

@@ -27,6 +27,7 @@
 #include "runtime/sim/sim_runtime.h"
 #include "sim/damaged_reads.h"
 #include "sim/evidence.h"
+#include "sim/faulty_scratch.h"
 #include "sim/heartbeat_sessions.h"
 #include "sim/near_metadata_store.h"
 #include "sim/plan.h"
@@ -126,6 +127,9 @@ class Process {
   Task<Result<HardTrimOutcome>> TrimHard(OpContext context, LogId log, Offset through);
   /// Requires: the plan has compactors.
   Task<Result<CompactionTotals>> Compact(OpContext context, std::vector<LogId> logs, CompactionObserver observer);
+  /// The same in a sweep. Without `scratch`, scratch files cannot be opened meanwhile.
+  Task<Result<CompactionTotals>> SweepLogs(OpContext context, std::vector<LogId> logs, bool scratch,
+                                           CompactionObserver observer);
   /// Requires: the plan collects.
   Task<Result<CollectionReport>> Collect(OpContext context, CollectionObserver observer);
   /// Lets all these logs go as the plan says.
@@ -181,7 +185,7 @@ class Process {
   std::unique_ptr<WatchedCompacted> watched_compacted_;
   std::unique_ptr<RetryObjectStore> retried_compacted_;
   std::unique_ptr<FaultObjectStore> faulty_tables_;
-  MemoryScratchSpace scratch_;
+  FaultyScratchSpace scratch_{node_.runtime().random};
   std::unique_ptr<Collector> collector_;  ///< null where the plan has none
   Engine engine_;
   std::vector<Engine> retired_;  ///< stopped; calls that began before may still use them

@@ -37,6 +37,8 @@ const MutantRegistration kRegistered[] = {
                         Rule::kEntriesKeepTheirSizes, "compact_append", {"rows_are_entries", "sums"}, 20}),
     MutantRegistration({"file_index_exclusive", "the file index names the offset behind each file",
                         Rule::kLastOffsetsAreInclusive, "compact", {"rows_are_entries"}, 20}),
+    MutantRegistration({"any_sorted_section", "a sweep takes the log's first section in a slice, unchecked",
+                        Rule::kSortedSectionsAreSelectedByLocation, "sweeps", {"rows_are_entries"}, 20}),
     // Reads.
     MutantRegistration({"time_of_the_parquet_record", "entries of compacted files have their record's time",
                         Rule::kTimestampFromTheRow, "compact_append", {"sums"}, 20}),

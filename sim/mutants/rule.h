@@ -103,6 +103,7 @@ enum class Rule : std::uint8_t {
   kTrimmedEntriesAreLeftOut,
   kEntriesKeepTheirTimes,
   kEntriesKeepTheirSizes,
+  kSortedSectionsAreSelectedByLocation,
   kLastOffsetsAreInclusive,
   // Reads of compacted objects.
   kTimestampFromTheRow,

@@ -48,6 +48,8 @@ struct WriterOptions {
   /// Names of WAL objects: yyyy/MM/dd/HH/{mmss}-{uuid} instead of yyyy/MM/dd/HH/mm/ss/{uuid}. For stores
   /// where a new directory costs an fsync: 24 a day instead of one a second.
   bool embedded_names = false;
+  /// Goes into the name of each object, so that sweeps can be divided by writer (docs/format/object-names.md).
+  std::optional<std::uint16_t> name_tag;
   /// A slow PUT is repeated under a new name, for at most this fraction of all objects. 0 disables hedging.
   double put_hedge_fraction = 0;
   /// Timeout of an object's first PUT; it doubles after each timeout, and grows if the store is always slow.

@@ -1,11 +1,12 @@
 lakestream_library(meta
   SOURCES checks.cc first_keys.cc follow_changes.cc forwarding.cc page_cursor.cc record_update.cc sequence.cc shard_sessions.cc
+    change_file.cc record_ranges.cc
   DEPS base runtime
-  PRIVATE_DEPS fmt::fmt)
+  PRIVATE_DEPS codec fmt::fmt)
 
 lakestream_test(meta
-  SOURCES follow_changes_test.cc meta_rules_test.cc record_update_test.cc
-  DEPS meta meta_memory runtime_sim)
+  SOURCES follow_changes_test.cc meta_rules_test.cc record_ranges_test.cc record_update_test.cc
+  DEPS fmt::fmt meta meta_memory runtime_sim)
 
 add_subdirectory(memory)
 add_subdirectory(testing)

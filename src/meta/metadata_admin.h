@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,10 @@
 
 namespace lakestream {
 
+class RangeReader;
+/// Runs on the blocking pool.
+using RangeReading = std::function<Status(RangeReader&)>;
+
 /// Operations on a whole metadata store, which backup, move and fsck need. Thread safety: any thread.
 class MetadataAdmin {
  public:
@@ -17,6 +22,8 @@ class MetadataAdmin {
 
   /// Writes one snapshot to a new LMDB file, whatever the back end, while all processes keep writing.
   virtual Task<Status> CopyTo(OpContext context, std::string file) = 0;
+  /// Lets `read` find and copy the records that have changed (meta/record_ranges.h).
+  virtual Task<Status> ReadRanges(OpContext context, RangeReading read) = 0;
   /// Checks every record and returns their number. Errors: corrupt; unimplemented if the store has no such check.
   virtual Task<Result<std::uint64_t>> Verify(OpContext context) = 0;
   /// The process ID, on its own host, of each live session.

@@ -177,6 +177,8 @@ struct MetadataCapabilities {
   Duration max_clock_skew = Duration::zero();
   /// Sequenced puts can carry a staged record, and the store's layout keeps out releases that cannot read one.
   bool staging = false;
+  /// The store notices within seconds that a change hint was lost, and then changes the hint after all.
+  bool complete_hints = false;
 };
 
 /// The linearizable key-value store of the specification, "Metadata store model", with its primitives by

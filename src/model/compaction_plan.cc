@@ -29,9 +29,6 @@ std::int64_t PinnedBy(const PlanRecord& record, std::int64_t counted_before) {
   return AddUpTo(kIndexRecordPin, std::max<std::int64_t>(0, record.region_bytes - counted_before - own));
 }
 
-/// The limit also bounds a log's files in the WAL root, and members of packs are no files.
-constexpr std::int64_t kPackedRecordsPerRecord = 8;
-
 }  // namespace
 
 Result<PlanRecord> PlanRecordOf(const IndexKey& key, const EntryIndexValue& index, std::int64_t created_ms) {
@@ -77,6 +74,11 @@ CompactionDecision CompactionPlan::Finish() {
     } else {
       Decide(Kind::kNothing, PlanReason::kNoRecords);
     }
+  }
+  const bool defers = options_.defer_shared && !options_.sweep_through_ms && options_.small_range_cost > 0;
+  if (defers && decision_.kind != Kind::kTrimFirst && decision_.reason != PlanReason::kCannotGrow && IsShared()) {
+    Decide(Kind::kNothing, PlanReason::kShared);
+    decision_.look_again_ms.reset();
   }
   decision_.most_files = MostFiles(options_.files, decision_.entries, decision_.bytes());
   return std::move(decision_);
@@ -216,6 +218,7 @@ void CompactionPlan::JudgeOpen(std::optional<std::int64_t> last_created_ms, std:
   if (last_created_ms && situation_.now_ms >= IdleAtMs(*last_created_ms)) {
     return Decide(Kind::kCompact, PlanReason::kIdle);
   }
+  if (options_.sweep_through_ms && IsShared()) return Decide(Kind::kCompact, PlanReason::kSwept);
   if (decent) ConsiderTime(first_created_ms_ + ToMillis(options_.old_after));
   ConsiderTime(PinsMoreAtMs());
   if (last_created_ms) ConsiderTime(IdleAtMs(*last_created_ms));
@@ -225,6 +228,11 @@ void CompactionPlan::JudgeOpen(std::optional<std::int64_t> last_created_ms, std:
 bool CompactionPlan::PinsMore() const {
   if (options_.due_through_ms && first_created_ms_ <= *options_.due_through_ms) return true;
   return pinned_byte_seconds_ >= options_.small_range_cost;
+}
+
+bool CompactionPlan::IsShared() const {
+  const CompactionDecision& d = decision_;
+  return open() && IsSmallShare(d.bytes(), d.index_records, d.pinned_bytes - kIndexRecordPin * d.index_records);
 }
 
 std::int64_t CompactionPlan::PinsMoreAtMs() const {
@@ -245,6 +253,7 @@ Duration CompactionPlan::AgeOf(std::int64_t created_ms) const {
 }
 
 bool CompactionPlan::Settled(const PlanRecord& record) const {
+  if (options_.sweep_through_ms && record.created_ms > *options_.sweep_through_ms) return false;
   return AgeOf(record.created_ms) >= options_.settle_time ||
          record.created_ms - situation_.now_ms > ToMillis(kClocksDiffer);
 }
@@ -291,17 +300,17 @@ RangeCheck::Answer RangeCheck::Finish() const {
 }
 
 std::string_view PlanReasonName(PlanReason reason) {
-  constexpr std::array<std::string_view, 15> kNames = {
+  constexpr std::array<std::string_view, 17> kNames = {
       "target size", "limit",        "old enough", "pins more",  "at once",     "cannot grow", "idle",
       "idle last",   "below marker", "not idle",   "no records", "nothing raw", "only last",   "too young",
-      "too small"};
+      "too small",   "shared",       "swept"};
   return kNames[static_cast<std::size_t>(reason)];
 }
 
 namespace {
 
 std::string_view SentenceOf(PlanReason reason) {
-  constexpr std::array<std::string_view, 15> kSentences = {
+  constexpr std::array<std::string_view, 17> kSentences = {
       "compact: the range has reached its target size",
       "compact: one more index record would exceed a limit",
       "compact: the range is old, and large enough for a file",
@@ -316,7 +325,9 @@ std::string_view SentenceOf(PlanReason reason) {
       "nothing: everything is compacted or skipped",
       "nothing: only the log's last record is left, and the log is not idle",
       "nothing: the records are younger than settle_time",
-      "nothing: not due; the range is small, and the WAL objects that it pins cost little"};
+      "nothing: not due; the range is small, and the WAL objects that it pins cost little",
+      "nothing: the range shares its WAL objects with other logs, and will be compacted together with them",
+      "compact: the range is part of a sweep over the logs that share its WAL objects"};
   return kSentences[static_cast<std::size_t>(reason)];
 }
 

@@ -39,6 +39,14 @@ inline constexpr Duration kClocksDiffer = std::chrono::hours(1);
 inline constexpr std::int64_t kIdleMeanGaps = 10;
 inline constexpr std::int64_t kIdleLongestGaps = 2;
 
+/// The limit of index records also bounds a log's files in the WAL root, and members of packs are no files.
+inline constexpr std::int64_t kPackedRecordsPerRecord = 8;
+
+/// Whether reading `own` bytes in so many sections costs too many bytes of `others`. Headers do not count.
+inline bool IsSmallShare(std::int64_t own, std::int64_t sections, std::int64_t others) {
+  return others / 2 - 32 * sections > own;
+}
+
 struct CompactionOptions {
   std::int64_t target_bytes = std::int64_t{256} << 20;  ///< payload of a range; it closes when it has reached them
   std::int64_t decent_bytes = std::int64_t{16} << 20;   ///< enough for a range that is old
@@ -53,6 +61,10 @@ struct CompactionOptions {
   std::int64_t small_range_cost = kSmallRangeCost;  ///< what a range pins may cost so much, in byte-seconds; 0: close any at once
   /// A range whose first record was created by this time closes as if it pinned too much.
   std::optional<std::int64_t> due_through_ms;
+  /// Leaves a range to a sweep if other logs have more than two thirds of its objects (docs/adr/0061).
+  bool defer_shared = false;
+  /// Set in a sweep, which closes such a range with the last record that was created by this time.
+  std::optional<std::int64_t> sweep_through_ms;
 };
 
 struct CompactionSituation {
@@ -101,6 +113,8 @@ enum class PlanReason : std::uint8_t {
   kOnlyLast,     ///< only the log's last record is left, and neither is the log idle nor does it pin much
   kTooYoung,     ///< records younger than settle_time come first
   kTooSmall,     ///< none of the reasons to compact holds yet
+  kShared,       ///< it waits for a sweep
+  kSwept,        ///< to compact: a sweep takes it
 };
 
 struct CompactionDecision {
@@ -160,6 +174,7 @@ class CompactionPlan {
   std::int64_t SettledAtMs(const PlanRecord& record) const;
   bool Quarantined(const PlanRecord& record) const;
   bool PinsMore() const;
+  bool IsShared() const;
   PlanReason WhyItPinsMore() const { return options_.small_range_cost == 0 ? PlanReason::kAtOnce : PlanReason::kPinsMore; }
   std::int64_t PinsMoreAtMs() const;
   std::int64_t IdleAtMs(std::int64_t last_created_ms) const;

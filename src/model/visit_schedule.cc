@@ -51,10 +51,12 @@ bool VisitSchedule::Visited(LogId log, std::uint64_t digest, std::optional<Monot
   return changed;
 }
 
-void VisitSchedule::TrustNextHint(LogId log) {
+void VisitSchedule::IgnoreHints(LogId log, MonotonicTime until) {
   const auto found = logs_.find(log);
-  if (found != logs_.end()) found->second.ignore_hints_until = MonotonicTime::min();
+  if (found != logs_.end()) found->second.ignore_hints_until = until;
 }
+
+void VisitSchedule::TrustNextHint(LogId log) { IgnoreHints(log, MonotonicTime::min()); }
 
 void VisitSchedule::MakeDue(LogId log) {
   const auto found = logs_.find(log);

@@ -11,7 +11,8 @@
 namespace lakestream {
 namespace {
 
-/// These matter only if the store loses a change hint. A waiting consumer then learns of new records this late,
+/// These matter only if the store loses a change hint for good. A waiting consumer then learns of new records this
+/// late,
 constexpr Duration kIdleLookupAge = std::chrono::seconds(10);
 /// and records are served for this long after another process has trimmed them.
 constexpr Duration kReadyLookupAge = std::chrono::seconds(1);
@@ -21,7 +22,8 @@ LookupPolicy BrokerPolicy(LookupTicket since, bool fresh) {
                       .idle_age = fresh ? Duration::zero() : kIdleLookupAge,
                       .ready_age = fresh ? Duration::zero() : kReadyLookupAge,
                       .log_start = true,
-                      .patient = false};
+                      .patient = false,
+                      .trusts_hints = !fresh};
 }
 
 Task<std::vector<TargetRead>> ReadInScope(LogReader& reader, OpContext context, TrackedLogs logs,

@@ -82,14 +82,24 @@ class RecoveryTestCase(CommandTestCase):
     def pins(self, lake):
         return re.findall(r'"(auto-\d+)"', self.on(lake, "pin", "list", "--json"))
 
-    def await_backup(self):
-        now = time.time() * 1000
-        wait_until(lambda: max(self.backups(), default=0) > now, 60)
+    def await_backup(self, gateway):
+        """Until one is up to date as of now. Without any, the age counts from the gateway's start."""
+        now = time.monotonic()
+        wait_until(lambda: time.monotonic() - now > gateway.metrics()[AGE] + 0.01 and self.backups(), 60)
+        # A pin is complete before its backup is.
+        now = time.monotonic()
+        wait_until(lambda: time.monotonic() - now > gateway.metrics()[AGE] + 0.01, 60)
+
+    def cause_backup(self, gateway):
+        newest = max(self.backups(), default=0)
+        with wire.Connection(gateway.address) as c:
+            p.create_topic(c, uuid.uuid4().hex)
+        wait_until(lambda: max(self.backups(), default=0) > newest, 60)
 
     def end_backups(self, gateway):
         """What has happened so far is in the last backup, and nothing that follows."""
-        self.await_backup()
-        self.proxy.add_fault("respond", method="PUT", contains="/backups/", count=-1, status=403)
+        self.await_backup(gateway)
+        self.proxy.add_fault("respond", contains="backups", count=-1, status=403)
         wait_until(lambda: gateway.metrics()[FAILING] == 1, 60)
 
     def lose_folder(self, gateway):
@@ -157,7 +167,7 @@ class LostDatabase(RecoveryTestCase):
             found = {*restored.values(), *p.values(c, load.topic + ".salvaged")}
             self.assertEqual(set(promised) - found, set())
         self.assertGreater(self.register(gateway, "new"), lost_schema)
-        self.await_backup()
+        self.await_backup(gateway)
         gateway.stop()
 
 
@@ -220,7 +230,7 @@ class LostFolder(RecoveryTestCase):
     def test_force_is_not_needed_after_eleven_quiet_minutes(self):
         lake = self.lake()
         gateway = self.serve(lake)
-        self.await_backup()
+        self.await_backup(gateway)
         self.lose_folder(gateway)
         refusal = self.on(lake, "serve", "--listen", "PLAINTEXT://127.0.0.1:0", "--metrics", "127.0.0.1:0", status=1)
         self.assertIn(f"lakestream salvage --deployment '{lake}'", refusal)
@@ -234,7 +244,7 @@ class LostFolder(RecoveryTestCase):
 
     def test_replaced_metadata_writes_no_backups_and_keeps_no_marker(self):
         original = self.serve(self.lake())
-        self.await_backup()
+        self.await_backup(original)
         for name in ("first", "second"):
             lake = self.lake(f"lmdb://{self.tmp}/{name}", name=name)
             self.assertIn("--force", self.lakestream("restore", "--latest", "--to", lake, status=1))
@@ -249,7 +259,9 @@ class LostFolder(RecoveryTestCase):
 
         inherited = self.backups()
         self.proxy.reset()
-        self.serve(lake)
+        gateway = self.serve(lake)
+        for _ in range(2):
+            self.cause_backup(gateway)
         # Only the first of the day remains of them.
         wait_until(lambda: set(inherited) & set(self.backups()) == {inherited[0]}, 60)
 
@@ -423,16 +435,16 @@ class Backups(RecoveryTestCase):
         lake = self.lake()
         gateway = self.serve(lake)
         second = self.serve(lake)
-        self.await_backup()
+        self.await_backup(gateway)
         folder = self.keys("backups")[0].rsplit("/", 2)[0]
         foreign = {f"{folder}/notes", f"{folder}/{1:015}-another-owner/metadata.mdb"}
         for key in foreign:
             self.server.request("PUT", f"/{self.server.bucket}/{key}", body=b"x")
         for _ in range(4):
-            self.await_backup()
+            self.cause_backup(gateway)
         second.stop()
         for _ in range(3):
-            self.await_backup()
+            self.cause_backup(gateway)
         wait_until(lambda: gateway.metrics()[FAILING] == 0, 60)
         gateway.stop()
         # The first of the day, the newest two, and one that the stop may have interrupted.
@@ -463,7 +475,7 @@ class Backups(RecoveryTestCase):
         browser.expect("The metadata is not being backed up", "the automatic backup failed")
 
         self.proxy.reset()
-        self.await_backup()
+        self.await_backup(gateway)
         wait_until(lambda: gateway.metrics()[FAILING] == 0, 60)
 
     def test_nothing_piles_up_but_what_the_bucket_refuses_to_delete(self):
@@ -478,7 +490,8 @@ class Backups(RecoveryTestCase):
         self.proxy.add_fault("respond", method="DELETE", contains="/backups/", count=-1, status=403)
         lake = self.lake()
         gateway = self.serve(lake, arguments=["--no-maintenance"])
-        wait_until(lambda: len(self.backups()) >= 7, 120)
+        for _ in range(7):
+            self.cause_backup(gateway)
         self.assertLessEqual(len(self.pins(lake)), 4)
         self.assertIn("old automatic backups were not deleted", gateway.log())
         self.assertNotIn("the automatic backup failed", gateway.log())
@@ -492,8 +505,7 @@ class Backups(RecoveryTestCase):
         self.assertEqual(gateway.metrics()[AGE], 0)
         gateway.stop()
         self.assertIn("no automatic backup", self.lakestream("restore", "--latest", "--to", lake, status=4))
-        self.serve(lake, {"backup.enable": True})
-        self.await_backup()
+        self.await_backup(self.serve(lake, {"backup.enable": True}))
 
 
 class FeaturesTestCase(RecoveryTestCase):
@@ -525,7 +537,7 @@ class FeaturesTestCase(RecoveryTestCase):
         append("old")
         gateway = self.serve(lake)
         wait_until(lambda: any(key.endswith(".metadata.json") for key in self.keys("tables")), 120)
-        self.await_backup()
+        self.await_backup(gateway)
         gateway.stop()
         append("new")
         self.on(lake, "trim", "t", "--before", 1)
@@ -585,6 +597,7 @@ class EarlyBackupsDeep(RecoveryTestCase):
         p.create_topic(self.connect_to(gateway), "t")
         wait_until(lambda: len(self.backups()) == 2, 120)
         gateway.stop()
+        self.on(lake, "append", "t", input="a\n")
         gateway.start()
         wait_until(lambda: len(self.backups()) == 3, 120)
         self.lose_folder(gateway)
@@ -599,12 +612,12 @@ class RequestsDeep(RecoveryTestCase):
         gateway = self.serve(self.lake(), {"backup.interval.ms": 1000}, arguments=["--no-maintenance"])
         p.create_topic(self.connect_to(gateway), "t", 1000, {"lakestream.staging": "false"})
         Load(gateway, "load")
-        self.await_backup()
+        self.await_backup(gateway)
         self.proxy.reset()
 
         def manifests():
             log = self.proxy.requests()
-            found = [i for i, request in enumerate(log) if request["target"].endswith("/backup.json")]
+            found = [i for i, r in enumerate(log) if r["method"] == "PUT" and "/summary-" in r["target"]]
             return len(found) > 10 and log[found[0] : found[10]]
 
         requests = [r for r in wait_until(manifests, 300) if not re.search(r"/wal/\d{4}/", r["target"])]

@@ -123,11 +123,12 @@ class WholeBucketTestCase(MachinesTestCase):
         gateway, connection = self.serve(settings={"backup.interval.ms": 300})
         producing.create_topic(connection, "t")
         store(connection, "t", wire.batch([b"kept"]))
-        stored_at = time.time() * 1000
+        stored_at = time.monotonic()
 
         def backed_up() -> bool:
-            manifests = [key for key in self.server.keys(f"{self.prefix}/backups/") if key.endswith("/backup.json")]
-            return any(int(key.split("/")[-2][:15]) > stored_at for key in manifests)
+            return bool(
+                time.monotonic() - stored_at > gateway.metrics()["lakestream_gateway_backup_age_seconds"] + 0.01
+            )
 
         harness.wait_until(backed_up, 60)
         gateway.stop()

@@ -1,6 +1,9 @@
 #include "log/backup/automatic_backups.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <charconv>
 #include <string>
 #include <utility>
 
@@ -9,12 +12,21 @@
 #include "base/try.h"
 #include "format/catalog_records.h"
 #include "log/backup/backup.h"
+#include "log/backup/backup_changes.h"
 #include "log/holds/pins.h"
+#include "log/writer/wal_name.h"
 
 namespace lakestream {
 namespace {
 
 constexpr std::string_view kAutomaticPinPrefix = "auto-";
+/// Followed by the backup's ID, the number of its file of changes, and the time. An earlier release leaves these alone.
+constexpr std::string_view kChangesPinPrefix = "autochanges-";
+/// A backup that has gained changes is replaced at this age, since its pins keep what has been deleted meanwhile.
+constexpr Duration kMaxChangedBackupAge = std::chrono::hours(4);
+constexpr std::int64_t kMaxBackupChanges = 48;
+/// Below this size, a copy costs no more than the changes would, and every release can restore it.
+constexpr std::int64_t kMinChangedBackupBytes = std::int64_t{1} << 20;
 constexpr Duration kAutomaticBackupTimeout = std::chrono::minutes(30);
 /// After this, an incomplete backup is abandoned.
 constexpr Duration kAbandonedBackupAge = 2 * kAutomaticBackupTimeout;
@@ -26,16 +38,45 @@ std::optional<std::int64_t> BackupIdOfPin(const BackupPin& pin) {
   return ParseDecimal(std::string_view(pin.name).substr(kAutomaticPinPrefix.size()));
 }
 
-/// Without `retention`, all of them.
-Task<Status> ReleaseUnretained(MetadataStore& meta, OpContext context, const BackupRetention* retention) {
+struct ChangesPin {
+  std::int64_t backup = 0;
+  std::int64_t number = 0;
+
+  std::string Name(std::int64_t now_ms) const {
+    return fmt::format("{}{}-{}-{}", kChangesPinPrefix, backup, number, now_ms);
+  }
+
+  static std::optional<ChangesPin> Of(const BackupPin& pin) {
+    if (!pin.name.starts_with(kChangesPinPrefix)) return std::nullopt;
+    ChangesPin parsed;
+    const char* const end = pin.name.data() + pin.name.size();
+    const char* const dash = std::from_chars(pin.name.data() + kChangesPinPrefix.size(), end, parsed.backup).ptr;
+    if (dash != end) std::from_chars(dash + 1, end, parsed.number);
+    return parsed;
+  }
+};
+
+/// Releases the pins of automatic backups, except those that `keep` accepts.
+Task<Status> ReleaseUnretained(MetadataStore& meta, OpContext context, std::function<bool(const BackupPin&)> keep) {
   LS_CO_ASSIGN(const std::vector<BackupPin> pins, co_await ListPins(meta, context));
   for (const BackupPin& pin : pins) {
-    const std::optional<std::int64_t> id = BackupIdOfPin(pin);
-    if (!id || (retention != nullptr && retention->Retains(*id))) continue;
+    if ((!BackupIdOfPin(pin) && !ChangesPin::Of(pin)) || keep(pin)) continue;
     const Status released = co_await ReleasePin(meta, context, pin.name);
     if (released.code() != StatusCode::kNotFound) LS_CO_TRY(released);
   }
   co_return OkStatus();
+}
+
+/// Whether the backup and each of its files of changes still has its pin.
+bool IsPinned(const StoredBackup& backup, const std::vector<BackupPin>& pins) {
+  std::set<std::int64_t> numbers;
+  for (const BackupPin& pin : pins) {
+    const std::optional<ChangesPin> changes = ChangesPin::Of(pin);
+    if (pin.running()) continue;
+    if (BackupIdOfPin(pin) == backup.id) numbers.insert(0);
+    if (changes && changes->backup == backup.id && changes->number <= backup.changes) numbers.insert(changes->number);
+  }
+  return std::ssize(numbers) == backup.changes + 1;
 }
 
 /// Whether the backup is of metadata that a restore or a migration has replaced by this deployment's.
@@ -65,7 +106,9 @@ Task<Status> CheckStillOwner(Runtime& runtime, const Deployment& deployment, OpC
   co_return PreconditionFailed("the root no longer has this deployment's owner marker").With("marker", marker);
 }
 
-Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext context, BackupFolder& folder) {
+/// `current`: the newest backup has just been brought up to date.
+Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext context, BackupFolder& folder,
+                          bool current) {
   // Before the listing, so that a pause in between makes nothing look abandoned.
   const std::int64_t now_ms = ToMillis(runtime.clock.Wall());
   LS_CO_ASSIGN(const std::vector<StoredBackup> listed, co_await folder.List(context));
@@ -80,14 +123,103 @@ Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext co
     own.push_back(backup);
     if (backup.complete) complete.push_back(backup.id);
   }
+  // Otherwise the backup before the last change of an idle deployment would keep deleted records for good.
+  if (current && complete.size() > 1 && now_ms - complete.back() > ToMillis(kDailyBackupAge)) {
+    complete.erase(complete.begin(), complete.end() - 1);
+  }
   const BackupRetention retention(complete, now_ms);
+  const std::int64_t newest = complete.empty() ? 0 : complete.back();
+  std::int64_t newest_changes = 0;
   std::vector<std::string> keys;
   for (const StoredBackup& backup : own) {
-    if (!retention.Retains(backup.id)) keys.insert(keys.end(), backup.keys.begin(), backup.keys.end());
+    if (backup.id == newest) newest_changes = backup.changes;
+    for (const std::string& key : backup.keys) {
+      const bool whole = key.ends_with(kBackupManifestFile) || key.ends_with(kBackupMetadataFile);
+      const bool old_summary = key >= backup.SummaryKey(0) && key < backup.SummaryKey(backup.changes);
+      if (!retention.Retains(backup.id) || old_summary || (!whole && backup.id < newest)) keys.push_back(key);
+    }
   }
+  const std::function<bool(const BackupPin&)> keep = [&](const BackupPin& pin) {
+    const std::optional<ChangesPin> changes = ChangesPin::Of(pin);
+    if (!changes) return retention.Retains(BackupIdOfPin(pin).value_or(0));
+    if (changes->backup != newest) return changes->backup > newest;
+    return changes->number <= newest_changes || now_ms - pin.made_ms < ToMillis(kAbandonedBackupAge);
+  };
   // First, so that a bucket which refuses deletions cannot make pins pile up.
-  LS_CO_TRY(co_await ReleaseUnretained(deployment.metadata(), context, &retention));
+  LS_CO_TRY(co_await ReleaseUnretained(deployment.metadata(), context, keep));
   co_return co_await folder.Delete(context, std::move(keys));
+}
+
+/// Stands in for the new backup by which a restore of any release, and the other gateways, would tell that the
+/// deployment is alive: a WAL object without entries.
+Task<Status> NoteUpToDate(Runtime& runtime, Deployment& deployment, OpContext context, std::int64_t checked_ms) {
+  constexpr std::string_view kEmptyWalObject("\0\0\0\4\0\0\0\3", 8);
+  const WallTime now = runtime.clock.Wall();
+  const std::string name = WalObjectName(now, UuidInOrder(now, runtime.random.Uuid()), false);
+  const BufferChain bytes(Buffer::CopyOf(kEmptyWalObject));
+  LS_CO_TRY(co_await deployment.wal().Put(context, name, bytes, PutMode::kCreate));
+  const std::string key(kBackupCheckKey);
+  const Buffer time(std::to_string(checked_ms));
+  co_return (co_await deployment.metadata().Put(context, Partition::OfKey(key), key, time)).status();
+}
+
+/// Brings the newest backup up to date without a new copy. Returns false if that is not possible, or a copy is due.
+Task<Result<bool>> UpdateNewest(Runtime& runtime, Deployment& deployment, OpContext context, BackupFolder& folder,
+                                StoredBackup newest, std::uint32_t holds) {
+  const std::int64_t now_ms = ToMillis(runtime.clock.Wall());
+  const bool old = now_ms - newest.id > ToMillis(kMaxChangedBackupAge);
+  if (old && newest.changes > 0) co_return false;
+  LS_CO_ASSIGN(const std::vector<BackupPin> pins, co_await ListPins(deployment.metadata(), context));
+  if (!IsPinned(newest, pins)) co_return false;
+  const Result<bool> same_roots = co_await folder.HasTheseRoots(context, newest);
+  if (!same_roots.ok() || !*same_roots) co_return false;
+  LS_CO_ASSIGN(std::optional<BackupSummary> summary,
+               co_await BackupSummary::Fetch(context, folder, newest.SummaryKey(newest.changes)));
+  if (!summary) co_return false;
+  bool changed = std::exchange(summary->holds, holds) != holds;
+  const RangeReading compare = [&](RangeReader& store) {
+    LS_ASSIGN(changed, summary->ranges.HasChanged(store));
+    return OkStatus();
+  };
+  if (!changed) LS_CO_TRY(co_await deployment.ReadMetadataRanges(context, compare));
+  if (changed) {
+    const bool full = newest.changes >= kMaxBackupChanges || newest.changed_bytes >= newest.bytes;
+    if (old || full || newest.bytes < kMinChangedBackupBytes) co_return false;
+    const std::string pin = ChangesPin{newest.id, newest.changes + 1}.Name(now_ms);
+    const Status added = co_await AppendBackupChanges(runtime, deployment, context, folder, newest, *summary, pin);
+    if (added.code() == StatusCode::kAlreadyExists) co_return true;
+    LS_CO_TRY(added);
+  }
+  LS_CO_TRY(co_await NoteUpToDate(runtime, deployment, context, now_ms));
+  co_return true;
+}
+
+Task<Status> WriteNewest(Runtime& runtime, Deployment& deployment, OpContext context, BackupFolder& folder) {
+  LS_CO_ASSIGN(const std::vector<StoredBackup> earlier, co_await folder.List(context));
+  LS_CO_ASSIGN(const std::uint32_t holds, co_await ReadHoldsDigest(deployment.metadata(), context));
+  const auto newest = std::find_if(earlier.rbegin(), earlier.rend(), [&](const StoredBackup& backup) {
+    return backup.complete && backup.owner_id == deployment.record().owner_id;
+  });
+  if (newest != earlier.rend()) {
+    LS_CO_ASSIGN(const bool updated, co_await UpdateNewest(runtime, deployment, context, folder, *newest, holds));
+    if (updated) co_return OkStatus();
+  }
+  StoredBackup next;
+  next.owner_id = deployment.record().owner_id;
+  // The newest must sort last, whatever another gateway's clock has said.
+  next.id = std::max(ToMillis(runtime.clock.Wall()), earlier.empty() ? 0 : earlier.back().id + 1);
+  const std::string pin = std::string(kAutomaticPinPrefix) + std::to_string(next.id);
+  std::optional<BackupSummary> summary;
+  const std::function<void(const std::string&)> describe = [&](const std::string& file) {
+    summary = BackupSummary::OfCopy(file, holds);
+  };
+  LS_CO_TRY((co_await BackUpUntilReleased(runtime, deployment, context, folder.UrlOf(next), pin, describe)).status());
+  // Without it the next backup is a copy too.
+  if (summary) (void)co_await summary->Store(context, folder, next.SummaryKey(0));
+  // A check by a clock that was ahead would make every later backup due at once.
+  const std::string check(kBackupCheckKey);
+  (void)co_await deployment.metadata().Delete(context, Partition::OfKey(check), check);
+  co_return OkStatus();
 }
 
 }  // namespace
@@ -115,12 +247,19 @@ Status CheckAutomaticBackups(const Deployment& deployment) {
 }
 
 Task<Result<AutomaticBackupTimes>> ReadAutomaticBackupTimes(MetadataStore& meta, OpContext context) {
-  LS_CO_ASSIGN(const std::vector<BackupPin> pins, co_await ListPins(meta, std::move(context)));
+  LS_CO_ASSIGN(const std::vector<BackupPin> pins, co_await ListPins(meta, context));
+  const std::string key(kBackupCheckKey);
+  LS_CO_ASSIGN(const ReadAnswer check, co_await meta.Get(std::move(context), Partition::OfKey(key), key));
   AutomaticBackupTimes times;
   for (const BackupPin& pin : pins) {
-    if (!BackupIdOfPin(pin)) continue;
-    times.begun = pin.made_ms;
-    if (!pin.running()) times.completed = pin.made_ms;
+    if (BackupIdOfPin(pin) || ChangesPin::Of(pin)) times.begun = pin.made_ms;
+    if (BackupIdOfPin(pin) && !pin.running()) times.completed = pin.made_ms;
+  }
+  // A check says nothing once the backup that it was of has lost its pin.
+  const std::optional<std::int64_t> checked = check ? ParseDecimal(check->value.text()) : std::nullopt;
+  if (checked && times.completed && *checked > *times.completed) {
+    times.completed = checked;
+    times.begun = std::max(times.begun, checked);
   }
   co_return times;
 }
@@ -129,15 +268,9 @@ Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpCon
   const OpContext writing = context.WithDeadline(runtime.Now() + kAutomaticBackupTimeout);
   LS_CO_TRY(co_await CheckStillOwner(runtime, deployment, writing));
   LS_CO_ASSIGN(BackupFolder folder, co_await BackupFolder::Open(runtime, deployment.options(), deployment.id()));
-  LS_CO_ASSIGN(const std::vector<StoredBackup> earlier, co_await folder.List(writing));
-  StoredBackup next;
-  next.owner_id = deployment.record().owner_id;
-  // The newest must sort last, whatever another gateway's clock has said.
-  next.id = std::max(ToMillis(runtime.clock.Wall()), earlier.empty() ? 0 : earlier.back().id + 1);
-  const std::string pin = std::string(kAutomaticPinPrefix) + std::to_string(next.id);
-  const Status written = (co_await BackUpUntilReleased(runtime, deployment, writing, folder.UrlOf(next), pin)).status();
-  const Status pruned =
-      co_await PruneBackups(runtime, deployment, context.WithDeadline(runtime.Now() + kPruneTimeout), folder);
+  const Status written = co_await WriteNewest(runtime, deployment, writing, folder);
+  const Status pruned = co_await PruneBackups(runtime, deployment, context.WithDeadline(runtime.Now() + kPruneTimeout),
+                                              folder, written.ok());
   if (written.ok() && !pruned.ok() && pruned.code() != StatusCode::kCancelled) {
     LogMessage(LogLevel::kWarning, "old automatic backups were not deleted", pruned);
   }
@@ -145,7 +278,7 @@ Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpCon
 }
 
 Task<Status> ReleaseAutomaticPins(MetadataStore& meta, OpContext context) {
-  return ReleaseUnretained(meta, std::move(context), nullptr);
+  return ReleaseUnretained(meta, std::move(context), [](const BackupPin&) { return false; });
 }
 
 }  // namespace lakestream

@@ -16,15 +16,15 @@ namespace lakestream {
 /// Why the deployment cannot have them, if so.
 Status CheckAutomaticBackups(const Deployment& deployment);
 
-/// When the newest one began, by its pin, in milliseconds since the Unix epoch.
+/// When the newest one began or was last brought up to date, in milliseconds since the Unix epoch.
 struct AutomaticBackupTimes {
   std::optional<std::int64_t> begun;
   std::optional<std::int64_t> completed;  ///< of those that have been copied
 };
 Task<Result<AutomaticBackupTimes>> ReadAutomaticBackupTimes(MetadataStore& meta, OpContext context);
 
-/// Writes one. Whether or not that succeeds, it then releases and deletes those that are no longer needed. A failure
-/// of that step is only logged.
+/// Writes one, adds the changes to the newest, or finds that up to date. Whether or not that succeeds, it then releases
+/// and deletes those that are no longer needed. A failure of that step is only logged.
 Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpContext context);
 
 /// Their pins never expire, so this must follow when they are turned off.

@@ -130,15 +130,9 @@ class Backup {
     struct stat about;
     if (::stat(file().c_str(), &about) != 0) return ErrnoStatus(errno, "the copy could not be examined", file());
     report_.bytes = static_cast<std::uint64_t>(about.st_size);
-    BackupManifest manifest;
-    manifest.deployment_id = deployment_.id();
-    manifest.epoch = deployment_.record().epoch;
+    BackupManifest manifest = ManifestOf(deployment_);
     manifest.made_ms = report_.made_ms;
-    manifest.grace_ms = ToMillis(grace());
     manifest.records = report_.records;
-    manifest.metadata = deployment_.options().metadata_url;
-    manifest.wal = deployment_.options().wal_url;
-    manifest.compacted = deployment_.options().compacted_url;
     if (report_.pin) {
       manifest.pin = report_.pin->name;
       manifest.pin_ms = report_.pin->until_ms - report_.made_ms;
@@ -160,17 +154,14 @@ class Backup {
 
 Task<Result<BackupReport>> WriteBackup(Runtime& runtime, Deployment& deployment, OpContext context,
                                        std::string folder_path, std::optional<std::string> config,
-                                       std::string lasting_pin) {
+                                       std::string lasting_pin, std::function<void(const std::string&)> inspect) {
   if (!deployment.options().postgres.secrets.empty()) config.reset();
   TemporaryFolder temporary;
   std::unique_ptr<Root> bucket;
   if (IsBucketUrl(folder_path)) {
     LS_CO_ASSIGN(bucket, co_await OpenEmptyBackupPrefix(runtime, context, folder_path, deployment.options().s3));
     const auto create = [&]() -> Status {
-      if (lasting_pin.empty()) return temporary.Create(deployment.options());
-      LS_TRY(temporary.Create(deployment.options(), kAutomaticCopyPrefix));
-      RemoveAbandonedCopies(temporary.path());
-      return OkStatus();
+      return lasting_pin.empty() ? temporary.Create(deployment.options()) : CreateAutomaticFolder(temporary, deployment.options());
     };
     Task<Status> creating = RunBlocking(runtime, create);
     LS_CO_TRY(co_await creating);
@@ -190,6 +181,7 @@ Task<Result<BackupReport>> WriteBackup(Runtime& runtime, Deployment& deployment,
   // Unlinking a large copy would hold up a gateway's other work.
   auto clean_up = [&] {
     if (!report.ok()) folder->Abandon();
+    if (report.ok() && inspect) inspect(absolute + "/" + std::string(kBackupMetadataFile));
     temporary.Remove();
     return OkStatus();
   };
@@ -202,12 +194,31 @@ Task<Result<BackupReport>> WriteBackup(Runtime& runtime, Deployment& deployment,
 
 Task<Result<BackupReport>> BackUpMetadata(Runtime& runtime, Deployment& deployment, OpContext context,
                                           std::string folder, std::optional<std::string> config) {
-  return WriteBackup(runtime, deployment, std::move(context), std::move(folder), std::move(config), "");
+  return WriteBackup(runtime, deployment, std::move(context), std::move(folder), std::move(config), "", nullptr);
 }
 
 Task<Result<BackupReport>> BackUpUntilReleased(Runtime& runtime, Deployment& deployment, OpContext context,
-                                               std::string folder, std::string pin_name) {
-  return WriteBackup(runtime, deployment, std::move(context), std::move(folder), std::nullopt, std::move(pin_name));
+                                               std::string folder, std::string pin_name,
+                                               std::function<void(const std::string&)> inspect) {
+  return WriteBackup(runtime, deployment, std::move(context), std::move(folder), std::nullopt, std::move(pin_name),
+                     std::move(inspect));
+}
+
+Status CreateAutomaticFolder(TemporaryFolder& folder, const DeploymentOptions& options) {
+  LS_TRY(folder.Create(options, kAutomaticCopyPrefix));
+  RemoveAbandonedCopies(folder.path());
+  return OkStatus();
+}
+
+BackupManifest ManifestOf(const Deployment& deployment) {
+  BackupManifest manifest;
+  manifest.deployment_id = deployment.id();
+  manifest.epoch = deployment.record().epoch;
+  manifest.grace_ms = GraceMsAt(deployment.record(), std::numeric_limits<std::int64_t>::max());
+  manifest.metadata = deployment.options().metadata_url;
+  manifest.wal = deployment.options().wal_url;
+  manifest.compacted = deployment.options().compacted_url;
+  return manifest;
 }
 
 }  // namespace lakestream

@@ -7,6 +7,8 @@
 #include "format/backup_pins.h"
 #include "lakestream/status.h"
 #include "lakestream/task.h"
+#include "log/backup/manifest.h"
+#include "log/backup/temporary_folder.h"
 #include "log/deployment/deployment.h"
 #include "runtime/runtime.h"
 
@@ -33,8 +35,15 @@ Task<Result<BackupReport>> BackUpMetadata(Runtime& runtime, Deployment& deployme
                                           std::string folder, std::optional<std::string> config);
 
 /// The same with a pin of this name that stays until it is released, and whose size is not measured. It fails if the
-/// objects cannot be pinned.
+/// objects cannot be pinned. `inspect` gets the path of the finished copy, on the blocking pool.
 Task<Result<BackupReport>> BackUpUntilReleased(Runtime& runtime, Deployment& deployment, OpContext context,
-                                               std::string folder, std::string pin_name);
+                                               std::string folder, std::string pin_name,
+                                               std::function<void(const std::string&)> inspect);
+
+/// Blocks. Creates the folder in which an automatic backup is prepared, and removes those that killed gateways have left.
+Status CreateAutomaticFolder(TemporaryFolder& folder, const DeploymentOptions& options);
+
+/// Describes the deployment as it is now. The caller adds the time, the records and the pin.
+BackupManifest ManifestOf(const Deployment& deployment);
 
 }  // namespace lakestream

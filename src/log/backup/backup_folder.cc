@@ -20,6 +20,8 @@ namespace {
 
 constexpr int kBackupKeysPerPage = 1000;
 constexpr std::size_t kBackupIdDigits = 15;
+constexpr std::string_view kChangesPrefix = "changes-";
+constexpr std::string_view kSummaryPrefix = "summary-";
 
 std::optional<StoredBackup> BackupOfKey(const std::string& key) {
   const std::size_t slash = key.find('/');
@@ -27,9 +29,23 @@ std::optional<StoredBackup> BackupOfKey(const std::string& key) {
   StoredBackup backup{0, key.substr(kBackupIdDigits + 1, slash - kBackupIdDigits - 1)};
   std::from_chars(key.data(), key.data() + kBackupIdDigits, backup.id);
   const std::string_view file = std::string_view(key).substr(slash + 1);
-  const bool known = file == kBackupManifestFile || file == kBackupMetadataFile;
+  const bool known = file == kBackupManifestFile || file == kBackupMetadataFile || file.starts_with(kChangesPrefix) ||
+                     file.starts_with(kSummaryPrefix);
   if (!known || !key.starts_with(backup.Name() + "/")) return std::nullopt;
   return backup;
+}
+
+/// Requires: files come in the order of their keys.
+void AddFile(StoredBackup& backup, const ObjectInfo& object) {
+  backup.keys.push_back(object.key);
+  const std::string_view file = std::string_view(object.key).substr(object.key.find('/') + 1);
+  if (file == kBackupMetadataFile) {
+    backup.complete = backup.keys.front().ends_with(kBackupManifestFile);
+    backup.bytes = static_cast<std::int64_t>(object.size);
+  } else if (file.starts_with(kChangesPrefix)) {
+    std::from_chars(file.data() + kChangesPrefix.size(), file.data() + file.size(), backup.changes);
+    backup.changed_bytes += static_cast<std::int64_t>(object.size);
+  }
 }
 
 bool SameLocation(const std::string& url, const StoreUrl& root) {
@@ -51,6 +67,14 @@ Task<Result<WallTime>> NewestWalObject(Root& wal, OpContext context, WallTime si
 }  // namespace
 
 std::string StoredBackup::Name() const { return fmt::format("{:015}-{}", id, owner_id); }
+
+std::string BackupChangesFile(std::int64_t number) { return fmt::format("{}{:04}", kChangesPrefix, number); }
+
+std::string StoredBackup::ChangesKey(std::int64_t number) const { return Name() + "/" + BackupChangesFile(number); }
+
+std::string StoredBackup::SummaryKey(std::int64_t number) const {
+  return fmt::format("{}/{}{:04}", Name(), kSummaryPrefix, number);
+}
 
 std::optional<std::string> BackupFolder::UrlOf(const DeploymentOptions& options, const std::string& deployment_id) {
   if (!IsBucketUrl(options.wal_url) || !IsBucketUrl(options.compacted_url)) return std::nullopt;
@@ -82,8 +106,7 @@ Task<Result<std::vector<StoredBackup>>> BackupFolder::List(OpContext context) {
       const std::optional<StoredBackup> backup = BackupOfKey(object.key);
       if (!backup) continue;
       if (backups.empty() || backups.back().Name() != backup->Name()) backups.push_back(*backup);
-      backups.back().keys.push_back(object.key);
-      backups.back().complete = backups.back().keys.size() == 2;
+      AddFile(backups.back(), object);
     }
     after = std::move(page.next);
   }
@@ -128,7 +151,7 @@ Task<Result<LatestBackup>> FindLatestBackup(Runtime& runtime, OpContext context,
   for (const StoredBackup& backup : std::views::reverse(backups)) {
     if (!backup.complete) continue;
     LS_CO_ASSIGN(const bool ours, co_await folder.HasTheseRoots(context, backup));
-    if (!ours && !copied) copied = LatestBackup{folder.UrlOf(backup), backup.id, true, std::nullopt};
+    if (!ours && !copied) copied = LatestBackup{folder.UrlOf(backup), backup.id, true, std::nullopt, backup.changes};
     if (!ours) continue;
     const WallTime now = runtime.clock.Wall();
     LS_CO_ASSIGN(const WallTime written, co_await NewestWalObject(*wal, context, now - kSignOfLife));
@@ -137,6 +160,7 @@ Task<Result<LatestBackup>> FindLatestBackup(Runtime& runtime, OpContext context,
     LatestBackup latest;
     latest.url = folder.UrlOf(backup);
     latest.id = backup.id;
+    latest.changes = backup.changes;
     if (idle < kSignOfLife) latest.last_activity = idle;
     co_return latest;
   }

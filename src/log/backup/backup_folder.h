@@ -10,14 +10,23 @@
 
 namespace lakestream {
 
+/// The name of a file of changes within its backup.
+std::string BackupChangesFile(std::int64_t number);
+
 /// What a bucket has of one automatic backup.
 struct StoredBackup {
   std::int64_t id = 0;  ///< its time in milliseconds, unless that is not above the ID before it
   std::string owner_id;
   std::vector<std::string> keys = {};
   bool complete = false;
+  std::int64_t changes = 0;  ///< the greatest number among its files of changes, which count from 1
+  std::int64_t bytes = 0;    ///< of its copy of the metadata
+  std::int64_t changed_bytes = 0;
 
   std::string Name() const;
+  std::string ChangesKey(std::int64_t number) const;
+  /// The summary of the copy with so many files of changes applied.
+  std::string SummaryKey(std::int64_t number) const;
 };
 
 /// The automatic backups of the deployments with one ID: backups/{deployment_id} beside the roots.
@@ -34,6 +43,7 @@ class BackupFolder {
   /// Whether a complete backup is of the configured roots. A copy of a deployment has the same ID, but other roots.
   Task<Result<bool>> HasTheseRoots(OpContext context, StoredBackup backup);
   Task<Status> Delete(OpContext context, std::vector<std::string> keys);
+  ObjectStore& store() { return root_->unguarded(); }
 
  private:
   BackupFolder(DeploymentUrls urls, std::unique_ptr<Root> root) : urls_(std::move(urls)), root_(std::move(root)) {}
@@ -48,6 +58,7 @@ struct LatestBackup {
   bool of_original = false;  ///< the configured roots are a copy, and the backup was copied with them
   /// How long ago a backup, a WAL object or an owner marker was written, if that suggests that the deployment runs.
   std::optional<Duration> last_activity;
+  std::int64_t changes = 0;  ///< as in StoredBackup
 };
 
 /// The newest automatic backup of the deployment that owns the configured roots. Needs no metadata. Errors: not_found,

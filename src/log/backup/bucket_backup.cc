@@ -31,6 +31,8 @@ Task<Status> SendChunks(Runtime& runtime, OpContext context, std::string path, O
   co_return co_await upload.Complete(context);
 }
 
+}  // namespace
+
 Task<Status> DownloadFile(Runtime& runtime, OpContext context, ObjectStore& store, std::string key, std::string path) {
   LS_CO_ASSIGN(const ObjectInfo info, co_await store.Head(context, key));
   std::ofstream file(path, std::ios::binary);
@@ -45,7 +47,13 @@ Task<Status> DownloadFile(Runtime& runtime, OpContext context, ObjectStore& stor
   co_return OkStatus();
 }
 
-}  // namespace
+Task<Status> UploadFile(Runtime& runtime, OpContext context, ObjectStore& store, std::string key, std::string path) {
+  LS_CO_ASSIGN(const std::unique_ptr<ObjectUpload> upload, co_await store.StartUpload(context, key, PutMode::kCreate));
+  Status sent = co_await SendChunks(runtime, context, path, *upload);
+  // Also after a cancellation: garbage collection does not look for parts outside the roots.
+  if (!sent.ok()) (void)co_await upload->Abort(OpContext().WithDeadline(runtime.Now() + kBackupAbortTimeout));
+  co_return sent;
+}
 
 Task<Result<std::unique_ptr<Root>>> OpenEmptyBackupPrefix(Runtime& runtime, OpContext context, std::string url,
                                                           RemoteOptions options) {
@@ -67,13 +75,7 @@ Task<Status> UploadBackup(Runtime& runtime, OpContext context, std::string folde
     const std::string path = std::filesystem::path(folder) / key;
     std::error_code error;
     if (name == kBackupConfigFile && !std::filesystem::exists(path, error)) continue;
-    LS_CO_ASSIGN(const std::unique_ptr<ObjectUpload> upload,
-                 co_await prefix.unguarded().StartUpload(context, key, PutMode::kCreate));
-    const Status sent = co_await SendChunks(runtime, context, path, *upload);
-    if (sent.ok()) continue;
-    // Also after a cancellation: garbage collection does not look for parts outside the roots.
-    (void)co_await upload->Abort(OpContext().WithDeadline(runtime.Now() + kBackupAbortTimeout));
-    co_return sent;
+    LS_CO_TRY(co_await UploadFile(runtime, context, prefix.unguarded(), key, path));
   }
   co_return OkStatus();
 }

@@ -13,6 +13,10 @@ namespace lakestream {
 Task<Result<std::unique_ptr<Root>>> OpenEmptyBackupPrefix(Runtime& runtime, OpContext context, std::string url,
                                                           RemoteOptions options);
 
+/// Errors: already_exists, and the store's.
+Task<Status> UploadFile(Runtime& runtime, OpContext context, ObjectStore& store, std::string key, std::string path);
+Task<Status> DownloadFile(Runtime& runtime, OpContext context, ObjectStore& store, std::string key, std::string path);
+
 /// Uploads the manifest last, so that only a complete backup has one.
 Task<Status> UploadBackup(Runtime& runtime, OpContext context, std::string folder, Root& prefix);
 

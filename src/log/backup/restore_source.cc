@@ -6,6 +6,7 @@
 
 #include "base/bucket_service.h"
 #include "base/try.h"
+#include "log/backup/backup_changes.h"
 #include "log/backup/backup_folder.h"
 #include "log/backup/bucket_backup.h"
 #include "log/backup/manifest.h"
@@ -80,6 +81,7 @@ Task<Result<RestoreSource>> FetchLatest(Runtime& runtime, OpContext context, Dep
   LS_CO_TRY(latest.status());
   LS_CO_TRY(CheckUsable(*latest, force, is_copy));
   LS_CO_TRY(co_await DownloadBackup(runtime, context, latest->url, target.s3, directory));
+  if (latest->changes > 0) LS_CO_TRY(co_await ApplyBackupChanges(runtime, context, *latest, target.s3, directory));
   source.folder = std::move(directory);
   co_return source;
 }

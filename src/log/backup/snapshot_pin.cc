@@ -63,17 +63,24 @@ Task<Status> AddPinnedObjects(ObjectStore& store, std::string root, OpContext co
 
 }  // namespace
 
+void ReferenceCollector::Add(std::string_view key, std::string_view value) {
+  for (const std::string& object : ObjectsOfRecord(key, value)) hashes_.push_back(PinHashOf(object));
+  if (hashes_.size() < sort_at_) return;
+  SortUnique(hashes_);
+  sort_at_ = std::max(sort_at_, 2 * hashes_.size());
+}
+
+std::vector<std::uint64_t> ReferenceCollector::Finish() {
+  SortUnique(hashes_);
+  return std::move(hashes_);
+}
+
 Result<SnapshotReferences> ReadSnapshotReferences(const std::string& file) {
   SnapshotReferences found;
-  std::size_t sort_at = 1 << 20;  // many logs reference the same WAL objects
-  const auto take = [&](std::string_view key, std::string_view value) {
-    for (const std::string& object : ObjectsOfRecord(key, value)) found.hashes.push_back(PinHashOf(object));
-    if (found.hashes.size() < sort_at) return;
-    SortUnique(found.hashes);
-    sort_at = std::max(sort_at, 2 * found.hashes.size());
-  };
+  ReferenceCollector references;
+  const auto take = [&](std::string_view key, std::string_view value) { references.Add(key, value); };
   LS_ASSIGN(found.records, VerifyLmdbCopy(file, take));
-  SortUnique(found.hashes);
+  found.hashes = references.Finish();
   return found;
 }
 

@@ -17,6 +17,18 @@ struct SnapshotReferences {
   std::vector<std::uint64_t> hashes;  ///< ascending
 };
 
+/// Gathers the pin hashes of the objects that records reference.
+class ReferenceCollector {
+ public:
+  void Add(std::string_view key, std::string_view value);
+  /// Ascending.
+  std::vector<std::uint64_t> Finish();
+
+ private:
+  std::vector<std::uint64_t> hashes_;
+  std::size_t sort_at_ = 1 << 20;  ///< many logs reference the same WAL objects
+};
+
 /// Also checks the copy, as VerifyLmdbCopy does. Blocks.
 Result<SnapshotReferences> ReadSnapshotReferences(const std::string& file);
 

@@ -42,7 +42,7 @@ void SweepSchedule::Begin(WallTime now) {
 }
 
 bool SweepSchedule::IsDue(const MetadataRecord& tombstone) const {
-  if (!swept_ms_ || began_ms_ < *swept_ms_ || tombstone.created_ms >= *swept_ms_) return true;
+  if (!swept_ms_ || began_ms_ < *swept_ms_ || tombstone.created_ms >= recheck_from_ms_) return true;
   const auto magnitude = [&](std::int64_t ms) {
     return std::bit_width(static_cast<std::uint64_t>(ms - tombstone.created_ms));
   };
@@ -50,7 +50,7 @@ bool SweepSchedule::IsDue(const MetadataRecord& tombstone) const {
 }
 
 void SweepSchedule::Complete() {
-  swept_ms_ = began_ms_;
+  swept_ms_ = recheck_from_ms_ = began_ms_;
   unclean_ = std::exchange(found_unclean_, {});
 }
 

@@ -15,6 +15,12 @@ namespace lakestream {
 /// streams that were not clean take memory. Thread safety: none.
 class SweepSchedule {
  public:
+  /// Relies on the sweep that some process made at this time, except for the streams of the day before it, which may
+  /// not have been clean.
+  void ContinueFrom(std::int64_t ms) {
+    swept_ms_ = ms;
+    recheck_from_ms_ = ms - ToMillis(std::chrono::hours(24));
+  }
   void Begin(WallTime now);
   bool IsDue(const MetadataRecord& tombstone) const;
   /// Makes it due in the next sweep.
@@ -29,6 +35,7 @@ class SweepSchedule {
   std::unordered_set<std::string> found_unclean_;
   // Of the last complete sweep.
   std::optional<std::int64_t> swept_ms_;
+  std::int64_t recheck_from_ms_ = 0;
   std::unordered_set<std::string> unclean_;
 };
 

@@ -26,6 +26,13 @@ model::CompactionState CompactionLook::state() const {
   return std::holds_alternative<CompactionDropped>(record.state) ? State::kDropped : State::kIdle;
 }
 
+Offset FirstUncompacted(const CompactionRecord& record) {
+  if (const auto* working = std::get_if<CompactionWorking>(&record.state)) return working->range.start;
+  if (const auto* installing = std::get_if<CompactionInstalling>(&record.state)) return installing->range.end;
+  const auto* idle = std::get_if<CompactionIdle>(&record.state);
+  return idle != nullptr ? idle->next : Offset(0);
+}
+
 Task<Result<CompactionLook>> LookAtCompaction(MetadataStore& meta, OpContext context, LogId log,
                                               std::string own_session) {
   const Partition partition = Partition::OfLog(log);

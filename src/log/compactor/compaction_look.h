@@ -26,6 +26,9 @@ struct CompactionLook {
   model::CompactionState state() const;
 };
 
+/// Where the RAW records begin that no finished compaction has replaced.
+Offset FirstUncompacted(const CompactionRecord& record);
+
 /// Reads the record first and then, where it has another owner than `own_session`, that one's claim
 /// (docs/format/compaction-claim.md). Errors: corrupt, unavailable.
 Task<Result<CompactionLook>> LookAtCompaction(MetadataStore& meta, OpContext context, LogId log,

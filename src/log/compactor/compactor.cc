@@ -63,6 +63,21 @@ std::string_view CompactionOutcomeName(CompactionOutcome::Kind kind) {
   return kNames[static_cast<std::size_t>(kind)];
 }
 
+void CompactionTotals::Add(const CompactionTotals& other) {
+  compacted += other.compacted;
+  trimmed += other.trimmed;
+  nothing += other.nothing;
+  waiting += other.waiting;
+  stuck += other.stuck;
+  left_alone += other.left_alone;
+  payload_bytes += other.payload_bytes;
+  file_bytes += other.file_bytes;
+  objects_read += other.objects_read;
+  gets += other.gets;
+  scratch_bytes += other.scratch_bytes;
+  most_held = std::max(most_held, other.most_held);
+}
+
 struct Compactor::Impl {
   Impl(CompactorParts parts, CompactorOptions options)
       : shared(parts, std::move(options)), runtime(shared.parts.runtime), passing(runtime) {}
@@ -82,6 +97,7 @@ struct Compactor::Impl {
   struct Run {
     CompactionTotals totals;
     CompactionObserver observer;
+    const SweepPass* sweep = nullptr;
     Status interrupted;
     std::map<ShardId, Status> failed_shards;  ///< skipped for the rest of the pass
   };
@@ -165,7 +181,7 @@ void Compactor::Impl::Tell(const LogJob& job, Run* run) {
       break;
   }
   if (outcome.kind != CompactionOutcome::Kind::kStuck) {
-    left_alone.erase(outcome.log);
+    if (!outcome.deferred()) left_alone.erase(outcome.log);
   } else {
     // Only the first of several lost uploads in a row is started again at once.
     outcome.again_at_once = job.again_at_once() || (IsLostUpload(outcome.status) && !left_alone.contains(outcome.log));
@@ -187,7 +203,7 @@ Task<Status> Compactor::Impl::WorkOn(OpContext context, std::vector<JobPtr> grou
     ranges.push_back(job->TakeWork());
     jobs.push_back(job.get());
   }
-  GroupWork work(shared.parts, shared.options, std::move(ranges));
+  GroupWork work(shared.parts, shared.options, std::move(ranges), run->sweep != nullptr ? run->sweep->sort : nullptr);
   Task<std::vector<RangeFiles>> writing = work.Run(context.WithDeadline(runtime.Now() + shared.options.group_deadline));
   std::vector<RangeFiles> files = co_await writing;
   for (std::size_t i = 0; i < jobs.size(); ++i) jobs[i]->GiveFiles(std::move(files[i]));
@@ -217,6 +233,7 @@ Task<Status> Compactor::Impl::PassOver(OpContext context, std::vector<LogId> log
         continue;
       }
       jobs.push_back(std::make_unique<LogJob>(shared, logs[i]));
+      if (run->sweep != nullptr) jobs.back()->SweepThrough(run->sweep->through_ms);
       pointers.push_back(jobs.back().get());
     }
     Task<Status> advance = AdvanceAll(context, std::move(pointers), run);
@@ -261,7 +278,7 @@ Task<Result<CompactionOutlook>> Compactor::Plan(OpContext context, LogId log) {
 }
 
 Task<Result<CompactionTotals>> Compactor::Pass(OpContext context, std::vector<LogId> logs,
-                                               CompactionObserver observer) {
+                                               CompactionObserver observer, const SweepPass* sweep) {
   LS_CO_TRY(CheckLogs(logs));
   // Whichever of the two comes first ends it.
   std::stop_source linked;
@@ -278,6 +295,7 @@ Task<Result<CompactionTotals>> Compactor::Pass(OpContext context, std::vector<Lo
   LS_CO_TRY((co_await live).status());
   Impl::Run run;
   run.observer = std::move(observer);
+  run.sweep = sweep;
   Task<Status> pass = impl_->PassOver(std::move(context), std::move(logs), &run);
   LS_CO_TRY(co_await pass);
   co_return run.totals;
@@ -291,6 +309,9 @@ Task<Status> Compactor::Stop(OpContext context) {
   Task<Status> close = impl_->shared.claims.Close(std::move(context));
   co_return co_await close;
 }
+
+const CompactorParts& Compactor::parts() const { return impl_->shared.parts; }
+const CompactorOptions& Compactor::options() const { return impl_->shared.options; }
 
 CompactionCells Compactor::cells() const { return impl_->shared.cells.cells(); }
 

@@ -24,8 +24,27 @@
 
 namespace lakestream {
 
+class SectionSort;
+
+/// How a Sweep sorts WAL sections by log.
+struct SortOptions {
+  /// So few logs are compacted without a sort, if there is scratch space.
+  std::size_t unsorted_logs = 16;
+  std::int64_t run_bytes = std::int64_t{64} << 20;      ///< are sorted in memory at a time
+  std::int64_t scratch_bytes = std::int64_t{4} << 30;   ///< the most that runs take in scratch space
+  /// The most that runs take in the compacted root. 0: it gets none, and a sweep takes only what fits scratch space.
+  std::int64_t root_bytes = 0;
+};
+
+/// Makes a pass part of a sweep.
+struct SweepPass {
+  std::int64_t through_ms = 0;        ///< as model::CompactionOptions::sweep_through_ms
+  const SectionSort* sort = nullptr;  ///< is asked for sections before the WAL root; may be null
+};
+
 struct CompactorOptions {
   model::CompactionOptions plan;
+  SortOptions sort;
 
   /// Fetched payloads and index records of all logs of a pass together, in bytes; up to 75% is for reading ahead. What
   /// is over it goes into the files that are open, or into a scratch file. Besides, each open file holds up to
@@ -112,6 +131,10 @@ struct CompactionOutcome {
 
   /// kStuck, and nothing is wrong: others were faster, and the range is planned anew.
   bool overtaken() const { return again_at_once && status.code() == StatusCode::kUnavailable; }
+  /// Another pass may have work for the log at once.
+  bool has_more() const { return kind == Kind::kCompacted || kind == Kind::kTrimmed || (kind == Kind::kStuck && again_at_once); }
+  /// The log was left to a sweep, which says nothing about whether it can be compacted.
+  bool deferred() const { return kind == Kind::kNothing && decision.reason == model::PlanReason::kShared; }
 };
 
 std::string_view CompactionOutcomeName(CompactionOutcome::Kind kind);
@@ -130,6 +153,8 @@ struct CompactionTotals {
   std::int64_t gets = 0;            ///< of WAL objects
   std::int64_t scratch_bytes = 0;   ///< that did not fit into memory
   std::int64_t most_held = 0;       ///< payload bytes in memory, at most
+
+  void Add(const CompactionTotals& other);
 };
 
 /// How often each cell of the tables in model/compaction_state.h was taken.
@@ -160,7 +185,8 @@ class Compactor {
   /// Errors: invalid_argument (a negative log, or one twice); cancelled or deadline_exceeded, also after Stop, with
   /// outcomes for the logs that were done; unavailable or fenced (no session). A log without an outcome is as it was,
   /// or in the hands of this compactor's session: its next pass, or another compactor after Stop, goes on with it.
-  Task<Result<CompactionTotals>> Pass(OpContext context, std::vector<LogId> logs, CompactionObserver observer);
+  Task<Result<CompactionTotals>> Pass(OpContext context, std::vector<LogId> logs, CompactionObserver observer,
+                                      const SweepPass* sweep = nullptr);
 
   /// Until the next call, passes compact the records that these logs got by these times, however small the ranges are.
   /// Call it between passes.
@@ -173,6 +199,9 @@ class Compactor {
 
   /// Since it was made.
   CompactionCells cells() const;
+
+  const CompactorParts& parts() const;
+  const CompactorOptions& options() const;
 
  private:
   struct Impl;

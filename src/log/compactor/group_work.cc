@@ -40,10 +40,12 @@ std::int64_t PayloadBudget(const CompactorOptions& options, const std::vector<Ra
 
 }  // namespace
 
-GroupWork::GroupWork(const CompactorParts& parts, const CompactorOptions& options, std::vector<RangeWork> work)
+GroupWork::GroupWork(const CompactorParts& parts, const CompactorOptions& options, std::vector<RangeWork> work,
+                     const SectionSort* sort)
     : runtime_(parts.runtime),
       scratch_space_(parts.scratch),
       options_(options),
+      sort_(sort),
       payload_budget_(PayloadBudget(options, work)),
       gauge_(std::make_shared<MemoryGauge>()),
       reader_(parts.runtime, parts.wal, gauge_),
@@ -59,14 +61,20 @@ GroupWork::GroupWork(const CompactorParts& parts, const CompactorOptions& option
 /// Objects in about the order in which their records came: what a log needs next comes soon.
 void GroupWork::FindObjects() {
   std::map<std::string, Object> by_name;
+  std::map<SectionSort::SliceId, Object> by_slice;
   for (std::size_t range = 0; range < spools_.size(); ++range) {
+    const LogId log = spools_[range]->work().log;
     const std::vector<RangeRecord>& records = spools_[range]->work().records;
     for (std::size_t i = 0; i < records.size(); ++i) {
-      Object& object = by_name[records[i].index.location];
+      const EntryIndexValue& index = records[i].index;
+      const std::optional<SectionSort::SliceId> slice = sort_ != nullptr ? sort_->Find(log, index.location) : std::nullopt;
+      Object& object = slice ? by_slice[*slice] : by_name[index.location];
+      if (object.places.empty() && sort_ != nullptr) object.part = sort_->PartOf(log);
       if (object.places.empty() || records[i].created_ms < object.created_ms) {
         object.created_ms = records[i].created_ms;
       }
-      object.bytes = std::max(object.bytes, records[i].index.file_size);
+      object.slice = slice;
+      object.bytes = slice ? sort_->BytesOf(*slice) : std::max(object.bytes, index.file_size);
       object.places.push_back(Place{range, i});
     }
   }
@@ -74,8 +82,10 @@ void GroupWork::FindObjects() {
     object.name = name;
     objects_.push_back(std::move(object));
   }
-  std::stable_sort(objects_.begin(), objects_.end(),
-                   [](const Object& a, const Object& b) { return a.created_ms < b.created_ms; });
+  for (auto& [slice, object] : by_slice) objects_.push_back(std::move(object));
+  std::stable_sort(objects_.begin(), objects_.end(), [](const Object& a, const Object& b) {
+    return std::pair(a.part, a.created_ms) < std::pair(b.part, b.created_ms);
+  });
 }
 
 bool GroupWork::WindowHasRoom() const {
@@ -113,7 +123,9 @@ void GroupWork::StartFetch(const OpContext& context) {
 
 Task<void> GroupWork::RunFetch(OpContext context, const Object* object, std::vector<WantedSection> wanted,
                                Future<SectionReader::Answer> answer) {
-  SectionReader::Answer read = co_await reader_.Read(std::move(context), object->name, std::move(wanted));
+  Task<SectionReader::Answer> reading = object->slice ? sort_->Read(context, *object->slice, std::move(wanted), reader_, gauge_)
+                                                      : reader_.Read(context, object->name, std::move(wanted));
+  SectionReader::Answer read = co_await reading;
   in_flight_bytes_ -= object->bytes;
   answer.Set(std::move(read));
 }
@@ -121,7 +133,7 @@ Task<void> GroupWork::RunFetch(OpContext context, const Object* object, std::vec
 void GroupWork::TakeFetched(Fetch fetch) {
   SectionReader::Answer answer = std::move(fetch.answer.value());
   window_bytes_ -= fetch.bytes;
-  ++cost_.objects;
+  cost_.objects += answer.gets > 0 ? 1 : 0;
   cost_.gets += answer.gets;
   for (std::size_t i = 0; i < fetch.places.size(); ++i) {
     RangeSpool& spool = *spools_[fetch.places[i].range];
@@ -201,7 +213,8 @@ Task<Status> GroupWork::Relieve(OpContext context) {
       co_await complete->Seal(context);
       continue;
     }
-    if (in_memory_.empty()) co_return OkStatus();
+    // The fetches in flight complete the logs of a sorted part, which frees their memory.
+    if (in_memory_.empty() || (sort_ != nullptr && !window_.empty())) co_return OkStatus();
     Task<Status> spill = SpillOldest();
     const Status spilled = co_await spill;
     if (spilled.ok()) continue;

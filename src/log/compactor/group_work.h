@@ -13,6 +13,7 @@
 #include "log/compactor/range_spool.h"
 #include "log/compactor/range_work.h"
 #include "log/compactor/section_reader.h"
+#include "log/compactor/section_sort.h"
 #include "runtime/gate.h"
 
 namespace lakestream {
@@ -24,8 +25,9 @@ namespace lakestream {
 /// Fetches and uploads run in sliding windows beside the encoding. They never touch a spool, so spools need no lock.
 class GroupWork {
  public:
-  /// All of `parts` outlives this.
-  GroupWork(const CompactorParts& parts, const CompactorOptions& options, std::vector<RangeWork> work);
+  /// All of `parts` outlives this, and so does `sort`, whose slices then take the place of the objects that it holds.
+  GroupWork(const CompactorParts& parts, const CompactorOptions& options, std::vector<RangeWork> work,
+            const SectionSort* sort = nullptr);
 
   /// One answer for each range, in the order given.
   Task<std::vector<RangeFiles>> Run(OpContext context);
@@ -38,6 +40,8 @@ class GroupWork {
   };
   struct Object {
     std::string name;
+    std::optional<SectionSort::SliceId> slice;  ///< in place of a name
+    std::uint32_t part = 0;                     ///< of the sort; the logs of one are finished before the next is read
     std::int64_t created_ms = 0;  ///< of the first index record that names it
     std::int64_t bytes = 0;       ///< at most so many are fetched
     std::vector<Place> places;
@@ -68,6 +72,7 @@ class GroupWork {
   Runtime& runtime_;
   ScratchSpace& scratch_space_;
   const CompactorOptions options_;
+  const SectionSort* const sort_;
   const std::int64_t payload_budget_;  ///< for fetched payloads, in flight or not
   const std::shared_ptr<MemoryGauge> gauge_;
   SectionReader reader_;

@@ -131,7 +131,7 @@ Task<Status> LogJob::Claim(OpContext context, CompactionLook look) {
   }
   const std::int64_t now_ms = claimed_ms_.value_or(ToMillis(shared_.parts.runtime.clock.Wall()));
   Task<Result<LogPlan>> planning =
-      shared_.plans.Plan(shared_.parts.meta, context, log_, look, shared_.options.plan, now_ms);
+      shared_.plans.Plan(shared_.parts.meta, context, log_, look, plan_options_, now_ms);
   LS_CO_ASSIGN(LogPlan plan, co_await planning);
   decision_ = plan.decision;
   outcome_.decision = plan.decision;
@@ -152,7 +152,7 @@ Task<Status> LogJob::Claim(OpContext context, CompactionLook look) {
     co_return co_await claim;
   }
   if (plan.decision.reason == model::PlanReason::kTargetSize && shared_.parts.compacted.capabilities().buffers_uploads) {
-    model::CompactionOptions longer = shared_.options.plan;
+    model::CompactionOptions longer = plan_options_;
     longer.target_bytes *= kBacklogRangeFactor;
     // Whatever has settled is taken, without waiting for more.
     longer.small_range_cost = 0;

@@ -89,6 +89,9 @@ class LogJob {
     outcome_.log = log;
   }
 
+  /// Makes the job part of a sweep. Call it first.
+  void SweepThrough(std::int64_t ms) { plan_options_.sweep_through_ms = ms; }
+
   /// Turns until the job is over or needs files. Call it again once it has them.
   Task<void> Advance(OpContext context);
 
@@ -137,6 +140,7 @@ class LogJob {
   CompactorShared& shared_;
   ClaimKeeper& claims_;
   const LogId log_;
+  model::CompactionOptions plan_options_ = shared_.options.plan;
   std::shared_ptr<MetadataSession> session_;
   std::optional<std::int64_t> claimed_ms_;  ///< the store's time when this job made its claim
   std::optional<std::string> written_;      ///< the record as this task wrote it last, or tried to

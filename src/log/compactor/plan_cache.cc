@@ -62,6 +62,7 @@ std::optional<std::int64_t> PlanCache::DueThrough(LogId log) {
 Task<Result<LogPlan>> PlanCache::Plan(MetadataStore& meta, OpContext context, LogId log, CompactionLook look,
                                       model::CompactionOptions options, std::int64_t now_ms) {
   std::optional<Entry> cached = Take(log);
+  if (options.sweep_through_ms) cached.reset();
   if (cached && cached->record_version == look.version && cached->trim_marker == look.trim_marker) {
     const std::optional<IndexKey> last = co_await ReadLastKey(meta, context, log);
     if (last && cached->StillHolds(*last, now_ms)) {
@@ -82,7 +83,7 @@ Task<Result<LogPlan>> PlanCache::Plan(MetadataStore& meta, OpContext context, Lo
   entry.trim_marker = look.trim_marker;
   LS_CO_ASSIGN(LogPlan plan, co_await PlanLog(meta, context, log, std::move(look), options, now_ms));
   const bool nothing = plan.decision.kind == model::CompactionDecision::Kind::kNothing;
-  if (!nothing || plan.decision.index_records < kMinCachedRecords) co_return plan;
+  if (!nothing || options.sweep_through_ms || plan.decision.index_records < kMinCachedRecords) co_return plan;
   const std::optional<IndexKey> last = co_await ReadLastKey(meta, std::move(context), log);
   if (!last) co_return plan;
   entry.last_key = *last;

@@ -54,9 +54,11 @@ class SectionReader {
   /// and object say of each other), unavailable and what else the store gives.
   Task<Answer> Read(OpContext context, std::string name, std::vector<WantedSection> wanted);
 
+  /// `gets` counts the requests.
+  Task<Result<Buffer>> GetVerified(OpContext context, std::string name, ByteRange range, std::int64_t* gets);
+
  private:
   struct Fetched;
-  Task<Result<Buffer>> GetVerified(OpContext context, std::string name, ByteRange range, std::int64_t* gets);
   Task<Result<Fetched>> FetchWhole(OpContext context, std::string name, std::int64_t* gets);
   Task<Result<Fetched>> FetchParts(OpContext context, std::string name, std::vector<WantedSection> wanted,
                                    std::int64_t* gets);

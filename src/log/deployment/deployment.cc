@@ -112,6 +112,7 @@ Status Deployment::Parts::StartEngine() {
   options.times = writer_options.times;
   options.reader.format_version = record.format_version;
   writer_options.embedded_names = stores->urls().wal.kind == StoreUrl::Kind::kFile;
+  writer_options.name_tag = static_cast<std::uint16_t>(runtime.random.Below(1 << 16));
   sessions = std::make_unique<EpochGuard>(runtime, meta, record);
   leases = std::make_unique<LeaseKeeper>(runtime, *sessions, writer_options);
   homes = std::make_unique<CatalogHomes>(meta);
@@ -228,6 +229,9 @@ CompactorOptions Deployment::DefaultCompactorOptions() const {
   for (const Volume& volume : ReadVolumes(StoreDirectories{"", parts_->stores->urls().compacted.directory(), ""})) {
     options.plan.target_bytes = std::min(options.plan.target_bytes, StepBytesOf(volume));
   }
+  options.plan.defer_shared = true;
+  // On a disk, runs would take room that nothing reserves. Another program's collector would not know them.
+  if (parts_->stores->urls().compacted.in_bucket() && !record().adopted) options.sort.root_bytes = std::int64_t{512} << 30;
   return IsRemote(parts_->stores->urls()) ? ForRemoteStore(options) : options;
 }
 
@@ -305,6 +309,10 @@ Task<Status> Deployment::CopyMetadata(OpContext context, std::string file) {
         "hold and snapshot the Oxia servers' data instead, as docs/reference/backup.md describes");
   }
   co_return Unimplemented("this metadata store cannot be copied");
+}
+
+Task<Status> Deployment::ReadMetadataRanges(OpContext context, RangeReading read) {
+  return parts_->stores->admin()->ReadRanges(std::move(context), std::move(read));
 }
 
 Task<Result<std::uint64_t>> Deployment::VerifyMetadata(OpContext context) {

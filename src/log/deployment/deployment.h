@@ -20,6 +20,7 @@
 #include "log/space/volumes.h"
 #include "log/trim/soft_trim.h"
 #include "log/writer/log_writer.h"
+#include "meta/metadata_admin.h"
 #include "meta/metadata_store.h"
 #include "meta/wrap/metrics_metadata_store.h"
 #include "objstore/object_store.h"
@@ -109,6 +110,8 @@ class Deployment {
   /// Copies the metadata store into a new file, as one snapshot, while others go on writing. Errors: unimplemented where
   /// the store cannot do that; fenced (the store was moved away); unavailable; resource_exhausted.
   Task<Status> CopyMetadata(OpContext context, std::string file);
+  /// As MetadataAdmin::ReadRanges. Requires: supports_backup().
+  Task<Status> ReadMetadataRanges(OpContext context, RangeReading read);
 
   /// The stores beneath, for looking inside: what is written past the engine breaks its rules.
   MetadataStore& metadata();

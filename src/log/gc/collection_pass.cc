@@ -98,6 +98,12 @@ Task<Status> CollectionPass::FinishDrops() {
 Task<Status> CollectionPass::Begin() {
   Task<Result<CandidateBase>> read = ReadCandidateBase(parts_.meta, context_);
   LS_CO_ASSIGN(base_, co_await read);
+  if (report_.wal_only && base_.result) {
+    // The candidates of the compacted root come first.
+    CandidateReader earlier(parts_.meta, context_, *base_.result);
+    const Status found = co_await earlier.Advance();
+    report_.wal_only = found.ok() && (earlier.current() == nullptr || earlier.current()->object.starts_with("wal/"));
+  }
   if (dry_run_) {
     boot_ = parts_.runtime.clock.Boot();
     report_.started = parts_.runtime.clock.Wall();
@@ -212,6 +218,7 @@ Task<Status> CollectionPass::FindWhatIsNamed() {
 
 Task<Status> CollectionPass::ListAll(Visit visit) {
   for (const ObjectRoot root : {ObjectRoot::kCompacted, ObjectRoot::kWal}) {
+    if (report_.wal_only && root == ObjectRoot::kCompacted) continue;
     std::string before;
     ObjectLister lister(parts_.runtime, Store(root), context_, options_.lists_at_once);
     while (true) {
@@ -504,6 +511,7 @@ void CollectionPass::Tell(const CollectionCandidate& candidate, CollectedOutcome
 /// Holds do not matter here: what was not completed is no object, and no record can ever name it.
 Task<Status> CollectionPass::RemoveLeftovers() {
   for (const ObjectRoot root : {ObjectRoot::kCompacted, ObjectRoot::kWal}) {
+    if (report_.wal_only && root == ObjectRoot::kCompacted) continue;
     const WallTime before = object_clocks_[static_cast<std::size_t>(root)] - FullGrace() - TimeResolution(root);
     Task<Result<ObjectLeftovers>> remove = Store(root).RemoveLeftovers(context_, before);
     LS_CO_ASSIGN(const ObjectLeftovers removed, co_await remove);

@@ -31,6 +31,9 @@ class CollectionPass {
   void OnlyAfter(std::int64_t last) { only_after_ = last; }
   /// Checks only the dropped streams that `schedule`, which outlives this, finds due.
   void SweepBy(SweepSchedule* schedule) { sweeps_ = schedule; }
+  /// Leaves the compacted root out, unless it has candidates, which would otherwise wait anew.
+  void PreferWalOnly() { report_.wal_only = true; }
+
   Task<Result<CollectionReport>> Run();
   bool lost_claim() const { return lost_claim_; }
   /// 0 until the pass has its record.

@@ -57,11 +57,17 @@ Task<Result<CollectionReport>> Collector::Pass(OpContext context, CollectionObse
   co_return co_await run;
 }
 
-Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext context, CollectionObserver observer) {
+Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext context, CollectionObserver observer,
+                                                                   bool wal_only) {
   LS_CO_ASSIGN(const CollectorOptions options, co_await CurrentOptions(context));
   std::optional<CollectionReport> report;
   CollectionPass pass(parts_, options, context, std::move(observer), /*dry_run=*/false);
-  if (sweeps_ == nullptr) sweeps_ = std::make_shared<SweepSchedule>();
+  if (sweeps_ == nullptr) {
+    LS_CO_ASSIGN(const CandidateBase base, co_await ReadCandidateBase(parts_.meta, context));
+    sweeps_ = std::make_shared<SweepSchedule>();
+    if (base.result) sweeps_->ContinueFrom(base.ended_ms);
+  }
+  if (wal_only) pass.PreferWalOnly();
   pass.SweepBy(sweeps_.get());
   const Duration interval = std::max(options.shared_interval, std::min(paced_interval_, options.grace / 4));
   if (interval > Duration::zero()) {

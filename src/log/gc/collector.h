@@ -96,6 +96,7 @@ struct CollectionReport {
   Status deletion_status;         ///< not ok: the pass counts, but garbage is left, and more may be gone than `deleted`
   std::vector<std::string> holds; ///< while there is one nothing is deleted
   bool overtaken = false;         ///< another collector ended a pass meanwhile: nothing was deleted here
+  bool wal_only = false;          ///< the compacted root was not listed
   bool waiting_anew = false;      ///< the candidates of the pass before could not be read
   std::optional<WallTime> next;   ///< when the first object that waits now will have waited long enough
 };
@@ -149,7 +150,9 @@ class Collector {
   /// For background jobs: Pass, unless one was started within `shared_interval`; then nothing. A pass's record is the
   /// claim, so of several processes that find a pass due only one makes it. Only its owner retries a failed pass early,
   /// and only for one interval. It then leaves the next pass to the others, and returns the last error meanwhile.
-  Task<Result<std::optional<CollectionReport>>> PassIfDue(OpContext context, CollectionObserver observer);
+  /// With `wal_only` it leaves the compacted root out, unless that has candidates.
+  Task<Result<std::optional<CollectionReport>>> PassIfDue(OpContext context, CollectionObserver observer,
+                                                          bool wal_only = false);
   /// What a pass would do now, by this process's clock. Writes nothing.
   Task<Result<CollectionReport>> DryRun(OpContext context, CollectionObserver observer);
   /// One object: "wal/" or "compacted/" and its key there. Writes nothing. Errors: invalid_argument (another form).

@@ -31,12 +31,13 @@ FenceCheck FenceWatcher::Sample(LogId log) {
 void FenceWatcher::Poll(const OpContext& context, const std::vector<HeldLeasePtr>& leases) {
   if (leases.empty()) return;
   const std::uint64_t fences_hint = meta_.PrefixHint(prefix_);
+  const bool may_lose_hints = !meta_.capabilities().complete_hints;
   const MonotonicTime now = runtime_.Now();
   std::map<ShardId, std::vector<HeldLeasePtr>> due;
   const MutexLock lock(mutex_);
   for (const HeldLeasePtr& lease : leases) {
     const FenceCheck& checked = lease->checked;
-    const bool stale = lease->last_used() > checked.at && now - checked.at >= kFenceBackstop;
+    const bool stale = may_lose_hints && lease->last_used() > checked.at && now - checked.at >= kFenceBackstop;
     if (!stale && checked.fences_hint == fences_hint) continue;
     const Partition partition = Partition::OfLog(lease->log);
     if (stale || checked.log_hint != meta_.ChangeHint(partition)) due[meta_.ShardIdOf(partition)].push_back(lease);

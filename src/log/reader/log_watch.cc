@@ -32,6 +32,10 @@ MonotonicTime PollTime(MonotonicTime checked_at, Duration age) {
   return checked_at - checked_at.time_since_epoch() % step + age;
 }
 
+/// Even with complete hints an idle log is looked up this often, at one of so many moments.
+constexpr Duration kTrustedIdleAge = std::chrono::hours(2);
+constexpr std::int64_t kTrustedPollPhases = 720;
+
 bool SameEnds(const LogEnds& a, const LogEnds& b) {
   const auto start = [](const LogEnds& ends) {
     return ends.log_start->ok() ? **ends.log_start : LogStart{.start = Offset(-1)};
@@ -115,6 +119,12 @@ void LogWatch::RemoveWaiter(TrackedLogs logs, const WaiterPtr& waiter) {
   for (const TrackedLog* log : logs) std::erase(UseLocked(log->target.log, now).waiters, waiter);
 }
 
+MonotonicTime LogWatch::IdlePollTime(const Entry& entry, const LookupPolicy& policy) const {
+  if (!policy.trusts_hints || !complete_hints_) return PollTime(entry.checked_at, policy.idle_age);
+  const Duration phase = kTrustedIdleAge / 2 / kTrustedPollPhases * (entry.log.value() % kTrustedPollPhases);
+  return PollTime(entry.checked_at + phase, kTrustedIdleAge) - phase;
+}
+
 bool LogWatch::Accepts(const Call& call, const TrackedLog& log, const Entry& entry, MonotonicTime now) const {
   const LookupPolicy& policy = call.policy;
   if (entry.ticket == 0) return false;
@@ -125,7 +135,7 @@ bool LogWatch::Accepts(const Call& call, const TrackedLog& log, const Entry& ent
   // A caller that is past the known end has learned of entries whose hint has not arrived.
   if (entry.ticket <= entry.valid_after || log.target.from > ends.extent.end) return false;
   const bool ready = log.HasEntries(ends.extent);
-  if (now >= (ready ? entry.checked_at + policy.ready_age : PollTime(entry.checked_at, policy.idle_age))) return false;
+  if (now >= (ready ? entry.checked_at + policy.ready_age : IdlePollTime(entry, policy))) return false;
   if (entry.hint != meta_.ChangeHint(entry.partition)) return false;
   // A read that needs index records from a silent shard would hold up the other shards. A lookup finds out sooner.
   return !ready || !call.spans_shards || index_.Holds(log.target, ends.last->span.start);
@@ -236,7 +246,7 @@ std::optional<MonotonicTime> LogWatch::Poll(TrackedLogs logs, const LookupPolicy
     if (!entry.ends || !entry.status.ok() || !SameEnds(*entry.ends, *log->ends)) return std::nullopt;
     if (waiter != nullptr && (entry.waiters.empty() || entry.waiters.back() != waiter)) entry.waiters.push_back(waiter);
     const std::uint64_t hint = meta_.ChangeHint(entry.partition);
-    const MonotonicTime due = PollTime(entry.checked_at, policy.idle_age);
+    const MonotonicTime due = IdlePollTime(entry, policy);
     if (hint != entry.hint || due <= now) QueueLookupLocked(entry, now);
     if (due > now) next = std::min(next, due);
     if (!entry.watched) entry.watched = gate_.Spawn(Watch(entry.log, hint));

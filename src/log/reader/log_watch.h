@@ -106,6 +106,8 @@ class LogWatch {
   void QueueLookupLocked(Entry& entry, MonotonicTime now) LS_REQUIRES(mutex_);
   void RemoveWaiter(TrackedLogs logs, const WaiterPtr& waiter);
 
+  /// When a lookup that showed nothing to read stops being acceptable.
+  MonotonicTime IdlePollTime(const Entry& entry, const LookupPolicy& policy) const;
   bool Accepts(const Call& call, const TrackedLog& log, const Entry& entry, MonotonicTime now) const;
   /// Resolves the pending logs whose last lookup is acceptable, and returns whether any remain.
   bool ResolveLocked(Call& call, bool retry_failed, MonotonicTime now) LS_REQUIRES(mutex_);
@@ -121,6 +123,7 @@ class LogWatch {
 
   Runtime& runtime_;
   MetadataStore& meta_;
+  const bool complete_hints_ = meta_.capabilities().complete_hints;
   LogIndex& index_;
   HiddenPages hidden_pages_;
   std::stop_source stop_;

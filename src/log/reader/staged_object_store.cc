@@ -59,6 +59,11 @@ void StagedObjectStore::Forget(const std::string& key) {
 bool StagedObjectStore::AffordsBlock(const PackMember& member) {
   if (access_ == Access::kDense) return true;
   const std::string key = PackBlockKey(member.pack, member.frame_offset() / kPackBlockBytes);
+  // A block pays only for a reader that wants several of its members, so the first earns nothing.
+  if (!Cached(key) && !Cached(key + "?")) {
+    Keep(key + "?", Buffer());
+    return false;
+  }
   const MutexLock lock(mutex_);
   credit_bytes_ =
       std::min(credit_bytes_ + kCreditPerMember + static_cast<std::int64_t>(member.length), kMaxBlockCredit);

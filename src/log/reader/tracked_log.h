@@ -93,6 +93,8 @@ struct LookupPolicy {
   /// The caller prefers waiting to an error: for the store's own timeout if its logs are on one shard, and otherwise
   /// for a leader election.
   bool patient = true;
+  /// On a store that repairs lost hints, a log with nothing to read needs no lookup at `idle_age`.
+  bool trusts_hints = false;
 };
 
 }  // namespace lakestream

@@ -21,6 +21,8 @@ constexpr std::int64_t kFloorDivisor = 16;
 constexpr std::int64_t kMaxStepBytes = std::int64_t{256} << 20;
 /// Compaction spools what does not fit into this much memory.
 constexpr std::int64_t kUnspooledBytes = std::int64_t{128} << 20;
+/// With more logs it sorts, which spools everything unless it fits into half of that.
+constexpr std::int64_t kUnsortedLogs = 16;
 /// A file and a companion for the range and for the last record, and up to two directories.
 constexpr std::int64_t kFilesPerLog = 6;
 constexpr std::int64_t kIndexRecordsPerFile = 1000;
@@ -89,7 +91,9 @@ Room ReserveOf(const Volume& volume, const Backlog& backlog) {
   if (volume.store == Volume::Store::kCompacted) {
     const std::int64_t files = std::min(backlog.logs, kMaxBacklog.logs) * kFilesPerLog + records / kIndexRecordsPerFile;
     const std::int64_t block_bytes = std::min<std::int64_t>(volume.block_bytes, 4096);
-    reserve.bytes += bytes + std::max<std::int64_t>(0, bytes - kUnspooledBytes) + files * block_bytes;
+    const bool sorted = backlog.logs > kUnsortedLogs && bytes > kUnspooledBytes / 2;
+    reserve.bytes +=
+        bytes + (sorted ? bytes : std::max<std::int64_t>(0, bytes - kUnspooledBytes)) + files * block_bytes;
     if (volume.inodes > 0) reserve.inodes += files;
     // Compaction may use the second floor anyway.
     if (backlog.compacts_by_key) reserve.bytes += std::max<std::int64_t>(0, 2 * StepBytesOf(volume) - floor.bytes);

@@ -11,6 +11,8 @@ namespace {
 
 /// Releasing a hold or repairing damage moves no hint of the log, so a log that waits for that is polled.
 constexpr int kPassesPerBlockedRetention = 10;
+/// The sweeper follows a log that waits for it, so its own visits only notice that it has stopped sharing objects.
+constexpr Duration kDeferredVisitPause = std::chrono::minutes(30);
 /// Limits the effect of a wall clock that was wrong when a due time was computed.
 constexpr std::int64_t kMaxDueInMs = std::int64_t{24} * 3600 * 1000;
 
@@ -61,7 +63,9 @@ bool DueLogs::Note(const CompactionOutcome& outcome) {
       DigestOf({static_cast<std::int64_t>(outcome.kind), static_cast<std::int64_t>(decision.reason),
                 decision.range.start.value(), decision.range.end.value()});
   const MutexLock lock(mutex_);
-  return schedule_.Visited(outcome.log, digest, due, now);
+  const bool changed = schedule_.Visited(outcome.log, digest, due, now);
+  if (outcome.deferred()) schedule_.IgnoreHints(outcome.log, now + kDeferredVisitPause);
+  return changed;
 }
 
 void DueLogs::Note(const RetentionOutcome& outcome) {

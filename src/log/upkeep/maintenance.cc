@@ -13,15 +13,19 @@
 #include "base/logging.h"
 #include "base/mutex.h"
 #include "base/try.h"
+#include "format/collection_holds.h"
 #include "log/compactor/shard_watch.h"
+#include "log/holds/holds.h"
 #include "log/space/reserve.h"
 #include "log/staging/pack_store.h"
 #include "log/upkeep/cleaning_job.h"
 #include "log/upkeep/due_logs.h"
 #include "log/upkeep/failing_logs.h"
+#include "log/upkeep/idle_scans.h"
 #include "log/upkeep/membership.h"
 #include "log/upkeep/rounds.h"
 #include "log/upkeep/stream_cache.h"
+#include "log/upkeep/sweeper.h"
 #include "log/upkeep/wal_survey.h"
 #include "runtime/when_all.h"
 
@@ -103,7 +107,7 @@ struct Maintenance::Impl {
         compactor(std::move(parts.compactor)),
         retainer(std::move(parts.retainer)),
         collector(std::move(parts.collector)),
-        members(runtime, meta, parts.sessions, options.compact_every, options.retain_every),
+        members(runtime, meta, parts.sessions, options.compact_every, options.retain_every, parts.name_tag),
         streams(runtime, meta, parts.catalog),
         to_compact(runtime, meta, options.compact_every,
                    parts.local_wal != nullptr ? kLocalCompactionDoublings : model::VisitSchedule::kMaxDoublings),
@@ -112,6 +116,8 @@ struct Maintenance::Impl {
         paces_collection(!options.collect_every),
         directories(std::move(parts.directories)) {
     if (parts.local_wal != nullptr) survey.emplace(meta, *parts.local_wal);
+    if (compactor != nullptr && compactor->options().plan.defer_shared)
+      sweeper.emplace(*compactor, options.compact_every);
     if (compactor != nullptr) AddJob("compaction", Every(options.compact_every), &Impl::Compact);
     if (parts.cleaner != nullptr) {
       cleaning.emplace(runtime, meta, streams, std::move(parts.cleaner), options.compact_every);
@@ -134,14 +140,16 @@ struct Maintenance::Impl {
   Task<Result<model::PassEnd>> Clean(OpContext context, const JobLoop& job);
   Task<Result<model::PassEnd>> Pack(OpContext context, const JobLoop& job);
   void Report(const NamedLog& log, const CompactionOutcome& outcome);
-  void NoteCollected(const CollectionReport& report);
+  void NoteCollected(const CollectionReport& report, MonotonicTime began);
   Task<Result<model::PassEnd>> Retain(OpContext context, const JobLoop& job);
   Task<Status> RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round, PassTally* tally);
   Task<void> RefreshDefaultRetention(OpContext context);
   Task<Status> UseCurrentConfigs(OpContext context, std::vector<NamedLog>* logs);
   Task<Result<model::PassEnd>> Collect(OpContext context, const JobLoop& job);
   void PaceCollection(const CollectionReport& report, Duration took);
+  Task<IdleScans::Scope> ScopeOfCollection(OpContext context);
   Task<Status> ExpediteIfDue(OpContext context);
+  Task<Status> StepSweep(OpContext context, CompactionTold told, CompactionRound* round);
   Task<Status> FollowGrace(OpContext context);
   Task<Status> Run(OpContext context);
   UpkeepStats Stats() const;
@@ -158,6 +166,8 @@ struct Maintenance::Impl {
   StreamCache streams;
   DueLogs to_compact;
   DueLogs to_retain;
+  std::optional<Sweeper> sweeper;
+  std::atomic<std::uint64_t> log_changes = 0;  ///< by the sweeper's census
   std::optional<CleaningJob> cleaning;
   model::DefaultRetention default_retention;    ///< as of the start of the running retention pass
   std::atomic<bool> default_rechecked = false;  ///< the previous pass applied a longer one to some logs
@@ -165,12 +175,16 @@ struct Maintenance::Impl {
   const StoreDirectories directories;
   std::optional<WalSurvey> survey;  ///< set if the deployment may have a short grace period
   MonotonicTime next_survey = MonotonicTime::min();
+  std::uint64_t surveyed_changes = 0;
   /// Found by the last survey. They are compacted whatever their share, as a process of an earlier release has a share
   /// but makes no survey.
   std::set<LogId> expedited;
   std::atomic<Duration> short_grace{Duration::zero()};  ///< 0 while there is none
   std::vector<std::unique_ptr<JobLoop>> jobs;           ///< collection is the last
   std::set<std::pair<LogId, Offset>> quarantines_reported;
+  IdleScans::Activity activity;  ///< used only by collection, like the next two
+  std::vector<StreamCache::StreamPtr> collected_streams;
+  std::optional<std::uint64_t> file_hints;
 
   mutable Mutex mutex;
   CompactionRound compaction LS_GUARDED_BY(mutex);
@@ -180,6 +194,7 @@ struct Maintenance::Impl {
   UpkeepStats::Collected compacted LS_GUARDED_BY(mutex);
   std::int64_t holds LS_GUARDED_BY(mutex) = 0;
   FailingLogs failing LS_GUARDED_BY(mutex);
+  IdleScans idle_scans LS_GUARDED_BY(mutex);
 };
 
 UpkeepStats Maintenance::Impl::Stats() const {
@@ -200,8 +215,9 @@ UpkeepStats Maintenance::Impl::Stats() const {
 void Maintenance::Impl::Report(const NamedLog& log, const CompactionOutcome& outcome) {
   {
     const MutexLock lock(mutex);
-    failing.Note(outcome);
+    if (!outcome.deferred()) failing.Note(outcome);
   }
+  if (outcome.deferred() && expedited.erase(outcome.log) > 0) sweeper->Urge();
   if (to_compact.Note(outcome)) to_retain.TrustNextHint(outcome.log);
   if (outcome.kind == CompactionOutcome::Kind::kStuck && !outcome.overtaken()) {
     LogMessage(LogLevel::kWarning, "the compaction of a log failed",
@@ -229,6 +245,11 @@ Task<Status> Maintenance::Impl::ExpediteIfDue(OpContext context) {
   if (surveys && started < next_survey) co_return OkStatus();
   expedited.clear();
   if (!surveys) co_return OkStatus();
+  if (sweeper && paces_collection) {
+    const MutexLock lock(mutex);
+    if (log_changes == surveyed_changes && !idle_scans.SurveyIsDue(started)) co_return OkStatus();
+    surveyed_changes = log_changes;
+  }
   const bool tight = co_await IsDiskTight(runtime, meta, directories, context);
   auto due = co_await survey->Run(std::move(context), ToMillis(runtime.clock.Wall()), tight);
   next_survey = started + std::clamp((runtime.Now() - started) * kPausePerScan, kSurveyInterval, 2 * kSurveyInterval);
@@ -239,6 +260,14 @@ Task<Status> Maintenance::Impl::ExpediteIfDue(OpContext context) {
   }
   compactor->Expedite(*std::move(due));
   co_return OkStatus();
+}
+
+Task<Status> Maintenance::Impl::StepSweep(OpContext context, CompactionTold told, CompactionRound* round) {
+  const SweepShare share = members.ShareOfSweeps();
+  const Status swept = co_await sweeper->Pass(std::move(context), streams.streams(), share, std::move(told), *round);
+  members.AskForHelp(share.is_first() && sweeper->overloaded());
+  log_changes = sweeper->changes();
+  co_return swept;
 }
 
 Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const JobLoop& job) {
@@ -258,6 +287,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const
   for (std::size_t from = 0; from < due.logs.size() && passed.ok(); from += LogGroups::kMost) {
     passed = co_await CompactGroup(*compactor, context, GroupAt(due.logs, from), false, told, round);
   }
+  if (passed.ok() && sweeper) passed = co_await StepSweep(context, told, &round);
   tally.NoteStatus(passed.ok() ? listed : passed);
   members.NoteCompactionPass(tally.succeeded, tally.failed);
   {
@@ -265,7 +295,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const
     AddTo(&compaction, round);
     LS_CO_TRY(passed);
     compacted_logs = due.owned;
-    failing.EndPass(started);
+    if (!sweeper || !sweeper->has_work()) failing.EndPass(started);
   }
   const CompactionTotals& totals = round.totals;
   LogPass(totals.compacted + totals.trimmed + totals.stuck > 0, job, runtime.Now() - started,
@@ -400,7 +430,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Retain(OpContext context, const 
   co_return model::PassEnd::kDone;
 }
 
-void Maintenance::Impl::NoteCollected(const CollectionReport& report) {
+void Maintenance::Impl::NoteCollected(const CollectionReport& report, MonotonicTime began) {
   const auto note = [](const CollectedRoot& root, UpkeepStats::Collected* sum) {
     sum->deleted.objects += root.deleted.objects;
     sum->deleted.bytes += root.deleted.bytes;
@@ -408,7 +438,8 @@ void Maintenance::Impl::NoteCollected(const CollectionReport& report) {
   };
   const MutexLock lock(mutex);
   note(report.wal, &wal);
-  note(report.compacted, &compacted);
+  if (!report.wal_only) note(report.compacted, &compacted);
+  idle_scans.NotePass(report, began);
   holds = static_cast<std::int64_t>(report.holds.size());
 }
 
@@ -442,19 +473,44 @@ Task<Status> Maintenance::Impl::FollowGrace(OpContext context) {
   co_return OkStatus();
 }
 
+Task<IdleScans::Scope> Maintenance::Impl::ScopeOfCollection(OpContext context) {
+  const Duration period = short_grace;
+  if (!paces_collection || !sweeper || period == Duration::zero()) co_return IdleScans::Scope::kAll;
+  const std::string holds_key(kCollectionHoldsKey);
+  const Result<ReadAnswer> held = co_await meta.Get(std::move(context), Partition::OfKey(holds_key), holds_key);
+  if (!held.ok()) co_return IdleScans::Scope::kAll;
+  std::uint64_t hints = *held ? static_cast<std::uint64_t>((*held)->version) : 0;
+  std::vector<StreamCache::StreamPtr> current = streams.streams();
+  for (const StreamCache::StreamPtr& stream : current) {
+    const std::optional<model::CleaningRules> rules = model::ParseCleaningRules(stream->properties);
+    if (!rules || !rules->enabled) continue;
+    for (const LogId log : stream->logs) hints += meta.ChangeHint(Partition::OfLog(log));
+  }
+  const bool dropped = !std::ranges::includes(current, collected_streams, {}, &StreamMetadata::id, &StreamMetadata::id);
+  if (dropped || file_hints.value_or(hints) != hints) ++activity.files;
+  collected_streams = std::move(current);
+  file_hints = hints;
+  activity.logs = log_changes;
+  const MutexLock lock(mutex);
+  idle_scans.Note(activity, period, runtime.Now());
+  co_return idle_scans.NextPass(runtime.Now());
+}
+
 Task<Result<model::PassEnd>> Maintenance::Impl::Collect(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
+  const IdleScans::Scope scope = co_await ScopeOfCollection(context);
+  if (scope == IdleScans::Scope::kNothing) co_return model::PassEnd::kDone;
   const CollectionObserver observer = [](const CollectedObject& object) {
     LogMessage(LogLevel::kDebug, fmt::format("an object is garbage object={} bytes={} outcome={}", object.object,
                                              object.bytes, CollectedOutcomeName(object.outcome)));
   };
   const Duration limit = std::max(grace, kMinCollectionDeadline);
   Task<Result<std::optional<CollectionReport>>> pass =
-      collector->PassIfDue(context.WithDeadline(started + limit), observer);
+      collector->PassIfDue(context.WithDeadline(started + limit), observer, scope == IdleScans::Scope::kWal);
   LS_CO_ASSIGN(const std::optional<CollectionReport> made, co_await pass);
   if (!made) co_return model::PassEnd::kDone;
   const CollectionReport& report = *made;
-  NoteCollected(report);
+  NoteCollected(report, started);
   PaceCollection(report, runtime.Now() - started);
   if (!report.sweep_status.ok()) {
     LogMessage(LogLevel::kWarning, "cleanup of dropped streams failed", report.sweep_status);
@@ -487,6 +543,7 @@ Task<Status> Maintenance::Impl::Run(OpContext context) {
   Task<std::vector<Status>> run = WhenAll(runtime, std::move(running));
   const std::vector<Status> ended = co_await run;
   const OpContext shutdown = OpContext().WithDeadline(runtime.Now() + kShutdownTimeout);
+  if (sweeper) co_await sweeper->Stop();
   std::vector<Task<Status>> stopping;
   if (compactor != nullptr) stopping.push_back(compactor->Stop(shutdown));
   if (cleaning) stopping.push_back(cleaning->Stop(shutdown));

@@ -23,6 +23,7 @@ struct MaintenanceParts {
   StoreDirectories directories = {};
   std::unique_ptr<LogCleaner> cleaner = nullptr;  ///< null: no compaction by key
   ObjectStore* pack_store = nullptr;              ///< the WAL root, if the metadata store can hold staged records
+  std::uint16_t name_tag = 0;                     ///< of this process's writer
 };
 
 /// Adapt the options of a job to running in the background.

@@ -45,17 +45,16 @@ std::string MemberKey(std::uint64_t id, std::int64_t generation) {
   return fmt::format("{}{}-{:020}", kMemberPrefix, id, generation);
 }
 
-/// The first three numbers of the value. Later releases may add more.
-std::optional<std::array<std::int64_t, 3>> MemberFields(std::string_view value) {
-  std::array<std::int64_t, 3> fields{};
-  for (std::int64_t& field : fields) {
+/// The numbers at the start of the value. Releases without sweeps write three, and later ones may add more.
+std::vector<std::int64_t> MemberFields(std::string_view value) {
+  std::vector<std::int64_t> fields;
+  while (true) {
     const std::size_t end = std::min(value.find(' '), value.size());
     const std::optional<std::int64_t> number = ParseDecimal(value.substr(0, end));
-    if (!number) return std::nullopt;
-    field = *number;
+    if (!number) return fields;
+    fields.push_back(*number);
     value.remove_prefix(std::min(end + 1, value.size()));
   }
-  return fields;
 }
 
 /// SplitMix64's output function. All releases must agree on it, or a log could fall to nobody.
@@ -74,12 +73,23 @@ bool LogShare::Contains(LogId log) const {
                       [&](std::uint64_t peer) { return RendezvousWeight(peer, log) > own; });
 }
 
+bool SweepShare::Wins(std::uint16_t writer) const {
+  const std::uint64_t own = RendezvousWeight(self_.id, LogId(writer));
+  return std::ranges::none_of(peers_,
+                              [&](const Sweeper& peer) { return RendezvousWeight(peer.id, LogId(writer)) > own; });
+}
+
+bool SweepShare::Takes(std::uint16_t writer) const {
+  if (!divided_) return is_first();
+  return writer == self_.writer || (std::ranges::count(peers_, writer, &Sweeper::writer) == 0 && Wins(writer));
+}
+
 Membership::Membership(Runtime& runtime, MetadataStore& meta, MetadataStore& sessions, Duration compact_every,
-                       Duration retain_every)
+                       Duration retain_every, std::uint16_t writer)
     : runtime_(runtime),
       meta_(meta),
       self_{runtime.random.Below(std::numeric_limits<std::int64_t>::max()), IntervalMillis(compact_every),
-            IntervalMillis(retain_every), 0},
+            IntervalMillis(retain_every), 0, writer},
       session_(runtime, meta, sessions, kMemberSessionTimeout),
       announced_(self_),
       compaction_(compact_every),
@@ -97,6 +107,7 @@ void Membership::NoteRetentionPass(std::int64_t succeeded, std::int64_t failed) 
 
 Membership::Member Membership::Advertised() const {
   Member member = self_;
+  member.asks_for_help = asks_for_help_;
   const MutexLock lock(mutex_);
   if (compaction_.Failing(runtime_.Now())) member.compact_ms = kWithdrawn;
   if (retention_.Failing(runtime_.Now())) member.retain_ms = kWithdrawn;
@@ -106,10 +117,12 @@ Membership::Member Membership::Advertised() const {
 Task<Status> Membership::Announce(OpContext context) {
   LS_CO_ASSIGN(const ClaimKeeper::SessionPtr session, co_await session_.Live(context));
   const Member member = Advertised();
-  const bool same = member.compact_ms == announced_.compact_ms && member.retain_ms == announced_.retain_ms;
+  const bool same = member.compact_ms == announced_.compact_ms && member.retain_ms == announced_.retain_ms &&
+                    member.asks_for_help == announced_.asks_for_help;
   if (same && session == announced_in_ && runtime_.Now() - announced_at_ < kRenewMemberEvery) co_return OkStatus();
   const std::string key = MemberKey(self_.id, ++generation_);
-  const Buffer value = Buffer::CopyOf(fmt::format("{} {} {}", member.id, member.compact_ms, member.retain_ms));
+  const Buffer value = Buffer::CopyOf(fmt::format("{} {} {} {} {:d}", member.id, member.compact_ms, member.retain_ms,
+                                                  member.writer, member.asks_for_help));
   const Result<WriteAnswer> created = co_await meta_.CreateEphemeral(context, MemberPartition(), key, value, session);
   if (created.status().code() == StatusCode::kFenced) session_.Forget(session);
   LS_CO_TRY(created.status());
@@ -133,10 +146,11 @@ Task<Status> Membership::ReadMembers(OpContext context) {
   while (cursor) {
     LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, kMembersPerPage));
     for (const MetadataRecord& record : page.records) {
-      const std::optional<std::array<std::int64_t, 3>> fields = MemberFields(record.value.text());
-      if (!fields || !record.ephemeral) continue;
-      members.push_back(
-          Member{static_cast<std::uint64_t>((*fields)[0]), (*fields)[1], (*fields)[2], record.created_ms});
+      const std::vector<std::int64_t> fields = MemberFields(record.value.text());
+      if (fields.size() < 3 || !record.ephemeral) continue;
+      const bool sweeps = fields.size() >= 5;
+      members.push_back(Member{static_cast<std::uint64_t>(fields[0]), fields[1], fields[2], record.created_ms,
+                               sweeps ? fields[3] : -1, sweeps && fields[4] == 1});
       newest_ms = std::max(newest_ms, record.created_ms);
     }
     cursor = std::move(page.next);
@@ -165,6 +179,19 @@ Task<Status> Membership::Run(OpContext context) {
     if (!slept.ok()) co_return OkStatus();
     co_await Refresh(context);
   }
+}
+
+SweepShare Membership::ShareOfSweeps() const {
+  std::vector<SweepShare::Sweeper> sweepers;
+  bool divided = asks_for_help_;
+  const MutexLock lock(mutex_);
+  for (const Member& peer : peers_) {
+    if (runtime_.Now() - read_at_ >= kMemberListExpiry || peer.writer < 0 || peer.compact_ms != self_.compact_ms)
+      continue;
+    sweepers.push_back({peer.id, peer.writer});
+    divided = divided || peer.asks_for_help;
+  }
+  return SweepShare({self_.id, self_.writer}, std::move(sweepers), divided);
 }
 
 LogShare Membership::ShareOf(std::int64_t Member::*interval) const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -28,6 +29,35 @@ class LogShare {
   std::vector<std::uint64_t> peers_;
 };
 
+/// The logs that this process sweeps. One process takes all of them, unless it has asked for help. Then each takes
+/// those that it writes itself, which lie in its own WAL objects.
+class SweepShare {
+ public:
+  struct Sweeper {
+    std::uint64_t id = 0;
+    std::int64_t writer = -1;  ///< the tag in the names of its objects
+  };
+
+  /// Everything.
+  SweepShare() = default;
+  SweepShare(Sweeper self, std::vector<Sweeper> peers, bool divided)
+      : self_(self), peers_(std::move(peers)), divided_(divided) {}
+
+  /// Whether this process is the one that takes all logs while they are not divided.
+  bool is_first() const { return Wins(0); }
+  bool takes_any() const { return divided_ || is_first(); }
+  /// `writer`: of the log's first record that awaits compaction.
+  bool Takes(std::uint16_t writer) const;
+  std::size_t sweepers() const { return divided_ ? peers_.size() + 1 : 1; }
+
+ private:
+  bool Wins(std::uint16_t writer) const;
+
+  Sweeper self_;
+  std::vector<Sweeper> peers_;
+  bool divided_ = false;
+};
+
 /// Announces this process to the others that maintain the deployment (docs/format/maintenance-member.md). It only
 /// avoids duplicate work: every job is safe on any log at any time, so a process in doubt takes more logs, never fewer.
 /// Thread safety: the shares and the Note methods from any thread; the rest from one caller at a time.
@@ -35,7 +65,7 @@ class Membership {
  public:
   /// The stores outlive this. `sessions`: where sessions are opened.
   Membership(Runtime& runtime, MetadataStore& meta, MetadataStore& sessions, Duration compact_every,
-             Duration retain_every);
+             Duration retain_every, std::uint16_t writer = 0);
 
   /// Creates or renews this process's record if necessary, and reads the others'. Returns within a few seconds.
   Task<void> Refresh(OpContext context);
@@ -46,6 +76,10 @@ class Membership {
 
   LogShare CompactionShare() const { return ShareOf(&Member::compact_ms); }
   LogShare RetentionShare() const { return ShareOf(&Member::retain_ms); }
+
+  SweepShare ShareOfSweeps() const;
+  /// While this is set in the process that would sweep all logs, the processes divide them.
+  void AskForHelp(bool asks) { asks_for_help_ = asks; }
 
   /// As JobHealth::NotePass. While a job keeps failing, this process withdraws from it: the others cover its share, on
   /// which it continues to try.
@@ -58,6 +92,8 @@ class Membership {
     std::int64_t compact_ms = 0;
     std::int64_t retain_ms = 0;
     std::int64_t renewed_ms = 0;  ///< by the store's clock
+    std::int64_t writer = -1;     ///< -1 for a release without sweeps
+    bool asks_for_help = false;
   };
 
   /// This process as the others should see it.
@@ -74,6 +110,7 @@ class Membership {
   MonotonicTime announced_at_{};
   Member announced_;
   std::int64_t generation_ = 0;
+  std::atomic<bool> asks_for_help_ = false;
 
   mutable Mutex mutex_;
   std::vector<Member> peers_ LS_GUARDED_BY(mutex_);

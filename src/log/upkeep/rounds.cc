@@ -6,37 +6,28 @@
 #include <vector>
 
 #include "base/try.h"
+#include "log/upkeep/sweeper.h"
 
 namespace lakestream {
 namespace {
 
-void Add(CompactionTotals* sum, const CompactionTotals& pass) {
-  sum->compacted += pass.compacted;
-  sum->trimmed += pass.trimmed;
-  sum->nothing += pass.nothing;
-  sum->waiting += pass.waiting;
-  sum->stuck += pass.stuck;
-  sum->left_alone += pass.left_alone;
-  sum->payload_bytes += pass.payload_bytes;
-  sum->file_bytes += pass.file_bytes;
-  sum->objects_read += pass.objects_read;
-  sum->gets += pass.gets;
-  sum->scratch_bytes += pass.scratch_bytes;
-  sum->most_held = std::max(sum->most_held, pass.most_held);
-}
-
-bool HasMore(const CompactionOutcome& outcome) {
-  switch (outcome.kind) {
-    case CompactionOutcome::Kind::kCompacted:
-    case CompactionOutcome::Kind::kTrimmed:
-      return true;
-    case CompactionOutcome::Kind::kStuck:
-      return outcome.again_at_once;
-    case CompactionOutcome::Kind::kNothing:
-    case CompactionOutcome::Kind::kWaiting:
-      return false;
+/// With ranges of any size, all logs are due. Their ordinary passes then make up for a sweep that has failed.
+Task<Status> SweepIfDue(Compactor& compactor, OpContext context, const std::vector<NamedLog>* logs, CompactionTold told,
+                        CompactionRound& round) {
+  std::vector<StreamCache::StreamPtr> streams;
+  for (const NamedLog& log : *logs) {
+    if (log.partition == 0) streams.push_back(log.stream);
   }
-  return false;
+  const bool at_once = compactor.options().plan.small_range_cost == 0;
+  Sweeper sweeper(compactor, Duration::zero());
+  if (at_once) sweeper.Urge();
+  Status status;
+  do {
+    round.more = false;
+    status = co_await sweeper.Pass(context, streams, SweepShare(), told, round);
+  } while (status.ok() && round.more);
+  round.more = false;
+  co_return at_once ? context.Check(compactor.parts().runtime.Now()) : status;
 }
 
 /// The rules of each log of a group; a stream that cannot be understood is told of once, with its first partition.
@@ -82,7 +73,7 @@ void Count(const RetentionOutcome& outcome, RetentionRound* round) {
 }  // namespace
 
 void AddTo(CompactionRound* sum, const CompactionRound& round) {
-  Add(&sum->totals, round.totals);
+  sum->totals.Add(round.totals);
   sum->logs += round.logs;
   sum->files += round.files;
   sum->more = round.more;
@@ -111,13 +102,13 @@ Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<N
   while (!logs.empty()) {
     std::vector<LogId> more;
     const CompactionObserver observer = [&](const CompactionOutcome& outcome) {
-      if (HasMore(outcome)) more.push_back(outcome.log);
+      if (outcome.has_more()) more.push_back(outcome.log);
       round.files += static_cast<std::int64_t>(outcome.files.size());
       told(*named.at(outcome.log), outcome);
     };
     Task<Result<CompactionTotals>> pass = compactor.Pass(context, std::exchange(logs, std::vector<LogId>()), observer);
     LS_CO_ASSIGN(const CompactionTotals totals, co_await pass);
-    Add(&round.totals, totals);
+    round.totals.Add(totals);
     round.more = round.more || !more.empty();
     if (drain) logs = std::move(more);
   }
@@ -126,11 +117,30 @@ Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<N
 
 Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups groups, bool drain,
                         CompactionTold told, CompactionRound& round) {
+  std::vector<NamedLog> logs;
   while (true) {
-    LS_CO_ASSIGN(std::vector<NamedLog> group, co_await groups.Next(context));
-    if (group.empty()) co_return OkStatus();
+    LS_CO_ASSIGN(const std::vector<NamedLog> group, co_await groups.Next(context));
+    if (group.empty()) break;
+    logs.insert(logs.end(), group.begin(), group.end());
+  }
+  // Every other outcome of a sweep is repeated by the pass that follows it.
+  std::set<LogId> failed;
+  const CompactionTold swept = [&](const NamedLog& log, const CompactionOutcome& outcome) {
+    const bool stuck = outcome.kind == CompactionOutcome::Kind::kStuck;
+    if (stuck && !outcome.again_at_once) failed.insert(outcome.log);
+    if (stuck || outcome.has_more()) told(log, outcome);
+  };
+  const CompactorOptions& options = compactor.options();
+  if (options.plan.small_range_cost > 0 || logs.size() > options.sort.unsorted_logs) {
+    LS_CO_TRY(co_await SweepIfDue(compactor, context, &logs, swept, round));
+  }
+  round.totals.waiting = 0;
+  round.logs += static_cast<std::int64_t>(std::erase_if(logs, [&](const NamedLog& log) { return failed.contains(log.log()); }));
+  for (std::size_t from = 0; from < logs.size(); from += LogGroups::kMost) {
+    std::vector<NamedLog> group(logs.data() + from, logs.data() + std::min(logs.size(), from + LogGroups::kMost));
     LS_CO_TRY(co_await CompactGroup(compactor, context, std::move(group), drain, told, round));
   }
+  co_return OkStatus();
 }
 
 Task<Status> RetainGroup(Retainer& retainer, OpContext context, std::vector<NamedLog> group,

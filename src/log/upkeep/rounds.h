@@ -31,11 +31,11 @@ void AddTo(CompactionRound* sum, const CompactionRound& round);
 /// Called once for each outcome, one call at a time.
 using CompactionTold = std::function<void(const NamedLog&, const CompactionOutcome&)>;
 
-/// With `drain`, logs that have more to do are taken again until they have not. Errors: those of LogGroups::Next and
+/// Makes the sweeps that are due, and then a pass. With `drain`, logs that have more to do are taken again until they have not. Errors: those of LogGroups::Next and
 /// Compactor::Pass, with outcomes for the logs that were done. What is referred to outlives the task.
 Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups groups, bool drain,
                         CompactionTold told, CompactionRound& round);
-/// The same for one group.
+/// The pass for one group.
 Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<NamedLog> group, bool drain,
                           CompactionTold told, CompactionRound& round);
 

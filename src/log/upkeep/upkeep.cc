@@ -47,6 +47,7 @@ Upkeep::Upkeep(Runtime& runtime, Deployment& deployment, UpkeepOptions options, 
                          deployment.options().times.grace};
   if (deployment.DefaultCollectorOptions().allow_short_grace) parts.local_wal = &deployment.wal();
   parts.cleaner = std::move(cleaner);
+  parts.name_tag = deployment.options().writer.name_tag.value_or(0);
   if (deployment.metadata().capabilities().staging) parts.pack_store = &deployment.wal();
   const DeploymentOptions& located = deployment.options();
   const auto urls = DeploymentUrls::Parse(located.metadata_url, located.wal_url, located.compacted_url);

@@ -68,6 +68,7 @@ Packer::Packer(Runtime& runtime, MetadataStore& meta, ObjectStore& wal, const Wr
       options_(options.staging),
       pack_age_(PackAgeOf(options)),
       embedded_names_(options.embedded_names),
+      name_tag_(options.name_tag),
       gate_(gate),
       until_stopped_(OpContext().WithCancel(std::move(stop))),
       turns_(std::move(turns)),
@@ -82,7 +83,7 @@ Task<Result<std::shared_ptr<Packer::Owner>>> Packer::OwnerFor(OpContext context,
   }
   auto owner = std::make_shared<Owner>();
   owner->session = session;
-  owner->id = runtime_.random.Uuid().substr(0, kPackOwnerIdBytes);
+  owner->id = UuidWithTag(runtime_.random.Uuid(), name_tag_).substr(0, kPackOwnerIdBytes);
   const Result<WriteAnswer> created = co_await meta_.CreateEphemeral(
       std::move(context), StagedPartition(), PackOwnerKey(owner->id), Buffer(), std::move(session));
   LS_CO_TRY(created.status());

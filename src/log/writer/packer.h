@@ -79,6 +79,7 @@ class Packer {
   const StagingOptions options_;
   const Duration pack_age_;
   const bool embedded_names_;
+  const std::optional<std::uint16_t> name_tag_;
   Gate& gate_;
   const OpContext until_stopped_;
   const PutTurns turns_;

@@ -11,6 +11,8 @@ namespace lakestream {
 namespace {
 
 constexpr std::string_view kUuidForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+constexpr std::size_t kTagOffset = 9;
+constexpr std::size_t kTagDigits = 4;
 
 /// `form` has a 0 for each digit, an x for each hexadecimal digit, and else what must stand there.
 bool HasForm(std::string_view name, std::string_view form) {
@@ -36,6 +38,20 @@ std::string WalObjectName(WallTime wall, std::string_view uuid, bool embedded) {
 std::string UuidInOrder(WallTime wall, std::string_view uuid) {
   const Duration in_second = wall - std::chrono::floor<std::chrono::seconds>(wall);
   return fmt::format("{:08x}{}", in_second.count(), uuid.substr(8));
+}
+
+std::string UuidWithTag(std::string uuid, std::optional<std::uint16_t> tag) {
+  if (tag) uuid.replace(kTagOffset, kTagDigits, fmt::format("{:04x}", *tag));
+  return uuid;
+}
+
+std::uint16_t TagOfWalName(std::string_view name) {
+  if (IsPackName(name)) name.remove_suffix(kPackSuffix.size());
+  std::uint16_t tag = 0;
+  if (!IsWalObjectName(name)) return tag;
+  const char* const digits = name.data() + name.size() - kUuidForm.size() + kTagOffset;
+  std::from_chars(digits, digits + kTagDigits, tag, 16);
+  return tag;
 }
 
 bool IsWalObjectName(std::string_view name) {

@@ -64,7 +64,7 @@ Task<Result<UploadedObject>> WalUploader::PutOnce(OpContext context, BufferChain
   UploadedObject object;
   object.begun.wall = runtime_.clock.Wall();
   object.begun.boot = runtime_.clock.Boot();
-  const std::string uuid = UuidInOrder(object.begun.wall, runtime_.random.Uuid());
+  const std::string uuid = UuidInOrder(object.begun.wall, UuidWithTag(runtime_.random.Uuid(), options_.name_tag));
   object.name = WalObjectName(object.begun.wall, uuid, options_.embedded_names);
   const OpContext attempt = context.WithDeadline(started + timeout);
   const Status put = co_await wal_.Put(attempt, object.name, std::move(bytes), PutMode::kCreate);

@@ -4,7 +4,7 @@ find_package(xxHash REQUIRED)
 lakestream_library(meta_lmdb
   SOURCES change_hub.cc change_page.cc file_system.cc lmdb_copy.cc lmdb_environment.cc lmdb_map.cc lmdb_metadata_store.cc lmdb_session.cc
           lmdb_txn.cc lmdb_writer.cc process_identity.cc session_locks.cc snapshot_reads.cc store_check.cc
-          store_digest.cc stored_record.cc write_txn.cc mapped_pages.cc lmdb_snapshot.cc no_sync_mark.cc
+          store_digest.cc stored_record.cc write_txn.cc mapped_pages.cc lmdb_snapshot.cc no_sync_mark.cc lmdb_ranges.cc
   DEPS meta base codec runtime runtime_posix
   PRIVATE_DEPS fmt::fmt LMDB::LMDB xxHash::xxhash)
 

@@ -8,7 +8,7 @@ int ChangeHub::SlotOf(const Partition& partition) { return ShardOf(partition, kS
 
 std::uint64_t ChangeHub::Hint(int slot) const {
   const std::lock_guard lock(mutex_);
-  return slots_[static_cast<std::size_t>(slot)].changes;
+  return HintLocked(slot);
 }
 
 std::uint64_t ChangeHub::Total() const {
@@ -18,10 +18,10 @@ std::uint64_t ChangeHub::Total() const {
 
 std::shared_ptr<Event> ChangeHub::Watch(int slot, std::uint64_t seen) {
   const std::lock_guard lock(mutex_);
-  Slot& here = slots_[static_cast<std::size_t>(slot)];
-  if (here.changes != seen) return nullptr;
-  if (!here.next) here.next = std::make_shared<Event>(executor_);
-  return here.next;
+  if (HintLocked(slot) != seen) return nullptr;
+  std::shared_ptr<Event>& next = SharedOf(slot).waits[slot];
+  if (!next) next = std::make_shared<Event>(executor_);
+  return next;
 }
 
 void ChangeHub::Touch(const std::vector<int>& slots) {
@@ -29,20 +29,33 @@ void ChangeHub::Touch(const std::vector<int>& slots) {
   {
     const std::lock_guard lock(mutex_);
     for (const int slot : slots) {
-      Slot& here = slots_[static_cast<std::size_t>(slot)];
-      ++here.changes;
+      ++changes_[static_cast<std::size_t>(slot)];
       ++total_;
-      if (here.next) wake.push_back(std::move(here.next));
-      here.next = nullptr;
+      if (auto wait = SharedOf(slot).waits.extract(slot)) wake.push_back(std::move(wait.mapped()));
+    }
+  }
+  for (const std::shared_ptr<Event>& event : wake) event->Set();
+}
+
+void ChangeHub::TouchShared(const std::vector<int>& remainders) {
+  std::vector<std::shared_ptr<Event>> wake;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const int remainder : remainders) {
+      SharedSlot& shared = SharedOf(remainder);
+      ++shared.changes;
+      ++total_;
+      for (auto& [slot, event] : shared.waits) wake.push_back(std::move(event));
+      shared.waits.clear();
     }
   }
   for (const std::shared_ptr<Event>& event : wake) event->Set();
 }
 
 void ChangeHub::TouchAll() {
-  std::vector<int> all(kSlots);
-  for (int i = 0; i < kSlots; ++i) all[static_cast<std::size_t>(i)] = i;
-  Touch(all);
+  std::vector<int> all(kSharedSlots);
+  for (int i = 0; i < kSharedSlots; ++i) all[static_cast<std::size_t>(i)] = i;
+  TouchShared(all);
 }
 
 }  // namespace lakestream

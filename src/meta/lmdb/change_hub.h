@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <unordered_map>
 #include <vector>
 
 #include "meta/metadata_store.h"
@@ -15,9 +16,11 @@ namespace lakestream {
 /// Thread safety: any thread.
 class ChangeHub {
  public:
-  static constexpr int kSlots = 1024;
+  static constexpr int kSlots = 1 << 18;
+  /// Other processes report their changes only by a slot's remainder modulo this.
+  static constexpr int kSharedSlots = 1024;
 
-  explicit ChangeHub(Executor& executor) : executor_(executor) {}
+  explicit ChangeHub(Executor& executor) : executor_(executor), changes_(kSlots) {}
 
   static int SlotOf(const Partition& partition);
 
@@ -28,17 +31,25 @@ class ChangeHub {
   std::shared_ptr<Event> Watch(int slot, std::uint64_t seen);
 
   void Touch(const std::vector<int>& slots);
+  /// Touches every slot with one of these remainders.
+  void TouchShared(const std::vector<int>& remainders);
   void TouchAll();
 
  private:
-  struct Slot {
+  struct SharedSlot {
     std::uint64_t changes = 0;
-    std::shared_ptr<Event> next;
+    std::unordered_map<int, std::shared_ptr<Event>> waits;  ///< by slot
   };
+
+  SharedSlot& SharedOf(int slot) { return shared_[static_cast<std::size_t>(slot % kSharedSlots)]; }
+  std::uint64_t HintLocked(int slot) const {
+    return changes_[static_cast<std::size_t>(slot)] + shared_[static_cast<std::size_t>(slot % kSharedSlots)].changes;
+  }
 
   Executor& executor_;
   mutable std::mutex mutex_;
-  std::array<Slot, kSlots> slots_;
+  std::vector<std::uint32_t> changes_;
+  std::array<SharedSlot, kSharedSlots> shared_;
   std::uint64_t total_ = 0;
 };
 

@@ -55,7 +55,7 @@ void ChangePage::Touch(const std::vector<int>& slots) {
   {
     const std::lock_guard lock(mutex_);
     for (const int slot : slots) {
-      const auto at = static_cast<std::size_t>(slot);
+      const auto at = static_cast<std::size_t>(slot % ChangeHub::kSharedSlots);
       shared_->slots[at].fetch_add(1);
       ++slots_[at];
     }
@@ -69,6 +69,21 @@ void ChangePage::TouchAll() {
     shared_->all.fetch_add(1);
     ++all_;
   }
+  Wake();
+}
+
+void ChangePage::NoteCounted(std::uint64_t transaction) {
+  auto before = static_cast<std::uint32_t>(transaction - 1);
+  shared_->counted.compare_exchange_strong(before, static_cast<std::uint32_t>(transaction));
+}
+
+void ChangePage::RepairUncounted(std::uint64_t earlier, std::uint64_t latest) {
+  // Commits may have followed `latest`. A count far beyond it is that of a data file that has been replaced.
+  constexpr std::uint32_t kLaterCommits = 64;
+  const std::uint32_t ahead = shared_->counted.load() - static_cast<std::uint32_t>(earlier);
+  if (ahead <= latest - earlier + kLaterCommits) return;
+  shared_->counted = static_cast<std::uint32_t>(latest);
+  shared_->all.fetch_add(1);
   Wake();
 }
 

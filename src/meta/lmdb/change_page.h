@@ -15,7 +15,7 @@
 namespace lakestream {
 
 /// Memory that all processes of a store share, in DIR/changes: counters of changes, and a futex for those who wait for
-/// one. A hint, no more: a process that dies between its commit and its count is not seen here, and what stands in the
+/// one. A hint, no more: a process that dies between its commit and its count is seen only by RepairUncounted, and what stands in the
 /// file after a crash of the machine means nothing. Thread safety: any thread.
 class ChangePage {
  public:
@@ -28,6 +28,12 @@ class ChangePage {
   /// Tells the other processes that these slots of ChangeHub have changed, and wakes those who wait.
   void Touch(const std::vector<int>& slots);
   void TouchAll();
+
+  /// Call it after the touches of each committed transaction.
+  void NoteCounted(std::uint64_t transaction);
+  /// Touches everything, also for this process, unless all transactions up to `earlier` have been counted. `latest` is
+  /// the newest that is visible now, and `earlier` was a few seconds ago.
+  void RepairUncounted(std::uint64_t earlier, std::uint64_t latest);
 
   struct Others {
     bool all = false;
@@ -47,8 +53,9 @@ class ChangePage {
   struct Shared {
     std::atomic<std::uint32_t> touches;  ///< the futex: changes with every touch, and when somebody closes
     std::atomic<std::uint32_t> all;      ///< times that everything was touched
-    std::array<std::atomic<std::uint32_t>, 14> unused;
-    std::array<std::atomic<std::uint32_t>, ChangeHub::kSlots> slots;
+    std::atomic<std::uint32_t> counted;  ///< the changes of all transactions up to this one have been counted
+    std::array<std::atomic<std::uint32_t>, 13> unused;
+    std::array<std::atomic<std::uint32_t>, ChangeHub::kSharedSlots> slots;
   };
   static_assert(std::atomic<std::uint32_t>::is_always_lock_free && sizeof(std::atomic<std::uint32_t>) == 4);
 
@@ -62,7 +69,7 @@ class ChangePage {
   std::mutex mutex_;
   // What was seen of each counter, or done to it here.
   std::uint32_t all_ = 0;
-  std::array<std::uint32_t, ChangeHub::kSlots> slots_{};
+  std::array<std::uint32_t, ChangeHub::kSharedSlots> slots_{};
 };
 
 }  // namespace lakestream

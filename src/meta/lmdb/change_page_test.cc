@@ -48,6 +48,20 @@ TEST_F(ChangePageTest, EverythingMayBeTouched) {
   EXPECT_FALSE(mine->AwaitOthers(Duration(1)).all);
 }
 
+TEST_F(ChangePageTest, ACommitThatWasNeverCountedTouchesEverything) {
+  const auto mine = Open();
+  const auto theirs = Open();
+  theirs->NoteCounted(1);
+  mine->RepairUncounted(1, 2);
+  EXPECT_FALSE(mine->PollOthers().all);
+  theirs->NoteCounted(3);
+  mine->RepairUncounted(2, 3);
+  EXPECT_TRUE(mine->PollOthers().all);
+  theirs->NoteCounted(4);
+  mine->RepairUncounted(4, 4);
+  EXPECT_FALSE(mine->PollOthers().all);
+}
+
 TEST_F(ChangePageTest, WhatWasBeforeIsNotSeen) {
   const auto mine = Open();
   mine->Touch({7});

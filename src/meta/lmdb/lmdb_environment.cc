@@ -16,6 +16,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "meta/lmdb/file_system.h"
+#include "meta/lmdb/lmdb_ranges.h"
 #include "meta/lmdb/store_check.h"
 #include "runtime/posix/directories.h"
 #include "runtime/posix/posix.h"
@@ -30,6 +31,8 @@ constexpr Duration kCloseLook = std::chrono::milliseconds(5);
 constexpr int kMaxReopens = 300;
 constexpr int kMaxMapRounds = 100;
 constexpr Duration kLongestWait = std::chrono::seconds(1);
+/// A lost hint is repaired by the second check after it, so within 8 s.
+constexpr Duration kCountCheckInterval = std::chrono::seconds(3);
 constexpr Duration kReapTime = std::chrono::seconds(2);
 
 bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
@@ -412,6 +415,29 @@ Task<Status> LmdbEnvironment::CopyTo(OpContext context, std::string file) {
   co_return Unavailable("the LMDB map keeps being resized; try again");
 }
 
+Task<Status> LmdbEnvironment::ReadRanges(OpContext context, RangeReading read) {
+  auto attempt = [self = shared_from_this(), read = std::move(read)]() -> Result<bool> {
+    {
+      const LmdbMap::ReadScope snapshot(*self->map_);
+      if (snapshot.rc() == MDB_MAP_RESIZED) return false;
+      if (snapshot.rc() != 0) return LmdbError(snapshot.rc(), "the metadata cannot be copied");
+      LS_TRY(ReadLmdbRanges(snapshot.txn(), read));
+    }
+    // As for a whole copy.
+    if (self->no_sync_) LS_TRY(self->no_sync_->SyncFileSystem());
+    LS_TRY(self->map_->CheckFile());
+    return true;
+  };
+  for (int round = 0; round < kMaxMapRounds; ++round) {
+    LS_CO_TRY(context.Check(runtime_.Now()));
+    auto reading = RunBlocking(runtime_, attempt);
+    LS_CO_ASSIGN(const bool done, co_await reading);
+    if (done) co_return OkStatus();
+    LS_CO_TRY(co_await FollowMap(context));
+  }
+  co_return Unavailable("the LMDB map keeps being resized; try again");
+}
+
 Result<bool> LmdbEnvironment::CopySnapshot(const std::string& file) {
   const UniqueFd target = OpenAt(AT_FDCWD, file, O_WRONLY | O_CREAT | O_TRUNC, 0640);
   if (!target.valid()) return ErrnoStatus(errno, "the copy's file cannot be made", file);
@@ -480,7 +506,7 @@ static void TouchHub(ChangeHub& hub, const ChangePage::Others& others) {
   if (others.all) {
     hub.TouchAll();
   } else if (!others.slots.empty()) {
-    hub.Touch(others.slots);
+    hub.TouchShared(others.slots);
   }
 }
 
@@ -492,11 +518,20 @@ void LmdbEnvironment::FollowOthers() {
   if (following_.exchange(true)) return;
   const std::weak_ptr<LmdbEnvironment> weak = weak_from_this();
   runtime_.blocking.Submit([weak, page = page_] {
+    std::optional<std::uint64_t> earlier;
+    MonotonicTime next_check;
     while (!page->closed()) {
       const ChangePage::Others others = page->AwaitOthers(kLongestWait);
       const std::shared_ptr<LmdbEnvironment> self = weak.lock();
       if (!self) return;
       TouchHub(self->hub_, others);
+      if (self->runtime_.Now() < next_check) continue;
+      next_check = self->runtime_.Now() + kCountCheckInterval;
+      const LmdbMap::ReadScope newest(*self->map_);
+      if (newest.rc() != 0) continue;
+      const std::uint64_t latest = mdb_txn_id(newest.txn().raw());
+      if (earlier) page->RepairUncounted(*earlier, latest);
+      earlier = latest;
     }
   });
 }

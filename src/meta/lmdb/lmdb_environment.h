@@ -15,6 +15,7 @@
 #include "meta/lmdb/lmdb_writer.h"
 #include "meta/lmdb/no_sync_mark.h"
 #include "meta/lmdb/session_locks.h"
+#include "meta/metadata_admin.h"
 #include "runtime/runtime.h"
 
 namespace lakestream {
@@ -55,6 +56,7 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
   Task<Result<std::uint64_t>> Verify(OpContext context, std::uint64_t max_records);
   /// As LmdbMetadataStore::CopyTo and ::ClaimCopy.
   Task<Status> CopyTo(OpContext context, std::string file);
+  Task<Status> ReadRanges(OpContext context, RangeReading read);
   Task<Result<std::uint64_t>> ClaimCopy(OpContext context, std::int64_t least_version, std::int64_t skip);
   /// As LmdbMetadataStore::SessionProcesses.
   Task<Result<std::vector<std::int64_t>>> SessionProcesses();

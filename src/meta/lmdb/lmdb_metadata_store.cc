@@ -109,6 +109,11 @@ Task<Status> LmdbMetadataStore::CopyTo(OpContext context, std::string file) {
   co_return co_await environment_->CopyTo(std::move(context), std::move(file));
 }
 
+Task<Status> LmdbMetadataStore::ReadRanges(OpContext context, RangeReading read) {
+  LS_CO_TRY(Enter(context));
+  co_return co_await environment_->ReadRanges(std::move(context), std::move(read));
+}
+
 Task<Result<std::uint64_t>> LmdbMetadataStore::ClaimCopy(OpContext context, std::int64_t least_version,
                                                          std::int64_t skip) {
   LS_CO_TRY(Enter(context));
@@ -359,6 +364,7 @@ MetadataCapabilities LmdbMetadataStore::capabilities() const {
   capabilities.guarded_writes = true;
   capabilities.definite_answers = !environment_->writer().replicated();
   capabilities.embedded = true;
+  capabilities.complete_hints = true;
   capabilities.staging = environment_->staging();
   return capabilities;
 }

@@ -58,6 +58,7 @@ class LmdbMetadataStore final : public MetadataStore, public MetadataAdmin {
   /// they free no space meanwhile. Takes no write lock. VerifyLmdbCopy checks it. Errors: fenced (the store was moved
   /// away, so that others may write elsewhere), unavailable, resource_exhausted.
   Task<Status> CopyTo(OpContext context, std::string file) override;
+  Task<Status> ReadRanges(OpContext context, RangeReading read) override;
   /// Of a copy that nobody else has open: ends every session, whoever held it in the original, and lets the next
   /// version be greater than all that were used, than `least_version`, and by `skip` more. One transaction. Gives the
   /// number of sessions. Requires: 0 or more of both.

@@ -294,6 +294,7 @@ void LmdbWriter::AfterCommit(WriteTxn& work, const Batch& batch) {
     hub_.Touch(work.touched());
     page_.Touch(work.touched());
   }
+  page_.NoteCounted(work.number());
 }
 
 void LmdbWriter::AfterFailure(const Batch& batch, int rc, bool committing) {

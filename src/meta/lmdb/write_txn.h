@@ -75,6 +75,8 @@ class WriteTxn {
   /// Last: stores the counters.
   int Finish();
 
+  /// Its number, once Finish has been called.
+  std::uint64_t number() const { return counters_.transaction; }
   /// The transaction is committed: what Apply did is true.
   void Committed();
 

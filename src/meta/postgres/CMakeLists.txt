@@ -3,6 +3,7 @@ find_path(LIBPQ_INCLUDE_DIR libpq-fe.h PATH_SUFFIXES postgresql REQUIRED)
 lakestream_library(meta_postgres
   SOURCES call.cc client.cc connection.cc continuity.cc continuity_machine.cc hints.cc postgres_admin.cc
     postgres_metadata_store.cc postgres_options.cc routines.cc schema.cc session_keeper.cc vacuum.cc witness.cc
+    hint_log.cc postgres_ranges.cc
   DEPS meta
   PRIVATE_DEPS fmt::fmt meta_lmdb runtime_posix -ldl
   SYSTEM_INCLUDES ${LIBPQ_INCLUDE_DIR})

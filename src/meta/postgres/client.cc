@@ -11,7 +11,17 @@
 namespace lakestream::postgres {
 namespace {
 
-constexpr int kReaders = 2;
+/// A read of more records than this is a scan or a bulk lookup.
+constexpr std::int64_t kMaxSmallReadRecords = 400;
+
+/// Each has a thread here and a backend in the server.
+int ReaderCount() { return std::clamp(static_cast<int>(std::thread::hardware_concurrency()) / 4, 2, 4); }
+
+bool IsBulkRead(const std::shared_ptr<Call>& call) {
+  std::int64_t records = 0;
+  for (const Lookup& lookup : call->lookups) records += lookup.limit;
+  return records > kMaxSmallReadRecords;
+}
 
 Status Stopped() { return Unavailable("the metadata store has stopped"); }
 
@@ -32,6 +42,7 @@ Client::Client(Runtime& runtime, const PostgresOptions& options, const OpenedSch
                std::unique_ptr<Connection> writer)
     : runtime_(runtime),
       options_(options),
+      readers_(ReaderCount()),
       stop_(std::move(stop)),
       sender_tag_(runtime.random.Uuid().substr(0, kSenderTagBytes)),
       hints_(runtime.executor),
@@ -43,7 +54,7 @@ Client::Client(Runtime& runtime, const PostgresOptions& options, const OpenedSch
       vacuum_(options, runtime.clock, stop_.get()) {
   keeper_.OnShutdown([this] { continuity_.NoteShutdown(); });
   connections_.push_back(std::move(writer));
-  for (int i = 0; i < kReaders; ++i) {
+  for (int i = 0; i < readers_; ++i) {
     connections_.push_back(std::make_unique<Connection>(options, runtime.clock, stop_.get()));
   }
   for (const std::unique_ptr<Connection>& connection : connections_) {
@@ -122,6 +133,7 @@ void Client::ScheduleLocked(Call::Kind kind) {
 
 bool Client::HasWork(Role role) {
   if (QueueOf(role).empty()) return false;
+  if (role == Role::kReader && !MayReadInBulk() && std::ranges::all_of(QueueOf(role), IsBulkRead)) return false;
   // The response may still settle an abandoned staged put.
   if (role == Role::kWriter) return !(stager_sending_ && LaneOf(Role::kStager).in_doubt);
   return !InDoubt() && (role == Role::kReader || (!stager_held_ && !continuity_.Due()));
@@ -235,13 +247,24 @@ void Client::Finish(const Batch& batch, const Status& status) {
 void Client::Read(Connection& connection) {
   MutexLock lock(mutex_);
   if (InDoubt()) return;
-  const Batch batch = Take(QueueOf(Role::kReader));
+  // Small reads share no statement with bulk reads, and one connection is always left to them.
+  Queue& queue = QueueOf(Role::kReader);
+  const bool bulk = !queue.empty() && IsBulkRead(queue.front()) && MayReadInBulk();
+  const auto others =
+      std::ranges::stable_partition(queue, [bulk](const auto& call) { return IsBulkRead(call) == bulk; });
+  const Queue later(others.begin(), others.end());
+  queue.erase(others.begin(), others.end());
+  const Batch batch = Take(queue);
+  queue.insert(queue.begin(), later.begin(), later.end());
+  bulk_reads_ += bulk ? 1 : 0;
+  if (!queue.empty()) WakeupOf(Role::kReader).notify_one();
   lock.unlock();
   const Status status = RunLookups(connection, batch, [this, &batch] {
     const MutexLock held(mutex_);
     return std::ranges::all_of(batch, [](const auto& call) { return call->state == Call::State::kAbandoned; });
   });
   lock.lock();
+  bulk_reads_ -= bulk ? 1 : 0;
   Finish(batch, status);
 }
 

@@ -19,8 +19,8 @@
 
 namespace lakestream::postgres {
 
-/// Runs calls on connections that each have a thread: one writes, two read, one keeps sessions (docs/adr/0037). With
-/// staging, a fifth sends the puts that carry a staged record, and a sixth vacuums.
+/// Runs calls on connections that each have a thread: one writes, two to four read, one keeps sessions (docs/adr/0037).
+/// With staging, another sends the puts that carry a staged record, and one vacuums.
 ///
 /// When the outcome of a write becomes unknown, no later call is sent on any of them until the writer has resumed. That
 /// waits for running statements, refuses late ones, and proves that whatever is visible has been replicated.
@@ -68,6 +68,7 @@ class Client {
   void ScheduleLocked(Call::Kind kind) LS_REQUIRES(mutex_);
   bool HasWork(Role role) LS_REQUIRES(mutex_);
 
+  bool MayReadInBulk() const LS_REQUIRES(mutex_) { return bulk_reads_ < readers_ - 1; }
   bool InDoubt() LS_REQUIRES(mutex_) { return LaneOf(Role::kWriter).in_doubt || LaneOf(Role::kStager).in_doubt; }
   /// Wakes the threads that have calls, after a change that may let them send.
   void Wake() LS_REQUIRES(mutex_);
@@ -82,6 +83,7 @@ class Client {
 
   Runtime& runtime_;
   const PostgresOptions options_;
+  const int readers_;
   const UniqueFd stop_;
   const std::string sender_tag_;
   Hints hints_;
@@ -93,6 +95,7 @@ class Client {
   Mutex mutex_;
   std::array<std::condition_variable, 3> wakeups_;
   std::array<Lane, 3> lanes_ LS_GUARDED_BY(mutex_);
+  int bulk_reads_ LS_GUARDED_BY(mutex_) = 0;  ///< in flight
   bool stopped_ LS_GUARDED_BY(mutex_) = false;
   bool stager_sending_ LS_GUARDED_BY(mutex_) = false;
   bool stager_held_ LS_GUARDED_BY(mutex_) = false;

@@ -1,10 +1,14 @@
 #include "meta/postgres/postgres_admin.h"
 
+#include <unistd.h>
+
 #include <deque>
 
 #include "base/try.h"
+#include "meta/change_file.h"
 #include "meta/lmdb/lmdb_snapshot.h"
 #include "meta/postgres/call.h"
+#include "meta/postgres/postgres_ranges.h"
 #include "meta/postgres/schema.h"
 #include "meta/postgres/vacuum.h"
 
@@ -16,6 +20,7 @@ using postgres::Parameters;
 using postgres::Rows;
 
 constexpr Duration kBulkTimeout = std::chrono::hours(1);
+constexpr std::int64_t kMaxOneSnapshotBytes = std::int64_t{2} << 20;
 
 // Writers read the table "store" first. So its lock waits for running writes, and later ones see what was changed.
 constexpr std::string_view kBeginAlone = "begin isolation level read committed; call @.prepare(); lock table @.store;";
@@ -153,13 +158,47 @@ Result<std::int64_t> ExportSnapshot(Connection& connection, const RecordSink& si
   return next.Int(0, 0);
 }
 
+/// Reads the records without a snapshot, and then only their changes within one.
+Status ExportWithBriefSnapshot(Connection& connection, const std::string& file, const RecordSink& observer) {
+  const std::string path = file + ".changes";
+  const auto copy = [&]() -> Status {
+    ChangeWriter writer(path);
+    LS_TRY(postgres::ReadRanges(
+        connection, [&](RangeReader& store) { return RangeSummary().CopyChanges(store, writer, nullptr); }));
+    LS_TRY(writer.Finish(""));
+    ChangeFiles changes;
+    LS_TRY(changes.Add(path));
+    const RecordSource source = [&](const RecordSink& sink) {
+      return changes.Apply(nullptr, [&](const SnapshotRecord& record) {
+        if (observer) LS_TRY(observer(record));
+        return sink(record);
+      });
+    };
+    return WriteLmdbCopy(file, source, [&changes] { return changes.staging(); });
+  };
+  Status copied = copy();
+  ::unlink(path.c_str());
+  return copied;
+}
+
 }  // namespace
+
+Status ReadPostgresRanges(const PostgresOptions& options, const Clock& clock, const RangeReading& read) {
+  Connection connection(options, clock);
+  LS_TRY(postgres::OpenSchema(connection, false).status());
+  connection.set_timeout(kBulkTimeout);
+  return postgres::ReadRanges(connection, read);
+}
 
 Status ExportPostgres(const PostgresOptions& options, const Clock& clock, const std::string& file,
                       const RecordSink& observer) {
   Connection connection(options, clock);
-  LS_TRY(postgres::OpenSchema(connection, false).status());
+  LS_ASSIGN(const postgres::OpenedSchema schema, postgres::OpenSchema(connection, false));
   connection.set_timeout(kBulkTimeout);
+  // A snapshot keeps vacuum from freeing staged records.
+  LS_ASSIGN(const Rows size, connection.Run("select pg_table_size('@.records')"));
+  if (schema.staging && size.Int(0, 0) > kMaxOneSnapshotBytes)
+    return ExportWithBriefSnapshot(connection, file, observer);
   LS_TRY(connection.RunScript("begin isolation level repeatable read read only"));
   LS_ASSIGN(const Rows layout, connection.Run("select layout from @.store"));
   const RecordSource source = [&](const RecordSink& sink) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "meta/metadata_admin.h"
 #include "meta/postgres/postgres_options.h"
 #include "meta/snapshot_record.h"
 #include "runtime/clock.h"
@@ -16,6 +17,9 @@ namespace lakestream {
 /// record. Other clients are not blocked.
 Status ExportPostgres(const PostgresOptions& options, const Clock& clock, const std::string& file,
                       const RecordSink& observer = nullptr);
+
+/// As MetadataAdmin::ReadRanges.
+Status ReadPostgresRanges(const PostgresOptions& options, const Clock& clock, const RangeReading& read);
 
 enum class ImportMode : std::uint8_t {
   kIntoEmpty,  ///< fails with already_exists if the store has records

@@ -247,6 +247,7 @@ class Store final : public MetadataStore, public MetadataAdmin {
     capabilities.guarded_writes = true;
     capabilities.max_clock_skew = std::chrono::seconds(5);
     capabilities.staging = staging_;
+    capabilities.complete_hints = true;
     return capabilities;
   }
 
@@ -255,6 +256,12 @@ class Store final : public MetadataStore, public MetadataAdmin {
   Task<Status> CopyTo(OpContext /*context*/, std::string file) override {
     return RunBlocking(
         runtime_, std::function<Status()>([this, file] { return ExportPostgres(options_, runtime_.clock, file); }));
+  }
+
+  Task<Status> ReadRanges(OpContext /*context*/, RangeReading read) override {
+    return RunBlocking(runtime_, std::function<Status()>([this, read = std::move(read)] {
+                         return ReadPostgresRanges(options_, runtime_.clock, read);
+                       }));
   }
 
   Task<Result<std::uint64_t>> Verify(OpContext /*context*/) override {

@@ -107,11 +107,25 @@ begin
   set local lock_timeout = '5s';
 end $$;
 
+-- Keeps the hints of the running transaction, and returns its notification. That ends with "!" and the entry's number,
+-- in five digits of base 64, which an earlier release takes for two more slots.
+create or replace function @.log_hints(p_hints bytea) returns bytea language plpgsql as $$
+declare v_number int8 := nextval('@.hint_numbers');
+begin
+  insert into @.hints values (v_number, p_hints);
+  if p_hints = '' then return p_hints; end if;
+  return p_hints || textsend('!' || chr(48 + (v_number >> 24 & 63)::int4) || chr(48 + (v_number >> 18 & 63)::int4)
+    || chr(48 + (v_number >> 12 & 63)::int4) || chr(48 + (v_number >> 6 & 63)::int4) || chr(48 + (v_number & 63)::int4));
+end $$;
+
 -- Runs after the commit, because NOTIFY would make all commits of the server wait for each other.
 create or replace function @.announce(p_hints bytea) returns void language plpgsql as $$
 begin
   set local synchronous_commit = off;
-  perform nextval('@.changes');
+  if nextval('@.changes') % 1000 = 0 then
+    delete from @.hints where number in (
+      select number from @.hints where number < (select last_value - 20000 from @.hint_numbers) for update skip locked);
+  end if;
   if pg_notification_queue_usage() < 0.5 then perform pg_notify(btrim('@', '"'), convert_from(p_hints, 'SQL_ASCII')); end if;
 end $$;
 
@@ -138,10 +152,11 @@ begin
     with gone as (delete from @.records where session = any(v_ended) returning hint)
     select string_agg(distinct hint, '') into v_hints from gone;
   end if;
-  commit;
   if v_hints is not null then
-    perform @.announce(case when length(v_hints) < 7500 then '--------'::bytea || v_hints else '' end);
+    v_hints := @.log_hints(case when length(v_hints) < 7500 then '--------'::bytea || v_hints else '' end);
   end if;
+  commit;
+  if v_hints is not null then perform @.announce(v_hints); end if;
 end $$;
 
 -- Waits for this writer's running writes, refuses its late ones, and compares commit counts: first its own two, then
@@ -448,6 +463,7 @@ begin
   results := @.take_turn(p_generation, p_server, p_writer, p_turn, p_other_turn, p_witnessed, p_coordination, p_held,
     p_stripes, p_locks, p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_owners, p_extras, p_staged_key,
     p_staged_value);
+  p_hints := @.log_hints(p_hints);
   commit;
   -- An error now would look like a failed write, and hints may be lost.
   begin
@@ -522,6 +538,7 @@ begin
   call @.prepare();
   results := @.apply(p_generation, p_trust, p_token, p_writes, p_held, p_stripes, p_kinds, p_keys, p_values, p_first,
     p_second, p_guards, p_owners, p_extras);
+  p_hints := @.log_hints(p_hints);
   commit;
   begin
     perform @.announce(p_hints);
@@ -540,7 +557,5 @@ std::string RoutinesScript() {
   }
   return script;
 }
-
-std::string ServerStateScript() { return std::string(kServerStateRoutine); }
 
 }  // namespace lakestream::postgres

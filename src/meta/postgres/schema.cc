@@ -6,7 +6,7 @@
 namespace lakestream::postgres {
 namespace {
 
-constexpr std::int64_t kRevision = 4;
+constexpr std::int64_t kRevision = 5;
 /// This one is enough for writing.
 constexpr std::int64_t kRequiredRevision = 3;
 
@@ -80,7 +80,27 @@ begin
 end $$;
 )sql";
 
-constexpr std::string_view kLastRevision = "update @.store set revision = 4 where revision < 4;";
+// It begins by locking the store's row, so that two upgrades take turns. The new relations get the owner and the grants
+// of "records" and "changes".
+constexpr std::string_view kLastRevision = R"sql(
+update @.store set revision = greatest(revision, 5);
+do $$
+declare g record;
+begin
+  execute format('set local role %s', (select relowner::regrole from pg_class where oid = '@.records'::regclass));
+  if to_regclass('@.hints') is not null then return; end if;
+  -- After a crash its entries are missing, which makes clients change every hint.
+  create unlogged table @.hints (number int8 primary key, notification bytea not null) with (vacuum_truncate = off);
+  alter table @.hints alter notification set storage plain;
+  create sequence @.hint_numbers cache 1;
+  for g in select grantee, privilege_type, case relkind when 'S' then '@.hint_numbers' else '@.hints' end added
+      from pg_class, aclexplode(relacl)
+      where oid in ('@.records'::regclass, '@.changes'::regclass) and grantee <> relowner loop
+    execute format('grant %s on %s to %s', g.privilege_type, g.added,
+      case when g.grantee = 0 then 'public' else g.grantee::regrole::text end);
+  end loop;
+end $$;
+)sql";
 
 constexpr std::string_view kFirstHistory = "update @.store set history = @.history(), accepted = @.server();";
 
@@ -122,9 +142,11 @@ Result<OpenedSchema> OpenSchema(Connection& connection, bool create) {
   LS_ASSIGN(bool exists, SchemaExists(connection));
   if (!exists && !create) return NotFound("the PostgreSQL database has no metadata store");
   if (!exists) {
-    const Status created = connection.RunScript(
-        std::string(kFirstTables).append(kAddedTables).append(RoutinesScript()).append(kFirstHistory) +
-        std::string(kLastRevision));
+    const Status created = connection.RunScript(std::string(kFirstTables)
+                                                    .append(kAddedTables)
+                                                    .append(kLastRevision)
+                                                    .append(RoutinesScript())
+                                                    .append(kFirstHistory));
     // Another process may have been faster.
     LS_ASSIGN(exists, SchemaExists(connection));
     if (!exists && created.code() != StatusCode::kPermissionDenied) LS_TRY(created);
@@ -143,14 +165,14 @@ Status UpgradeSchema(Connection& connection) {
   if (store.revision >= kRevision && !store.renamed) return OkStatus();
   if (store.revision > kRevision) return Unimplemented("the PostgreSQL schema was renamed; use a newer release");
   if (store.revision >= kRequiredRevision && !store.renamed) {
-    // It locks no table, and a role that does not own the routine goes on without it.
+    // It locks no table, and a role that does not own the schema goes on without it.
     const std::string script =
         std::string(kReadCommitted).append("set local lock_timeout = '2s';").append(kLastRevision);
-    const Status replaced = connection.RunScript(script + ServerStateScript());
+    const Status replaced = connection.RunScript(script + RoutinesScript());
     return connection.is_open() ? OkStatus() : replaced;
   }
   const Status upgraded = connection.RunScript(
-      std::string(kReadCommitted).append(kAddedTables).append(RoutinesScript()).append(kLastRevision));
+      std::string(kReadCommitted).append(kAddedTables).append(kLastRevision).append(RoutinesScript()));
   if (upgraded.code() != StatusCode::kPermissionDenied) return upgraded.With("step", "upgrading the schema");
   return upgraded.With("remedy", "run \"lakestream doctor\" once as the owner of the schema, which upgrades it");
 }

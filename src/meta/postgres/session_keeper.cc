@@ -37,7 +37,10 @@ void SessionState::Renewed(BootTime requested) {
 }
 
 SessionKeeper::SessionKeeper(const Clock& clock, Hints& hints, Setup setup)
-    : clock_(clock), hints_(hints), setup_(std::move(setup)), connection_(setup_.options, clock, setup_.stop_fd) {
+    : clock_(clock),
+      setup_(std::move(setup)),
+      hints_(clock, hints, setup_.sender_tag),
+      connection_(setup_.options, clock, setup_.stop_fd) {
   connection_.set_timeout(std::min(kHeartbeatTimeout, setup_.options.request_timeout));
   // Subscribing changes every hint, so it is better done before anyone has read one. Step retries after a failure.
   (void)Subscribe();
@@ -83,10 +86,8 @@ void SessionKeeper::Step() {
     if (status.ok() || !sessions.empty()) failures_.Note(status);
   }
   const Duration left = last_heartbeat_ + interval - clock_.Monotonic();
-  connection_.Listen(std::clamp(left, Duration::zero(), kLongestStep), [this](std::string_view payload) {
-    if (payload.size() < kSenderTagBytes) return hints_.ChangeAll();
-    if (!payload.starts_with(setup_.sender_tag)) hints_.Change(payload.substr(kSenderTagBytes));
-  });
+  connection_.Listen(std::clamp(left, Duration::zero(), kLongestStep),
+                     [this](std::string_view payload) { hints_.OnNotification(payload); });
 }
 
 Status SessionKeeper::Subscribe() {
@@ -99,8 +100,8 @@ Status SessionKeeper::Subscribe() {
     LogMessage(LogLevel::kWarning, "PostgreSQL refused LISTEN, so changes are polled", listening);
     polling_ = true;
   }
+  LS_TRY(hints_.Restart(connection_));
   subscribed_ = connection_.generation();
-  hints_.ChangeAll();
   return OkStatus();
 }
 
@@ -129,8 +130,8 @@ Status SessionKeeper::Heartbeat(const std::vector<std::shared_ptr<SessionState>>
     }
   }
   if (rows.Int(0, 1) > 0 && !setup_.options.read_only) setup_.on_expired();
-  if (std::exchange(changes_, rows.Int(0, 2)) != rows.Int(0, 2) && polling_) hints_.ChangeAll();
-  return writer ? Report(rows) : OkStatus();
+  if (writer) LS_TRY(Report(rows));
+  return hints_.CatchUp(connection_, rows.Int(0, 2), !polling_);
 }
 
 Status SessionKeeper::Report(const Rows& heartbeat) {

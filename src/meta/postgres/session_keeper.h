@@ -12,6 +12,7 @@
 #include "base/mutex.h"
 #include "meta/postgres/connection.h"
 #include "meta/postgres/continuity_machine.h"
+#include "meta/postgres/hint_log.h"
 #include "meta/postgres/hints.h"
 #include "meta/postgres/schema.h"
 
@@ -75,15 +76,14 @@ class SessionKeeper {
   Status Report(const Rows& heartbeat);
 
   const Clock& clock_;
-  Hints& hints_;
   const Setup setup_;
+  HintLog hints_;
 
   Connection connection_;
   std::uint64_t subscribed_ = 0;  ///< the generation of the connection that was last subscribed
   std::uint64_t observed_ = 0;    ///< likewise, last observed
   bool polling_ = false;
   FailureLog failures_{"sessions in PostgreSQL cannot be renewed", LogLevel::kInfo};
-  std::int64_t changes_ = 0;
   MonotonicTime last_heartbeat_;
   MonotonicTime last_renewal_;
 

@@ -15,6 +15,10 @@ constexpr Duration kMaxRegexInterval = std::chrono::minutes(1);
 // A member that waits for partitions polls faster, which shortens the time that nobody reads them.
 constexpr Duration kWaitingHeartbeatInterval = std::chrono::milliseconds(500);
 
+// Each new epoch of a member rewrites the group's record. In a larger group, a member whose partitions stay the same
+// therefore keeps its epoch.
+constexpr std::size_t kMaxEagerMembers = 16;
+
 std::optional<PartitionList> OwnedIn(const wire::ConsumerGroupHeartbeatRequest& request) {
   if (!request.topic_partitions) return std::nullopt;
   PartitionList owned;
@@ -276,12 +280,15 @@ void ConsumerGroup::Assign() {
 }
 
 bool ConsumerGroup::Reconciled(const ConsumerMember& member) const {
-  return member.epoch == state_.assignment_epoch && member.revoking.empty() &&
-         member.assigned.size() == member.target.size();
+  if (!member.revoking.empty() || member.assigned.size() != member.target.size()) return false;
+  if (member.epoch == state_.assignment_epoch) return true;
+  return member.epoch > 0 && !member.classic() &&
+         std::ranges::equal(member.assigned, member.target, {}, &HeldPartitions::value_type::first);
 }
 
 bool ConsumerGroup::Reconcile(Step& step, ConsumerMember& member, const std::optional<PartitionList>& owned) {
-  if (Reconciled(member) || MayOwnAny(owned, member.revoking)) return false;
+  const bool keeps_epoch = member.epoch == state_.assignment_epoch || state_.members.size() > kMaxEagerMembers;
+  if ((keeps_epoch && Reconciled(member)) || MayOwnAny(owned, member.revoking)) return false;
   if (!member.revoking.empty()) step.changed = true;
   Release(member.revoking);
   member.rebalance_deadline = kNever;

@@ -59,6 +59,7 @@ class GroupAssembler {
     if (record.key == RecordKey(key_, kMembershipRecord)) {
       stored_.versions[kMembershipRecord] = record.version;
       Result<GroupRecord> decoded = DecodeGroupRecord(record.value, room_);
+      if (decoded.ok()) stored_.id = std::move(decoded->id);
       if (decoded.ok()) stored_.group = std::move(decoded->group);
       return Note(decoded.status(), record);
     }
@@ -203,6 +204,19 @@ Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::s
   const OpContext decoding = OpContext().WithCancel(context.cancel);
   LS_CO_TRY(co_await DecodeAll(decoding, page.records, account, add));
   co_return listed;
+}
+
+Task<Result<std::vector<GroupKey>>> GroupStore::ListKeys(OpContext context, int slot) const {
+  constexpr int kKeysPerPage = 1000;
+  const std::string prefix = MembershipPrefix(slot);
+  const KeyRange range{SlotPartition(slot), prefix + "0", prefix + "g"};
+  std::vector<GroupKey> keys;
+  for (std::optional<std::string> cursor = ""; cursor;) {
+    LS_CO_ASSIGN(KeyPage page, co_await metadata_.List(context, range, *cursor, kKeysPerPage));
+    for (const std::string& key : page.keys) keys.push_back(GroupKey{slot, key.substr(prefix.size())});
+    cursor = std::move(page.next);
+  }
+  co_return keys;
 }
 
 Task<Result<std::size_t>> GroupStore::CountMembers(OpContext context, GroupKey key) const {

@@ -40,6 +40,7 @@ inline constexpr std::int32_t kMembershipRecord = -1;
 using RecordVersions = std::map<std::int32_t, std::int64_t>;
 
 struct StoredGroup {
+  std::string id;  ///< empty if its record is missing or damaged
   Group group;
   RecordVersions versions;
   /// Set if a record cannot be decoded. The group then appears empty, and should only be deleted.
@@ -79,6 +80,9 @@ class GroupStore {
   /// skipped. Errors: resource_exhausted, and the store's.
   Task<Result<GroupListPage>> List(OpContext context, int slot, std::string cursor, int limit,
                                    const GroupReadAccount& account) const;
+
+  /// The keys of all groups of the slot.
+  Task<Result<std::vector<GroupKey>>> ListKeys(OpContext context, int slot) const;
 
   /// The members of a stored group; none if its record is damaged. Errors: not_found if it has no records at all.
   Task<Result<std::size_t>> CountMembers(OpContext context, GroupKey key) const;

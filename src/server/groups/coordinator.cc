@@ -234,6 +234,17 @@ Task<ErrorCode> Coordinator::FindSlot(OpContext context, int index, std::shared_
   }
 }
 
+Task<Status> Coordinator::VisitOffsets(OpContext context, int slot, const OffsetsCache::Visitor& visit) {
+  std::shared_ptr<GroupSlot> serving;
+  {
+    const MutexLock lock(mutex_);
+    serving = StateOf(slot).serving;
+  }
+  if (serving && serving->serving()) co_return co_await serving->stored_offsets().Visit(context, visit);
+  OffsetsCache once(shared_, slot);
+  co_return co_await once.Visit(context, visit);
+}
+
 Task<Outcome> Coordinator::Execute(const RequestContext& request, std::string group_id, GroupOperation operation) {
   operation.user = UserOf(request);
   GroupKey key = GroupKey::Of(group_id);

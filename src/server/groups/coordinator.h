@@ -39,6 +39,9 @@ class Coordinator {
   /// Deletes what transactions are committing for a group that has been deleted.
   Task<ErrorCode> DiscardPendingOffsets(const RequestContext& request, std::string group_id);
 
+  /// As OffsetsCache::Visit.
+  Task<Status> VisitOffsets(OpContext context, int slot, const OffsetsCache::Visitor& visit);
+
   GatewayContext& gateway() { return gateway_; }
   TopicCache& topics() { return shared_.topics; }
   GroupMemory& memory() { return shared_.memory; }

@@ -256,7 +256,10 @@ Task<void> GroupSlot::Run(std::shared_ptr<Entry> entry) {
     if (!round.writes.empty()) {
       context_.records_written += std::ssize(round.writes);
       const OpContext write = OpContext().WithDeadline(runtime.Now() + kStoreTimeout);
+      const bool existed = entry->versions.contains(kMembershipRecord);
       written = co_await context_.store.Write(write, entry->key, std::move(round.writes), entry->versions, session_);
+      stored_offsets_.Forget(entry->key.digest,
+                             !written.ok() || existed != entry->versions.contains(kMembershipRecord));
     }
     if (!FinishRound(*entry, round, written)) co_return;
     context_.offsets_topic.Add(index_, round.user, entry->id, round.offsets);
@@ -384,10 +387,11 @@ ErrorCode GroupSlot::NoteFailure(const Entry& entry, const Status& status) {
 }
 
 Task<Duration> GroupSlot::Maintain(OpContext context) {
-  const Status swept = co_await Sweep(context, next_sweep_);
+  Task<Status> sweep = resumed_ ? ExpireGroups(context) : Sweep(context, SweepKind::kResume);
+  const Status swept = co_await sweep;
   const Duration interval = context_.config.retention_check_interval;
   if (swept.ok()) {
-    next_sweep_ = SweepKind::kExpire;
+    resumed_ = true;
     co_return interval;
   }
   if (!work_.stopping()) LogMessage(LogLevel::kWarning, "cannot scan consumer groups", swept.With("slot", index_));
@@ -410,6 +414,28 @@ GroupOperation GroupSlot::Expiry() {
   return operation;
 }
 
+Task<Status> GroupSlot::ExpireIfDue(OpContext context, bool* topics_refreshed, const GroupOffsets& group) {
+  LS_CO_TRY(context.Check(context_.runtime.Now()));
+  // A topic that is missing after this has been deleted: later commits refresh the cache themselves.
+  if (!std::exchange(*topics_refreshed, true)) LS_CO_TRY(co_await context_.topics.Refresh(context));
+  const auto is_deleted = [this](const GroupOffsets::Committed& offset) { return !context_.topics.Find(offset.topic); };
+  if (ToMillis(context_.runtime.clock.Wall()) < group.expires_ms && std::ranges::none_of(group.offsets, is_deleted)) {
+    co_return OkStatus();
+  }
+  const GroupKey key = GroupKey::Of(group.id);
+  // If the transaction aborts, its consumer goes back to the stored offsets.
+  if (pending_.MayHaveAny(key)) co_return OkStatus();
+  GroupOperation expiry = Expiry();
+  (void)co_await Execute(context, key, group.id, std::move(expiry));
+  co_return co_await SleepFor(context_.runtime, context, kSweepPace);
+}
+
+Task<Status> GroupSlot::ExpireGroups(OpContext context) {
+  bool topics_refreshed = false;
+  const OffsetsCache::Visitor expire = std::bind_front(&GroupSlot::ExpireIfDue, this, context, &topics_refreshed);
+  co_return co_await stored_offsets_.Visit(context, expire);
+}
+
 Task<Status> GroupSlot::CopyGroup(OpContext context, GroupKey key, std::string group_id) {
   std::optional<TopicPartition> next = TopicPartition();
   GroupOperation operation;
@@ -429,8 +455,7 @@ Task<Status> GroupSlot::CopyGroup(OpContext context, GroupKey key, std::string g
 
 // A group for which there is no room is left for a later sweep.
 Task<Status> GroupSlot::Sweep(OpContext context, SweepKind kind) {
-  const bool expire = kind == SweepKind::kExpire;
-  const GroupOperation operation = expire ? Expiry() : GroupOperation();
+  const GroupOperation operation;
   Status result;
   GroupMemory::Charge scan(context_.memory, "", GroupMemory::Charge::Kind::kResponse);
   GroupReadAccount account;
@@ -438,21 +463,16 @@ Task<Status> GroupSlot::Sweep(OpContext context, SweepKind kind) {
   for (std::optional<std::string> cursor = ""; cursor;) {
     const OpContext call = context.WithDeadline(context_.runtime.Now() + kStoreTimeout);
     LS_CO_ASSIGN(GroupListPage page, co_await context_.store.List(call, index_, *cursor, kSweepPageGroups, account));
-    // A topic that is missing after this has been deleted: later commits refresh the cache themselves.
-    if (expire && !page.groups.empty()) LS_CO_TRY(co_await context_.topics.Refresh(context));
     for (const GroupSummary& group : page.groups) {
       if (work_.stopping()) co_return OkStatus();
       if (kind == SweepKind::kResume && group.members == 0) continue;
       const GroupKey key = GroupKey::Of(group.id);
-      // If the transaction aborts, its consumer goes back to the stored offsets.
-      if (expire && pending_.MayHaveAny(key)) continue;
       if (kind == SweepKind::kCopy) {
         const Status copied = co_await CopyGroup(context, key, group.id);
         if (!copied.ok()) result = copied;
         continue;
       }
       (void)co_await Execute(context, key, group.id, operation);
-      if (expire) LS_CO_TRY(co_await SleepFor(context_.runtime, context, kSweepPace));
     }
     cursor = std::move(page.next);
     co_await Yield(context_.runtime);

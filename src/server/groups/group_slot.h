@@ -12,6 +12,7 @@
 #include "runtime/background.h"
 #include "server/group_state/group_memory.h"
 #include "server/group_state/group_store.h"
+#include "server/groups/offsets_cache.h"
 #include "server/groups/offsets_topic.h"
 #include "server/groups/pending_offsets.h"
 #include "server/transactions/transactions.h"
@@ -88,6 +89,7 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
   /// While this holds, the slot has had no later coordinator.
   bool serving() const { return !work_.stopping() && alive(); }
   PendingOffsets& pending() { return pending_; }
+  OffsetsCache& stored_offsets() { return stored_offsets_; }
 
   /// Returns kNone or the state machine's response if the operation completed, and otherwise the error for the client.
   Task<Outcome> Execute(OpContext context, GroupKey key, std::string group_id, GroupOperation operation);
@@ -97,7 +99,6 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
  private:
   enum class SweepKind : std::uint8_t {
     kResume,  ///< loads the groups that have members, so that their timers run
-    kExpire,  ///< applies retention to all groups
     kCopy,
   };
   struct Entry;
@@ -126,12 +127,16 @@ class GroupSlot : public std::enable_shared_from_this<GroupSlot> {
   Task<Status> Sweep(OpContext context, SweepKind kind);
   Task<Status> CopyGroup(OpContext context, GroupKey key, std::string group_id);
   GroupOperation Expiry();
+  /// Applies retention to the groups in which something may have expired.
+  Task<Status> ExpireGroups(OpContext context);
+  Task<Status> ExpireIfDue(OpContext context, bool* topics_refreshed, const GroupOffsets& group);
 
   SlotContext& context_;
   const int index_;
   const std::shared_ptr<MetadataSession> session_;
   const std::int64_t owner_epoch_;
-  SweepKind next_sweep_ = SweepKind::kResume;  // used only by Maintain
+  bool resumed_ = false;  // used only by Maintain
+  OffsetsCache stored_offsets_{context_, index_};
   PendingOffsets pending_;
 
   Mutex mutex_;                                                                            // also guards the entries

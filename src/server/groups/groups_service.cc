@@ -35,24 +35,6 @@ groups::GroupConfig ReadGroupConfig(const Settings& settings) {
   return config;
 }
 
-Task<Result<GroupOffsets>> ReadGroupOffsets(groups::Coordinator& coordinator, OpContext context, std::string id) {
-  using groups::GroupMemory;
-  GroupMemory& memory = coordinator.memory();
-  GroupMemory::Charge charge(memory, "", GroupMemory::Charge::Kind::kResponse);
-  groups::GroupReadAccount account;
-  account.room = [&memory, &charge](std::ptrdiff_t bytes) {
-    return memory.Add(charge, bytes) == GroupMemory::Verdict::kAdded;
-  };
-  const groups::GroupKey key = groups::GroupKey::Of(id);
-  const OpContext call = context.WithDeadline(coordinator.gateway().runtime.Now() + groups::kStoreTimeout);
-  LS_CO_ASSIGN(const groups::StoredGroup stored, co_await coordinator.shared().store.Load(call, key, account));
-  GroupOffsets group{std::move(id), key.digest};
-  stored.group.offsets().ForEach([&group](const groups::TopicPartition& at, const groups::CommittedOffset& committed) {
-    group.offsets.push_back({at.topic, at.partition, committed.offset});
-  });
-  co_return group;
-}
-
 /// Returns once the group's slot is served here.
 Task<Status> AwaitBorrowedSlot(groups::Coordinator& coordinator, const RequestContext& request, std::string id) {
   Runtime& runtime = coordinator.gateway().runtime;
@@ -76,25 +58,9 @@ GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics, Tra
 GroupsService::~GroupsService() = default;
 
 Task<Status> GroupsService::VisitOffsets(OpContext context, const OffsetsVisitor& visit) {
-  constexpr int kPageGroups = 16;
-  GatewayContext& gateway = coordinator_->gateway();
-  const std::shared_ptr<const ClusterView> view = gateway.membership.view();
-  const groups::GroupReadAccount account;
+  const std::shared_ptr<const ClusterView> view = coordinator_->gateway().membership.view();
   for (int slot = 0; slot < groups::kSlots; ++slot) {
-    if (!view->IsSelf(view->CoordinatorOf(slot))) continue;
-    for (std::optional<std::string> cursor = ""; cursor;) {
-      const OpContext call = context.WithDeadline(gateway.runtime.Now() + groups::kStoreTimeout);
-      LS_CO_ASSIGN(groups::GroupListPage page,
-                   co_await coordinator_->shared().store.List(call, slot, *cursor, kPageGroups, account));
-      for (groups::GroupSummary& summary : page.groups) {
-        const Result<GroupOffsets> group = co_await ReadGroupOffsets(*coordinator_, context, std::move(summary.id));
-        if (group.status().code() == StatusCode::kResourceExhausted) continue;
-        LS_CO_TRY(group.status());
-        LS_CO_TRY(co_await visit(*group));
-      }
-      cursor = std::move(page.next);
-      co_await Yield(gateway.runtime);
-    }
+    if (view->IsSelf(view->CoordinatorOf(slot))) LS_CO_TRY(co_await coordinator_->VisitOffsets(context, slot, visit));
   }
   co_return OkStatus();
 }

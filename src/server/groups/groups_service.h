@@ -9,6 +9,7 @@
 
 #include "kafka/protocol/uuid.h"
 #include "server/core/service.h"
+#include "server/groups/group_offsets.h"
 
 namespace lakestream::server {
 
@@ -19,19 +20,6 @@ namespace groups {
 class Coordinator;
 }
 
-/// A group's committed offsets, as they are stored.
-struct GroupOffsets {
-  struct Committed {
-    kafka::protocol::Uuid topic;
-    std::int32_t partition = 0;
-    std::int64_t offset = 0;
-  };
-
-  std::string id;
-  std::string digest;  ///< of the ID, in hexadecimal
-  std::vector<Committed> offsets = {};
-};
-
 /// Consumer groups of both protocols, their committed offsets and their admin APIs.
 class GroupsService final : public Service {
  public:
@@ -39,8 +27,8 @@ class GroupsService final : public Service {
   ~GroupsService() override;
 
   using OffsetsVisitor = std::function<Task<Status>(const GroupOffsets&)>;
-  /// Reads the groups that this gateway coordinates from the store, one at a time, and leaves out those for which there
-  /// is no memory. Errors: those of `visit`, and the store's.
+  /// Visits the groups that this gateway coordinates, as they are stored, and leaves out those for which there is no
+  /// memory. Only those that have changed are read. Errors: those of `visit`, and the store's.
   Task<Status> VisitOffsets(OpContext context, const OffsetsVisitor& visit);
   /// Runs `work` while this gateway coordinates the group, which must have no members. Another gateway's slot is
   /// borrowed as `lakestream group delete` borrows it, which pauses its other groups for a moment.

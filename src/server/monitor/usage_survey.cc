@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <unordered_map>
 #include <utility>
 
 #include "api/engine_access.h"
@@ -30,14 +31,44 @@ constexpr std::size_t kRangesPerCall = 500;
 /// A gateway spends at most this part of its time in surveys.
 constexpr int kSurveyPauseFactor = 10;
 
-/// Reads the range of each log once.
+/// Even with complete hints, a log's size is measured again after this long.
+constexpr Duration kMaxSurveyedAge = std::chrono::hours(2);
+
+}  // namespace
+
+/// What a survey has found out about each log.
+struct UsageSurvey::Measured {
+  struct Log {
+    std::uint64_t hint = 0;  ///< taken before the lookup
+    MonotonicTime at;
+    std::optional<PartitionRange> range;
+    std::optional<std::int64_t> survivor_bytes;  ///< of compaction by key
+  };
+
+  std::unordered_map<LogId, Log> logs;
+};
+
+namespace {
+
+/// Reads the range of each log once, unless the log has not changed since the last survey.
 class SurveyedRanges {
  public:
-  SurveyedRanges(Runtime& runtime, Partitions& partitions) : runtime_(runtime), partitions_(partitions) {}
+  SurveyedRanges(GatewayContext& gateway, Partitions& partitions, std::shared_ptr<const UsageSurvey::Measured> earlier)
+      : runtime_(gateway.runtime), metadata_(gateway.metadata), partitions_(partitions), earlier_(std::move(earlier)) {}
 
   void Want(const TopicPtr& topic, LogId log) {
-    if (ranges_.try_emplace(log).second) wanted_.emplace_back(topic, log);
+    const auto [entry, added] = measured_.logs.try_emplace(log);
+    if (!added) return;
+    entry->second = {metadata_.ChangeHint(Partition::OfLog(log)), runtime_.Now(), std::nullopt, std::nullopt};
+    const auto known = earlier_->logs.find(log);
+    if (known != earlier_->logs.end() && known->second.range && known->second.hint == entry->second.hint &&
+        entry->second.at - known->second.at < kMaxSurveyedAge) {
+      entry->second = known->second;
+    } else {
+      wanted_.emplace_back(topic, log);
+    }
   }
+
   Task<Status> Read(OpContext op) {
     while (!wanted_.empty()) {
       LS_CO_TRY(op.Check(runtime_.Now()));
@@ -46,7 +77,7 @@ class SurveyedRanges {
       for (std::size_t i = 0; i < count; ++i, wanted_.pop_back()) set.Add(wanted_.back().first, wanted_.back().second);
       co_await set.LookUp(op.WithDeadline(runtime_.Now() + kRangesTimeout), true);
       for (const KafkaPartition& partition : set.all()) {
-        if (partition.status().ok()) ranges_[partition.log()] = partition.range();
+        if (partition.status().ok()) measured_.logs[partition.log()].range = partition.range();
       }
       co_await Yield(runtime_);
     }
@@ -54,14 +85,18 @@ class SurveyedRanges {
   }
   /// Nothing if it was not wanted or could not be read.
   std::optional<PartitionRange> Of(LogId log) const {
-    const auto found = ranges_.find(log);
-    return found != ranges_.end() ? found->second : std::nullopt;
+    const auto found = measured_.logs.find(log);
+    return found != measured_.logs.end() ? found->second.range : std::nullopt;
   }
+
+  UsageSurvey::Measured& measured() { return measured_; }
 
  private:
   Runtime& runtime_;
+  MetadataStore& metadata_;
   Partitions& partitions_;
-  std::map<LogId, std::optional<PartitionRange>> ranges_;
+  const std::shared_ptr<const UsageSurvey::Measured> earlier_;
+  UsageSurvey::Measured measured_;
   std::vector<std::pair<TopicPtr, LogId>> wanted_;
 };
 
@@ -116,7 +151,12 @@ struct LagSurvey {
 Task<Result<UsageSnapshot>> UsageSurvey::Measure(OpContext op) const {
   UsageSnapshot usage;
   usage.measured = gateway_.runtime.Now();
-  SurveyedRanges ranges(gateway_.runtime, partitions_);
+  std::shared_ptr<const Measured> earlier;
+  {
+    const MutexLock lock(mutex_);
+    earlier = measured_ != nullptr ? measured_ : std::make_shared<const Measured>();
+  }
+  SurveyedRanges ranges(gateway_, partitions_, std::move(earlier));
   const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
   std::vector<TopicPtr> topics;
   if (options_.max_topics > 0) topics = topics_.List();
@@ -135,11 +175,13 @@ Task<Result<UsageSnapshot>> UsageSurvey::Measure(OpContext op) const {
       if (!range) continue;
       led = true;
       size.bytes += range->stored_size;
-      if (range->start < range->covered) {
+      std::optional<std::int64_t>& survivors = ranges.measured().logs[log].survivor_bytes;
+      if (range->start < range->covered && !survivors) {
         SegmentReader& segments = DeploymentOf(gateway_.catalog).reader().segments();
-        const Result<std::int64_t> survivors = co_await segments.PayloadBytes(op, log, range->start, range->covered);
-        if (survivors.ok()) size.bytes += *survivors;
+        const Result<std::int64_t> bytes = co_await segments.PayloadBytes(op, log, range->start, range->covered);
+        if (bytes.ok()) survivors = *bytes;
       }
+      size.bytes += survivors.value_or(0);
       size.records += range->end - range->start;
     }
     if (led) usage.topics.push_back(std::move(size));
@@ -151,12 +193,15 @@ Task<Result<UsageSnapshot>> UsageSurvey::Measure(OpContext op) const {
     usage.other_topics.records += usage.topics.back().records;
   }
   usage.topics.shrink_to_fit();
-  if (options_.max_lags == 0) co_return usage;
 
   LagSurvey survey{topics_, ranges, usage, options_.max_lags, op};
   const GroupsService::OffsetsVisitor visit = std::bind_front(&LagSurvey::Add, &survey);
-  LS_CO_TRY(co_await groups_.VisitOffsets(op, visit));
+  if (options_.max_lags > 0) LS_CO_TRY(co_await groups_.VisitOffsets(op, visit));
   KeepLargestLags(usage, options_.max_lags);
+  if (gateway_.metadata.capabilities().complete_hints) {
+    const MutexLock lock(mutex_);
+    measured_ = std::make_shared<const Measured>(std::move(ranges.measured()));
+  }
   co_return usage;
 }
 
@@ -177,7 +222,7 @@ Task<Duration> UsageSurvey::MeasureIfWanted(OpContext op) {
   {
     const MutexLock lock(mutex_);
     if (started >= wanted_until_) {
-      latest_ = nullptr;
+      if (std::exchange(latest_, nullptr) != nullptr) measured_ = nullptr;
       co_return std::min(kSurveyPoll, options_.interval);
     }
   }

@@ -38,7 +38,7 @@ struct UsageSnapshot {
 };
 
 /// Measures a UsageSnapshot in the background, but only while somebody asks for it: a survey reads the metadata store
-/// for every partition and group. Thread safety: any thread.
+/// for every partition and group that has changed. Thread safety: any thread.
 class UsageSurvey {
  public:
   struct Options {
@@ -46,6 +46,8 @@ class UsageSurvey {
     std::size_t max_lags = 0;
     Duration interval{};
   };
+
+  struct Measured;
 
   UsageSurvey(GatewayContext& gateway, const TopicCache& topics, Partitions& partitions, GroupsService& groups,
               Options options)
@@ -70,6 +72,7 @@ class UsageSurvey {
   const Options options_;
   mutable Mutex mutex_;
   std::shared_ptr<const UsageSnapshot> latest_ LS_GUARDED_BY(mutex_);
+  mutable std::shared_ptr<const Measured> measured_ LS_GUARDED_BY(mutex_);
   mutable MonotonicTime wanted_until_ LS_GUARDED_BY(mutex_) = MonotonicTime::min();
 };
 

@@ -1,0 +1,107 @@
+// Sweeps: what they read, and that nothing in their runs can reach a compacted file unchecked.
+
+#include "log/compactor/sweep.h"
+
+#include <gtest/gtest.h>
+
+#include "format/collection_records.h"
+#include "log/compactor/testing/compactor_world.h"
+
+namespace lakestream::sweep_test {
+namespace {
+
+class SweepTest : public testing::Test {
+ protected:
+  static constexpr int kObjects = 30;
+
+  SweepTest() {
+    for (int log = 1; log <= 20; ++log) logs.emplace_back(log);
+    for (int object = 0; object < kObjects; ++object) {
+      const std::string name = "object-" + std::to_string(100 + object);
+      std::vector<TestSection> sections;
+      for (const LogId log : logs) {
+        sections.push_back(
+            {log, {{1, name + std::string(static_cast<std::size_t>(500 / log.value()), 'x') + log.ToString()}}});
+      }
+      for (const WalSection& section : world.PutObject(name, sections))
+        world.Publish(section.log, world.RecordOf(section, name));
+      EXPECT_TRUE(world.sim.RunFor(std::chrono::milliseconds(100)).ok());
+    }
+    world.Settle();
+    for (const LogId log : logs) before[log] = world.Entries(log);
+  }
+
+  CompactorProcess& Add(std::int64_t root_bytes) {
+    CompactorOptions options = EagerOptions();
+    options.sort = {.unsorted_logs = 0, .run_bytes = 8000, .scratch_bytes = 20'000, .root_bytes = root_bytes};
+    return world.AddProcess(options);
+  }
+  Status Step(Sweep& sweep) {
+    return world.sim.Run(sweep.Step(
+        OpContext(), [](const CompactionOutcome&) {}, &totals));
+  }
+  std::vector<std::string> Runs() {
+    std::vector<std::string> keys = world.Files();
+    std::erase_if(keys, [](const std::string& key) { return !IsCollectionProbeName(key); });
+    return keys;
+  }
+  void ExpectCompacted() {
+    for (const LogId log : logs) {
+      EXPECT_EQ(world.Entries(log), before[log]);
+      EXPECT_EQ(world.Index(log).find('R'), std::string::npos) << world.Index(log);
+    }
+    EXPECT_EQ(Runs(), std::vector<std::string>());
+  }
+
+  CompactorWorld world;
+  std::vector<LogId> logs;
+  std::map<LogId, std::vector<std::string>> before;
+  CompactionTotals totals;
+};
+
+TEST_F(SweepTest, EachObjectIsFetchedOnce) {
+  Sweep sweep(*Add(1 << 20).compactor, {logs});
+  while (!sweep.done()) ASSERT_TRUE(Step(sweep).ok());
+  EXPECT_EQ(totals.gets, kObjects);
+  ExpectCompacted();
+}
+
+TEST_F(SweepTest, RunsThatAreLostOrChangedCostOnlyRequests) {
+  Sweep sweep(*Add(1 << 20).compactor, {logs});
+  while (totals.compacted == 0) ASSERT_TRUE(Step(sweep).ok());
+  const std::vector<std::string> runs = Runs();
+  ASSERT_GT(runs.size(), 4U);
+  for (std::size_t i = 0; i < runs.size(); ++i) {
+    std::string bytes(world.sim.Run(world.compacted.Get(OpContext(), runs[i], ByteRange()))->text());
+    std::ranges::replace(bytes, 'x', 'y');
+    ASSERT_TRUE(world.sim.Run(world.compacted.Delete(OpContext(), {runs[i]})).ok());
+    if (i % 2 == 0) continue;
+    ASSERT_TRUE(
+        world.sim.Run(world.compacted.Put(OpContext(), runs[i], BufferChain(Buffer::CopyOf(bytes)), PutMode::kCreate))
+            .ok());
+  }
+  while (!sweep.done()) ASSERT_TRUE(Step(sweep).ok());
+  EXPECT_GT(totals.gets, kObjects);
+  ExpectCompacted();
+}
+
+TEST_F(SweepTest, WithoutRunsInTheRootAWindowFitsScratchSpace) {
+  Compactor& compactor = *Add(0).compactor;
+  int sweeps = 0;
+  for (bool more = true; more; ++sweeps) {
+    totals.scratch_bytes = 0;
+    Sweep sweep(compactor, {logs});
+    while (!sweep.done()) {
+      ASSERT_TRUE(Step(sweep).ok());
+      ASSERT_EQ(Runs(), std::vector<std::string>());
+    }
+    EXPECT_LT(totals.scratch_bytes, 35'000);
+    more = sweep.truncated();
+  }
+  EXPECT_GT(sweeps, 2);
+  EXPECT_EQ(totals.gets, kObjects);
+  ExpectCompacted();
+}
+
+}  // namespace
+}  // namespace lakestream::sweep_test

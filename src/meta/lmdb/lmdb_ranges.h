@@ -1,0 +1,11 @@
+#pragma once
+
+#include "meta/lmdb/lmdb_txn.h"
+#include "meta/metadata_admin.h"
+
+namespace lakestream {
+
+/// Calls `read` with a reader of the transaction's snapshot. Errors also: unimplemented (the store has several shards).
+Status ReadLmdbRanges(const LmdbTxn& txn, const RangeReading& read);
+
+}  // namespace lakestream

@@ -1,0 +1,137 @@
+#include "model/sweep_plan.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace lakestream::model {
+namespace {
+
+constexpr double kSweepHourSeconds = 3600;
+/// With the time that a sweep takes, no WAL object waits for more than a day.
+constexpr double kLongestWaitSeconds = 20 * kSweepHourSeconds;
+/// Fewer index records than this are no burden on the metadata store, however few logs have them.
+constexpr double kHarmlessRecords = 200'000;
+/// The mean number of index records per log at which all are swept after an hour, and at once.
+constexpr double kHourlyRecordsPerLog = 128;
+constexpr double kMaxRecordsPerLog = 2048;
+/// Of a full range. A log with so much joins the busiest, and one with so many that its own turn must have failed.
+constexpr double kBusyFill = 0.25;
+constexpr double kOverdueFill = 8;
+
+double Real(std::int64_t number) { return static_cast<double>(number); }
+double SecondsOf(Duration time) { return Real(ToMillis(time)) / 1000; }
+double SecondsSince(std::int64_t ms, std::int64_t now_ms) { return std::max(0.0, (Real(now_ms) - Real(ms)) / 1000); }
+
+double RateOf(const WaitingLog& log, std::int64_t now_ms) {
+  return Real(log.bytes) / std::max(1.0, SecondsSince(log.first_ms, now_ms));
+}
+
+/// 1 when the log has a full range.
+double FillOf(const WaitingLog& log, const CompactionOptions& options) {
+  const double max_records = Real(options.max_index_records) * Real(log.packed ? kPackedRecordsPerRecord : 1);
+  return std::max(Real(log.bytes) / Real(options.target_bytes), Real(log.records) / max_records);
+}
+
+/// Whether CompactionPlan would close the range if it did not leave it to a sweep.
+bool WouldClose(const WaitingLog& log, const CompactionOptions& options, std::int64_t now_ms) {
+  const double age = SecondsSince(log.first_ms, now_ms);
+  const double silence = SecondsSince(log.last_ms, now_ms);
+  const double pinned = Real(log.other_bytes) + Real(kIndexRecordPin) * Real(log.records);
+  const double mean_gap = (age - silence) / Real(std::max<std::int64_t>(1, log.records - 1));
+  return FillOf(log, options) >= 1 || (log.bytes >= options.decent_bytes && age >= SecondsOf(options.old_after)) ||
+         pinned * (age + silence) / 2 >= Real(options.small_range_cost) ||
+         silence >= std::max(SecondsOf(options.idle_close), Real(kIdleMeanGaps) * mean_gap);
+}
+
+/// A log with objects of its own is compacted by itself, unless the estimate was wrong.
+bool NeedsSweep(const WaitingLog& log, const CompactionOptions& options, std::int64_t now_ms) {
+  if (now_ms < log.not_before_ms) return false;
+  return IsSmallShare(log.bytes, log.records, log.other_bytes) || FillOf(log, options) >= kOverdueFill ||
+         SecondsSince(log.first_ms, now_ms) >= kSweepHourSeconds;
+}
+
+/// The sums over the logs that need a sweep.
+struct Cohort {
+  double logs = 0;
+  double closing = 0;
+  double bytes = 0;
+  double records = 0;
+  double record_seconds = 0;  ///< each log's records, times the age of its first
+  double oldest = 0;
+  double rate = 0;
+  double busy_rate = 0;
+  bool any_full = false;
+  std::vector<LogId> busy;
+
+  bool IsDue(const CompactionOptions& options) const {
+    if (oldest >= kLongestWaitSeconds || 2 * closing >= logs) return true;
+    const double age = record_seconds / records;
+    if (age >= kSweepHourSeconds && records >= std::max(kHarmlessRecords, logs * kHourlyRecordsPerLog)) return true;
+    return age >= SecondsOf(options.old_after) && (bytes >= logs * Real(options.decent_bytes) ||
+                                                   records >= std::max(kHarmlessRecords, logs * kMaxRecordsPerLog));
+  }
+};
+
+Cohort CohortOf(std::span<const WaitingLog> logs, const CompactionOptions& options, std::int64_t now_ms) {
+  Cohort cohort;
+  for (const WaitingLog& log : logs) {
+    if (!NeedsSweep(log, options, now_ms)) continue;
+    const double age = SecondsSince(log.first_ms, now_ms);
+    cohort.logs += 1;
+    cohort.closing += WouldClose(log, options, now_ms) ? 1 : 0;
+    cohort.bytes += Real(log.bytes);
+    cohort.records += Real(log.records);
+    cohort.record_seconds += Real(log.records) * age;
+    cohort.oldest = std::max(cohort.oldest, age);
+    cohort.rate += RateOf(log, now_ms);
+    const double fill = FillOf(log, options);
+    if (fill < kBusyFill) continue;
+    cohort.any_full = cohort.any_full || fill >= 1;
+    cohort.busy_rate += RateOf(log, now_ms);
+    cohort.busy.push_back(log.log);
+  }
+  return cohort;
+}
+
+}  // namespace
+
+WaitingLog WaitingLog::Between(LogId log, const PlanRecord& first, const PlanRecord& last) {
+  WaitingLog waiting;
+  waiting.log = log;
+  waiting.bytes = std::max<std::int64_t>(0, last.cumulative_after - first.cumulative_before);
+  waiting.first_ms = first.created_ms;
+  waiting.last_ms = last.created_ms;
+  waiting.packed = first.packed || last.packed;
+  const double own =
+      (Real(first.cumulative_after - first.cumulative_before) + Real(last.cumulative_after - last.cumulative_before)) /
+      2;
+  const double offsets = std::max(1.0, Real(last.end - first.start));
+  const double records = std::clamp(own > 0 ? Real(waiting.bytes) / own : offsets, 1.0, offsets);
+  waiting.records = std::max<std::int64_t>(first.end == last.end ? 1 : 2, std::llround(std::min(records, 1e12)));
+  double objects = Real(waiting.records);
+  // A writer makes about one pack a second, however many records a log has in it.
+  if (waiting.packed) objects = std::min(objects, 1 + SecondsSince(first.created_ms, last.created_ms));
+  const double all = objects * (Real(first.region_bytes) + Real(last.region_bytes)) / 2;
+  waiting.other_bytes = std::llround(std::clamp(all - Real(waiting.bytes), 0.0, 1e18));
+  return waiting;
+}
+
+SweepChoice ChooseSweep(std::span<const WaitingLog> logs, const CompactionOptions& options,
+                        const SweepSituation& situation) {
+  Cohort cohort = CohortOf(logs, options, situation.now_ms);
+  SweepChoice choice;
+  if (cohort.logs == 0) return choice;
+  if (cohort.any_full && 2 * cohort.busy_rate >= cohort.rate) return SweepChoice{std::move(cohort.busy), true};
+  if (cohort.bytes < Real(situation.max_bytes) && (situation.just_swept || !cohort.IsDue(options))) return choice;
+  choice.logs.reserve(logs.size());
+  for (const WaitingLog& log : logs) choice.logs.push_back(log.log);
+  return choice;
+}
+
+double WaitingBytesPerSecond(std::span<const WaitingLog> logs, std::int64_t now_ms) {
+  double rate = 0;
+  for (const WaitingLog& log : logs) rate += RateOf(log, now_ms);
+  return rate;
+}
+
+}  // namespace lakestream::model

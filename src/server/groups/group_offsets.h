@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "kafka/protocol/uuid.h"
+
+namespace lakestream::server {
+
+/// A group's committed offsets, as they are stored.
+struct GroupOffsets {
+  struct Committed {
+    kafka::protocol::Uuid topic;
+    std::int32_t partition = 0;
+    std::int64_t offset = 0;
+  };
+
+  std::string id;
+  std::string digest;  ///< of the ID, in hexadecimal
+  std::vector<Committed> offsets = {};
+  /// Time alone expires nothing of the group before this.
+  std::int64_t expires_ms = 0;
+};
+
+}  // namespace lakestream::server

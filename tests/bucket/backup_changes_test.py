@@ -1,0 +1,141 @@
+"""Automatic backups copy only what has changed (docs/reference/backup.md)."""
+
+import re
+import secrets
+import sys
+import unittest
+
+import recovery_test as recovery
+from bucket_case import store
+
+import group_members as gm  # isort: skip
+import producing as p  # isort: skip
+import wire  # isort: skip
+from harness import ROOT, Gateway, wait_until  # isort: skip
+from kafka_calls import Client  # isort: skip
+from postgres_server import Postgres  # isort: skip
+
+sys.path.append(str(ROOT / "tests/failover"))
+import earlier_release  # noqa: E402
+
+
+class ChangesTestCase(recovery.RecoveryTestCase):
+    def metadata(self, name):
+        return f"lmdb://{self.tmp}/{name}"
+
+    def setUp(self):
+        """The metadata is large enough for files of changes, and for an export in two steps."""
+        super().setUp()
+        self.original = self.lake(self.metadata("meta"))
+        self.running = self.serve(self.original, {"backup.enable": False})
+        with Client(self.running.address) as c:
+            c.create("t", 100)
+            store(c, "t", wire.batch([b"base"]))
+            for group in range(8):
+                fields = gm.commit_fields(f"g{group}", {("t", partition): 0 for partition in range(100)})
+                for partition in fields["topics"][0]["partitions"]:
+                    partition["committed_metadata"] = secrets.token_urlsafe(3000)
+                wait_until(lambda fields=fields: not any(gm.errors(c.call("OffsetCommit", 8, **fields))))
+            p.await_packs(self.running)
+        self.running.stop()
+        self.running = self.serve(self.original)
+        for _ in range(2):  # a start writes some records
+            self.await_backup(self.running)
+        self.client = self.enterContext(Client(self.running.address))
+
+    def files(self, name):
+        return [key for key in self.keys("backups") if name in key.rpartition("/")[2]]
+
+    def change(self, value):
+        store(self.client, "t", wire.batch([value]))
+        p.await_packs(self.running)
+        self.await_backup(self.running)
+
+
+class ChangesOfAFolder(ChangesTestCase):
+    def test_an_unchanged_deployment_is_not_copied_and_shows_signs_of_life(self):
+        stored, objects = self.keys("backups"), set(self.keys("wal"))
+        for _ in range(2):
+            self.await_backup(self.running)
+        self.assertEqual(self.keys("backups"), stored)
+        self.assertTrue(set(self.keys("wal")) - objects)
+        self.assertEqual(self.running.metrics()[recovery.FAILING], 0)
+        self.on(self.original, "fsck", "--deep")
+
+    def test_a_restore_has_every_change_and_deletion(self):
+        (base,) = self.files("metadata.mdb")
+        self.change(b"first")
+        self.client.create("late")
+        wait_until(lambda: self.client.call("DeleteGroups", 2, groups_names=["g3"]).results[0].error_code == 0)
+        self.change(b"second")
+        self.on(self.original, "compact", "--now")
+        self.change(b"third")
+        self.end_backups(self.running)
+        self.running.kill()
+        self.proxy.reset()
+        self.assertEqual(self.files("metadata.mdb"), [base])
+        sizes = [len(self.server.request("GET", f"/{self.server.bucket}/{key}").body) for key in self.files("changes-")]
+        self.assertLess(sorted(sizes)[len(sizes) // 2], 200_000)
+
+        lake = self.lake(self.metadata("restored"), name="restored")
+        self.assertEqual(self.restore(lake)["lost_entries"], 0)
+        self.on(lake, "fsck", "--deep")
+        self.assertEqual(self.on(lake, "read", "t").split(), ["base", "first", "second", "third"])
+        self.on(lake, "read", "late")
+        self.assertEqual(
+            set(re.findall(r"\bg\d\b", self.on(lake, "group", "list"))), {f"g{n}" for n in (0, 1, 2, 4, 5, 6, 7)}
+        )
+
+    def test_damaged_changes_are_refused_with_a_way_out(self):
+        self.change(b"first")
+        self.running.kill()
+        key = f"/{self.server.bucket}/{self.files('changes-')[0]}"
+        self.server.request("PUT", key, body=self.server.request("GET", key).body[:-30])
+        lake = self.lake(self.metadata("restored"), name="restored")
+        self.assertIn("in place of --latest", self.lakestream("restore", "--latest", "--force", "--to", lake, status=5))
+        base = self.server.url(self.files("metadata.mdb")[-1].rpartition("/")[0])
+        self.lakestream("restore", base, "--to", lake)
+        self.on(lake, "salvage")
+        self.assertEqual([self.on(lake, "read", topic) for topic in ("t", "t.salvaged")], ["base\n", "first\n"])
+
+
+class ChangesOfPostgres(ChangesOfAFolder):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.pg = cls.enterClassContext(Postgres())
+
+    def metadata(self, name):
+        return self.pg.new_url()
+
+
+class EarlierReleaseDeep(ChangesTestCase):
+    def metadata(self, name):
+        """The earlier release creates the schema."""
+        url = self.enterContext(Postgres()).new_url()
+        with self.earlier(self.lake(url, name), {"backup.enable": False}):
+            return url
+
+    def earlier(self, lake, settings):
+        gateway = Gateway(settings, lake, env=self.environment)
+        gateway.program = earlier_release.program()
+        return gateway
+
+    def test_both_releases_back_up_and_prune(self):
+        self.change(b"first")
+        with self.earlier(self.original, {"backup.interval.ms": 100}):
+            for _ in range(4):
+                newest = max(self.backups())
+                wait_until(lambda newest=newest: max(self.backups()) > newest, 60)
+        wait_until(lambda: p.produce(self.client, "t", wire.batch([b"second"])).error_code == 0, 60)
+        self.change(b"third")
+        self.end_backups(self.running)
+        self.running.kill()
+        self.proxy.reset()
+        lake = self.lake(f"lmdb://{self.tmp}/restored", name="restored")
+        self.assertEqual(self.restore(lake)["damage"], 0)
+        self.assertEqual(self.on(lake, "read", "t").split(), ["base", "first", "second", "third"])
+
+
+if __name__ == "__main__":
+    unittest.main()
