@@ -86,6 +86,7 @@ struct Plan {
   std::optional<Duration> table_interval;
   Duration table_wait = std::chrono::hours(24);  ///< how long retention and compaction by key wait for the table
   bool table_widens = false;  ///< the values are JSON, whose fields first have integers and then fractions
+  bool table_upserts = false;  ///< the table has the last record of each key
   /// With a table: the metadata is backed up after so many records, and restored between two troubled phases.
   std::optional<std::size_t> backup_after;
   bool is_day = false;   ///< at the end of the troubled phase space must have converged (Evidence::day)

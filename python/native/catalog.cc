@@ -164,6 +164,7 @@ void BindStream(nb::module_& module) {
            })
       .def("grow",
            [](const Self& self, int partitions) {
+             if (partitions > std::ssize(self->metadata().logs)) Check(CheckTopicGrowth(self->metadata().properties));
              return Track(self->session->catalog->IncreasePartitions(self->metadata().id.ToString(), partitions),
                           [](int count) { return nb::cast(count); });
            })

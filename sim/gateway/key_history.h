@@ -14,7 +14,8 @@ struct KeyedRecord {
   bool tombstone = false;
   std::int64_t offset = -1;  ///< once it is acknowledged
   Fate fate = Fate::kUnknown;
-  bool open = false;  ///< it is in a transaction whose commit has not been requested
+  bool open = false;      ///< it is in a transaction whose commit has not been requested
+  bool repeated = false;  ///< its batch was sent again, so the topic may have it twice
 };
 
 /// What a committed reader got from the log start to the last stable offset.

@@ -141,7 +141,8 @@ class Writer {
     request.timeout_ms = 10'000;
     request.topic_data.emplace_back().name = kKafkaTopic;
     request.topic_data.front().partition_data.push_back({partition_, NewBatch()});
-    while (true) {
+    for (bool repeated = false;; repeated = true) {
+      for (std::size_t i = first; i < pending_.size(); ++i) written_[pending_[i]].repeated = repeated;
       co_await client_.Pause();
       const std::string leader = co_await client_.FindLeader(partition_);
       wire::ProduceResponse response;

@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/invariant.h"
 #include "base/try.h"
+#include "export/table/column_rewrite.h"
 #include "iceberg/table_admin.h"
 #include "kafka/protocol/messages/create_topics.h"
 #include "log/backup/transaction_repair.h"
@@ -50,24 +53,67 @@ Status CheckNumbers(World& world, const JsonValue& schema, const TableRow& row, 
   return Corrupt("a row does not have the values of its record").With("record", row.place);
 }
 
+/// Applies position deletes by the rules of Iceberg's specification, and not with the product's reader. Blocks.
+Status ReadLiveRows(const iceberg::Table& table, const std::vector<iceberg::ManifestFile>& manifests,
+                    std::vector<TableRow>& rows, std::vector<RowNumbers>& numbers) {
+  std::vector<iceberg::ManifestEntry> files;
+  for (const iceberg::ManifestFile& manifest : manifests) {
+    LS_TRY(table.ReadManifest(manifest, [&files](const iceberg::ManifestEntry& entry) {
+      if (entry.status != iceberg::ManifestEntry::State::kDeleted) files.push_back(entry);
+    }));
+  }
+  std::ranges::stable_partition(files, &iceberg::ManifestEntry::deletes);
+  std::set<std::tuple<std::int64_t, PartitionKey, std::string, std::int64_t>> deleted;
+  for (const iceberg::ManifestEntry& file : files) {
+    LS_ASSIGN(const Buffer bytes, Wait(table.Read(file.path)));
+    if (file.deletes) {
+      const auto note = [&](std::string_view path, std::int64_t row) {
+        deleted.emplace(file.spec_id, file.partition, path, row);
+      };
+      LS_TRY(ReadTableFile(bytes, [&note](const RowBlock& block) { return ReadPositionDeletes(block, note); }));
+      continue;
+    }
+    std::vector<TableRow> all;
+    std::vector<RowNumbers> all_numbers;
+    LS_TRY(DecodeTableRows(bytes, all, all_numbers));
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      if (deleted.contains({file.spec_id, file.partition, file.path, static_cast<std::int64_t>(i)})) continue;
+      rows.push_back(all[i]);
+      numbers.push_back(all_numbers[i]);
+    }
+  }
+  return OkStatus();
+}
+
+/// A run is too short for any to expire. Blocks.
+Status ReadEverySnapshot(const iceberg::Table& table, std::vector<UpsertSnapshot>& snapshots) {
+  for (const JsonValue& json : table.metadata().snapshots()) {
+    LS_ASSIGN(const iceberg::ManifestList list, Wait(table.ReadManifestList(json)));
+    LS_ASSIGN(const ExportCheckpoint checkpoint,
+              DecodeExportCheckpoint(iceberg::Member(list.header, iceberg::kCheckpointProperty).text, "list"));
+    UpsertSnapshot& snapshot = snapshots.emplace_back();
+    for (const PartitionProgress& partition : checkpoint.partitions) snapshot.next.push_back(partition.next.value());
+    const auto total = [&json](const char* name) {
+      return iceberg::NumberIn(iceberg::Member(json, "summary"), name).value_or(-1);
+    };
+    snapshot.counted_rows = total("total-records") - total("total-position-deletes");
+    std::vector<RowNumbers> numbers;
+    LS_TRY(ReadLiveRows(table, list.manifests, snapshot.rows, numbers));
+  }
+  return OkStatus();
+}
+
 /// Blocks.
 Status ReadRows(World& world, iceberg::TopicTables& tables, const iceberg::TableRecord& record, TableReading& reading) {
   LS_ASSIGN(const std::unique_ptr<iceberg::Table> table, tables.Open(record, OpContext()));
   LS_TRY(Wait(table->Refresh()));
   if (!table->exists()) return NotFound("the table is missing");
   reading.missing = iceberg::NumberIn(table->metadata().properties(), iceberg::kMissingProperty).value_or(0);
-  std::vector<std::string> files;
   LS_ASSIGN(const std::vector<iceberg::ManifestFile> manifests, Wait(table->CurrentManifests()));
-  for (const iceberg::ManifestFile& manifest : manifests) {
-    LS_TRY(table->ReadManifest(manifest, [&files](const iceberg::ManifestEntry& entry) {
-      if (entry.status != iceberg::ManifestEntry::State::kDeleted) files.push_back(entry.path);
-    }));
-  }
   std::vector<RowNumbers> numbers;
-  for (const std::string& file : files) {
-    LS_ASSIGN(const Buffer bytes, Wait(table->Read(file)));
-    LS_TRY(DecodeTableRows(bytes, reading.rows, numbers));
-  }
+  LS_TRY(ReadLiveRows(*table, manifests, reading.rows, numbers));
+  TableHistory& history = world.evidence().kafka.table;
+  if (reading.at_rest && history.upserts) LS_TRY(ReadEverySnapshot(*table, history.snapshots));
   for (std::size_t i = 0; world.plan().table_widens && i < numbers.size(); ++i) {
     LS_TRY(CheckNumbers(world, table->metadata().schema(), reading.rows[i], numbers[i]));
   }
@@ -130,6 +176,14 @@ Task<void> CreateTopicWithTable(KafkaClient& client) {
       {"lakestream.table", plan.table_widens ? "json" : "binary"},
       {"lakestream.table.commit.interval.ms", std::to_string(ToMillis(plan.table_interval.value_or(plan.time)))},
       {"lakestream.table.max.wait.ms", std::to_string(ToMillis(plan.table_wait))}};
+  client.history().table.upserts = plan.table_upserts;
+  if (plan.table_upserts) {
+    topic.configs.push_back({"lakestream.table.write", "upsert"});
+    topic.configs.push_back(
+        {"lakestream.table.partitioning", client.random().Below(2) == 0 ? "none" : "bucket(2, offset)"});
+    topic.configs.push_back({"lakestream.table.purge.ms", client.random().Below(2) == 0 ? "100000" : "10000000"});
+    topic.configs.push_back({"delete.retention.ms", "3000"});
+  }
   // What is deleted before a table begins is no gap in it, so the writers wait for it.
   for (std::optional<iceberg::TableRecord> record; !record;) {
     co_await client.Pause();
@@ -191,10 +245,11 @@ Task<void> ReadTableAtRest(World& world, const Broker& broker) {
   const auto summarize = [&](iceberg::TopicTables& tables, const iceberg::TableRecord& record) -> Status {
     LS_ASSIGN(const iceberg::TableSummary summary, iceberg::SummarizeTable(tables, broker.catalog(), record));
     reading.diverged = !summary.divergence.ok();
+    reading.stopped = !record.stopped.empty();
     lag = summary.lag;
     return OkStatus();
   };
-  for (int settled = 0; settled < 2; settled = reading.diverged || lag == 0 ? settled + 1 : 0) {
+  for (int settled = 0; settled < 2; settled = reading.diverged || reading.stopped || lag == 0 ? settled + 1 : 0) {
     (void)co_await SleepFor(world.far().runtime, OpContext(), std::chrono::seconds(15));
     if (broker.serving()) (void)co_await tabled::WithTable(world, summarize);
   }

@@ -164,6 +164,12 @@ enum class Rule : std::uint8_t {
   kCopyIsCheckedAfterRestore,
   kCommitYieldsToAnotherWriter,
   kTableOffsetFollowsTheCommit,
+  kUpsertsStopAtAGap,
+  kEveryFileIsScanned,
+  kTombstonesHaveNoRow,
+  kAppliedDeletesAreRemoved,
+  kDeletesHaveTheirFilesPartition,
+  kDeleteFilesKeepTheirContent,
 };
 
 inline Rule broken_rule = Rule::kNone;

@@ -26,7 +26,17 @@ MadeHistory AfterRestore() {
   return h;
 }
 
+/// Both records have the same key.
+template <std::int64_t place>
+MadeHistory WithUpsert() {
+  MadeHistory h = WithRows<place>();
+  h.evidence.kafka.table.upserts = true;
+  h.evidence.kafka.table.snapshots = {{{TableRow{0, place, place}}, {2}, 1}};
+  return h;
+}
+
 const PropertyCaseRegistration kRegistered[] = {
+    PropertyCaseRegistration({"table_has_last_records", WithUpsert<1>, WithUpsert<0>}),
     PropertyCaseRegistration({"table_rows_once", WithRows<0, 1>, WithRows<0, 1, 1>}),
     PropertyCaseRegistration({"table_is_complete", WithRows<0, 1>, WithRows<1>}),
     PropertyCaseRegistration({"table_has_one_history", AfterRestore<true, 0>, AfterRestore<true, 0, 1>}),

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -60,6 +61,8 @@ Contradiction CheckComplete(const Evidence& evidence) {
     if (reading.missing > 0 && !table.may_have_gaps) return "records were deleted before they reached the table";
     if (!reading.at_rest || (reading.diverged && table.restored)) continue;
     if (reading.diverged) return "the table is reported as diverged, although nothing was restored";
+    if (reading.stopped && !table.may_have_gaps) return "the table has stopped without a gap";
+    if (table.upserts) continue;
     std::set<std::int64_t> lacking;
     for (std::int64_t place = 0; place < std::ssize(written); ++place) {
       const KeyedRecord& record = written[static_cast<std::size_t>(place)];
@@ -98,7 +101,49 @@ Contradiction CheckReported(const Evidence& evidence) {
   return std::nullopt;
 }
 
+/// Compares a snapshot with a dictionary of the committed records that it has read.
+Contradiction CheckSnapshot(const std::vector<KeyedRecord>& written, const UpsertSnapshot& snapshot) {
+  if (snapshot.counted_rows != std::ssize(snapshot.rows))
+    return "the totals of a snapshot do not give its number of rows";
+  struct Key {
+    const KeyedRecord* last = nullptr;
+    const TableRow* row = nullptr;
+    bool may_be_deleted = false;  // by a later tombstone, whose fate or offset is in doubt
+  };
+  std::map<std::pair<std::int32_t, int>, Key> keys;
+  for (const KeyedRecord& record : written) {
+    Key& key = keys[{record.partition, record.key}];
+    if (record.fate == Fate::kAborted) continue;
+    const bool read =
+        record.fate == Fate::kCommitted && record.offset < snapshot.next.at(static_cast<std::size_t>(record.partition));
+    if (read && (key.last == nullptr || key.last->offset < record.offset)) key.last = &record;
+    if (!read && record.tombstone && (record.fate == Fate::kUnknown || record.repeated)) key.may_be_deleted = true;
+  }
+  for (const TableRow& row : snapshot.rows) {
+    const KeyedRecord& record = written.at(static_cast<std::size_t>(row.place));
+    Key& key = keys[{record.partition, record.key}];
+    const bool outdated = key.last != nullptr && row.offset < key.last->offset;
+    if (std::exchange(key.row, &row) == nullptr && !outdated && !record.tombstone && record.fate != Fate::kAborted)
+      continue;
+    return fmt::format("record {} has a row, but is not the last of its key, or is aborted or a tombstone", row.place);
+  }
+  for (const auto& [name, key] : keys) {
+    if (key.row != nullptr || key.last == nullptr || key.last->tombstone || key.may_be_deleted) continue;
+    return fmt::format("key {} of partition {} has no row for offset {}", name.second, name.first, key.last->offset);
+  }
+  return std::nullopt;
+}
+
+Contradiction CheckUpserts(const Evidence& evidence) {
+  for (const UpsertSnapshot& snapshot : evidence.kafka.table.snapshots) {
+    if (Contradiction found = CheckSnapshot(evidence.kafka.keys.written, snapshot)) return found;
+  }
+  return std::nullopt;
+}
+
 const PropertyRegistration kRegistered[] = {
+    PropertyRegistration({"table_has_last_records", "after every commit, an upsert table has each key's last record",
+                          CheckUpserts, Needs::kStores}),
     PropertyRegistration({"table_rows_once", "a table is readable, and has no record twice and no aborted one",
                           CheckRows, Needs::kStores}),
     PropertyRegistration({"table_is_complete", "a table gets every committed record, or counts it as missing",

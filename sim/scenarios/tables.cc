@@ -37,7 +37,15 @@ void FillWidening(Plan& plan, Random& random) {
   plan.table_widens = true;
 }
 
+void FillUpserts(Plan& plan, Random& random) {
+  FillTables(plan, random);
+  plan.operations = 50;
+  plan.table_upserts = true;
+  plan.table_widens = random.Below(3) == 0;
+}
+
 const ScenarioRegistration kRegistered[] = {
+    ScenarioRegistration({"gateway_table_upserts", "a table has the last record of each key", FillUpserts}),
     ScenarioRegistration(
         {"gateway_tables", "a table follows a topic that expires and is compacted by key", FillTables}),
     ScenarioRegistration(

@@ -10,7 +10,7 @@
 namespace lakestream {
 namespace {
 
-constexpr std::int64_t kLatestCheckpointVersion = 5;
+constexpr std::int64_t kLatestCheckpointVersion = 6;
 
 bool NeedsVersion2(const std::vector<TableColumn>& columns, ValueFormat format) {
   return std::ranges::any_of(columns, [format](const TableColumn& column) {
@@ -22,6 +22,7 @@ bool NeedsVersion2(const std::vector<TableColumn>& columns, ValueFormat format) 
 /// The lowest that is enough, so that an earlier release can continue an export unless it would misread records.
 std::int64_t CheckpointVersion(const ExportCheckpoint& checkpoint) {
   const TableSchema& schema = checkpoint.schema;
+  if (checkpoint.upsert) return 6;
   if (schema.native_types) return 5;
   const auto has_order = [](const TableColumn& column) { return column.date_order != DateOrder::kIso; };
   if (std::ranges::any_of(schema.columns, has_order)) return 4;
@@ -215,6 +216,10 @@ std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint) {
   AddStrings("whole_records", schema.whole_records, json);
   AddStrings("branch_records", schema.branch_records, json);
   if (checkpoint.parse_errors > 0) json.Add("parse_errors", JsonValue::Int(checkpoint.parse_errors));
+  if (checkpoint.upsert) {
+    json.Add("upsert_complete_ms", JsonValue::Int(checkpoint.upsert->complete_ms));
+    AddStrings("key_schemas", checkpoint.upsert->key_schemas, json);
+  }
   if (checkpoint.restore) json.Add("restore", JsonValue::String(*checkpoint.restore));
   JsonValue partitions = JsonValue::Array();
   for (const PartitionProgress& progress : checkpoint.partitions) {
@@ -242,6 +247,11 @@ Result<ExportCheckpoint> DecodeExportCheckpoint(std::string_view text, std::stri
   LS_ASSIGN(checkpoint.restore, fields.TakeOptionalString("restore"));
   LS_ASSIGN(const std::optional<std::int64_t> errors, fields.TakeOptionalInt("parse_errors", 0, INT64_MAX / 2));
   checkpoint.parse_errors = errors.value_or(0);
+  LS_ASSIGN(const std::optional<std::int64_t> complete_ms, fields.TakeOptionalInt("upsert_complete_ms", 0));
+  if (complete_ms) {
+    checkpoint.upsert = UpsertState{{}, *complete_ms};
+    LS_TRY(TakeStrings(fields, "key_schemas", checkpoint.upsert->key_schemas));
+  }
   LS_ASSIGN(const std::vector<JsonValue> partitions, fields.TakeArray("partitions"));
   if (partitions.empty()) return fields.Fail("the checkpoint has no partitions", "partitions");
   const auto is_count = [](const JsonValue& n) { return n.kind == JsonValue::Kind::kInt && n.integer >= 0; };

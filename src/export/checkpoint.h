@@ -26,6 +26,14 @@ struct PartitionProgress {
   Offset whole_from = Offset(0);
 };
 
+/// What an upsert table needs in order to notice that it can no longer be right.
+struct UpsertState {
+  /// How the keys have named their schemas in the registry, in base 64. Another name would change their bytes.
+  std::vector<std::string> key_schemas;
+  /// Every record that was stable at this time is in the table, unless it is older than the table.
+  std::int64_t complete_ms = 0;
+};
+
 /// The state of an export after one of its files. ADR 0009 gives the encoding.
 struct ExportCheckpoint {
   std::string deployment_id;
@@ -36,6 +44,7 @@ struct ExportCheckpoint {
   /// The ID of the deployment's last restore when the records were read, or empty. Earlier releases do not record it.
   std::optional<std::string> restore = {};
   std::int64_t parse_errors = 0;  ///< Of a table: the rows that were added with one. Earlier releases do not count.
+  std::optional<UpsertState> upsert = {};  ///< Set if the table has only the last record of each key.
 };
 
 std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint);

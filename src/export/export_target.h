@@ -24,6 +24,7 @@ class ExportBatch {
   struct Written {
     std::int64_t files = 0;
     std::int64_t bytes = 0;
+    std::int64_t removed_rows = 0;
   };
 
   virtual ~ExportBatch() = default;

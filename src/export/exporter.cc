@@ -73,6 +73,8 @@ Status Exporter::TryExport() {
   if (!state_) LS_TRY(LoadState());
   LS_ASSIGN(const StreamMetadata stream, LoadPinnedStream());
   LS_ASSIGN(const Binding binding, stream.binding());
+  const std::int64_t began_ms = NowMs();
+  guard_ = UpsertGuard(stream, began_ms, options_.accept_outdated_rows);
   LS_ASSIGN(const std::vector<Result<LogRange>> found, GetTopicRanges(storage_, stream.logs).Get());
   std::vector<LogRange> ranges;
   for (const Result<LogRange>& range : found) {
@@ -87,7 +89,9 @@ Status Exporter::TryExport() {
     restore_ = std::move(restore);
   }
   checkpoint.restore = restore_;
+  if (state_->checkpoint) LS_TRY(totals_.stopped = guard_.CheckPartitions(*state_->checkpoint));
   if (!state_->checkpoint) {
+    if (options_.upsert.value_or(false)) checkpoint.upsert = UpsertState{{}, began_ms};
     if (target_.evolves()) LS_TRY(NoteWhereLogsBegin(stream.logs, checkpoint));
     LS_ASSIGN(std::optional<TableSchema> chosen, ChooseSchema(binding, checkpoint.partitions, ranges));
     if (!chosen) {
@@ -162,6 +166,7 @@ Result<ExportCheckpoint> Exporter::StartingPoint(const StreamMetadata& stream,
           .With("exported_deployment", checkpoint.deployment_id);
     }
     if (options_.unattended) LS_TRY(ConfirmTableFormat(options_.schema.format, checkpoint.schema));
+    LS_TRY(ConfirmTableKind(options_.upsert, checkpoint));
     LS_TRY(ConfirmExistingSchema(options_.schema, &checkpoint.schema));
   }
   LS_TRY(MatchPartitions(stream.logs, ranges, checkpoint));
@@ -286,6 +291,7 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
       LS_ASSIGN(const bool oversized, blocks.NextIsOversized());
       if (!batch->Accepts(oversized)) break;
       LS_ASSIGN(BlockReader::Block block, blocks.Next());
+      LS_TRY(totals_.stopped = guard_.CheckBlock(block, NowMs(), checkpoint));
       if (target_.evolves()) grown = GrowSchema(checkpoint.schema, block.rows, growth);
       if (grown) break;
       counts += block.rows.counts;
@@ -304,7 +310,9 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
     if (blocks.done() && blocks.read_error().ok() && !ShouldStop())
       checkpoint.header_changes.KeepLast(kHeaderChangesKept);
     if (target_.evolves()) checkpoint.parse_errors += counts.parse_errors;
-    LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before, overtaken - overtaken_before));
+    const std::int64_t lost = guard_.MayMissTombstones(checkpoint, NowMs()) ? overtaken - overtaken_before : 0;
+    guard_.NoteProgress(ranges, checkpoint);
+    LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before, lost));
     totals_.superseded += superseded - superseded_before;
   }
   totals_.missed += std::max<std::int64_t>((grown ? trimmed : scanner.trimmed()) - earlier_gap, 0);
@@ -334,6 +342,7 @@ Status Exporter::Commit(ExportBatch& batch, ExportCheckpoint checkpoint, const R
   totals_.commits += 1;
   totals_.files += written.files;
   totals_.bytes += written.bytes;
+  totals_.removed_rows += written.removed_rows;
   totals_.trimmed += trimmed;
   totals_.missing += missing;
   return OkStatus();

@@ -11,6 +11,7 @@
 #include "export/export_target.h"
 #include "export/requested_schema.h"
 #include "export/table/table_writer.h"
+#include "export/upsert_guard.h"
 #include "lakestream/catalog.h"
 #include "runtime/runtime.h"
 
@@ -41,6 +42,10 @@ struct ExporterOptions {
   std::string key_subject = {};
   /// Unlike those of `schema`, they also apply to an existing table, whose columns are converted.
   std::vector<RequestedType> table_types = {};
+  /// Whether a table has only the last record of each key. If unset, an existing one stays as it is, and a new one has
+  /// all.
+  std::optional<bool> upsert = {};
+  bool accept_outdated_rows = false;  ///< As for UpsertGuard.
 };
 
 /// What one exporter has committed.
@@ -55,6 +60,8 @@ struct ExportTotals {
   std::int64_t superseded = 0;
   /// A table's gap: `trimmed`, and the superseded offsets that the log still had when the table began.
   std::int64_t missing = 0;
+  std::int64_t removed_rows = 0;  ///< Rows of an upsert table that were replaced or deleted.
+  Status stopped;                 ///< The error of UpsertGuard.
   /// The timestamp of a CSV header line with other columns that was found only after later rows had been committed.
   std::optional<std::int64_t> late_header_ms;
   bool awaits_data = false;  ///< Nothing was written, because the stream's records give no columns yet.
@@ -101,6 +108,7 @@ class Exporter {
                                const std::vector<LogRange>& ranges);
   Status Commit(ExportBatch& batch, ExportCheckpoint checkpoint, const RowCounts& counts, std::int64_t trimmed,
                 std::int64_t overtaken);
+  std::int64_t NowMs() const { return ToMillis(runtime_.clock.Wall()); }
   bool ShouldStop() const { return options_.should_stop && options_.should_stop(); }
 
   Runtime& runtime_;
@@ -111,6 +119,7 @@ class Exporter {
   std::optional<LogId> first_log_;      // identifies the stream across calls
   std::optional<ExportState> state_;    // empty if it must be loaded
   std::optional<std::string> restore_;  // the last restore's ID, once `state_` was checked against the logs
+  UpsertGuard guard_;
   ExportTotals totals_;
 };
 

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "export/decode/column_shapes.h"
 #include "format/log_records.h"
+#include "iceberg/delete_files.h"
 #include "iceberg/file_rewrite.h"
 #include "runtime/wait.h"
 
@@ -234,7 +235,8 @@ Status Retreat(const Table& table, const RewriteObstacle& obstacle, const Column
 }
 
 /// No rows are in doubt, and the caller loads the table again.
-Status CommitColumns(Table& table, const SnapshotDraft& draft, const ExportCheckpoint& checkpoint) {
+Status CommitColumns(Table& table, SnapshotDraft& draft, const ExportCheckpoint& checkpoint) {
+  LS_TRY(AlignDeletes(table, draft));
   const Status status = Wait(table.Commit(draft, checkpoint));
   return status.code() == StatusCode::kIndeterminate ? status.As(StatusCode::kAlreadyExists) : status;
 }

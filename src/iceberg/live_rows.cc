@@ -1,6 +1,7 @@
 #include "iceberg/live_rows.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "base/try.h"
@@ -10,7 +11,19 @@
 namespace lakestream::iceberg {
 namespace {
 
-constexpr std::size_t kMaxPositionBytes = std::size_t{32} << 20;
+constexpr std::size_t kMaxPositionBytes = std::size_t{256} << 20;
+/// The most that one takes in a bitmap.
+constexpr std::size_t kBytesPerPosition = 2;
+
+/// Our own files have unique names, which stay when the table moves.
+std::string_view IdentityOfFile(std::string_view path) { return CommitOfFile(path) ? BaseName(path) : path; }
+
+std::int64_t TimeOfDeleteFile(std::string_view path) {
+  std::int64_t since_ms = 0;
+  const std::string_view suffix = CommitOfFile(path) ? path.substr(path.rfind('-') + 1) : "";
+  if (suffix.starts_with('d')) std::from_chars(suffix.data() + 1, suffix.data() + suffix.size(), since_ms);
+  return since_ms;
+}
 
 }  // namespace
 
@@ -23,26 +36,43 @@ Status LiveRows::LoadDeletes(const std::vector<ManifestFile>& manifests) {
       if (file.equality_ids.empty()) LS_TRY(LoadPositions(file).With("file", file.path));
     }
   }
-  for (auto& [file, rows] : positions_) std::ranges::sort(rows);
   return OkStatus();
 }
 
 Status LiveRows::LoadPositions(const ManifestEntry& file) {
-  const auto add = [this](std::string_view path, std::int64_t row) {
-    auto place = positions_.find(path);
-    if (place == positions_.end()) {
-      place = positions_.try_emplace(std::string(path)).first;
-      position_bytes_ += sizeof(*place) + path.size();
+  std::string last_path;
+  OffsetSet* last = nullptr;
+  const auto add = [&](std::string_view path, std::int64_t row) {
+    if (last == nullptr || path != last_path) {
+      const auto [place, added] = positions_.try_emplace(std::string(IdentityOfFile(last_path = path)));
+      position_bytes_ += added ? sizeof(*place) + path.size() : 0;
+      place->second.since_ms = std::min(place->second.since_ms, TimeOfDeleteFile(file.path));
+      last = &place->second.rows;
     }
-    place->second.push_back(row);
-    position_bytes_ += sizeof(row);
+    if (row >= 0 && row < INT32_MAX) last->Add(Offset(row), Offset(row + 1));
+    position_bytes_ += kBytesPerPosition;
   };
   LS_ASSIGN(const std::unique_ptr<TableFileStream> stream, Open(file));
   return stream->Read([&](const RowBlock& block) -> Status {
     LS_TRY(ReadPositionDeletes(block, add));
     if (position_bytes_ <= kMaxPositionBytes) return OkStatus();
-    return Unimplemented("the table has more than 4 million position deletes; compact it with your engine");
+    return Unimplemented("the table has more than 130 million position deletes; compact it with your engine");
   });
+}
+
+const LiveRows::Deletes& LiveRows::DeletesOf(const ManifestEntry& file) const {
+  static const Deletes kNone;
+  const auto found = positions_.find(IdentityOfFile(file.path));
+  return found == positions_.end() ? kNone : found->second;
+}
+
+const OffsetSet& LiveRows::DeletedIn(const ManifestEntry& file) const { return DeletesOf(file).rows; }
+
+std::int64_t LiveRows::DeletedSinceMs(const ManifestEntry& file) const { return DeletesOf(file).since_ms; }
+
+bool LiveRows::IsOverdue(const ManifestEntry& file) const {
+  const std::optional<std::int64_t>& purge_ms = table_.retention().purge_ms;
+  return purge_ms && DeletedSinceMs(file) <= ToMillis(table_.runtime().clock.Wall()) - *purge_ms;
 }
 
 Result<std::vector<ManifestEntry>> LiveRows::Files(const ManifestFile& manifest) const {
@@ -67,19 +97,14 @@ Result<std::unique_ptr<TableFileStream>> LiveRows::Open(const ManifestEntry& fil
 
 Status LiveRows::Read(const ManifestEntry& file, TableFileStream& stream,
                       const std::function<Status(RowBlock)>& take) const {
-  const auto found = positions_.find(file.path);
-  std::span<const std::int64_t> deleted;
-  if (found != positions_.end()) deleted = found->second;
+  const OffsetSet& deleted = DeletedIn(file);
   std::int64_t read = 0;
   LS_TRY(stream.Read([&](RowBlock block) -> Status {
     const std::int64_t first = std::exchange(read, read + block.counts.rows);
     std::vector<RowRun> kept;
-    std::int64_t next = first;
-    for (; !deleted.empty() && deleted.front() < read; deleted = deleted.subspan(1)) {
-      if (deleted.front() > next) kept.push_back({next - first, deleted.front() - next});
-      next = std::max(next, deleted.front() + 1);
+    for (std::int64_t row = first; row < read; ++row) {
+      if (!deleted.Contains(Offset(row))) AddToRuns(row - first, kept);
     }
-    if (next < read) kept.push_back({next - first, read - next});
     if (kept.empty()) return OkStatus();
     LS_ASSIGN(block, TakeRows(block, kept));
     return take(std::move(block));

@@ -10,10 +10,14 @@
 
 #include "export/table/file_stream.h"
 #include "iceberg/table.h"
+#include "log/cursor/offset_set.h"
 
 namespace lakestream::iceberg {
 
-/// Reads a table's data files without the rows that other engines have deleted by position. Blocks; not thread-safe.
+/// The end of the name of a delete file, none of whose rows was deleted before this time.
+inline std::string DeleteFileSuffix(std::int64_t since_ms) { return "-d" + std::to_string(since_ms) + ".parquet"; }
+
+/// Reads a table's data files without the rows that were deleted by position. Blocks; not thread-safe.
 /// Errors: unimplemented, for what it cannot read; corrupt; those of the store.
 class LiveRows {
  public:
@@ -25,6 +29,13 @@ class LiveRows {
   /// The fields that equality deletes compare. Those deletes are not applied.
   const std::set<int>& compared_fields() const { return compared_fields_; }
 
+  /// The positions of the file's deleted rows.
+  const OffsetSet& DeletedIn(const ManifestEntry& file) const;
+  /// None of them was deleted earlier. 0 if another engine has deleted one.
+  std::int64_t DeletedSinceMs(const ManifestEntry& file) const;
+  /// Whether the file may have kept a deleted row for as long as the table's retention allows.
+  bool IsOverdue(const ManifestEntry& file) const;
+
   /// The files of a manifest that are part of the table, in the state kExisting.
   Result<std::vector<ManifestEntry>> Files(const ManifestFile& manifest) const;
   Result<std::unique_ptr<TableFileStream>> Open(const ManifestEntry& file) const;
@@ -32,11 +43,17 @@ class LiveRows {
   Status Read(const ManifestEntry& file, TableFileStream& stream, const std::function<Status(RowBlock)>& take) const;
 
  private:
+  struct Deletes {
+    OffsetSet rows;
+    std::int64_t since_ms = INT64_MAX;
+  };
+
+  const Deletes& DeletesOf(const ManifestEntry& file) const;
   Status LoadPositions(const ManifestEntry& file);
 
   const Table& table_;
   std::set<int> compared_fields_;
-  std::map<std::string, std::vector<std::int64_t>, std::less<>> positions_;  // by data file, sorted
+  std::map<std::string, Deletes, std::less<>> positions_;  // by data file
   std::size_t position_bytes_ = 0;
 };
 

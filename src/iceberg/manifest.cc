@@ -165,7 +165,7 @@ void AppendEntry(std::string& out, const ManifestEntry& entry, const std::vector
   AppendOptional(out, entry.sequence);
   // A rewritten file keeps the sequence number of its rows, but is itself as new as the commit.
   AppendOptional(out, entry.status == ManifestEntry::State::kAdded ? std::nullopt : entry.sequence);
-  AppendAvroLong(out, 0);
+  AppendAvroLong(out, entry.deletes ? 1 : 0);
   AppendAvroBytes(out, entry.path);
   AppendAvroBytes(out, "PARQUET");
   for (std::size_t i = 0; i < types.size(); ++i) AppendPartitionValue(out, entry.partition[i], types[i]);
@@ -275,6 +275,7 @@ std::string EncodeManifest(const std::vector<ManifestEntry>& entries, const Json
   LS_INVARIANT(types.has_value(), "a manifest is written for a spec whose types are known");
   ManifestFile& manifest = *described;
   manifest.spec_id = Member(spec, "spec-id").integer;
+  manifest.content = !entries.empty() && entries.front().deletes ? 1 : 0;
   manifest.min_sequence = std::numeric_limits<std::int64_t>::max();
   std::string records;
   for (const ManifestEntry& entry : entries) {
@@ -297,7 +298,7 @@ std::string EncodeManifest(const std::vector<ManifestEntry>& entries, const Json
                             {"partition-spec", DumpJson(Member(spec, "fields"))},
                             {"partition-spec-id", std::to_string(manifest.spec_id)},
                             {"format-version", "2"},
-                            {"content", "data"}};
+                            {"content", manifest.content == 0 ? "data" : "deletes"}};
   std::string file = EncodeAvroFile(header, std::ssize(entries), records);
   manifest.bytes = std::ssize(file);
   return file;
@@ -316,6 +317,7 @@ Status DecodeManifest(ByteSpan file, const ManifestFile& manifest, const std::fu
     entry.path = Member(data_file, "file_path").text;
     if (entry.path.empty()) return MissingField("file_path");
     entry.spec_id = manifest.spec_id;
+    entry.deletes = manifest.content != 0;
     for (const JsonMember& field : Member(data_file, "partition").members) {
       PartitionValue& value = entry.partition.emplace_back();
       if (field.value.kind == JsonValue::Kind::kInt) value = field.value.integer;

@@ -29,6 +29,7 @@ struct ManifestEntry {
   std::int64_t spec_id = 0;
   PartitionKey partition;
   FileStats stats;
+  bool deletes = false;  ///< It is a delete file.
   // These are only read.
   bool parquet = true;
   std::vector<int> equality_ids;  ///< The columns that a file of equality deletes compares.
@@ -61,7 +62,8 @@ struct ManifestFile {
 };
 
 /// Encodes a manifest and describes it in `described`, except for its path, its snapshot and its own sequence number.
-/// Requires: `spec` has PartitionTypes, and is the spec of all entries, which are Parquet files of data.
+/// Requires: `spec` has PartitionTypes, and is the spec of all entries, which are Parquet files: all of data, or all of
+/// position deletes.
 std::string EncodeManifest(const std::vector<ManifestEntry>& entries, const JsonValue& schema, const JsonValue& spec,
                            ManifestFile* described);
 /// The entries have their inherited values filled in.

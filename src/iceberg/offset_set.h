@@ -1,45 +1,39 @@
 #pragma once
 
-#include <cstddef>
+#include <algorithm>
 #include <cstdint>
-#include <iterator>
 #include <map>
-#include <utility>
+
+#include "log/cursor/offset_set.h"
 
 namespace lakestream::iceberg {
 
-/// Offsets of a topic's partitions, as runs of consecutive ones. Not thread-safe.
-class OffsetSet {
+/// Offsets of a topic's partitions, in compressed bitmaps. Not thread-safe.
+class TopicOffsets {
  public:
   bool Contains(int partition, std::int64_t offset) const {
-    const auto after = runs_.upper_bound({partition, offset});
-    return after != runs_.begin() && std::prev(after)->first.first == partition && offset <= std::prev(after)->second;
+    const auto found = partitions_.find(partition);
+    return found != partitions_.end() && found->second.Contains(Offset(offset));
   }
 
-  /// Requires: the set does not have the offset, which is below the highest number.
+  /// Requires: the set does not have the offset, which is non-negative and below the highest number.
   void Add(int partition, std::int64_t offset) {
     ++size_;
-    std::int64_t last = offset;
-    auto after = runs_.upper_bound({partition, offset});
-    if (after != runs_.end() && after->first == std::pair(partition, offset + 1)) {
-      last = after->second;
-      after = runs_.erase(after);
-    }
-    if (after != runs_.begin() && std::prev(after)->first.first == partition &&
-        std::prev(after)->second + 1 == offset) {
-      std::prev(after)->second = last;
-    } else {
-      runs_.emplace_hint(after, std::pair(partition, offset), last);
-    }
+    partitions_[partition].Add(Offset(offset), Offset(offset + 1));
   }
 
   std::int64_t size() const { return size_; }
-  std::size_t runs() const { return runs_.size(); }
 
-  friend bool operator==(const OffsetSet&, const OffsetSet&) = default;
+  /// Sets that have only been added to are encoded alike if they are equal.
+  friend bool operator==(const TopicOffsets& a, const TopicOffsets& b) {
+    const auto same = [](const auto& x, const auto& y) {
+      return x.first == y.first && x.second.Encode() == y.second.Encode();
+    };
+    return a.size_ == b.size_ && std::ranges::equal(a.partitions_, b.partitions_, same);
+  }
 
  private:
-  std::map<std::pair<int, std::int64_t>, std::int64_t> runs_;  // from a partition and a first offset to the last
+  std::map<int, OffsetSet> partitions_;
   std::int64_t size_ = 0;
 };
 

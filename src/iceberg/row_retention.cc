@@ -9,6 +9,7 @@
 
 #include "base/try.h"
 #include "format/log_records.h"
+#include "iceberg/delete_files.h"
 #include "runtime/wait.h"
 
 namespace lakestream::iceberg {
@@ -107,6 +108,7 @@ Result<bool> RemoveExpiredRows(Table& table) {
   }
   if (draft.removed.empty()) return false;
   LS_TRY(table.WriteManifests(std::move(entries), /*settled=*/true, draft));
+  LS_TRY(AlignDeletes(table, draft));
   LS_TRY(Wait(table.Commit(draft, table.checkpoint())));
   return more;
 }

@@ -33,14 +33,18 @@ JsonValue Summarize(const SnapshotDraft& draft, const JsonValue* parent, std::in
   ManifestFile sum;
   sum.deleted_files = draft.unlisted_files;
   sum.deleted_rows = draft.unlisted_rows;
+  ManifestFile deletes;
   for (const ManifestFile& manifest : draft.added) {
-    sum.added_files += manifest.added_files;
-    sum.deleted_files += manifest.deleted_files;
-    sum.added_rows += manifest.added_rows;
-    sum.deleted_rows += manifest.deleted_rows;
+    ManifestFile& own = manifest.content == 0 ? sum : deletes;
+    own.added_files += manifest.added_files;
+    own.deleted_files += manifest.deleted_files;
+    own.added_rows += manifest.added_rows;
+    own.deleted_rows += manifest.deleted_rows;
   }
   JsonValue summary = JsonValue::Object();
-  const char* const operation = draft.deletes ? "delete" : draft.replaces ? "replace" : "append";
+  const char* operation = draft.deletes ? "delete" : draft.replaces ? "replace" : "append";
+  // Another engine's rewrite looks for conflicting delete files only in snapshots that overwrite or delete.
+  if (deletes.added_files > 0) operation = "overwrite";
   summary.Add("operation", JsonValue::String(operation)).Add(kCommitProperty, NumberText(commit));
   const auto count = [&summary](std::string_view name, std::int64_t value) {
     if (value != 0) summary.Add(name, NumberText(value));
@@ -51,6 +55,10 @@ JsonValue Summarize(const SnapshotDraft& draft, const JsonValue* parent, std::in
   count("added-files-size", draft.added_bytes);
   count("deleted-data-files", sum.deleted_files);
   count("deleted-records", sum.deleted_rows);
+  count("added-delete-files", deletes.added_files);
+  count("added-position-deletes", deletes.added_rows);
+  count("removed-delete-files", deletes.deleted_files);
+  count("removed-position-deletes", deletes.deleted_rows);
   count("removed-files-size", draft.removed_bytes);
   const auto total = [&](std::string_view name, std::int64_t change) {
     const std::optional<std::int64_t> before = parent == nullptr ? 0 : NumberIn(Member(*parent, "summary"), name);
@@ -59,7 +67,9 @@ JsonValue Summarize(const SnapshotDraft& draft, const JsonValue* parent, std::in
   total("total-data-files", sum.added_files - sum.deleted_files);
   total("total-records", sum.added_rows - sum.deleted_rows);
   total("total-files-size", draft.added_bytes - draft.removed_bytes);
-  for (const char* name : {"total-delete-files", "total-position-deletes", "total-equality-deletes"}) total(name, 0);
+  total("total-delete-files", deletes.added_files - deletes.deleted_files);
+  total("total-position-deletes", deletes.added_rows - deletes.deleted_rows);
+  total("total-equality-deletes", 0);
   return summary;
 }
 
@@ -154,6 +164,10 @@ Result<std::string> Table::NameOf(std::string_view uri) const {
 }
 
 Task<Result<Buffer>> Table::Read(std::string uri) const {
+  // The files for the commit that follows a move are in the new place already.
+  if (std::optional<std::string> name = NameWithin(files_.location(), uri); name && moved()) {
+    co_return co_await files_.Get(*std::move(name));
+  }
   // Other engines write beside our folder.
   if (std::optional<std::string> within = NameWithin(files_.store->uri(), uri); within && files_.placed) {
     TableFiles whole = files_;
@@ -259,15 +273,15 @@ SnapshotDraft Table::NewSnapshot(bool replaces) const {
 }
 
 Status Table::WriteManifests(std::vector<ManifestEntry> entries, bool settled, SnapshotDraft& draft) const {
-  std::map<std::int64_t, std::vector<ManifestEntry>> by_spec;
+  std::map<std::pair<std::int64_t, bool>, std::vector<ManifestEntry>> by_kind;
   for (ManifestEntry& entry : entries) {
     if (entry.status != ManifestEntry::State::kExisting) entry.snapshot_id = draft.id;
     if (entry.status == ManifestEntry::State::kAdded) draft.added_bytes += entry.stats.bytes;
     if (entry.status == ManifestEntry::State::kDeleted) draft.removed_bytes += entry.stats.bytes;
-    by_spec[entry.spec_id].push_back(std::move(entry));
+    by_kind[{entry.spec_id, entry.deletes}].push_back(std::move(entry));
   }
-  for (const auto& [spec_id, own] : by_spec) {
-    const JsonValue* const spec = metadata_.FindSpec(spec_id);
+  for (const auto& [kind, own] : by_kind) {
+    const JsonValue* const spec = metadata_.FindSpec(kind.first);
     const JsonValue& schema = draft.columns ? draft.columns->schema : metadata_.schema();
     const auto types = spec == nullptr ? std::nullopt : PartitionTypes(*spec, schema);
     const auto fits = [&types](const ManifestEntry& entry) { return entry.partition.size() == types->size(); };
@@ -298,7 +312,7 @@ Task<Status> Table::Commit(const SnapshotDraft& draft, const ExportCheckpoint& c
   }
   using Action = TableCommit::Action;
   const std::string text = EncodeExportCheckpoint(checkpoint);
-  TableCommit commit(position(), draft.replaces);
+  TableCommit commit(position(), draft.replaces || draft.upserts);
   for (Action action = Action::kPublish; action != Action::kDone;) {
     if (action == Action::kPublish) {
       action = commit.OnPublished(co_await Publish(draft, text, checkpoint.schema));

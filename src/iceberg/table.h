@@ -36,6 +36,7 @@ struct SchemaDraft {
 struct TableRetention {
   std::optional<std::int64_t> rows_ms;
   std::optional<std::int64_t> snapshots_ms;
+  std::optional<std::int64_t> purge_ms = {};  ///< How long files keep the rows that an upsert table has deleted.
 
   friend bool operator==(const TableRetention&, const TableRetention&) = default;
 };
@@ -46,10 +47,11 @@ struct SnapshotDraft {
   bool replaces = false;  ///< It has the same rows in other files. Otherwise it appends.
   std::vector<ManifestFile> added;
   std::set<std::string> removed;  ///< The paths of manifests.
-  std::int64_t added_bytes = 0;   ///< Of data files.
+  std::int64_t added_bytes = 0;   ///< Of data files and delete files.
   std::int64_t removed_bytes = 0;
   std::int64_t missing_records = 0;
   bool deletes = false;  ///< Although it `replaces`, it has fewer rows.
+  bool upserts = false;  ///< It was derived from its parent's files, like one that `replaces`.
   /// Those of removed manifests that `added` has no entries for.
   std::int64_t unlisted_files = 0;
   std::int64_t unlisted_rows = 0;
@@ -109,8 +111,8 @@ class Table {
   std::int64_t NextSchemaId() const;
 
   SnapshotDraft NewSnapshot(bool replaces) const;
-  /// Writes one manifest for each spec of `entries`. With `settled`, a large one is marked as needing no more merges.
-  /// Blocks.
+  /// Writes one manifest for each spec and content of `entries`. With `settled`, a large one is marked as needing no
+  /// more merges. Blocks.
   Status WriteManifests(std::vector<ManifestEntry> entries, bool settled, SnapshotDraft& draft) const;
   /// Commits the snapshot with the checkpoint of its rows, and expires old snapshots. An append is repeated on top of
   /// other engines' commits. Requires: the table has not been loaded since the draft's manifests were written.

@@ -9,9 +9,11 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "export/divergence.h"
+#include "export/upsert_guard.h"
 #include "iceberg/reserve_guard.h"
 #include "iceberg/table_drop.h"
 #include "iceberg/upkeep.h"
+#include "iceberg/upserts.h"
 #include "lakestream/topic.h"
 #include "log/backup/root_copy.h"
 #include "log/deployment/deployment.h"
@@ -111,12 +113,14 @@ Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& ca
   TableSummary summary;
   summary.location = table->files().location();
   summary.missing_records = NumberIn(table->metadata().properties(), kMissingProperty).value_or(0);
+  summary.upsert = table->checkpoint().upsert.has_value();
   summary.parse_errors = table->checkpoint().parse_errors;
   const TableSchema& schema = table->checkpoint().schema;
   summary.rebuild_may_help =
       schema.format == ValueFormat::kJson && summary.parse_errors >= kManyMisfits && HasUncountedColumn(schema.columns);
   LS_ASSIGN(const std::vector<ManifestFile> manifests, Wait(table->CurrentManifests()));
   for (const ManifestFile& manifest : manifests) {
+    if (manifest.content != 0 && summary.upsert) summary.rows -= manifest.added_rows + manifest.existing_rows;
     if (manifest.content != 0) continue;
     summary.rows += manifest.added_rows + manifest.existing_rows;
     summary.data_files += manifest.added_files + manifest.existing_files;
@@ -132,6 +136,8 @@ Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& ca
   }
   if (const std::optional<model::TableConfig> config = model::ParseTableConfig(topic->properties)) {
     summary.conflict = ConfirmTableFormat(FindValueFormat(config->format), checkpoint.schema);
+    if (summary.conflict.ok()) summary.conflict = ConfirmTableKind(config->upsert, checkpoint);
+    if (summary.conflict.ok() && !record.stopped.empty()) summary.conflict = PreconditionFailed(record.stopped);
   }
   LS_ASSIGN(const std::vector<Result<LogRange>> found,
             GetTopicRanges(catalog.log_storage(), topic->logs, Isolation::kUncommitted).Get());
@@ -182,6 +188,7 @@ Status CheckTableFiles(TopicTables& tables, const TableRecord& record, bool deep
   const auto note = [&sizes](const ObjectInfo& file) { sizes[file.key] = static_cast<std::int64_t>(file.size); };
   if (!files.managed) LS_TRY(Wait(files.List("", note)));
   Status unchecked;
+  bool intact = true;
   const auto check = [&](const ManifestEntry& entry) {
     const Result<std::string> name = table->NameOf(entry.path);
     if (entry.status == ManifestEntry::State::kDeleted || !name.ok()) return;
@@ -202,12 +209,25 @@ Status CheckTableFiles(TopicTables& tables, const TableRecord& record, bool deep
     } else if (deep && CommitOfFile(entry.path)) {
       status = ReadWholeFile(*table, *name);
     }
+    intact = intact && status.ok();
     if (status.code() == StatusCode::kCorrupt) return damaged(status.With("file", entry.path));
     if (unchecked.ok()) unchecked = status;
   };
   LS_ASSIGN(const std::vector<ManifestFile> manifests, Wait(table->CurrentManifests()));
   for (const ManifestFile& manifest : manifests) LS_TRY(table->ReadManifest(manifest, check));
-  return unchecked;
+  if (!deep || !table->checkpoint().upsert || !unchecked.ok() || !intact) return unchecked;
+  LS_ASSIGN(const std::int64_t repeated, CountRepeatedKeys(*table));
+  if (repeated > 0)
+    damaged(Corrupt("an upsert table has several rows for a key; create it again").With("rows", repeated));
+  return OkStatus();
+}
+
+Status ResumeTable(MetadataStore& meta, TableRecord record) {
+  if (record.stopped.empty())
+    return PreconditionFailed("the table is no upsert table that has stopped").With("table", record.name);
+  record.stopped.clear();
+  record.resume = true;
+  return Wait(WriteTableRecord(meta, OpContext(), record));
 }
 
 Status DropTable(TopicTables& tables, const StreamCatalog& catalog, MetadataStore& meta, TableRecord record) {

@@ -18,13 +18,14 @@ namespace lakestream::iceberg {
 
 struct TableSummary {
   std::string location;
+  bool upsert = false;
   std::int64_t rows = 0;
   std::int64_t data_files = 0;
   std::int64_t missing_records = 0;  ///< Trimmed, or deleted with the topic, before they reached the table.
   std::int64_t parse_errors = 0;     ///< Rows that were added with one.
   std::optional<std::int64_t> lag;   ///< In offsets. None if the topic was deleted, or the table has diverged.
   Status divergence;                 ///< Why the table no longer is a copy of its topic, with the remedy.
-  Status conflict;                   ///< Why the topic's configs stop the table, with the remedy.
+  Status conflict;                   ///< Why the topic's configs or records stop the table, with the remedy.
   bool rebuild_may_help = false;     ///< It has many parse errors, and columns that only a rebuild makes text.
 };
 
@@ -43,9 +44,14 @@ struct TableSpace {
 Result<TableSpace> MeasureTable(TopicTables& tables, const TableRecord& record);
 
 /// Passes a status to `damaged` for each file of the current snapshot that is missing or has another size, or with
-/// `deep` cannot be read. Errors: those of loading the table and its manifests.
+/// `deep` cannot be read, and if a key of an upsert table has two rows. Errors: those of loading the table and its
+/// manifests.
 Status CheckTableFiles(TopicTables& tables, const TableRecord& record, bool deep,
                        const std::function<void(const Status&)>& damaged);
+
+/// Lets an upsert table continue, although it may have outdated rows. Errors: precondition_failed, if it has not
+/// stopped.
+Status ResumeTable(MetadataStore& meta, TableRecord record);
 
 /// Deletes the table with its files. Repeat it after an error.
 /// Errors: precondition_failed, while the topic asks for a table; indeterminate, once it has begun.

@@ -16,6 +16,7 @@
 #include "export/stream_scanner.h"
 #include "export/table/stored_rows.h"
 #include "iceberg/column_changes.h"
+#include "iceberg/delete_files.h"
 #include "iceberg/live_rows.h"
 #include "iceberg/offset_set.h"
 #include "iceberg/partition_writer.h"
@@ -27,18 +28,16 @@
 namespace lakestream::iceberg {
 namespace {
 
-// About 64 bytes each, in each of three sets.
-constexpr std::size_t kMaxOffsetRuns = 2'000'000;
 constexpr std::int64_t kRecordsPerProgress = 1024;
 
-Status AddOffset(int partition, std::int64_t offset, OffsetSet& set) {
-  if (offset == std::numeric_limits<std::int64_t>::max() || set.Contains(partition, offset)) {
+Status AddOffset(int partition, std::int64_t offset, TopicOffsets& set) {
+  if (offset < 0 || offset == std::numeric_limits<std::int64_t>::max() || set.Contains(partition, offset)) {
     return PreconditionFailed("two rows have the same partition and offset")
         .With("partition", partition)
         .With("offset", offset);
   }
   set.Add(partition, offset);
-  return set.runs() <= kMaxOffsetRuns ? OkStatus() : ResourceExhausted("the table's offsets have over 2 million gaps");
+  return OkStatus();
 }
 
 class Rebuild {
@@ -78,6 +77,7 @@ class Rebuild {
     ExportCheckpoint rebuilt = checkpoint_;
     rebuilt.schema = schema_;
     rebuilt.parse_errors = totals_.parse_errors;
+    LS_TRY(AlignDeletes(table_, draft_, &live_));
     LS_TRY(Wait(table_.Commit(draft_, rebuilt)));
     totals_.rows = rows_.size();
     return totals_;
@@ -105,7 +105,7 @@ class Rebuild {
   }
 
   /// Passes the records that the topic still has of the table's rows to `take`, and adds them to `found`.
-  Status ReadRecords(OffsetSet& found, const TakeRecord& take) {
+  Status ReadRecords(TopicOffsets& found, const TakeRecord& take) {
     if (stream_ == nullptr) return OkStatus();
     LS_ASSIGN(const auto whole, GetTopicRanges(catalog_.log_storage(), stream_->logs, Isolation::kUncommitted).Get());
     std::vector<LogRange> ranges;
@@ -208,7 +208,7 @@ class Rebuild {
       if (record.value) bytes += sizeof(std::string) + values.emplace_back(*record.value).size();
       return bytes >= kBytesAtOnce || values.size() >= kRecordsPerProgress ? grow() : OkStatus();
     };
-    OffsetSet found;
+    TopicOffsets found;
     LS_TRY(ReadRecords(found, add));
     LS_TRY(grow());
     LS_TRY(ReadOtherRows(found, [&](StoredRows& rows, std::span<const std::int64_t> chosen) -> Status {
@@ -240,7 +240,7 @@ class Rebuild {
       if (!native) schema_.key_writers = nullptr;
       LS_TRY(DeclareTypes(options_.types, &schema_).status());
       ColumnGrowth growth;
-      OffsetSet found;
+      TopicOffsets found;
       LS_TRY(ReadRecords(found, [&](int /*partition*/, const kafka::Record& record) {
         for (const bool of_key : {false, true}) {
           const std::optional<std::string_view>& part = of_key ? record.key : record.value;
@@ -259,7 +259,7 @@ class Rebuild {
   }
 
   /// Passes the rows that are not in `found` to `take`.
-  Status ReadOtherRows(const OffsetSet& found,
+  Status ReadOtherRows(const TopicOffsets& found,
                        const std::function<Status(StoredRows&, std::span<const std::int64_t>)>& take) const {
     if (found == rows_) return OkStatus();
     return ReadRows(manifests_, checkpoint_.schema, old_fields_, [&](StoredRows& rows) {
@@ -300,7 +300,7 @@ class Rebuild {
       LS_ASSIGN(const RowBlockBuilder::Parse parse, builder.Seal());
       return parse();
     };
-    OffsetSet found;
+    TopicOffsets found;
     LS_TRY(ReadRecords(found, [&](int partition, const kafka::Record& record) -> Status {
       LS_TRY(builder.Add(partition, record));
       return builder.full() ? Write(seal()) : OkStatus();
@@ -346,7 +346,7 @@ class Rebuild {
   }
 
   Status Verify() const {
-    OffsetSet found;
+    TopicOffsets found;
     LS_TRY(ReadRows(draft_.added, schema_, fields_, [&found](StoredRows& rows) -> Status {
       for (std::int64_t row = 0; row < rows.size(); ++row)
         LS_TRY(AddOffset(rows.partition(row), rows.offset(row), found));
@@ -370,8 +370,8 @@ class Rebuild {
   std::vector<ManifestFile> manifests_;
   std::vector<TableField> old_fields_;
   LiveRows live_;
-  OffsetSet rows_;
-  OffsetSet flawed_;  // those with a parse error, for the format schema
+  TopicOffsets rows_;
+  TopicOffsets flawed_;  // those with a parse error, for the format schema
 
   schema::WriterSchemas own_schemas_;
   TableSchema schema_;

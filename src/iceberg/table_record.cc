@@ -55,6 +55,8 @@ std::string EncodeTableRecord(const TableRecord& record) {
   if (record.parse_errors > 0) json.Add("parse_errors", JsonValue::Int(record.parse_errors));
   if (record.paused_until_ms > 0) json.Add("paused_until_ms", JsonValue::Int(record.paused_until_ms));
   if (record.released) json.Add("released", JsonValue::Int(1));
+  if (!record.stopped.empty()) json.Add("stopped", JsonValue::String(record.stopped));
+  if (record.resume) json.Add("resume", JsonValue::Bool(true));
   if (record.catalog.uri.empty()) return DumpJson(json);
   return DumpJson(json.Add("catalog_uri", JsonValue::String(record.catalog.uri))
                       .Add("warehouse", JsonValue::String(record.catalog.warehouse))
@@ -88,10 +90,11 @@ Result<TableRecord> DecodeTableRecord(std::string_view text, std::string_view ke
   }
   LS_ASSIGN(const std::optional<std::int64_t> released, fields.TakeOptionalInt("released", 0));
   record.released = released.value_or(0) != 0;
+  LS_ASSIGN(record.resume, fields.TakeOptionalBool("resume", false));
   for (const auto& [name, value] :
        {std::pair("root", &record.root), std::pair("owner", &record.owner), std::pair("next_owner", &record.next_owner),
         std::pair("catalog_uri", &record.catalog.uri), std::pair("warehouse", &record.catalog.warehouse),
-        std::pair("namespace", &record.catalog.ns)}) {
+        std::pair("namespace", &record.catalog.ns), std::pair("stopped", &record.stopped)}) {
     LS_ASSIGN(const std::optional<std::string> given, fields.TakeOptionalString(name));
     if (given) *value = *given;
   }

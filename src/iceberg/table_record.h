@@ -28,6 +28,8 @@ struct TableRecord {
   std::int64_t parse_errors = 0;     ///< A recent copy of the table's own count.
   std::int64_t paused_until_ms = 0;  ///< Gateways leave the table to a rebuild until this time.
   bool released = false;             ///< An outside catalog has dropped the table, so its files may be deleted.
+  std::string stopped;               ///< Why an upsert table gets no more records, with the remedy.
+  bool resume = false;               ///< The operator accepts outdated rows until the table has caught up.
 
   // Not stored.
   std::int64_t version = -1;  ///< -1 for a record that does not exist yet.

@@ -11,6 +11,7 @@
 #include "iceberg/column_changes.h"
 #include "iceberg/partition_writer.h"
 #include "iceberg/upkeep.h"
+#include "iceberg/upserts.h"
 #include "runtime/wait.h"
 
 namespace lakestream::iceberg {
@@ -37,16 +38,21 @@ Status CatchUp(Table& table, const std::string& checkpoint, std::int64_t file_by
 class TableBatch final : public ExportBatch {
  public:
   TableBatch(Table& table, const TableTargetOptions& options, const ExportState& state, ExportCheckpoint start)
-      : table_(table), options_(options), expected_(EncodeIfPresent(state)), start_(std::move(start)) {}
+      : table_(table), options_(options), expected_(EncodeIfPresent(state)), start_(std::move(start)) {
+    if (start_.upsert) upserts_.emplace(table.runtime().random);
+  }
 
   Status Append(RowBlock block) override {
     if (fields_.empty()) fields_ = DescribeFields(block);
+    if (upserts_) {
+      LS_ASSIGN(block, upserts_->Add(block));
+    }
     if (block.counts.rows == 0) return OkStatus();
     LS_TRY(Prepare());
     return writer_->Append(std::move(block));
   }
 
-  bool full() const override { return writer_ && writer_->full(); }
+  bool full() const override { return (writer_ && writer_->full()) || (upserts_ && upserts_->full()); }
   bool Accepts(bool /*oversized*/) const override { return true; }
 
   Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t missing) override {
@@ -56,13 +62,36 @@ class TableBatch final : public ExportBatch {
     SnapshotDraft draft = table_.NewSnapshot(/*replaces=*/false);
     draft.missing_records = missing;
     const std::int64_t files = std::ssize(written);
+    LS_ASSIGN(const std::int64_t removed_rows, upserts_ ? DeleteReplacedRows(written, draft) : std::int64_t{0});
     LS_TRY(table_.WriteManifests(std::move(written), /*settled=*/false, draft));
     LS_TRY(CheckUnchanged());
     LS_TRY(Wait(table_.Commit(draft, checkpoint)));
-    return Written{files, draft.added_bytes};
+    return Written{files, draft.added_bytes, removed_rows};
   }
 
  private:
+  /// Returns their number.
+  Result<std::int64_t> DeleteReplacedRows(const std::vector<ManifestEntry>& written, SnapshotDraft& draft) {
+    draft.upserts = true;
+    Result<std::vector<ManifestEntry>> deletes = upserts_->DeleteReplacedRows(table_, written);
+    if (deletes.status().code() == StatusCode::kNotFound) {
+      // Another writer may have replaced the file, and expired its snapshots.
+      const std::string version = table_.metadata().file;
+      LS_TRY(Wait(table_.Refresh()));
+      if (!table_.exists() || table_.metadata().file != version)
+        return AlreadyExists("another writer has committed to the table");
+    }
+    LS_TRY(deletes.status());
+    std::int64_t rows = 0;
+    for (const ManifestEntry& file : *deletes) rows += file.stats.rows;
+    LS_TRY(table_.WriteManifests(*std::move(deletes), /*settled=*/false, draft));
+    return rows;
+  }
+
+  Partitioning DefaultPartitioning(bool hourly) const {
+    return upserts_ && !hourly ? Partitioning() : ByTimestamp(hourly);
+  }
+
   /// Any commit may load a later version of the table, with another writer's rows. New columns store `start_`.
   Status CheckUnchanged() const {
     return CheckPosition(table_, expected_).ok() ? OkStatus() : CheckPosition(table_, EncodeExportCheckpoint(start_));
@@ -72,7 +101,7 @@ class TableBatch final : public ExportBatch {
     if (writer_) return OkStatus();
     LS_TRY(Wait(table_.Refresh()));
     LS_TRY(CatchUp(table_, expected_, options_.file_bytes));
-    LS_TRY(Wait(table_.PrepareColumns(fields_, start_, options_.partitioning.value_or(ByTimestamp(false)))));
+    LS_TRY(Wait(table_.PrepareColumns(fields_, start_, options_.partitioning.value_or(DefaultPartitioning(false)))));
     LS_ASSIGN(const std::int64_t spec_id, PreparePartitioning());
     const std::int64_t schema_id = Member(table_.metadata().schema(), "schema-id").integer;
     writer_ = std::make_unique<PartitionWriter>(table_, fields_, spec_id, "-s" + std::to_string(schema_id) + ".parquet",
@@ -87,7 +116,8 @@ class TableBatch final : public ExportBatch {
     const auto is_default = [&](bool hourly) {
       return Member(MakeSpec(ByTimestamp(hourly), metadata.schema(), metadata.json), "spec-id") == default_id;
     };
-    const Partitioning partitioning = options_.partitioning.value_or(ByTimestamp(is_default(true)));
+    const Partitioning partitioning =
+        options_.partitioning.value_or(is_default(false) ? ByTimestamp(false) : DefaultPartitioning(is_default(true)));
     for (const model::PartitionTerm& term : partitioning) {
       if (CanApply(term, metadata.schema())) continue;
       LogMessage(LogLevel::kWarning, "a table is not partitioned by a column",
@@ -107,6 +137,7 @@ class TableBatch final : public ExportBatch {
   const ExportCheckpoint start_;
   std::vector<TableField> fields_;
   std::unique_ptr<PartitionWriter> writer_;
+  std::optional<UpsertBatch> upserts_;
 };
 
 void AdoptFieldTypes(const JsonValue& parent, const std::vector<TableColumn>& known, std::vector<TableColumn>& columns);

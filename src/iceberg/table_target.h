@@ -11,7 +11,7 @@
 namespace lakestream::iceberg {
 
 struct TableTargetOptions {
-  /// If unset, a new table is partitioned by day and an existing one as before.
+  /// If unset, an existing table is partitioned as before, and a new one by day unless it has upserts.
   std::optional<Partitioning> partitioning;
   std::int64_t file_bytes = kDefaultExportFileBytes;
   bool create = true;  ///< If false, Load fails with not_found where there is no table.

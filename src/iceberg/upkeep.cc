@@ -1,9 +1,6 @@
 #include "iceberg/upkeep.h"
 
 #include <algorithm>
-#include <iterator>
-#include <map>
-#include <tuple>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -12,7 +9,8 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "iceberg/column_changes.h"
-#include "iceberg/data_writer.h"
+#include "iceberg/delete_files.h"
+#include "iceberg/file_merge.h"
 #include "iceberg/row_retention.h"
 #include "runtime/wait.h"
 #include "runtime/when_all.h"
@@ -22,138 +20,11 @@ namespace {
 
 using EntryState = ManifestEntry::State;
 
-constexpr std::size_t kManifestsPerMerge = 10;
-constexpr std::int64_t kMaxManifestBytesPerMerge = std::int64_t{4} << 20;
-constexpr std::int64_t kMaxSmallFileBytes = std::int64_t{16} << 20;
-constexpr std::int64_t kTinyFileBytes = 64 << 10;
-// Files that compress very well are small on disk but not in memory.
-constexpr std::size_t kMaxSmallFileRowGroups = 8;
-constexpr std::size_t kMaxFilesPerMerge = 256;
 constexpr std::int64_t kCommitsPerSweep = 32;
 constexpr std::size_t kMaxFilesReadAtOnce = 32;
 constexpr std::int64_t kMaxBytesReadAtOnce = std::int64_t{8} << 20;
-constexpr std::size_t kKeyColumn = 3;
 constexpr std::int64_t kMinExpiryIntervalMs = 500;
 constexpr std::int64_t kMaxExpiryIntervalMs = 3'600'000;
-
-bool IsSmall(const ManifestEntry& file, std::int64_t file_bytes) {
-  const FileStats& stats = file.stats;
-  // Only a file with oversized records has no statistics for its keys.
-  return stats.bytes < std::min(file_bytes / 8, kMaxSmallFileBytes) &&
-         stats.row_group_offsets.size() <= kMaxSmallFileRowGroups && stats.columns.size() > kKeyColumn &&
-         stats.columns[kKeyColumn].nulls;
-}
-
-/// Narrows the small files of one partition to those that are worth merging. A file is rewritten only along with
-/// enough other bytes, so a row is copied a few times at most. A period that has `ended` gets few more files.
-void ChooseMerge(std::vector<ManifestEntry*>& files, bool ended, std::int64_t file_bytes) {
-  std::ranges::sort(files, {}, [](const ManifestEntry* file) { return file->stats.bytes; });
-  std::int64_t sum = 0;
-  std::size_t chosen = 0;
-  for (std::size_t i = 0; i < std::min(files.size(), kMaxFilesPerMerge) && sum < file_bytes; ++i) {
-    const std::int64_t bytes = files[i]->stats.bytes;
-    if (bytes <= kTinyFileBytes || (ended ? bytes <= 4 * sum : 3 * bytes <= sum)) chosen = i + 1;
-    sum += bytes;
-  }
-  files.resize(chosen >= (ended ? 2U : 4U) ? chosen : 0);
-  std::ranges::sort(files, {}, [](const ManifestEntry* file) { return BaseName(file->path); });
-}
-
-bool HasEnded(const Table& table, const TablePartition& partition) {
-  const JsonValue* const spec = table.metadata().FindSpec(partition.spec_id);
-  const std::optional<std::int64_t> end = spec == nullptr ? std::nullopt : PartitionEnd(*spec, partition.key);
-  return end && *end <= ToMillis(table.runtime().clock.Wall());
-}
-
-Status CopyRows(const Table& table, const std::vector<ManifestEntry*>& files, const TablePartition& partition,
-                DataWriter& writer) {
-  const auto write = [&](RowBlock block) { return writer.Write(partition, std::move(block)); };
-  std::int64_t rows = 0;
-  for (const ManifestEntry* const file : files) {
-    LS_ASSIGN(const Buffer bytes, Wait(table.Read(file->path)));
-    LS_TRY(ReadTableFile(bytes, write).With("file", file->path));
-    rows += file->stats.rows;
-  }
-  LS_TRY(writer.Close());
-  for (const ManifestEntry& file : writer.files()) rows -= file.stats.rows;
-  if (rows == 0) return OkStatus();
-  return Corrupt("data files have other numbers of rows than their manifests say").With("file", files[0]->path);
-}
-
-/// Marks the merged files as deleted and adds their replacements. Returns true if it left some for later.
-Result<bool> MergeSmallFiles(const Table& table, std::int64_t file_bytes, std::vector<ManifestEntry>& entries) {
-  std::optional<RowTimes> times;
-  if (const std::optional<std::int64_t> rows_ms = table.retention().rows_ms) {
-    times.emplace(table.metadata(), *rows_ms, ToMillis(table.runtime().clock.Wall()));
-  }
-  std::map<std::tuple<TablePartition, std::string, std::int64_t>, std::vector<ManifestEntry*>> groups;
-  for (ManifestEntry& file : entries) {
-    if (!IsSmall(file, file_bytes) || !CommitOfFile(file.path)) continue;
-    const std::int64_t window = times ? times->WindowOf(file.sequence.value_or(0)) : 0;
-    groups[{{file.spec_id, file.partition}, file.path.substr(file.path.rfind('-')), window}].push_back(&file);
-  }
-  std::vector<ManifestEntry> added;
-  std::size_t read_files = 0;
-  std::int64_t read_bytes = 0;
-  bool more = false;
-  for (auto& [group, files] : groups) {
-    const TablePartition& partition = std::get<0>(group);
-    ChooseMerge(files, HasEnded(table, partition), file_bytes);
-    if (files.empty()) continue;
-    more = read_files >= kMaxFilesPerMerge || read_bytes >= file_bytes;
-    if (more) break;
-    DataWriter writer(table, std::get<1>(group), 2 * file_bytes);
-    const Status copied = CopyRows(table, files, partition, writer);
-    if (copied.code() == StatusCode::kCorrupt || copied.code() == StatusCode::kNotFound) {
-      // The other partitions and the manifests must still be merged.
-      LogMessage(LogLevel::kWarning, "cannot merge files of a table; run fsck", copied);
-      continue;
-    }
-    LS_TRY(copied);
-    std::optional<std::int64_t> newest;
-    for (ManifestEntry* const file : files) {
-      file->status = EntryState::kDeleted;
-      read_bytes += file->stats.bytes;
-      newest = std::max(newest, file->sequence);
-    }
-    // The sequence number gives the rows' age.
-    for (ManifestEntry& file : writer.files()) file.sequence = times ? newest : std::nullopt;
-    read_files += files.size();
-    std::ranges::move(writer.files(), std::back_inserter(added));
-  }
-  std::ranges::move(added, std::back_inserter(entries));
-  return more || read_files >= kMaxFilesPerMerge || read_bytes >= file_bytes;
-}
-
-Status CollectLiveEntries(const Table& table, const ManifestFile& manifest, std::vector<ManifestEntry>& entries) {
-  return table.ReadManifest(manifest, [&entries](ManifestEntry entry) {
-    if (std::exchange(entry.status, EntryState::kExisting) != EntryState::kDeleted) entries.push_back(std::move(entry));
-  });
-}
-
-/// Replaces our open manifests by one for each spec, and merges their small files. Returns true if more is due.
-Result<bool> MergeManifests(Table& table, std::int64_t file_bytes, bool thorough) {
-  LS_ASSIGN(std::vector<ManifestFile> manifests, Wait(table.CurrentManifests()));
-  // Another engine's delete files refer to rows by their files and positions.
-  const bool has_deletes = std::ranges::any_of(manifests, [](const ManifestFile& each) { return each.content != 0; });
-  std::erase_if(manifests, [](const ManifestFile& each) { return !IsOpenManifest(each); });
-  if (manifests.size() < (thorough ? 1 : kManifestsPerMerge)) return false;
-  SnapshotDraft draft = table.NewSnapshot(/*replaces=*/true);
-  std::vector<ManifestEntry> entries;
-  std::int64_t manifest_bytes = 0;
-  for (auto oldest = manifests.rbegin(); oldest != manifests.rend(); ++oldest) {
-    if (manifest_bytes >= kMaxManifestBytesPerMerge && draft.removed.size() > 1) break;
-    LS_TRY(CollectLiveEntries(table, *oldest, entries));
-    manifest_bytes += oldest->bytes;
-    draft.removed.insert(oldest->path);
-  }
-  const std::size_t before = entries.size();
-  LS_ASSIGN(const bool unmerged, has_deletes ? false : MergeSmallFiles(table, file_bytes, entries));
-  if (entries.size() == before && manifests.size() < kManifestsPerMerge) return false;
-  LS_TRY(table.WriteManifests(std::move(entries), !unmerged, draft));
-  LS_TRY(Wait(table.Commit(draft, table.checkpoint())));
-  return unmerged || draft.removed.size() < manifests.size();
-}
 
 /// Passes each of `files` and its content to `take`. They are read side by side, since a day of history has thousands.
 Status ReadEach(const Table& table, const std::vector<ManifestFile>& files,
@@ -236,8 +107,8 @@ Status Relocate(Table& table) {
   }
   SnapshotDraft draft = table.NewSnapshot(/*replaces=*/true);
   for (const ManifestFile& manifest : manifests) {
-    std::vector<ManifestEntry> entries;
-    LS_TRY(CollectLiveEntries(table, manifest, entries));
+    if (manifest.content != 0) continue;
+    LS_ASSIGN(std::vector<ManifestEntry> entries, LiveRows(table).Files(manifest));
     for (ManifestEntry& entry : entries) {
       LS_ASSIGN(const std::string name, table.NameOf(entry.path));
       entry.path = table.files().UriOf(name);
@@ -247,6 +118,7 @@ Status Relocate(Table& table) {
     LS_TRY(table.WriteManifests(std::move(entries), !IsOpenManifest(manifest), draft));
     draft.removed.insert(manifest.path);
   }
+  LS_TRY(AlignDeletes(table, draft));
   return Wait(table.Commit(draft, table.checkpoint()));
 }
 
@@ -277,7 +149,7 @@ Result<bool> TableUpkeep::Run(Table& table, bool thorough) {
   if (expires) {
     retention_ = table.retention();
     std::int64_t interval_ms = kMaxExpiryIntervalMs;
-    for (const std::optional<std::int64_t> ms : {retention_.rows_ms, retention_.snapshots_ms}) {
+    for (const std::optional<std::int64_t> ms : {retention_.rows_ms, retention_.snapshots_ms, retention_.purge_ms}) {
       if (ms) interval_ms = std::clamp(RetentionWindowMs(*ms), kMinExpiryIntervalMs, interval_ms);
     }
     next_expiry_ = table.runtime().Now() + std::chrono::milliseconds(interval_ms);
@@ -291,7 +163,8 @@ Result<bool> TableUpkeep::Run(Table& table, bool thorough) {
     if (thorough) LS_TRY(Wait(table.catalog().Repair(table.metadata())));
     const std::int64_t commit = table.last_commit();
     // A failed merge must not stop the sweep, which may free the space that it lacks.
-    const Result<bool> merged = MergeManifests(table, file_bytes_, thorough || resumed);
+    const Result<bool> merged =
+        MergeManifests(table, file_bytes_, thorough || resumed || (expires && retention_.purge_ms));
     more_ = merged.ok() && *merged;
     if (!swept_commit_) swept_commit_ = (commit - 1) / kCommitsPerSweep * kCommitsPerSweep;
     // A sweep reads every snapshot and manifest, so a large table is swept less often.
@@ -302,6 +175,8 @@ Result<bool> TableUpkeep::Run(Table& table, bool thorough) {
         std::max<std::int64_t>({kCommitsPerSweep, files / 20, std::ssize(table.metadata().snapshots()) / 4});
     if (table.exists() && (thorough || commit - *swept_commit_ >= interval)) {
       swept_commit_ = commit;
+      // The snapshots of an idle upsert table would keep its deleted rows.
+      if (thorough && table.checkpoint().upsert) LS_TRY(Wait(table.ExpireSnapshots()));
       LS_TRY(Sweep(table));
     }
     if (expires && table.exists()) {

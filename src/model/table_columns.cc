@@ -103,9 +103,10 @@ Result<std::vector<std::string>> ParseTableTypes(std::string_view text) {
 
 Result<std::vector<PartitionTerm>> ParsePartitioning(std::string_view text) {
   const Status invalid = InvalidArgument(
-      "must be day, hour, or a list of up to 4 of: day, hour, identity(COLUMN), year(COLUMN), month(COLUMN), "
+      "must be none, day, hour, or a list of up to 4 of: day, hour, identity(COLUMN), year(COLUMN), month(COLUMN), "
       "day(COLUMN), hour(COLUMN), bucket(N, COLUMN), truncate(N, COLUMN)");
   const std::vector<std::string> items = SplitTerms(text);
+  if (text == "none") return std::vector<PartitionTerm>();
   if (items.empty() || items.size() > kMaxPartitionTerms) return invalid;
   std::vector<PartitionTerm> terms;
   for (const std::string& item : items) {

@@ -6,13 +6,21 @@
 
 namespace lakestream::model {
 
+std::string_view DefaultOfConfig(const std::map<std::string, std::string>& properties, std::string_view name) {
+  if (name == "lakestream.table.partitioning") {
+    const auto write = properties.find("lakestream.table.write");
+    if (write != properties.end() && TrimSpace(write->second) == "upsert") return "none";
+  }
+  return FindTopicConfig(name)->default_value;
+}
+
 std::optional<TableConfig> ParseTableConfig(const std::map<std::string, std::string>& properties) {
   const auto text = [&properties](const char* name) {
     const TopicConfigDefinition& definition = *FindTopicConfig(name);
     const auto own = properties.find(name);
-    if (own == properties.end()) return std::string(definition.default_value);
+    if (own == properties.end()) return std::string(DefaultOfConfig(properties, name));
     const Result<std::string> value = NormalizeTopicConfig(definition, own->second);
-    return value.ok() ? *value : std::string(definition.default_value);
+    return value.ok() ? *value : std::string(DefaultOfConfig(properties, name));
   };
   const auto millis = [&text](const char* name) {
     // Adding it to a time must not overflow.
@@ -24,13 +32,16 @@ std::optional<TableConfig> ParseTableConfig(const std::map<std::string, std::str
   };
   const std::string format = text("lakestream.table");
   if (format == "none") return std::nullopt;
+  const bool upsert = text("lakestream.table.write") == "upsert";
   return TableConfig{format,
                      millis("lakestream.table.commit.interval.ms"),
                      *ParsePartitioning(text("lakestream.table.partitioning")),
                      millis("lakestream.table.max.wait.ms"),
                      limit("lakestream.table.retention.ms"),
                      limit("lakestream.table.snapshot.age.ms"),
-                     *ParseTableTypes(text("lakestream.table.types"))};
+                     *ParseTableTypes(text("lakestream.table.types")),
+                     upsert,
+                     upsert ? limit("lakestream.table.purge.ms") : std::nullopt};
 }
 
 }  // namespace lakestream::model

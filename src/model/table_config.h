@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "model/table_columns.h"
@@ -20,9 +21,14 @@ struct TableConfig {
   std::optional<std::int64_t> row_retention_ms = {};
   std::optional<std::int64_t> snapshot_age_ms = {};
   std::vector<std::string> types = {};  ///< Each is FIELD=TYPE.
+  bool upsert = false;
+  std::optional<std::int64_t> purge_ms = {};  ///< Of an upsert table.
 
   friend bool operator==(const TableConfig&, const TableConfig&) = default;
 };
+
+/// The default of a topic config. That of the partitioning depends on the table's kind.
+std::string_view DefaultOfConfig(const std::map<std::string, std::string>& properties, std::string_view name);
 
 /// Nothing if the topic asks for no table. Invalid values count as absent.
 std::optional<TableConfig> ParseTableConfig(const std::map<std::string, std::string>& properties);

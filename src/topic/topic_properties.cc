@@ -123,11 +123,11 @@ Status CheckConfigsAgree(const ConfigMap& before, const ConfigMap& after) {
 }
 
 Status CheckTopicChange(const ConfigMap& stored, const PropertyChange& change) {
-  LS_TRY(CheckTableFormat(stored, change.set));
   ConfigMap after = change.set;
   for (const auto& property : stored) {
     if (!change.replace && std::ranges::count(change.remove, property.first) == 0) after.insert(property);
   }
+  LS_TRY(CheckTableFormat(stored, after));
   return CheckConfigsAgree(stored, after);
 }
 
@@ -156,10 +156,23 @@ void SetCleaningDefaults(const ConfigMap& before, ConfigMap& after, bool by_defa
 Status CheckTableFormat(const ConfigMap& before, const ConfigMap& given) {
   const std::optional<model::TableConfig> had = model::ParseTableConfig(before);
   const std::optional<model::TableConfig> wanted = model::ParseTableConfig(given);
+  if (had && wanted && had->upsert != wanted->upsert) {
+    return InvalidArgument(
+        "a table cannot change between append and upsert; set lakestream.table to none, run \"lakestream table drop\", "
+        "and then set lakestream.table and lakestream.table.write together");
+  }
   if (!had || !wanted || had->format == wanted->format) return OkStatus();
   return InvalidArgument(
       "a table cannot change its format; set lakestream.table to none, run \"lakestream table drop\", and then set the "
       "new format");
+}
+
+Status CheckTopicGrowth(const ConfigMap& properties) {
+  const std::optional<model::TableConfig> table = model::ParseTableConfig(properties);
+  if (!table || !table->upsert) return OkStatus();
+  return InvalidArgument(
+      "a topic with an upsert table cannot gain partitions, because keys would move and get a second row; copy its "
+      "records to a new topic");
 }
 
 std::vector<std::string> PrepareChange(StreamKind kind, const ConfigMap& stored, PropertyChange& change) {

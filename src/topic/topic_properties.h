@@ -28,7 +28,10 @@ bool WantsCleaning(const std::map<std::string, std::string>& properties);
 void SetCleaningDefaults(const std::map<std::string, std::string>& before, std::map<std::string, std::string>& after,
                          bool by_default);
 
-/// A table keeps its format, so another one would only stop it. Errors: invalid_argument.
+/// Whether the topic may gain partitions. Errors: invalid_argument.
+Status CheckTopicGrowth(const std::map<std::string, std::string>& properties);
+
+/// A table keeps its format and its kind, so others would only stop it. Errors: invalid_argument.
 Status CheckTableFormat(const std::map<std::string, std::string>& before,
                         const std::map<std::string, std::string>& given);
 

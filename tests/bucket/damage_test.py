@@ -135,6 +135,7 @@ class LiveHolder(DamageTestCase):
         self.on(self.url, "stream", "create", "s", status=1, **self.machine("link"))
         self.assertEqual(self.keys("meta/claims"), [])
         holder.kill()
+        holder.process = None  # it may have missed its folder, and exited by itself
 
 
 class Copies(DamageTestCase):

@@ -99,7 +99,8 @@ class RecoveryTestCase(CommandTestCase):
     def end_backups(self, gateway):
         """What has happened so far is in the last backup, and nothing that follows."""
         self.await_backup(gateway)
-        self.proxy.add_fault("respond", contains="backups", count=-1, status=403)
+        self.proxy.add_fault("respond", method="PUT", contains="/backups/", count=-1, status=403)
+        self.on(gateway.deployment, "stream", "create", "changed", "--binding", "raw")
         wait_until(lambda: gateway.metrics()[FAILING] == 1, 60)
 
     def lose_folder(self, gateway):
@@ -232,7 +233,7 @@ class LostFolder(RecoveryTestCase):
         gateway = self.serve(lake)
         self.await_backup(gateway)
         self.lose_folder(gateway)
-        refusal = self.on(lake, "serve", "--listen", "PLAINTEXT://127.0.0.1:0", "--metrics", "127.0.0.1:0", status=1)
+        refusal = self.on(lake, "serve", "--listen", "PLAINTEXT://127.0.0.1:0", "--metrics", "127.0.0.1:0", status=5)
         self.assertIn(f"lakestream salvage --deployment '{lake}'", refusal)
         shim = {
             "LD_PRELOAD": os.environ["LAKESTREAM_CLOCK"],

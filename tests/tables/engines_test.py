@@ -103,15 +103,19 @@ class Polars(TopicColumnsTestCase, _EveryType):
         )
 
 
+def duckdb(gateway, query):
+    script = DUCKDB.replace("URL", gateway.http_url)
+    extensions = [wheels.installed(f"duckdb-extension-{name}") for name in ("httpfs", "avro", "iceberg")]
+    files = [next(folder.glob("lib/**/*.duckdb_extension")) for folder in extensions]
+    command = [extensions[-1] / "bin/python", "-c", script, query, *files]
+    result = subprocess.run(command, capture_output=True, text=True, timeout=600)
+    assert result.returncode == 0, result.stderr
+    return json.loads(result.stdout)
+
+
 class DuckDbDeep(TopicColumnsTestCase, _EveryType):
     def sql(self, query):
-        script = DUCKDB.replace("URL", self.server.http_url)
-        extensions = [wheels.installed(f"duckdb-extension-{name}") for name in ("httpfs", "avro", "iceberg")]
-        files = [next(folder.glob("lib/**/*.duckdb_extension")) for folder in extensions]
-        command = [extensions[-1] / "bin/python", "-c", script, query, *files]
-        result = subprocess.run(command, capture_output=True, text=True, cwd=self.tmp, timeout=600)
-        self.assertEqual(result.returncode, 0, result.stderr)
-        return json.loads(result.stdout)
+        return duckdb(self.server, query)
 
     def test_attaches_and_reads_every_type(self):
         self.fill()

@@ -29,6 +29,7 @@ RowNumbers NumbersAt(const arrow::RecordBatch& batch, std::int64_t row) {
 Status DecodeTableRows(const Buffer& file, std::vector<TableRow>& rows, std::vector<RowNumbers>& numbers) {
   return ReadTableFile(file, [&](const RowBlock& block) {
     const arrow::RecordBatch& batch = *block.batch;
+    if (batch.num_columns() < 3) return Corrupt("a data file has no records");
     const auto* const partitions = batch.column_data(0)->GetValues<std::int32_t>(1);
     const auto* const offsets = batch.column_data(1)->GetValues<std::int64_t>(1);
     const auto* const micros = batch.column_data(2)->GetValues<std::int64_t>(1);

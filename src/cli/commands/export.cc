@@ -30,6 +30,7 @@
 #include "iceberg/rest_catalog.h"
 #include "iceberg/table_target.h"
 #include "iceberg/upkeep.h"
+#include "model/topic_config_table.h"
 #include "schema/store/registry_reader.h"
 
 namespace lakestream {
@@ -61,6 +62,8 @@ class ExportCommand {
     schema::RegistryReader registry(environment_.runtime(), deployment->metadata());
     options.registry = &registry;
     options.key_subject = name_ + "-key";
+    options.upsert = options_.upsert;
+    options.accept_outdated_rows = options_.accept_outdated_rows;
     Exporter exporter(environment_.runtime(), environment_.catalog(), *target_, std::move(options));
     for (bool first = true;; first = false) {
       const Status status = exporter.ExportAvailable();
@@ -74,7 +77,8 @@ class ExportCommand {
       if (!status.ok() && (first || !IsTransient(status))) return status;
       if (!status.ok()) environment_.Warn("will retry: " + status.ToString());
       if (first && exporter.checkpoint() != nullptr) store_->RemoveAbandonedUploads(environment_.runtime());
-      if (table_ != nullptr && status.ok() && (first || totals.commits > 0)) MaintainTable(first);
+      if (table_ != nullptr && status.ok() && (first || totals.commits > 0 || upkeep_.ExpiryDue(*table_)))
+        MaintainTable(first);
       if (!options_.follow && totals.missed > 0) {
         return PreconditionFailed("the export is incomplete: records were trimmed before they could be read")
             .With("missed", totals.missed);
@@ -131,6 +135,11 @@ class ExportCommand {
 
   /// The rows are committed whatever happens here, so a failure is only a warning.
   void MaintainTable(bool thorough) {
+    if (table_->exists() && table_->checkpoint().upsert) {
+      const std::int64_t purge_ms =
+          model::ConfigInteger(model::FindTopicConfig("lakestream.table.purge.ms")->default_value);
+      table_->set_retention({std::nullopt, std::nullopt, purge_ms});
+    }
     for (bool more = true; more && signals_.received() == 0; thorough = false) {
       const Result<bool> done = upkeep_.Run(*table_, thorough);
       if (!done.ok()) environment_.Warn("cannot tidy the table: " + done.status().ToString());
@@ -195,9 +204,10 @@ class ExportCommand {
   }
 
   static std::string TextLine(const ExportTotals& totals) {
-    if (totals.files == 0) return "no new records to export";
+    if (totals.files == 0 && totals.counts.rows == 0) return "no new records to export";
     std::string line = fmt::format("exported {} to {}, {:.2f} MiB", Counted(totals.counts.rows, "record"),
                                    Counted(totals.files, "file"), static_cast<double>(totals.bytes) / (1 << 20));
+    if (totals.removed_rows > 0) line += "; replaced or deleted " + Counted(totals.removed_rows, "row");
     if (totals.counts.header_lines > 0) line += "; skipped " + Counted(totals.counts.header_lines, "CSV header line");
     return line;
   }
@@ -264,6 +274,11 @@ void DefineIcebergOptions(Command& command, ExportOptions& options) {
       .Choice<bool>("--partition-by", &options.hourly, {{"day", false}, {"hour", true}},
                     "Partition the table by the day (default) or hour of the records' timestamps")
       .Value("PERIOD");
+  command
+      .Choice<bool>("--write", &options.upsert, {{"append", false}, {"upsert", true}},
+                    "Give a new table a row for every record (default), or only for the last of each key")
+      .Value("MODE");
+  command.Flag("--accept-outdated-rows", &options.accept_outdated_rows, "Continue an upsert table that has stopped");
   const auto store_catalog = [&options](const std::string& uri) {
     options.catalog = uri;
     return iceberg::CheckCatalogUri(uri);
@@ -344,6 +359,9 @@ void DefineExport(Command& root) {
     if (command.Given("--interval") && !options.follow) return InvalidArgument("--interval requires --follow");
     if (!options.iceberg && (options.hourly || !options.catalog.empty())) {
       return InvalidArgument("--partition-by and --catalog require --iceberg");
+    }
+    if (!options.iceberg && (options.upsert || options.accept_outdated_rows)) {
+      return InvalidArgument("--write and --accept-outdated-rows require --iceberg");
     }
     if (options.catalog.empty() && !(options.warehouse + options.table).empty()) {
       return InvalidArgument("--warehouse and --table require --catalog");

@@ -21,6 +21,8 @@ struct ExportOptions {
   bool json = false;
   bool iceberg = false;
   std::optional<bool> hourly;  ///< --partition-by
+  std::optional<bool> upsert;  ///< --write
+  bool accept_outdated_rows = false;
   std::string catalog;
   std::string warehouse;
   std::string table;

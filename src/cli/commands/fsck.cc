@@ -154,6 +154,7 @@ void CheckTables(Environment& environment, Deployment& deployment, bool deep, Re
     const Result<iceberg::TableSummary> summary = iceberg::SummarizeTable(tables, environment.catalog(), record);
     if (!summary.ok() && iceberg::IsExpectedOf(record, summary.status())) continue;
     if (summary.ok()) add(summary->divergence);
+    if (summary.ok() && !record.stopped.empty()) add(summary->conflict);
     add(summary.ok() ? iceberg::CheckTableFiles(tables, record, deep, add) : summary.status());
     if (!summary.ok() || summary->missing_records == 0) continue;
     report.Add(Finding(FindingKind::kTableGap).With("table", name).With("records", summary->missing_records));

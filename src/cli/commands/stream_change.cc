@@ -34,6 +34,7 @@ Status Grow(Environment& environment, const StreamGrowOptions& options) {
   LS_ASSIGN(const StreamIdentifier id, StreamIdentifier::Parse(options.name));
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   LS_ASSIGN(const StreamMetadata before, environment.LoadStream(*deployment, options.name));
+  if (options.partitions > std::ssize(before.logs)) LS_TRY(CheckTopicGrowth(before.properties));
   LS_ASSIGN(const int now, environment.catalog().IncreasePartitions(options.name, options.partitions).Get());
   if (static_cast<std::size_t>(now) != before.logs.size()) environment.NoteChanged("the partitions were added");
   if (options.json) {

@@ -22,7 +22,7 @@ struct TableRebuildOptions {
   bool json = false;
 };
 
-struct TableDropOptions {
+struct TableNameOptions {
   std::string name;
 };
 
@@ -43,6 +43,7 @@ JsonValue DescribeTable(const iceberg::TableRecord& record, const Result<iceberg
       .Add("lag", summary.ok() && summary->lag ? JsonValue::Int(*summary->lag) : JsonValue::Null())
       .Add("missing", known(&iceberg::TableSummary::missing_records))
       .Add("parse_errors", known(&iceberg::TableSummary::parse_errors))
+      .Add("write", summary.ok() ? JsonValue::String(summary->upsert ? "upsert" : "append") : JsonValue::Null())
       .Add("location", summary.ok() ? JsonValue::String(summary->location) : JsonValue::Null());
 }
 
@@ -74,7 +75,7 @@ Status PrintTables(Environment& environment, const TableListOptions& options) {
   return OkStatus();
 }
 
-Status DropNamedTable(Environment& environment, const TableDropOptions& options) {
+Status DropNamedTable(Environment& environment, const TableNameOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   MetadataStore& meta = deployment->metadata();
   LS_ASSIGN(const iceberg::TableRecord record, Wait(iceberg::FindTableRecord(meta, OpContext(), options.name)));
@@ -83,6 +84,20 @@ Status DropNamedTable(Environment& environment, const TableDropOptions& options)
   environment.NoteChanged("the table was dropped");
   environment.out().Write("dropped table " + record.name + "\n");
   return OkStatus();
+}
+
+Status ResumeNamedTable(Environment& environment, const TableNameOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  MetadataStore& meta = deployment->metadata();
+  LS_ASSIGN(const iceberg::TableRecord record, Wait(iceberg::FindTableRecord(meta, OpContext(), options.name)));
+  LS_TRY(iceberg::ResumeTable(meta, record));
+  environment.NoteChanged("the table was resumed");
+  environment.out().Write("resumed table " + record.name + "\n");
+  return OkStatus();
+}
+
+int RunTableResume(Environment& environment, const TableNameOptions& options) {
+  return Ended(ResumeNamedTable(environment, options));
 }
 
 Status RebuildNamedTable(Environment& environment, const TableRebuildOptions& options) {
@@ -110,14 +125,14 @@ int RunTableList(Environment& environment, const TableListOptions& options) {
   return Ended(PrintTables(environment, options));
 }
 
-int RunTableDrop(Environment& environment, const TableDropOptions& options) {
+int RunTableDrop(Environment& environment, const TableNameOptions& options) {
   return Ended(DropNamedTable(environment, options));
 }
 
 }  // namespace
 
 void DefineTable(Command& root) {
-  Command& table = root.Subcommand("table", "List, rebuild or drop the Iceberg tables of topics");
+  Command& table = root.Subcommand("table", "List, rebuild, resume or drop the Iceberg tables of topics");
   table.Examples("  lakestream stream set orders lakestream.table=json\n  lakestream table list\n");
 
   Command& list = table.Subcommand("list", "List tables with their rows, lag and location");
@@ -134,6 +149,14 @@ void DefineTable(Command& root) {
   rebuild.Text("NAME", &rebuilding.name, "The name shown by \"table list\"").Required();
   rebuild.Flag("--json", &rebuilding.json, "Print a JSON object");
   rebuild.CommonFlags();
+
+  Command& resume = table.Subcommand("resume", "Let a stopped upsert table continue, with outdated rows");
+  resume.Details(
+      "A key whose update or tombstone the table has missed keeps its old row until its next record. To avoid that, "
+      "drop the table and create it again.");
+  resume.Examples("  lakestream table resume customers\n");
+  resume.Text("NAME", &resume.Runs(RunTableResume).name, "The name shown by \"table list\"").Required();
+  resume.CommonFlags();
 
   Command& drop = table.Subcommand("drop", "Permanently delete a table and its files");
   drop.Details(

@@ -5,6 +5,7 @@
 #include <arrow/record_batch.h>
 #include <parquet/arrow/reader.h>
 #include <parquet/metadata.h>
+#include <parquet/schema.h>
 
 #include <algorithm>
 #include <cstring>
@@ -131,14 +132,28 @@ struct TableFileStream::Impl {
     return Corrupt("a data file of the table cannot be read").With("reason", status.message());
   }
 
-  Status ReadGroup(int index, const std::function<Status(RowBlock)>& take) const {
+  /// Prepares one request for these columns, and what lies between them.
+  Status SetWindow(const parquet::RowGroupMetaData& group, const std::vector<int>& columns) const {
+    std::int64_t begin = columns.empty() ? group.file_offset() : INT64_MAX;
+    std::int64_t end = columns.empty() ? begin + group.total_compressed_size() : 0;
+    for (const int column : columns) {
+      const auto chunk = group.ColumnChunk(column);
+      const std::int64_t start =
+          chunk->has_dictionary_page() ? chunk->dictionary_page_offset() : chunk->data_page_offset();
+      begin = std::min(begin, start);
+      end = std::max(end, start + chunk->total_compressed_size());
+    }
+    return file->SetWindow(begin, begin > 0 && end - begin <= kMaxWindowBytes ? end - begin : 0);
+  }
+
+  /// No `columns` stands for all.
+  Status ReadGroup(int index, const std::vector<int>& columns, const std::function<Status(RowBlock)>& take) const {
     const std::unique_ptr<parquet::RowGroupMetaData> group = reader->parquet_reader()->metadata()->RowGroup(index);
-    const std::int64_t bytes = group->total_compressed_size();
-    const bool whole = bytes <= kMaxWindowBytes && group->file_offset() > 0;
-    LS_TRY(file->SetWindow(group->file_offset(), whole ? bytes : 0));
+    LS_TRY(SetWindow(*group, columns));
     const std::int64_t blocks = std::max<std::int64_t>(group->total_byte_size(), 0) / kStreamBlockBytes + 1;
     reader->set_batch_size(std::clamp<std::int64_t>(group->num_rows() / blocks, 1, kMaxStreamBlockRows));
-    const auto batches = reader->GetRecordBatchReader({index});
+    const auto batches =
+        columns.empty() ? reader->GetRecordBatchReader({index}) : reader->GetRecordBatchReader({index}, columns);
     LS_TRY(Explain(batches.status()));
     for (;;) {
       RowBlock block;
@@ -177,8 +192,16 @@ Result<std::unique_ptr<TableFileStream>> TableFileStream::Open(std::int64_t file
 
 const std::vector<int>& TableFileStream::field_ids() const { return impl_->field_ids; }
 
-Status TableFileStream::Read(const std::function<Status(RowBlock)>& take) {
-  for (int group = 0; group < impl_->reader->num_row_groups(); ++group) LS_TRY(impl_->ReadGroup(group, take));
+Status TableFileStream::Read(const std::function<Status(RowBlock)>& take, std::span<const int> only) {
+  const parquet::SchemaDescriptor& schema = *impl_->reader->parquet_reader()->metadata()->schema();
+  std::vector<int> columns;
+  for (const int id : only) {
+    int column = 0;
+    while (column < schema.num_columns() && schema.GetColumnRoot(column)->field_id() != id) ++column;
+    if (column == schema.num_columns()) return Corrupt("a data file lacks a column").With("field_id", id);
+    columns.push_back(column);
+  }
+  for (int group = 0; group < impl_->reader->num_row_groups(); ++group) LS_TRY(impl_->ReadGroup(group, columns, take));
   return OkStatus();
 }
 

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "export/table/table_writer.h"
@@ -21,7 +22,8 @@ class TableFileStream {
   /// The IDs of its fields, nested ones included. 0 stands for a field without one.
   const std::vector<int>& field_ids() const;
   /// Passes the rows to `take` in their order, with their field IDs. Errors also: those of `take`.
-  Status Read(const std::function<Status(RowBlock)>& take);
+  /// With `only`, the blocks have just these top-level scalar fields, in that order, and the file must have them.
+  Status Read(const std::function<Status(RowBlock)>& take, std::span<const int> only = {});
 
  private:
   struct Impl;

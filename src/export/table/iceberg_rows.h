@@ -37,6 +37,12 @@ struct RowRun {
   std::int64_t rows = 0;
 };
 
+/// Requires: `row` follows all rows of `runs`.
+inline void AddToRuns(std::int64_t row, std::vector<RowRun>& runs) {
+  if (runs.empty() || runs.back().start + runs.back().rows != row) runs.push_back({row, 0});
+  ++runs.back().rows;
+}
+
 /// A block of these rows. Its counts have only `rows`.
 Result<RowBlock> TakeRows(const RowBlock& block, std::span<const RowRun> runs);
 /// The memory that the block's columns take.

@@ -191,6 +191,9 @@ struct SealedBlock {
     columns.insert(columns.end(), decoded.columns.begin(), decoded.columns.end());
     block.batch = arrow::RecordBatch::Make(arrow_schema, values->length(), std::move(columns));
     block.oversized = oversized;
+    for (std::int64_t row = 0; std::ssize(block.null_values) < values->null_count(); ++row) {
+      if (values->IsNull(row)) block.null_values.push_back(row);
+    }
     block.counts.rows = values->length();
     block.counts.parse_errors = static_cast<std::int64_t>(decoded.errors.size());
     block.counts.header_lines = header_lines;

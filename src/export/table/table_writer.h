@@ -41,7 +41,8 @@ struct RowBlock {
   /// JSON table: the values that may need other columns.
   std::vector<std::string> value_samples = {};
   std::vector<std::string> key_samples = {};
-  std::vector<ColumnTally> tallies = {};  ///< In a JSON table: one for each column of the values.
+  std::vector<ColumnTally> tallies = {};       ///< In a JSON table: one for each column of the values.
+  std::vector<std::int64_t> null_values = {};  ///< The rows whose records have no value.
 };
 
 /// Parquet's bounds leave NaN out, so engines that prune by them would miss its row. Looks into structs, not lists.

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "base/logging.h"
+#include "base/testing/sanitized.h"
 
 namespace lakestream::company {
 namespace {
@@ -35,6 +36,7 @@ TEST_F(CompanyTest, UnevenPartitionsReadTheWalAboutOnce) {
   EXPECT_GT(swept.run_puts, 0);
   EXPECT_EQ(swept.runs_left, 0);
   EXPECT_EQ(swept.failed_logs, 0);
+  if (kSanitized) return;  // the comparison would take ten minutes
   shape.sweeps = false;
   EXPECT_GT(company::Run(shape).ReadRatio(), 2 * swept.ReadRatio());
 }

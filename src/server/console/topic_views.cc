@@ -32,6 +32,10 @@ std::string TableFormat(const ConsoleCall& call, const Topic& topic) {
   return config ? config->format : std::string();
 }
 
+bool HasUpsertTable(const ConsoleCall& call, const Topic& topic) {
+  return !TableFormat(call, topic).empty() && model::ParseTableConfig(topic.stream.properties)->upsert;
+}
+
 /// For each log, the first offset that its table may lack.
 Task<Result<std::vector<Offset>>> ReadTableOffsets(const ConsoleCall& call, const std::vector<TopicLog>& logs) {
   constexpr std::size_t kKeysPerRead = 500;
@@ -200,12 +204,12 @@ Task<Result<JsonValue>> ViewTopics(const ConsoleCall& call) {
   const Page page = call.PageOf(rows.size(), 200);
   const std::span<TopicRow> shown = std::span(rows).subspan(page.begin, page.end - page.begin);
   if (!by_size) LS_CO_TRY(co_await MeasureTopics(call, shown, tables));
-  std::map<std::string, std::int64_t> parse_errors;  // by topic ID
+  std::map<std::string, iceberg::TableRecord> by_topic_id;
   if (tables) {
     LS_CO_ASSIGN(const auto records,
                  co_await iceberg::ListTableRecords(call.state.gateway.metadata, call.op, std::string(),
                                                     /*skip_unreadable=*/true));
-    for (const iceberg::TableRecord& record : records) parse_errors[record.topic_id] = record.parse_errors;
+    for (const iceberg::TableRecord& record : records) by_topic_id[record.topic_id] = record;
     json.Add("left_tables", LeftTables(call, records));
   }
 
@@ -220,7 +224,9 @@ Task<Result<JsonValue>> ViewTopics(const ConsoleCall& call) {
                     .Add("compact", JsonValue::Bool(row.topic->config.compact && MayDescribeConfigs(call, *row.topic)))
                     .Add("table", JsonValue::String(TableFormat(call, *row.topic)))
                     .Add("table_lag", JsonValue::Int(row.table_lag))
-                    .Add("table_parse_errors", JsonValue::Int(parse_errors[row.topic->id_text])));
+                    .Add("table_upsert", JsonValue::Bool(HasUpsertTable(call, *row.topic)))
+                    .Add("table_stopped", JsonValue::String(by_topic_id[row.topic->id_text].stopped))
+                    .Add("table_parse_errors", JsonValue::Int(by_topic_id[row.topic->id_text].parse_errors)));
   }
   json.Add("topics", std::move(list));
   co_return json;

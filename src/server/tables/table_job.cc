@@ -130,7 +130,7 @@ Status TableJob::Open(const TableRecord& record, const std::optional<model::Tabl
   record_version_ = record.version;
   config_ = config;
   if (!config) return OkStatus();
-  table_->set_retention({config->row_retention_ms, config->snapshot_age_ms});
+  table_->set_retention({config->row_retention_ms, config->snapshot_age_ms, config->purge_ms});
   iceberg::TableTargetOptions target;
   target.partitioning = config->partitioning;
   target.create = record.state == TableRecord::State::kNew;
@@ -141,6 +141,8 @@ Status TableJob::Open(const TableRecord& record, const std::optional<model::Tabl
   options.schema.format = FindValueFormat(config->format);
   options.should_stop = [this] { return ShouldYield(); };
   options.unattended = true;
+  options.upsert = config->upsert;
+  options.accept_outdated_rows = record.resume;
   options.key_subject = topic_ + "-key";
   for (const std::string& type : config->types) {
     LS_ASSIGN(options.table_types.emplace_back(), ParseRequestedType(type));
@@ -177,6 +179,7 @@ Task<Status> TableJob::Export(TableRecord& record, RoundOutcome& outcome) {
   context_.records += totals.counts.rows;
   context_.parse_errors += totals.counts.parse_errors;
   context_.missing_records += totals.missing;
+  context_.removed_rows += totals.removed_rows;
   if (totals.missing > 0) {
     LogMessage(
         LogLevel::kWarning, "a table has a gap",
@@ -190,6 +193,7 @@ Task<Status> TableJob::Export(TableRecord& record, RoundOutcome& outcome) {
     if (written.code() == StatusCode::kPreconditionFailed) co_return exported;
     LS_CO_TRY(written);
   }
+  if (exported.ok() || !totals.stopped.ok()) LS_CO_TRY(co_await PublishStop(record, totals.stopped, !yielded_));
   LS_CO_TRY(exported);
   outcome = RoundOutcome{!yielded_, yielded_};
   if (checkpoint == nullptr) co_return OkStatus();
@@ -204,6 +208,16 @@ Task<Status> TableJob::PublishParseErrors(TableRecord& record, std::int64_t coun
   const bool current = record.version == record_version_;
   const Status written = co_await iceberg::WriteTableRecord(context_.gateway.metadata, context_.op, record);
   if (written.ok() && current) record_version_ = record.version;
+  co_return written.code() == StatusCode::kPreconditionFailed ? OkStatus() : written;
+}
+
+// Commands and the console learn of it from the record.
+Task<Status> TableJob::PublishStop(TableRecord& record, Status stopped, bool caught_up) {
+  const bool resume = record.resume && !caught_up;
+  if (record.stopped == stopped.message() && record.resume == resume) co_return OkStatus();
+  record.stopped = stopped.message();
+  record.resume = resume;
+  const Status written = co_await iceberg::WriteTableRecord(context_.gateway.metadata, context_.op, record);
   co_return written.code() == StatusCode::kPreconditionFailed ? OkStatus() : written;
 }
 

@@ -43,6 +43,7 @@ struct TableJobContext {
   std::atomic<std::int64_t> records = 0;
   std::atomic<std::int64_t> parse_errors = 0;
   std::atomic<std::int64_t> missing_records = 0;
+  std::atomic<std::int64_t> removed_rows = 0;
   AclAuthorizer acls{gateway.runtime, gateway.metadata, gateway.settings};  ///< Refreshed by the jobs that use it.
 };
 
@@ -66,6 +67,7 @@ class TableJob {
   Task<Result<iceberg::TableRecord>> CreateRecord(const Topic& topic);
   Task<Status> Export(iceberg::TableRecord& record, RoundOutcome& outcome);
   Task<Status> PublishParseErrors(iceberg::TableRecord& record, std::int64_t count);
+  Task<Status> PublishStop(iceberg::TableRecord& record, Status stopped, bool caught_up);
   Task<Status> PublishOffsets(const std::vector<PartitionProgress>& partitions);
   Task<Status> Maintain(bool thorough, RoundOutcome& outcome);
   /// Blocks.

@@ -137,6 +137,8 @@ class TablesService::Impl {
     };
     count("lakestream_gateway_table_commits_total", "Commits that appended to tables.", context_.commits);
     count("lakestream_gateway_table_records_total", "Records added to tables.", context_.records);
+    count("lakestream_gateway_table_removed_rows_total", "Rows of upsert tables that were replaced or deleted.",
+          context_.removed_rows);
     count("lakestream_gateway_table_parse_errors_total", "Rows added with a parse_error.", context_.parse_errors);
     count("lakestream_gateway_table_missing_records_total", "Records that were deleted before they reached a table.",
           context_.missing_records);

@@ -326,6 +326,9 @@ AdminResult PlanGrowth(TopicAdmin& admin, const TopicPtr& topic,
             "Topic already has " + std::to_string(topic->partitions()) + " partition(s)."};
   }
   if (AdminResult count = CheckPartitionCount(wanted.count); !count.ok()) return count;
+  if (const Status allowed = CheckTopicGrowth(topic->stream.properties); !allowed.ok()) {
+    return {ErrorCode::kPolicyViolation, std::string(allowed.message())};
+  }
   // Some clients send an empty list for "no assignment".
   if (!wanted.assignments || wanted.assignments->empty()) return {};
   if (std::ssize(*wanted.assignments) != wanted.count - topic->partitions()) {

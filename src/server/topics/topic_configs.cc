@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "model/cleaning.h"
+#include "model/table_config.h"
 #include "server/core/settings_table.h"
 #include "topic/append_rules.h"
 #include "topic/topic_properties.h"
@@ -77,6 +78,10 @@ std::vector<ConfigValue> TopicConfigs::Resolve(const model::TopicConfigDefinitio
   const bool compacted = HasCleanupPolicy(properties, "compact");
   if (definition.name == model::kCleaningProperty && (compacted ? CleansByDefault(properties) : cleans_by_default_)) {
     values.push_back({{}, "true", ConfigSource::kDefault});
+    return values;
+  }
+  if (const std::string_view own = model::DefaultOfConfig(properties, name); own != definition.default_value) {
+    values.push_back({{}, std::string(own), ConfigSource::kDefault});
     return values;
   }
   const std::vector<ConfigValue>& broker = defaults_.at(definition.name);

@@ -61,6 +61,7 @@ function totals(page) {
   /** @type {HTMLElement & { reload: () => void }} */
   const box = page.watch(load, ({ readable, records, wal, parquet, segments, lag }) => {
     const scope = readable < total ? `in ${count(readable)} of` : "in";
+    const deleted = Number(snapshot?.["total-position-deletes"] ?? 0);
     const committed = snapshot && `, last commit ${ago((Date.now() - Number(snapshot.time)) / 1000)}`;
     return tiles([
       ["Records", count(records), `${scope} ${plural(total, "partition")}`],
@@ -68,7 +69,7 @@ function totals(page) {
       ["In Parquet", bytes(parquet), segments > 0 ? `and ${bytes(segments)} compacted by key` : "of record batches"],
       format === ""
         ? ["In the table", "No table", "set the config lakestream.table"]
-        : ["In the table", plural(Number(snapshot?.["total-records"] ?? records - lag), "row"),
+        : ["In the table", plural(Number(snapshot?.["total-records"] ?? records - lag) - deleted, "row"),
           [`${count(lag)} behind`, committed]],
     ]);
   }, 5000);

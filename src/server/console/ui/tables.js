@@ -44,6 +44,7 @@ export function tablesPage(page) {
   const columns = [
     { title: "Table", sort: "name", kind: "name", cell: ({ name }) => link(name, "partitions", { topic: name }) },
     { title: "Values as", kind: "minor", cell: (row) => badge(row.table) },
+    { title: "Rows", kind: "minor", cell: (row) => (row.table_upsert ? "last of each key" : "every record") },
     { title: "Records in the topic", sort: "records", kind: "number", cell: (row) =>
       count(row.unreadable ? -1 : row.records) },
     { title: "Not yet in the table", kind: "number", cell: (row) => count(row.unreadable ? -1 : row.table_lag) },
@@ -54,7 +55,9 @@ export function tablesPage(page) {
     columns,
     load: async (query) => {
       const { total, topics, left_tables } = await view("topics", { ...query, tables: true }, page.signal);
-      fill(left, leftNotice(left_tables));
+      const stopped = topics.filter((row) => row.table_stopped !== "");
+      fill(left, leftNotice(left_tables),
+        ...stopped.map((row) => notice("warn", `The table ${row.name} gets no more records.`, row.table_stopped)));
       if (topics.length > 0 && !attach.firstChild) fill(attach, attachCard(page.session, topics[0].name));
       return { total, rows: topics };
     },

@@ -39,6 +39,8 @@ interface TopicRow {
   table: string;
   table_lag: number;
   table_parse_errors: number;
+  table_upsert: boolean;
+  table_stopped: string;
 }
 
 interface LeftTables {

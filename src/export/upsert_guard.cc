@@ -1,0 +1,69 @@
+#include "export/upsert_guard.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/try.h"
+#include "codec/base64.h"
+#include "model/cleaning.h"
+#include "schema/framed_record.h"
+
+namespace lakestream {
+
+Status ConfirmTableKind(std::optional<bool> upsert, const ExportCheckpoint& checkpoint) {
+  if (upsert.value_or(checkpoint.upsert.has_value()) == checkpoint.upsert.has_value()) return OkStatus();
+  return InvalidArgument(
+             "a table cannot change between append and upsert; export to a new folder, or for a topic's table set "
+             "lakestream.table to none, run \"lakestream table drop\", and set it again")
+      .With("existing", checkpoint.upsert ? "upsert" : "append");
+}
+
+UpsertGuard::UpsertGuard(const StreamMetadata& stream, std::int64_t began_ms, bool accepts)
+    : partitions_(stream.logs.size()),
+      tombstone_ms_(model::ParseCleaningRules(stream.properties).value_or(model::CleaningRules()).delete_retention_ms),
+      began_ms_(began_ms),
+      accepts_(accepts) {}
+
+Status UpsertGuard::Stop(std::string_view reason) const {
+  if (accepts_) return OkStatus();
+  return PreconditionFailed("the upsert table has stopped, because " + std::string(reason) +
+                            "; create it again, or accept outdated rows with \"lakestream table resume\" or an "
+                            "export's --accept-outdated-rows");
+}
+
+Status UpsertGuard::CheckPartitions(const ExportCheckpoint& checkpoint) const {
+  if (!checkpoint.upsert || checkpoint.partitions.size() >= partitions_) return OkStatus();
+  return Stop("the topic has gained partitions, to which keys may have moved");
+}
+
+bool UpsertGuard::MayMissTombstones(const ExportCheckpoint& checkpoint, std::int64_t now_ms) const {
+  return !checkpoint.upsert || now_ms - checkpoint.upsert->complete_ms >= tombstone_ms_;
+}
+
+Status UpsertGuard::CheckBlock(const BlockReader::Block& block, std::int64_t now_ms,
+                               ExportCheckpoint& checkpoint) const {
+  if (!checkpoint.upsert) return OkStatus();
+  if (block.trimmed > 0) LS_TRY(Stop("records were deleted before it had read them"));
+  if (block.overtaken > 0 && MayMissTombstones(checkpoint, now_ms)) {
+    LS_TRY(Stop("compaction by key may have removed tombstones before it had read them"));
+  }
+  std::vector<std::string>& known = checkpoint.upsert->key_schemas;
+  for (const std::string& key : block.rows.key_samples) {
+    std::string name = Base64Encode(AsBytes(schema::FramePrefixOf(key)));
+    if (std::ranges::count(known, name) > 0) continue;
+    if (!known.empty()) LS_TRY(Stop("keys have another schema, which changes their bytes"));
+    known.push_back(std::move(name));
+  }
+  return OkStatus();
+}
+
+void UpsertGuard::NoteProgress(const std::vector<LogRange>& ranges, ExportCheckpoint& checkpoint) const {
+  const auto reached = [](const PartitionProgress& progress, const LogRange& range) {
+    return progress.next >= range.end;
+  };
+  if (checkpoint.upsert && std::ranges::equal(checkpoint.partitions, ranges, reached)) {
+    checkpoint.upsert->complete_ms = began_ms_;
+  }
+}
+
+}  // namespace lakestream

@@ -1,0 +1,144 @@
+"""Upsert tables beside DuckDB, Spark, Debezium and release 0.2.0. These tests need tools/setup.sh long."""
+
+import re
+import subprocess
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import engines_test
+import tables
+import upserts_test
+from tables import harness
+from upserts_test import live
+
+# isort: split
+from apache_kafka import free_ports, java_command
+from harness import ROOT, wait_until
+from postgres_server import Postgres
+
+sys.path += [str(ROOT / "tests/failover"), str(ROOT / "tests/compat")]
+import earlier_release  # noqa: E402
+from suites import package  # noqa: E402
+
+
+class SparkUpsertsDeep(upserts_test.UpsertTestCase):
+    jars = "spark"
+    start_spark = engines_test.SparkTestCase.start_spark
+    sql = engines_test.SparkTestCase.sql
+
+    def test_its_rewrites_between_and_during_our_commits(self):
+        uri = self.enterContext(tables.rest_catalog_server())
+        self.env["LAKESTREAM_CATALOG_TOKEN"] = tables.CATALOG_TOKEN
+        self.start_spark({"own": {"uri": uri, "token": tables.CATALOG_TOKEN}})
+        self.create(partitions=2)
+        self.put(*((f"k{n}", n) for n in range(300)))
+        everything = "table => 'default.s', options => map('rewrite-all', 'true'"
+        for statement in [
+            "SELECT 1",
+            f"CALL own.system.rewrite_data_files({everything}))",
+            f"CALL own.system.rewrite_position_delete_files({everything}))",
+            "CALL own.system.rewrite_manifests('default.s')",
+            "ALTER TABLE own.default.s ADD PARTITION FIELD bucket(2, `offset`)",
+            f"CALL own.system.rewrite_data_files({everything}))",
+            "SELECT 1",
+        ]:
+            for _ in range(3):
+                self.churn(10, 300)
+                self.upsert("--catalog", uri)
+            self.assert_current(tables.user_catalog(uri).load_table("default.s"))
+            self.sql(statement)
+            self.assert_in_spark()
+
+        # With partial progress, a rewrite that conflicts commits nothing instead of failing.
+        self.start("export", "s", self.table, "--iceberg", "--catalog", uri, "--follow", "--interval", "10ms")
+        with ThreadPoolExecutor(1) as pool:
+            for _ in range(4):
+                rewrite = pool.submit(
+                    self.sql, f"CALL own.system.rewrite_data_files({everything}, 'partial-progress.enabled', 'true'))"
+                )
+                while not rewrite.done():
+                    self.churn(5, 300)
+                rewrite.result()
+        self.export("--catalog", uri)
+        self.assert_in_spark()
+
+    def assert_in_spark(self):
+        found = self.sql("SELECT string(key) AS k, n FROM own.default.s")
+        self.assertEqual(sorted(map(tuple, found)), sorted(self.expected.items()))
+        self.assertEqual(self.sql("SELECT count(*) FROM own.default.s"), [[len(self.expected)]])
+
+
+class EarlierReleaseUpsertsDeep(upserts_test.UpsertTestCase):
+    def test_it_writes_nothing(self):
+        self.topic()
+        gateway = self.serve()
+        for _ in range(2):
+            self.churn()
+            self.caught_up(gateway)
+        gateway.stop()
+        files = set(self.deployment.glob("tables/**/*.*"))
+        self.churn()
+        gateway.program = earlier_release.program()
+        gateway.start()
+        wait_until(lambda: "written by a later release" in gateway.log(), 60)
+        gateway.stop()
+        self.assertEqual(set(self.deployment.glob("tables/**/*.*")), files)
+        gateway.program = harness.LAKESTREAM
+        self.assertEqual(live(self.caught_up(gateway.start())), sorted(self.expected.items()))
+
+
+class DebeziumGuideDeep(upserts_test.UpsertTestCase):
+    def start_connect(self, gateway, database, blocks):
+        plugin = self.tmp / "plugins/postgres"
+        plugin.mkdir(parents=True)
+        debezium = package("debezium")
+        workers_own = {jar.name.rpartition("-")[0] for jar in package("kafka-apps").iterdir()}
+        for jar in debezium.iterdir():
+            if jar.name.startswith("jackson") or jar.name.rpartition("-")[0] not in workers_own:
+                (plugin / jar.name).symlink_to(jar)
+        worker, connector = blocks
+        worker = worker.replace("localhost:9092", gateway.address) + f"listeners=http://127.0.0.1:{free_ports(1)[0]}\n"
+        connector = connector.replace("localhost", "127.0.0.1").replace("5432", str(database.port))
+        (self.tmp / "worker.properties").write_text(worker)
+        (self.tmp / "shop.properties").write_text(
+            connector.replace("=postgres\n", "=admin\n").replace("dbname=shop", "dbname=lake")
+        )
+        main = "org.apache.kafka.connect.cli.ConnectStandalone"
+        command = java_command(main, "worker.properties", "shop.properties", jars="kafka-apps")
+        log = self.enterContext((self.tmp / "connect.log").open("w"))
+        connect = self.enterContext(
+            subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.tmp)
+        )
+        self.addCleanup(connect.kill)
+
+    def test_the_table_equals_its_source(self):
+        text = (ROOT / "docs/guides/change-data-capture.md").read_text()
+        create, changes, query = re.findall(r"```sql\n(.*?)```", text, re.DOTALL)
+        database = self.enterContext(Postgres({"wal_level": "logical"}))
+        database.sql(create, "insert into customers select n, 'c' || n, 'Lima' from generate_series(10, 5000) n")
+        gateway = self.serve()
+        for command in re.findall(r"^lakestream (stream .*)$", text, re.MULTILINE):
+            self.run_command(*command.split())
+        self.start_connect(gateway, database, re.findall(r"```properties\n(.*?)```", text, re.DOTALL))
+
+        def same():
+            source = database.sql("select id, name, city from customers order by id").split("\n")
+            source = [[int(line.split("|")[0]), *line.split("|")[1:]] for line in source if line]
+            ready = self.listed().get("shop.public.customers", {}).get("rows") == len(source)
+            return ready and engines_test.duckdb(gateway, query.split(";")[1]) == source
+
+        for statement in [
+            "select 1",
+            changes,
+            "update customers set city = 'Oslo' where id % 3 = 0",
+            "update customers set id = id + 10000 where id % 7 = 0",
+            "delete from customers where id % 5 = 0; insert into customers values (10, 'again', 'Rome')",
+        ]:
+            database.sql(statement)
+            wait_until(same, 180, (self.tmp / "connect.log").read_text()[-3000:])
+        self.assertEqual(self.findings("--deep"), [])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

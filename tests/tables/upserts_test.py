@@ -1,0 +1,382 @@
+"""Upsert tables have the last record of each key (docs/reference/upserts.md)."""
+
+import contextlib
+import json
+import random
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+
+import tables
+from column_cases import TopicColumnsTestCase, avro_record
+from gateway_test import GatewayTableTestCase, table_configs
+from tables import DAY, JANUARY_1, harness, load, rows, wheels
+
+# isort: split
+import pyarrow.parquet
+import transacting
+import wire
+from harness import wait_until
+from kafka_calls import Client
+from producing import produce
+from pyiceberg.catalog.rest import RestCatalog
+from s3_proxy import S3Proxy
+
+sys.path += map(str, wheels.installed("polars").glob("lib/python3*/site-packages"))
+UPSERT = {"lakestream.table.write": "upsert"}
+INVALID_CONFIG, POLICY_VIOLATION = 40, 44
+
+
+def live(table):
+    """Sorted pairs of a key and the column n, so that a second row shows."""
+    return sorted((key.decode(), n) for key, n in rows(table, "key", "n"))
+
+
+class UpsertTestCase(GatewayTableTestCase):
+    def setUp(self):
+        super().setUp()
+        self.expected, self.chance, self.serial = {}, random.Random(1), 0
+
+    def put(self, *pairs, stream="s"):
+        """Appends keys with their values. A number is the field n of an object, and None a tombstone."""
+        lines = []
+        for key, value in pairs:
+            text = value if value is None or isinstance(value, str) else json.dumps({"n": value})
+            lines.append(json.dumps({"key": key, "value": text, "timestamp_ms": JANUARY_1 + self.serial % 3 * DAY}))
+            self.serial += 1
+            self.expected.pop(key, None)
+            if value is not None:
+                self.expected[key] = None if isinstance(value, str) else value
+        self.run_command("append", stream, "--format", "json", stdin="\n".join(lines))
+
+    def churn(self, count=20, keys=60):
+        draw = self.chance.randrange
+        self.put(*((f"k{draw(keys)}", self.serial + i if draw(5) else None) for i in range(count)))
+
+    def assert_current(self, table):
+        self.assertEqual(live(table), sorted(self.expected.items()))
+        summary = table.current_snapshot().summary
+        self.assertEqual(int(summary["total-records"]) - int(summary["total-position-deletes"]), len(self.expected))
+
+    def upsert(self, *options):
+        return self.export("--value", "json", "--write", "upsert", *options)
+
+    def topic(self, partitions=2, **more):
+        self.create("s", partitions, **table_configs("json", **more), **UPSERT)
+
+    def caught_up(self, gateway):
+        wait_until(lambda: self.listed().get("s", {}).get("lag") == 0, 120)
+        return RestCatalog("c", uri=gateway.http_url + "/iceberg").load_table("default.s")
+
+
+class UpsertExport(UpsertTestCase):
+    def test_only_a_tombstone_deletes_and_a_bad_value_replaces(self):
+        self.create()
+        self.put(*((key, 1) for key in "abcde"))
+        self.upsert()
+        self.put(("a", None), ("b", "{}"), ("c", "not json"), ("d", 2), ("d", None), ("d", 3), ("never", None))
+        self.export()
+        table = load(self.table)
+        self.assert_current(table)
+        self.assertEqual((table.snapshots()[1].summary.operation.value, table.spec().fields), ("overwrite", ()))
+        self.assertEqual([raw for (raw,) in rows(table, "raw_value") if raw], [b"not json"])
+        self.assertEqual(json.loads(table.properties["lakestream.checkpoint"])["version"], 6)
+
+        self.put(*((key, None) for key in "bcde"))
+        self.append([{"n": 5}, {"n": 6}, None])
+        self.export()
+        self.assertEqual(rows(load(self.table), "key", "n"), [(None, 5), (None, 6), (None, None)])
+
+    def test_every_format(self):
+        for name in ("binary", "text", "csv"):
+            self.table = self.tmp / name
+            self.create(name)
+            for pairs in ([("a", "1,x"), ("b", "2,y"), ("c", "3,z")], [("a", "4,w"), ("b", None)]):
+                self.put(*pairs, stream=name)
+                columns = ["--columns", "n,s"] if name == "csv" else []
+                self.export("--value", name, "--write", "upsert", *columns, stream=name)
+            self.assertEqual(rows(load(self.table), "key", "offset"), [(b"c", 2), (b"a", 3)])
+
+    def test_files_level_off_through_merges_widening_and_a_move(self):
+        import polars
+
+        self.create(partitions=2)
+        self.put(*((f"k{n}", n) for n in range(600)))
+        for turn in range(36):
+            self.churn(keys=600)
+            if turn == 15:
+                self.put(("k1", 0.5))
+            if turn == 25:
+                self.table = self.table.rename(self.tmp / "moved")
+            self.upsert("--partition-by", "day")
+            if turn % 5 == 0:
+                self.assert_current(load(self.table))
+        table = load(self.table)
+        self.assert_current(table)
+        summary = table.current_snapshot().summary
+        self.assertLess(int(summary["total-data-files"]), 16)
+        self.assertLess(int(summary["total-delete-files"]), 30)
+        self.assertLess(int(summary["total-position-deletes"]), len(self.expected) / 4)
+        frame = polars.scan_iceberg(table)
+        self.assertEqual(sorted((key.decode(), n) for key, n in frame.select("key", "n").collect().rows()), live(table))
+        self.assertEqual(frame.select(polars.len()).collect().item(), len(self.expected))
+
+    def test_the_kind_is_fixed(self):
+        self.create()
+        self.put(("a", 1), ("a", 2))
+        self.export("--value", "json")
+        refused = self.run_command("export", "s", self.table, "--iceberg", "--write", "upsert", status=2)
+        self.assertIn("export to a new folder", refused.stderr)
+        self.assertEqual(len(rows(load(self.table))), 2)
+
+    def assert_stops(self, reason):
+        before = live(load(self.table))
+        self.assertIn(reason, self.run_command("export", "s", self.table, "--iceberg", status=1).stderr)
+        self.assertEqual(live(load(self.table)), before)
+
+    def test_a_gap_or_new_partitions_stop_it_until_that_is_accepted(self):
+        self.create()
+        self.put(("a", 1))
+        self.upsert()
+        self.put(("a", None))
+        self.put(("b", 2))
+        self.run_command("trim", "s", "--before", 2)
+        self.assert_stops("records were deleted")
+        self.export("--accept-outdated-rows")
+        self.assertEqual(live(load(self.table)), [("a", 1), ("b", 2)])
+        self.run_command("stream", "grow", "s", "--partitions", 2)
+        self.assert_stops("gained partitions")
+        self.export("--accept-outdated-rows")
+        self.export()
+
+    def test_compaction_by_key_stops_it_only_if_tombstones_may_be_gone(self):
+        data, self.deployment = self.deployment, self.tmp / "lake.toml"
+        roots = "".join(f'{root} = "file://{data}/{root}"\n' for root in ("wal", "compacted"))
+        self.deployment.write_text(f'metadata = "lmdb://{data}/meta"\n{roots}[times]\npublish_deadline = "1s"\n')
+        self.create(**{"cleanup.policy": "compact"})
+        self.run_command("grace", "1s", "--force")
+        self.put(("a", 1), ("b", 1))
+        self.upsert()
+
+        def is_trimmed():
+            self.run_command("retain")
+            (partition,) = json.loads(self.run_command("stream", "describe", "s", "--json").stdout)["partitions"]
+            return partition["first_offset"] >= self.serial - 1
+
+        def overtake():
+            self.put(("a", 2), ("a", None), ("b", 2), ("b", 3))
+            self.put(("c", 1))
+            self.run_command("compact", "--keys", "--now")
+            wait_until(is_trimmed, 30)
+
+        overtake()
+        self.assertGreater(self.export()["superseded"], 0)
+        self.assert_current(load(self.table))
+        self.run_command("stream", "set", "s", "delete.retention.ms=1")
+        overtake()
+        self.assert_stops("tombstones")
+
+    def test_a_file_that_cannot_be_scanned_fails_the_commit(self):
+        self.create()
+        self.put(("a", 1))
+        self.upsert()
+        (file,) = (self.table / "data").iterdir()
+        intact = file.read_bytes()
+        file.write_bytes(bytes(len(intact)))
+        self.put(("a", 2))
+        self.assertIn(file.name, self.run_command("export", "s", self.table, "--iceberg", status=5).stderr)
+        file.write_bytes(intact)
+        self.export()
+        self.assert_current(load(self.table))
+
+    def test_another_engines_commit_makes_it_scan_again(self):
+        uri = self.enterContext(tables.rest_catalog_server())
+        self.env["LAKESTREAM_CATALOG_TOKEN"] = tables.CATALOG_TOKEN
+        self.create()
+        self.put(*((f"k{n}", n) for n in range(200)))
+        self.upsert("--catalog", uri)
+        self.churn(keys=200)
+        proxy, catalog = self.enterContext(S3Proxy(uri)), tables.user_catalog(uri)
+        proxy.add_fault("hold", method="POST", contains="/tables/s")
+        exporter = self.start("export", "s", self.table, "--iceberg", "--catalog", proxy.endpoint)
+        wait_until(lambda: proxy.stats()["held"], 60)
+        table = catalog.load_table("default.s")
+        with table.transaction() as rewrite, rewrite.update_snapshot().overwrite() as snapshot:
+            (file,) = tables.data_files(table)
+            snapshot.delete_data_file(file)
+            snapshot.append_data_file(self.copy_of(file))
+        proxy.release()
+        self.assertEqual(exporter.wait(120), 0)
+        self.assertEqual(live(catalog.load_table("default.s")), sorted(self.expected.items()))
+
+    def copy_of(self, file):
+        path = self.table / "data/copy.parquet"
+        shutil.copy(file.file_path.removeprefix("file://"), path)
+        fields = ("content", "file_format", "partition", "record_count", "file_size_in_bytes")
+        copy = type(file).from_args(file_path=f"file://{path}", **{field: getattr(file, field) for field in fields})
+        copy.spec_id = file.spec_id
+        return copy
+
+
+class UpsertGateway(UpsertTestCase):
+    def test_kills_an_abort_a_rebuild_and_a_move(self):
+        self.topic()
+        gateway = self.serve()
+        for turn in range(12):
+            self.churn()
+            if turn % 4 == 3:
+                time.sleep(self.chance.random() / 10)
+                gateway.kill()
+                gateway.start()
+        producer = transacting.Producer(self.connect(gateway))
+        producer.send("s", b'{"n":-1}')
+        producer.abort()
+        self.assert_current(self.caught_up(gateway))
+        self.churn()
+        self.caught_up(gateway)
+        self.assertGreater(gateway.metrics()["lakestream_gateway_table_removed_rows_total"], 0)
+        self.run_command("table", "rebuild", "s")
+        table = self.caught_up(gateway)
+        self.assert_current(table)
+        self.assertEqual(table.current_snapshot().summary["total-delete-files"], "0")
+        self.put((min(self.expected), 7))
+        self.caught_up(gateway)
+        gateway.stop()
+
+        self.deployment = self.deployment.rename(self.tmp / "moved")
+        gateway = self.serve()
+        self.put((max(self.expected), 8))
+        self.assert_current(self.caught_up(gateway))
+        listed = self.listed()["s"]
+        self.assertEqual((listed["write"], listed["rows"]), ("upsert", len(self.expected)))
+        self.assertEqual(self.findings("--deep"), [])
+
+    def test_changes_that_would_corrupt_it_are_refused(self):
+        self.topic()
+        gateway = self.serve()
+        client = self.enterContext(Client(gateway.address))
+        self.assertEqual(client.configs("s")["lakestream.table.partitioning"].value, "none")
+        self.assertIn(
+            "table drop", self.run_command("stream", "set", "s", "lakestream.table.write=append", status=2).stderr
+        )
+        change = {"name": "lakestream.table.write", "config_operation": 1, "value": None}
+        resource = {"resource_type": 2, "resource_name": "s", "configs": [change]}
+        self.assertEqual(
+            client.call("IncrementalAlterConfigs", 1, resources=[resource]).responses[0].error_code, INVALID_CONFIG
+        )
+        self.assertIn("second row", self.run_command("stream", "grow", "s", "--partitions", 3, status=2).stderr)
+        growth = client.call(
+            "CreatePartitions", 2, topics=[{"name": "s", "count": 3, "assignments": None}], timeout_ms=60_000
+        )
+        self.assertEqual(growth.results[0].error_code, POLICY_VIOLATION)
+
+        self.caught_up(gateway)
+        self.run_command("stream", "set", "s", "lakestream.table=none")
+        self.run_command("stream", "set", "s", "lakestream.table=json", "lakestream.table.write=append")
+        self.assertEqual(self.listed()["s"]["state"], "stopped")
+
+    def test_a_gap_is_reported_until_the_table_is_resumed(self):
+        self.topic(1)
+        gateway = self.serve()
+        self.put(("a", 1))
+        self.caught_up(gateway)
+        self.run_command("table", "resume", "s", status=1)
+        gateway.stop()
+        self.put(("a", 2))
+        self.put(("b", 2))
+        self.run_command("trim", "s", "--before", 2)
+        gateway.start()
+        wait_until(lambda: self.listed()["s"]["state"] == "stopped", 60)
+        self.assertIn("table resume", self.findings(status=5)[0]["why"])
+        self.run_command("table", "resume", "s")
+        self.assertEqual(live(self.caught_up(gateway)), [("a", 1), ("b", 2)])
+        self.assertEqual((self.listed()["s"]["state"], self.listed()["s"]["missing"]), ("active", 1))
+
+    def stored_keys(self):
+        keys = set()
+        for file in self.deployment.glob("tables/*/data/*.parquet"):
+            with contextlib.suppress(FileNotFoundError):
+                keys |= set(pyarrow.parquet.read_table(file).to_pydict().get("key", ()))
+        return keys
+
+    def test_deleted_values_leave_storage_and_rows_expire_from_their_last_update(self):
+        self.topic(1, lakestream_table_purge_ms=2000, lakestream_table_snapshot_age_ms=1000)
+        gateway = self.serve()
+        self.put(*((f"k{n}", n) for n in range(100)))
+        self.caught_up(gateway)
+        self.put(("k7", None))
+        wait_until(lambda: self.stored_keys() == {key.encode() for key in self.expected}, 60)
+        self.assert_current(self.caught_up(gateway))
+        self.run_command(
+            "stream", "set", "s", "lakestream.table.retention.ms=4000", "lakestream.table.snapshot.age.ms=60000"
+        )
+
+        def others_have_expired():
+            self.put(("k1", self.serial))
+            return self.listed()["s"]["rows"] == 1
+
+        wait_until(others_have_expired, 60)
+        self.expected = {"k1": self.expected["k1"]}
+        self.assert_current(self.caught_up(gateway))
+
+    def test_a_restore_that_took_back_an_update_stops_it(self):
+        self.topic(1)
+        gateway = self.serve()
+        self.put(("a", 1))
+        self.caught_up(gateway)
+        for later, state in ((None, "active"), (("a", 9), "diverged")):
+            self.run_command("backup", self.tmp / state)
+            if later:
+                self.put(later)
+                self.caught_up(gateway)
+            gateway.stop()
+            shutil.rmtree(self.deployment / "meta")
+            subprocess.run([harness.LAKESTREAM, "restore", self.tmp / state, "--to", self.deployment], check=True, capture_output=True)
+            gateway.start()
+            self.put(("a", 2))
+            self.assertEqual(self.listed()["s"]["state"], state)
+            if not later:
+                self.assert_current(self.caught_up(gateway))
+
+    def test_a_deep_check_finds_a_second_row(self):
+        self.topic(1)
+        gateway = self.serve()
+        for value in (1, 2):
+            self.put(*((f"k{n}", value) for n in range(value * 9 - 9, value * 10)))
+            self.caught_up(gateway)
+        gateway.stop()
+        (deletes,) = self.deployment.glob("tables/*/data/*-d1*.parquet")
+        content = pyarrow.parquet.read_table(deletes).slice(0, 0)
+        size = deletes.stat().st_size
+        deletes.unlink()  # with its checksum
+        for padding in range(size):
+            with pyarrow.parquet.ParquetWriter(deletes, content.schema, store_schema=False) as writer:
+                writer.add_key_value_metadata({"padding": "x" * padding})
+            if deletes.stat().st_size == size:
+                break
+        self.assertIn("several rows for a key", self.findings("--deep", status=5)[0]["why"])
+
+
+class UpsertKeySchemas(TopicColumnsTestCase):
+    def test_another_schema_of_the_keys_stops_it(self):
+        self.create("t", 1, **table_configs("schema"), **UPSERT)
+        value = self.avro("t-value", avro_record(n="int"), {"n": 1})
+        connection = self.connect(self.server)
+
+        def send(schema):
+            batch = wire.batch([value], keys=[self.avro("t-key", schema, {"id": 7})])
+            wait_until(lambda: produce(connection, "t", batch).error_code == 0)
+
+        for _ in range(2):
+            send(avro_record("K", id="int"))
+            wait_until(lambda: self.listed().get("t", {}).get("lag") == 0, 60)
+        self.assertEqual(self.listed()["t"]["rows"], 1)
+        send(avro_record("K", id="long"))
+        wait_until(lambda: self.listed()["t"]["state"] == "stopped", 60)
+        self.assertIn("keys have another schema", self.run_command("table", "list").stderr)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
