@@ -48,7 +48,3 @@ endif()
 add_executable(registry_fill registry/fill.cc)
 lakestream_precompiled(registry_fill light)
 lakestream_link(registry_fill PRIVATE api log_deployment schema_store)
-
-add_executable(company_virtual_time EXCLUDE_FROM_ALL company/virtual_time.cc)
-lakestream_precompiled(company_virtual_time std)
-lakestream_link(company_virtual_time PRIVATE fmt::fmt log_upkeep meta_memory objstore_memory runtime_sim)

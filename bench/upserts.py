@@ -24,11 +24,12 @@ import duckdb, sys, time
 db = duckdb.connect(config={"autoinstall_known_extensions": False})
 for path in sys.argv[3:]:
     db.load_extension(path)
+sums = "count(*), sum(n), sum(hash(key)), sum(hash(city)), sum(hash(note))"
 times, results = {table: [] for table in sys.argv[1:3]}, set()
 for _ in range(9):
     for table in times:
         began = time.monotonic()
-        results.add(db.sql(f"SELECT count(*), sum(n), sum(hash(key)), sum(hash(city)), sum(hash(note)) FROM iceberg_scan('{table}')").fetchone())
+        results.add(db.sql(f"SELECT {sums} FROM iceberg_scan('{table}')").fetchone())
         times[table].append(time.monotonic() - began)
 assert len(results) == 1, results
 updated, fresh = (sorted(each)[4] for each in times.values())

@@ -36,7 +36,7 @@ SECONDS_PER_MONTH = 2.63e6
 USD_PER_REQUEST = {"GET": 4e-7, "HEAD": 4e-7, "PUT": 5e-6, "POST": 5e-6, "LIST": 5e-6, "DELETE": 0.0}
 
 
-class CountingProxy(s3_proxy.S3Proxy):
+class CountingProxy(s3_proxy.S3Proxy):  # type: ignore[misc]  # the tests are not typed
     def __init__(self, upstream: str) -> None:
         self.causes: collections.Counter[tuple[str, str]] = collections.Counter()
         super().__init__(upstream)
@@ -83,7 +83,9 @@ class Company:
                 wanted = collections.defaultdict(list)
                 for (topic, index), offset in changed.items():
                     wanted[topic].append({"partition": index, "fetch_offset": offset, "partition_max_bytes": 1 << 20})
-                fields = {"topics": [{"topic": topic, "partitions": each} for topic, each in wanted.items()]}
+                fields: dict[str, Any] = {
+                    "topics": [{"topic": topic, "partitions": each} for topic, each in wanted.items()]
+                }
                 fields |= {"session_id": session, "session_epoch": epoch, "max_wait_ms": 500, "min_bytes": 1}
                 response = connection.call("Fetch", 12, **fields)
                 if response.error_code:

@@ -1,6 +1,7 @@
 #include "iceberg/upserts.h"
 
 #include <algorithm>
+#include <bit>
 #include <deque>
 #include <functional>
 #include <utility>
@@ -48,15 +49,18 @@ class KeyScan {
     return OkStatus();
   }
 
-  /// Passes the position and the key of each live row that has one.
+  bool IsLive(const ManifestEntry& file, std::int64_t position) const {
+    return !live_.DeletedIn(file).Contains(Offset(position));
+  }
+
+  /// Passes the position and the key of each row that has one, deleted or not.
   template <class Take>
   Status Read(const ManifestEntry& file, Take take) const {
-    const OffsetSet& deleted = live_.DeletedIn(file);
     std::int64_t position = 0;
     const auto take_block = [&](const RowBlock& block) -> Status {
       LS_ASSIGN(const std::vector<RowKey> rows, ReadRowKeys(block));
       for (const RowKey& row : rows) {
-        if (row.key && !deleted.Contains(Offset(position))) take(position, row);
+        if (row.key) take(position, row);
         ++position;
       }
       return OkStatus();
@@ -100,13 +104,18 @@ Result<std::vector<ManifestEntry>> UpsertBatch::DeleteReplacedRows(const Table& 
   if (last_offsets_.empty()) return std::vector<ManifestEntry>();
   KeyScan scan(table);
   LS_TRY(scan.Load());
+  // Unlike the map, it fits the processor's cache, and it rules out nearly all other keys.
+  std::vector<bool> filter(std::bit_ceil(16 * last_offsets_.size()));
+  for (const auto& [hash, offset] : last_offsets_) filter[hash[1] & (filter.size() - 1)] = true;
   std::deque<std::pair<ManifestEntry, OffsetSet>> replaced;
   const auto search = [&](const ManifestEntry& file) -> Status {
     OffsetSet positions;
     LS_TRY(scan.Read(file, [&](std::int64_t position, const RowKey& row) {
-      const auto last = last_offsets_.find(HashOfIdentity(secret_, row));
-      if (last != last_offsets_.end() && row.offset < last->second)
-        positions.Add(Offset(position), Offset(position + 1));
+      const Hash128 hash = HashOfIdentity(secret_, row);
+      if (!filter[hash[1] & (filter.size() - 1)]) return;
+      const auto last = last_offsets_.find(hash);
+      if (last == last_offsets_.end() || row.offset >= last->second || !scan.IsLive(file, position)) return;
+      positions.Add(Offset(position), Offset(position + 1));
     }));
     if (!positions.empty()) replaced.emplace_back(file, std::move(positions));
     return OkStatus();
@@ -129,10 +138,12 @@ Result<std::int64_t> CountRepeatedKeys(const Table& table) {
   std::int64_t repeated = 0;
   for (std::uint64_t pass = 0; pass < passes; ++pass) {
     std::vector<Hash128> hashes;
-    const auto note = [&](std::int64_t /*position*/, const RowKey& row) {
-      if (const Hash128 hash = HashOfIdentity(secret, row); hash[1] % passes == pass) hashes.push_back(hash);
-    };
-    LS_TRY(scan.ForEachFile([&](const ManifestEntry& file) { return scan.Read(file, note); }));
+    LS_TRY(scan.ForEachFile([&](const ManifestEntry& file) {
+      return scan.Read(file, [&](std::int64_t position, const RowKey& row) {
+        const Hash128 hash = HashOfIdentity(secret, row);
+        if (hash[1] % passes == pass && scan.IsLive(file, position)) hashes.push_back(hash);
+      });
+    }));
     std::ranges::sort(hashes);
     repeated += std::ssize(std::ranges::unique(hashes));
   }

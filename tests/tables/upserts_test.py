@@ -333,7 +333,8 @@ class UpsertGateway(UpsertTestCase):
                 self.caught_up(gateway)
             gateway.stop()
             shutil.rmtree(self.deployment / "meta")
-            subprocess.run([harness.LAKESTREAM, "restore", self.tmp / state, "--to", self.deployment], check=True, capture_output=True)
+            restore = [harness.LAKESTREAM, "restore", self.tmp / state, "--to", self.deployment]
+            subprocess.run(restore, check=True, capture_output=True)
             gateway.start()
             self.put(("a", 2))
             self.assertEqual(self.listed()["s"]["state"], state)

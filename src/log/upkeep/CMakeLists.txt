@@ -8,3 +8,9 @@ lakestream_test(log_upkeep
   SOURCES failing_logs_test.cc job_loop_test.cc log_groups_test.cc maintenance_test.cc
     short_grace_test.cc company_test.cc idle_scans_test.cc
   DEPS log_upkeep meta_memory objstore_memory runtime_sim)
+
+if(LAKESTREAM_TESTS)
+  add_executable(company_virtual_time EXCLUDE_FROM_ALL testing/company_virtual_time.cc)
+  lakestream_precompiled(company_virtual_time std)
+  lakestream_link(company_virtual_time PRIVATE fmt::fmt log_upkeep meta_memory objstore_memory runtime_sim)
+endif()
