@@ -71,8 +71,8 @@ const OffsetSet& LiveRows::DeletedIn(const ManifestEntry& file) const { return D
 std::int64_t LiveRows::DeletedSinceMs(const ManifestEntry& file) const { return DeletesOf(file).since_ms; }
 
 bool LiveRows::IsOverdue(const ManifestEntry& file) const {
-  const std::optional<std::int64_t>& purge_ms = table_.retention().purge_ms;
-  return purge_ms && DeletedSinceMs(file) <= ToMillis(table_.runtime().clock.Wall()) - *purge_ms;
+  const std::int64_t purge_ms = table_.retention().purge_ms.value_or(kDefaultPurgeMs);
+  return DeletedSinceMs(file) <= ToMillis(table_.runtime().clock.Wall()) - purge_ms;
 }
 
 Result<std::vector<ManifestEntry>> LiveRows::Files(const ManifestFile& manifest) const {

@@ -27,10 +27,10 @@
 #include "export/exporter.h"
 #include "format/json.h"
 #include "iceberg/file_catalog.h"
+#include "iceberg/live_rows.h"
 #include "iceberg/rest_catalog.h"
 #include "iceberg/table_target.h"
 #include "iceberg/upkeep.h"
-#include "model/topic_config_table.h"
 #include "schema/store/registry_reader.h"
 
 namespace lakestream {
@@ -136,9 +136,7 @@ class ExportCommand {
   /// The rows are committed whatever happens here, so a failure is only a warning.
   void MaintainTable(bool thorough) {
     if (table_->exists() && table_->checkpoint().upsert) {
-      const std::int64_t purge_ms =
-          model::ConfigInteger(model::FindTopicConfig("lakestream.table.purge.ms")->default_value);
-      table_->set_retention({std::nullopt, std::nullopt, purge_ms});
+      table_->set_retention({std::nullopt, std::nullopt, iceberg::kDefaultPurgeMs});
     }
     for (bool more = true; more && signals_.received() == 0; thorough = false) {
       const Result<bool> done = upkeep_.Run(*table_, thorough);
