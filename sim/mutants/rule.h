@@ -165,7 +165,6 @@ enum class Rule : std::uint8_t {
   kCommitYieldsToAnotherWriter,
   kTableOffsetFollowsTheCommit,
   kUpsertsStopAtAGap,
-  kEveryFileIsScanned,
   kTombstonesHaveNoRow,
   kAppliedDeletesAreRemoved,
   kDeletesHaveTheirFilesPartition,
