@@ -224,7 +224,7 @@ Status CheckTableFiles(TopicTables& tables, const TableRecord& record, bool deep
 
 Status ResumeTable(MetadataStore& meta, TableRecord record) {
   if (record.stopped.empty())
-    return PreconditionFailed("the table is no upsert table that has stopped").With("table", record.name);
+    return PreconditionFailed("only a stopped upsert table can be resumed").With("table", record.name);
   record.stopped.clear();
   record.resume = true;
   return Wait(WriteTableRecord(meta, OpContext(), record));

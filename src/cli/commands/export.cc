@@ -270,7 +270,7 @@ void DefineIcebergOptions(Command& command, ExportOptions& options) {
   command.Flag("--iceberg", &options.iceberg, "Maintain an Iceberg table in DIR, which gains columns for new fields");
   command
       .Choice<bool>("--partition-by", &options.hourly, {{"day", false}, {"hour", true}},
-                    "Partition the table by the day (default) or hour of the records' timestamps")
+                    "Partition the table by the day (default, unless upserting) or hour of the records' timestamps")
       .Value("PERIOD");
   command
       .Choice<bool>("--write", &options.upsert, {{"append", false}, {"upsert", true}},
