@@ -11,6 +11,8 @@ import group_limits_test  # isort: skip
 import groups_test  # isort: skip
 import registry_test  # isort: skip
 import sequencer_test  # isort: skip
+import share_admin_test  # isort: skip
+import share_durability_test  # isort: skip
 import topics_test  # isort: skip
 import transactions_test  # isort: skip
 
@@ -57,6 +59,14 @@ class TransactionOffsetsDeep(BucketTestCase, transactions_test.TransactionOffset
 
 class TransactionStateDeep(BucketTestCase, transactions_test.TransactionState):
     test_a_producer_that_outlives_a_restore_cannot_commit_half_a_transaction = None
+
+
+class ShareRestartsDeep(BucketTestCase, share_durability_test.ShareRestarts):
+    pass
+
+
+class ShareOffsetsDeep(BucketTestCase, share_admin_test.ShareOffsets):
+    pass
 
 
 class RegistryDeep(BucketTestCase, registry_test.RegistryApi):

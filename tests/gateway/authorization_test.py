@@ -191,6 +191,35 @@ def group_rows(topic_id):
     ]
 
 
+def share_rows(topic_id):
+    """The group `workers` is empty, and so are the sessions."""
+    read, describe = "Read Group:workers", "Describe Group:workers"
+    heartbeat = {"group_id": "absent", "member_id": "stranger", "member_epoch": 5, "subscribed_topic_names": ["orders"]}
+    session = {"group_id": "workers", "member_id": "stranger"}
+    fetch = {**session, "topics": [{"topic_id": topic_id, "partitions": [{}]}]}
+    offsets = {"groups": [{"group_id": "workers", "topics": [{"topic_name": "orders", "partitions": [0]}]}]}
+    forget = {"group_id": "workers", "topics": [{"topic_name": "other"}]}
+    config = {"resource_type": 32, "resource_name": "workers"}
+    configs = {"resources": [{**config, "configuration_keys": None}]}
+    alter = {"resources": [{**config, "configs": [{"name": "share.auto.offset.reset", "value": "earliest"}]}]}
+    return [
+        Row("ShareGroupHeartbeat", heartbeat, ["Read Group:absent", "Describe Topic:orders"], {GROUP}, {69}),
+        Row("ShareGroupDescribe", {"group_ids": ["workers"]}, [describe], {GROUP}),
+        Row("ShareFetch", fetch, [read, "Read Topic:orders"], {GROUP}),
+        Row("ShareAcknowledge", {**session, "member_id": "absent", "share_session_epoch": 1}, [read], {GROUP}, {122}),
+        Row("DescribeShareGroupOffsets", offsets, [describe, "Describe Topic:orders"], {GROUP}),
+        Row("AlterShareGroupOffsets", reset_request(), [read, "Read Topic:orders"], {GROUP}),
+        Row("DeleteShareGroupOffsets", forget, ["Delete Group:workers", "Read Topic:other"], {GROUP}, {3}),
+        Row("DescribeConfigs", configs, ["DescribeConfigs Group:workers"], {GROUP}, reveals="share.isolation.level"),
+        Row("AlterConfigs", alter, ["AlterConfigs Group:workers"], {GROUP}),
+        Row("IncrementalAlterConfigs", alter, ["AlterConfigs Group:workers"], {GROUP}),
+    ]
+
+
+def reset_request():
+    return {"group_id": "workers", "topics": [{"topic_name": "orders", "partitions": [{}]}]}
+
+
 def security_rows():
     nothing = {**ANY_ACL, "principal_filter": "User:absent"}
     quota = {"entity": [{"entity_type": "user", "entity_name": "spare"}]}
@@ -228,7 +257,7 @@ class AuthorizationTestCase(unittest.TestCase):
             orders = {"name": "orders", "num_partitions": 1, "replication_factor": 1}
             topic_id = must(admin, "CreateTopics", 7, topics=[orders]).topics[0].topic_id
             rows = [*record_rows(topic_id), *topic_rows(topic_id), *group_rows(topic_id), *security_rows()]
-            rows += transaction_rows()
+            rows += [*transaction_rows(), *share_rows(topic_id)]
             self.assertEqual(versions.keys() - {row.api for row in rows}, set(), "every API needs a row")
             self.assertEqual({row.api for row in rows} - versions.keys(), set(), "every row needs its API")
             grants = {"nobody": []}
@@ -246,6 +275,7 @@ class AuthorizationTestCase(unittest.TestCase):
             wait_until(lambda: not error_codes(admin.call("FindCoordinator", 3, key="readers")))
             wait_until(lambda: not error_codes(admin.call("FindCoordinator", 3, key="t", key_type=1)))
             wait_until(lambda: not error_codes(admin.call("OffsetCommit", 8, **commit_request(topic_id))))
+            wait_until(lambda: not error_codes(admin.call("AlterShareGroupOffsets", 0, **reset_request())))
         return rows
 
     def outcomes(self, user, row):

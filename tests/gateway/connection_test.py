@@ -48,7 +48,7 @@ class Framing(ConnectionTestCase):
         response = connection.call("ApiVersions", 3, client_software_name="a-b", client_software_version="1.0")
         served = {wire.api_names()[api.api_key]: api for api in response.api_keys}
         self.assertEqual(served["Produce"].min_version, 0)
-        self.assertFalse(served.keys() & {"PushTelemetry", "ShareFetch"})
+        self.assertFalse(served.keys() & {"PushTelemetry", "StreamsGroupHeartbeat", "ReadShareGroupState"})
         invalid = connection.call("ApiVersions", 3, client_software_name="a b", client_software_version="1")
         self.assertEqual(invalid.error_code, 42)
 

@@ -53,7 +53,8 @@ class KafkaTools(ClientTestCase):
         client = self.connect(self.gateway())
         features = client.call("ApiVersions", 4, client_software_name="a", client_software_version="1")
         levels = {feature.name: feature.max_version_level for feature in features.finalized_features}
-        self.assertEqual(levels, {"group.version": 1, "metadata.version": 25, "transaction.version": 2})
+        expected = {"group.version": 1, "metadata.version": 25, "share.version": 2, "transaction.version": 2}
+        self.assertEqual(levels, expected)
         listed = client.call("ListTransactions", 2, state_filters=["Ongoing", "Odd"])
         self.assertEqual((listed.error_code, listed.unknown_state_filters, listed.transaction_states), (0, ["Odd"], []))
 

@@ -33,6 +33,10 @@ def bodies(count, prefix=b"team."):
     def numbered(layout, *values):
         return topic(lambda i: struct.pack(">i" + layout, i, *values))
 
+    def shared():
+        return array([b"\7" * 16 + array([struct.pack(">ibb", i, 1, 0) for i in range(count)]) + b"\0"])
+
+    session = text(prefix + b"g") + text(b"m")
     timeout, batch = struct.pack(">i", 60_000), text(wire.batch([b"x"]))
     fetch = struct.pack(">iiiibii", -1, 0, 0, 1 << 20, 0, 0, -1)
     commit = text(prefix + b"g") + b"\xff\xff\xff\xff\1\0"
@@ -48,6 +52,12 @@ def bodies(count, prefix=b"team."):
         "FindCoordinator": (4, lambda: b"\0" + names() + b"\0"),
         "DescribeGroups": (5, lambda: names() + b"\0\0"),
         "ConsumerGroupDescribe": (0, lambda: names() + b"\0\0"),
+        "ShareGroupDescribe": (1, lambda: names() + b"\0\0"),
+        "DescribeShareGroupOffsets": (0, lambda: names(b"\0\0") + b"\0"),
+        "AlterShareGroupOffsets": (0, lambda: text(prefix + b"g") + numbered("qb", 0, 0) + b"\0"),
+        "DeleteShareGroupOffsets": (0, lambda: text(prefix + b"g") + names(b"\0") + b"\0"),
+        "ShareFetch": (1, lambda: session + struct.pack(">6i", 0, 0, 0, 1 << 20, 500, 500) + shared() + b"\1\0"),
+        "ShareAcknowledge": (1, lambda: session + struct.pack(">i", 1) + shared() + b"\0"),
         "DeleteGroups": (2, lambda: names() + b"\0"),
         "Metadata": (9, lambda: names(b"\0") + b"\0\0\1\0"),
         "DescribeTopicPartitions": (0, lambda: names(b"\0") + timeout + b"\xff\0"),

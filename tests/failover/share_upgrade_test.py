@@ -1,0 +1,88 @@
+"""Share groups beside a gateway of f9424c6a, which does not know them."""
+
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
+import earlier_release
+import group_members as gm
+import producing
+import share_members as sm
+from harness import Gateway, wait_until
+from share_durability_test import DurabilityTestCase
+
+
+class ShareUpgradeDeep(DurabilityTestCase):
+    def earlier(self):
+        gateway = Gateway(gm.SETTINGS | {"offsets.retention.check.interval.ms": 100}, self.server.deployment)
+        gateway.program = earlier_release.program()
+        self.addCleanup(gateway.close)
+        return gateway.start()
+
+    def stored(self):
+        keys = self.server.run("inspect", "meta", "--keys", "").stdout.splitlines()
+        return [key for key in keys if "share" in key or "config" in key]
+
+    def test_share_groups_are_refused_while_it_is_a_member(self):
+        old = self.earlier()
+        producing.await_cluster([self.server, old])
+        groups = [self.unique("g") for _ in range(20)]
+        for group in groups:
+            join = {"group_id": group, "member_id": "m", "subscribed_topic_names": [self.topic]}
+            self.assertNotEqual(self.admin.call("ShareGroupHeartbeat", 1, **join).error_code, 0)
+            topics = [{"topic_name": self.topic, "partitions": [{}]}]
+            self.assertNotEqual(
+                self.admin.call("AlterShareGroupOffsets", 0, group_id=group, topics=topics).error_code, 0
+            )
+        self.assertEqual((self.admin.groups(), self.share_keys()), ({}, []))
+        old.stop()
+        wait_until(lambda: self.stranger().heartbeat().error_code == 0)
+        self.half_done()
+
+    def test_it_damages_nothing_if_it_joins_later(self):
+        self.half_done()
+        self.server.stop()
+        before, old = self.stored(), self.earlier()
+        admin = self.connect(old)
+        self.assertEqual(admin.groups(), {})
+        self.assertEqual(admin.delete_group(self.group), gm.GROUP_NOT_FOUND)
+        self.assertEqual(producing.values(admin, self.topic), sm.numbers(0, 10))
+        # To that release, the group's ID is free.
+        self.assertEqual(gm.commit(admin, self.group, {(self.topic, 0): 1}), [0])
+        self.assertEqual(admin.delete_group(self.group), 0)
+        for command in ("compact --now", "retain", "gc", "fsck --deep"):
+            old.run(*command.split())
+        old.run("backup", self.tmp / "backup")
+        old.stop()
+        old.restore(self.tmp / "backup")
+        self.assertEqual(self.stored(), before)
+        self.admin = self.connect(self.server.start())
+        self.assertEqual(self.admin.overrides(self.group), sm.EARLIEST)
+        self.assert_half_done()
+        self.assert_healthy()
+
+    def test_a_consumer_group_that_it_creates_with_the_same_id_does_not_erase_the_progress(self):
+        self.half_done()
+        self.server.stop()
+        old = self.earlier()
+        admin = self.connect(old)
+        wait_until(lambda: gm.commit(admin, self.group, {(self.topic, 0): 1}) == [0])
+        old.stop()
+        self.admin = self.connect(self.server.start())
+        self.assert_half_done()
+
+    def test_it_can_delete_a_topic_that_a_share_group_reads(self):
+        self.half_done()
+        self.server.stop()
+        old = self.earlier()
+        self.assertEqual(self.connect(old).delete(self.topic), 0)
+        old.stop()
+        self.admin = self.connect(self.server.start())
+        self.assertEqual(self.admin.share_offsets(self.group).topics, [])
+        wait_until(lambda: self.server.run("gc") and not self.share_keys())
+        self.assert_healthy()
+
+
+if __name__ == "__main__":
+    unittest.main()

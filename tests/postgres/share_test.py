@@ -1,0 +1,124 @@
+"""Share groups on PostgreSQL: writes of unknown outcome, a paused leader, `migrate`, and the gateway's own suites."""
+
+import contextlib
+import select
+import unittest
+
+from gateway_test import SuiteTestCase
+from postgres_case import PostgresTestCase
+
+import producing  # isort: skip
+import share_admin_test  # isort: skip
+import share_durability_test as durability  # isort: skip
+import share_members as sm  # isort: skip
+import share_wire_test  # isort: skip
+from harness import GatewayTest, wait_until  # isort: skip
+from share_members import ACCEPT, counted, numbers, partitions_of  # isort: skip
+from tcp_proxy import TcpProxy  # isort: skip
+
+
+class ShareHeldWrites(SuiteTestCase, durability.ShareClusterTestCase):
+    def start(self, settings=None, **options):
+        if not hasattr(self, "proxy"):
+            self.proxy = self.enterContext(TcpProxy(self.pg.port))
+            options["deployment"] = self.config(self.url.replace(self.pg.address, self.proxy.address), "proxied")
+        return super().start(settings, **options)
+
+    def hold_acknowledgement(self, member, partition=0):
+        self.proxy.hold_request(lambda data: b".write(" in data and b"/share-" in data, everything=False)
+        member.send("ShareAcknowledge", {partition: [(0, 1, ACCEPT)]})
+        self.assertTrue(self.proxy.holding.wait(60))
+
+    def test_an_acknowledgement_is_confirmed_only_once_it_is_stored(self):
+        self.produce(4)
+        member = self.member()
+        member.take()
+        self.hold_acknowledgement(member)
+        self.assertEqual(select.select([member.connection.socket], [], [], 0.5)[0], [])
+        self.proxy.cut()
+        confirmed = partitions_of(member.receive())[0].error_code == 0
+        self.proxy.release()
+        member.connection.close()
+        expected = numbers(2, 2) if confirmed else numbers(0, 4)
+        self.assertEqual(self.member().collect(len(expected)), expected)
+        self.await_progress(4, 0)
+
+    def test_a_late_write_does_not_undo_those_of_the_next_leader(self):
+        old, new = self.pair()
+        index = self.led_by(old)
+        self.admin.produce(self.topic, numbers(0, 4), [index])
+        member = self.member_at(old, index, self.gateways)
+        self.take_after_move(member)
+        self.hold_acknowledgement(member, index)
+        old.kill()
+        member = self.member_at(new, index, [new])
+        self.assertEqual(self.take_after_move(member), counted(range(4)))
+        self.assertEqual(member.acknowledge((0, 3, ACCEPT)), 0)
+        self.proxy.release()
+        wait_until(lambda: self.proxy.response.endswith(b"Z\0\0\0\5I"))  # ReadyForQuery
+        self.assertEqual(member.coordinator.progress(self.group, self.topic, index), (4, 0))
+
+
+class SharePausedLeaderDeep(PostgresTestCase, durability.ShareClusterTestCase):
+    session_timeout_ms = 4000
+
+    def test_it_delivers_nothing_that_its_successor_has_confirmed(self):
+        old, new = self.pair()
+        index = self.led_by(old)
+        self.admin.produce(self.topic, numbers(0, 4), [index])
+        stale = self.member_at(old, index, self.gateways)
+        self.assertEqual(stale.take(max_records=2, share_acquire_mode=sm.RECORD_LIMIT), counted([0, 1]))
+        old.pause()
+        member = self.member_at(new, index, [new])
+        self.assertEqual(self.take_after_move(member), counted(range(4)))
+        self.assertEqual(member.acknowledge((1, 3, ACCEPT)), 0)
+        stale.send_fetch()
+        old.resume()
+        with contextlib.suppress(ConnectionError):
+            self.assertEqual([r for p in partitions_of(stale.receive()).values() for r in p.acquired_records], [])
+            self.assertNotEqual(stale.acknowledge((0, 0, ACCEPT)), 0)
+        producing.await_cluster(self.gateways)
+        self.assertEqual(self.coordinator(self.gateways).progress(self.group, self.topic, index), (0, 1))
+
+    def test_gateways_are_killed_under_load_and_their_sessions_expire(self):
+        self.come_and_go(self.pair(), ("kill", "kill"))
+
+
+class ShareMigration(PostgresTestCase, durability.DurabilityTestCase):
+    def start(self):
+        return GatewayTest.gateway(self, settings=sm.SETTINGS)
+
+    def test_progress_and_configs_move_from_a_folder(self):
+        self.half_done()
+        self.server.stop()
+        self.lakestream("migrate", self.tmp / "data", "--to", self.config(self.url))
+        self.server = self.gateway(settings=sm.SETTINGS)
+        self.admin = self.connect()
+        self.assertEqual(self.admin.overrides(self.group), sm.EARLIEST)
+        self.assert_half_done()
+        self.assert_healthy()
+
+
+class ShareComeAndGo(SuiteTestCase, durability.ShareClusterTestCase):
+    def test_under_load(self):
+        self.come_and_go(self.pair(), ("kill", "stop"))
+
+
+class ShareClusterDeep(SuiteTestCase, durability.ShareCluster):
+    pass
+
+
+class ShareZonesDeep(SuiteTestCase, durability.ShareZones):
+    pass
+
+
+class ShareRestartsDeep(SuiteTestCase, durability.ShareRestarts, durability.ShareLateDeadLetters):
+    pass
+
+
+class ShareRequestsDeep(SuiteTestCase, share_wire_test.ShareAcknowledgements, share_admin_test.ShareOffsets):
+    pass
+
+
+if __name__ == "__main__":
+    unittest.main()
