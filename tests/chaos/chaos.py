@@ -34,6 +34,7 @@ def summary(evidence):
     java = sum(event["op"] == "committed" and event["by"].startswith("java") for event in evidence["events"])
     fatal = collections.Counter(event["error"] for event in evidence["events"] if event["op"] == "fatal")
     text = f"{counts['ack']} records, {counts['committed']} commits ({java} by Java), {counts['aborted']} aborts, "
+    text += f"{counts['delivered']} deliveries to the share group, "
     text += f"{counts['schema']} schemas, {counts['snapshot'] + len(evidence['samples'])} replays"
     if "restore" in evidence:
         failed = [topic for topic, table in evidence["restore"]["final"]["tables"].items() if table["failed_in_list"]]

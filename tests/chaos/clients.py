@@ -14,9 +14,10 @@ from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
 import wheels  # noqa: F401
-from topics import MONEY, PARTITIONS, TOMBSTONE_SECONDS
+from topics import MONEY, PARTITIONS, SHARE_GROUP, TOMBSTONE_SECONDS
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition  # isort: skip
+from confluent_kafka import AcknowledgeType, ShareConsumer  # isort: skip
 
 ACCOUNTS = 8
 CALL_SECONDS = 5
@@ -284,6 +285,37 @@ class Tail(Client):
                 self.log("error", call="poll", error=error.name(), text=error.str())
 
 
+class Worker(Client):
+    """Takes `events` from a share group. It releases some first attempts, and accepts the rest."""
+
+    def work(self, consumer):
+        # The client fetches only within a poll, so the request for these records is not older than this.
+        asked = time.monotonic()
+        while not (messages := consumer.poll(1)):
+            pass
+        accepted = []
+        for message in messages:
+            if message.error():
+                raise KafkaException(message.error())
+            self.log("delivered", p=message.partition(), row=row(message), asked=asked)
+            release = message.delivery_count() == 1 and self.chance.random() < 0.1
+            consumer.acknowledge(message, AcknowledgeType.RELEASE if release else AcknowledgeType.ACCEPT)
+            accepted += [] if release else [message]
+        confirmed = {at.partition for at, error in consumer.commit_sync(CALL_SECONDS).items() if error is None}
+        self.log("accepted", ids=[row(message)[1] for message in accepted if message.partition() in confirmed])
+
+    def run(self):
+        settings = {"group.id": SHARE_GROUP, "share.acknowledgement.mode": "explicit", "fetch.wait.max.ms": 300}
+        while True:
+            with ShareConsumer(self.config | settings) as consumer:
+                consumer.subscribe(["events"])
+                try:
+                    while True:
+                        self.work(consumer)
+                except KafkaException as failure:
+                    self.log("error", call="poll", error=failure.args[0].name(), text=failure.args[0].str())
+
+
 class Replayer(Client):
     """Reads whole topics again and again, from changing zones."""
 
@@ -297,7 +329,7 @@ class Replayer(Client):
 
 def main():
     options = json.loads(sys.argv[1])
-    kinds = {kind.__name__.lower(): kind for kind in (Idempotent, Filler, Teller, Copier, Tail, Replayer)}
+    kinds = {kind.__name__.lower(): kind for kind in (Idempotent, Filler, Teller, Copier, Tail, Worker, Replayer)}
     client = kinds[options["role"].rstrip("0123456789")](options)
     try:
         client.run()

@@ -19,6 +19,11 @@ SETTINGS = {
     "group.initial.rebalance.delay.ms": 0,
     "group.consumer.session.timeout.ms": 6000,
     "group.consumer.heartbeat.interval.ms": 1000,
+    "group.share.min.record.lock.duration.ms": 1000,
+    "group.share.min.session.timeout.ms": 1000,
+    "group.share.session.timeout.ms": 6000,
+    "group.share.min.heartbeat.interval.ms": 1000,
+    "group.share.heartbeat.interval.ms": 1000,
 }
 CLUSTER_TABLES = f"""
 [times]

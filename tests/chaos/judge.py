@@ -149,6 +149,18 @@ class History:
                 counts = f"{len(set(wanted) - set(got))} missing and {len(got) - len(set(got))} doubled"
                 self.wrong("not copied exactly once", f"{source} [{p}]: {counts} of {len(wanted)}")
 
+    def check_queue(self, source):
+        """The share group gets every record of `events`, and none that it asks for after a confirmed acceptance."""
+        accepted = {record: event["t"] for event in reversed(self.ops["accepted"]) for record in event["ids"]}
+        for event in self.ops["delivered"]:
+            if event["asked"] > accepted.get(event["row"][1], NO_END):
+                self.wrong("delivered after its acknowledgement", f"{source} {event['row'][:2]} to {event['by']}")
+        delivered = {event["row"][1] for event in self.ops["delivered"]}
+        for p in range(PARTITIONS["events"]):
+            for row in self.truth["events", p]:
+                if row[1] not in delivered:
+                    self.wrong("never delivered to the share group", f"{source} [{p}] {row[:2]}")
+
     def check_fencing(self):
         asked, ready = ({e["by"]: e["t"] for e in self.ops[op]} for op in ("init", "initialized"))
         for txn in self.committed:
@@ -182,6 +194,7 @@ class History:
             self.check_snapshot(f"{source} `read`", final["commands"][topic])
         self.check_money(source, final["logs"]["accounts"])
         self.check_copies(source, final["logs"])
+        self.check_queue(source)
         self.check_schemas(source, final["schemas"])
         for event in self.ops["fail"] + self.ops["fatal"] + [e for e in self.ops["flushed"] if e["left"]]:
             if event["by"].startswith(("idempotent", "filler")):
@@ -204,6 +217,9 @@ class History:
                     start = rows[0][0] if (source, topic) == ("read", "expiring") else 0
                     complete = (source, topic) != ("read", "accounts")
                     self.compare(f"`{source}` during the faults", topic, p, rows, start, rows[-1][0] + 1, complete)
+        for p in range(PARTITIONS["events"]):
+            rows = {tuple(event["row"]) for event in self.ops["delivered"] if event["p"] == p}
+            self.compare("share group", "events", p, sorted(map(list, rows), key=lambda row: row[0]), complete=False)
         tails = collections.defaultdict(list)
         for event in self.ops["read"]:
             tails[event["by"], event["topic"], event["p"]].append(event["row"])
@@ -231,7 +247,7 @@ def _judge_restore(earlier, events, restore, verdict):
         if event["op"] == "ack":
             sent = earlier.sent[event["id"]]
             return earlier.offsets.get(event["id"], NO_END) < cut[sent["topic"]]["ranges"][sent["p"]][1]
-        return event["txn"] in kept if event["op"] == "committed" else event["op"] != "schema"
+        return event["txn"] in kept if event["op"] == "committed" else event["op"] not in ("schema", "accepted")
 
     history = History(filter(stands, events), final["logs"], earlier.offsets, verdict)
     history.check_final("restored", final)

@@ -76,6 +76,19 @@ def copy_a_record_twice(evidence):
     rows.append([rows[-1][0] + 1, *rows[-1][1:]])
 
 
+@_breaks("never delivered to the share group")
+def skip_a_record_in_the_queue(evidence):
+    skipped = _events(evidence, "delivered")[0]["row"]
+    evidence["events"] = [e for e in evidence["events"] if e["op"] != "delivered" or e["row"] != skipped]
+
+
+@_breaks("delivered after its acknowledgement")
+def forget_an_acknowledgement(evidence):
+    accepted = next(event for event in _events(evidence, "accepted") if event["ids"])
+    delivery = next(event for event in _events(evidence, "delivered") if event["row"][1] in accepted["ids"])
+    evidence["events"].append(delivery | {"asked": accepted["t"] + 0.001, "t": accepted["t"] + 0.002})
+
+
 @_breaks("fenced producer committed")
 def commit_after_a_takeover(evidence):
     first = _events(evidence, "committed", "teller")[0]

@@ -9,13 +9,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import clients
 import producing
+import share_members
 import transacting
 import wire
 from deployments import OnMinio
 from faults import FAULTS, Injector
 from observer import Observer
-from topics import CONFIGS, PARTITIONS, TABLES
-from workload import COPIERS, JAVA, PRODUCERS, TAILS, TELLERS
+from topics import CONFIGS, PARTITIONS, SHARE_CONFIGS, SHARE_GROUP, TABLES
+from workload import COPIERS, JAVA, PRODUCERS, TAILS, TELLERS, WORKERS
 
 from confluent_kafka import TopicPartition  # isort: skip
 
@@ -57,9 +58,10 @@ class Scenario:
         print(f"  {time.monotonic() - self._began:3.0f} s  {text}", flush=True)
 
     def run(self, rounds, restore):
-        with wire.Connection(self.deployment.gateways[0].address) as connection:
+        with share_members.Admin(self.deployment.gateways[0].address) as connection:
             for topic, config in CONFIGS.items():
                 producing.create_topic(connection, topic, PARTITIONS[topic], config)
+            assert connection.configure(SHARE_GROUP, SHARE_CONFIGS) == producing.NONE
         self.workload.start()
         self.await_progress(WRITERS)
         self.check_java_protocol()
@@ -83,6 +85,7 @@ class Scenario:
         self.await_maintenance(early_objects)
         evidence = {"final": self.observe(), "samples": self.observer.samples}
         self.await_tails(evidence["final"])
+        self.await_workers(evidence["final"])
         self.note("everything has come to rest")
         if restore:
             evidence["restore"] = {"backup_began": backup_began, **self.restore(evidence["final"])}
@@ -224,6 +227,17 @@ class Scenario:
             eventually("the tails", arrived)
         self.workload.signal(TAILS, signal.SIGKILL)
 
+    def await_workers(self, final):
+        """The judge sees to records that the share group never gets."""
+        records = {row[1] for rows in final["logs"]["events"]["rows"] for row in rows}
+
+        def arrived():
+            return records <= {event["row"][1] for event in self.workload.events() if event["op"] == "delivered"}
+
+        with contextlib.suppress(Stuck):
+            eventually("the share group", arrived)
+        self.workload.signal(WORKERS, signal.SIGKILL)
+
     def restore(self, before):
         """Restores the backup, and writes past the ends that the tables had reached, which can hide the restore."""
         gateways = range(len(self.deployment.gateways))
@@ -248,12 +262,14 @@ class Scenario:
             for p, ((_, old_end), (_, end)) in enumerate(zip(before["logs"][topic]["ranges"], cut[topic]["ranges"]))
         ]
         self.workload.launch("filler", counts=counts)
+        self.workload.launch(WORKERS[0])
         self.workload.supervise([TELLERS[0], COPIERS[0]])
         self.await_progress(TELLERS[:1])
         self.workload.supervise(COPIERS[:1])
         self.workload.signal(TELLERS, signal.SIGTERM)
         self.await_copies(["filler", *TELLERS])
         restored = {"ended": ended, "cut": cut, "final": self.observe()}
+        self.await_workers(restored["final"])
         if restored["final"]["tables"]["events"]["failed_in_list"]:
             restored["rebuilt"] = self.rebuild_table("events")
         return restored

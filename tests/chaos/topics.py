@@ -21,4 +21,11 @@ CONFIGS = {
     },
     "copies": {},
 }
+SHARE_GROUP = "workers"
+SHARE_CONFIGS = {
+    "share.auto.offset.reset": "earliest",
+    "share.isolation.level": "read_committed",
+    "share.record.lock.duration.ms": 5000,
+    "share.delivery.count.limit": 10,
+}
 TABLES = [topic for topic, config in CONFIGS.items() if "lakestream.table" in config]

@@ -19,6 +19,7 @@ TELLERS = ["teller0", "teller1"]
 JAVA = "java"
 COPIERS = ["copier", JAVA]
 TAILS = ["tail0", "tail1"]
+WORKERS = ["worker0", "worker1"]
 # A client that logs nothing for this long is restarted, as by a liveness probe.
 SILENCE_SECONDS = 30
 
@@ -73,7 +74,8 @@ class Workload:
             self.launch(role, zone=zone)
         self.launch(TAILS[0], zone=zones[2])
         self.launch(TAILS[1], zone=None, rack=zones[0])
-        self.launch("replayer")
+        for role in ["replayer", *WORKERS]:
+            self.launch(role)
         self.supervise(TELLERS + COPIERS)
 
     def launch(self, role, **options):
