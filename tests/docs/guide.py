@@ -29,6 +29,11 @@ _VARYING = re.compile(
 _LOGGED = re.compile(r"^(%\d\||lakestream: .* level=).*", re.M)
 # These change nothing and show the result of background work, so they are repeated until it is there.
 _POLLED = re.compile(r"lakestream (table|group) list|curl -s \S+/(metrics|ready)|kcat .* -L")
+_TOOLS = {
+    "kafka-acls.sh": "AclCommand",
+    "kafka-configs.sh": "ConfigCommand",
+    "kafka-share-groups.sh": "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
+}
 _WHEELS = ("pyarrow", "pyiceberg", "duckdb", "confluent-kafka[avro,protobuf,json]")
 
 
@@ -110,7 +115,8 @@ class GuideTestCase(harness.GatewayTest):
         return result.returncode, result.stdout
 
     def shell(self, command):
-        command = re.sub(r"^kafka-acls\.sh", lambda _: shlex.join(java_command("AclCommand")), self.localized(command))
+        command = self.localized(command)
+        command = re.sub(r"^kafka-\S+\.sh", lambda name: shlex.join(java_command(_TOOLS[name[0]])), command)
         return self.execute("bash", "-eo", "pipefail", "-c", command)
 
     def run_python(self, code):

@@ -92,6 +92,9 @@ class GuidesWithGateway(guide.GuideTestCase):
     def test_monitoring(self):
         self.follow("monitoring.md")
 
+    def test_queues(self):
+        self.follow("queues.md")
+
     def test_schema_registry(self):
         self.follow("schema-registry.md")
 
