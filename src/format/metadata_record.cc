@@ -15,6 +15,7 @@
 #include "format/log_records.h"
 #include "format/log_start_record.h"
 #include "format/restore_points.h"
+#include "format/share_record.h"
 #include "format/topic_record.h"
 #include "format/transaction_records.h"
 
@@ -104,6 +105,7 @@ Description DescribeBytes(std::string_view name, std::string_view value) {
 Description DescribeGatewayRecord(std::string_view key, std::string_view value) {
   if (IsCleaningKey(key)) return DescribeJson(key, value, &DecodeCleaningRecord);
   if (IsRestorePointsKey(key)) return DescribeJson(key, value, &DecodeRestorePoints);
+  if (IsShareKey(key)) return DescribeShareRecord(AsBytes(value), key);
   if (auto described = DescribeTransactionRecord(key, AsBytes(value))) return *std::move(described);
   Description description;
   if (!key.starts_with("/lakestream/gateway/logs/") || !key.ends_with("/start")) return description;

@@ -1,5 +1,5 @@
 set(parts core cluster net http oauth security group_state topics transactions sequencer partition produce fetch groups
-  transaction_apis quotas monitor registry tables backups console)
+  shares transaction_apis quotas monitor registry tables backups console)
 foreach(part IN LISTS parts)
   add_subdirectory(${part})
 endforeach()

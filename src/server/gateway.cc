@@ -28,6 +28,7 @@
 #include "server/quotas/quotas_service.h"
 #include "server/registry/registry_service.h"
 #include "server/security/security_service.h"
+#include "server/shares/share_service.h"
 #include "server/tables/tables_service.h"
 #include "server/topics/topics_service.h"
 #include "server/transaction_apis/transaction_apis.h"
@@ -93,8 +94,9 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
   Partitions& partitions = Add<Partitions>(topics, transactions);
   Add<ProduceService>(topics, partitions);
   Add<TransactionApis>(topics, transactions);
-  Add<FetchService>(topics, partitions);
+  FetchService& fetch = Add<FetchService>(topics, partitions);
   GroupsService& groups = Add<GroupsService>(topics, transactions);
+  shares_ = &Add<ShareService>(fetch, groups);
   Add<QuotasService>();
   monitor_ = &Add<MonitorService>(topics, partitions, groups);
   Add<RegistryService>(topics);
@@ -157,6 +159,7 @@ Task<void> Gateway::Drain() {
   const OpContext context = OpContext().WithDeadline(context_.runtime.Now() + kDrainTimeout);
   if (!membership_.standbys().List().empty()) {
     // A client that loses its connection asks for metadata, and so learns of the standbys while it still can.
+    shares_->ExpectDisconnections();
     server_.DrainConnections();
     (void)co_await SleepFor(context_.runtime, context, kReconnectionTime);
   }

@@ -19,6 +19,7 @@ struct HolderRole;
 class HttpAccess;
 class HttpServer;
 class MonitorService;
+class ShareService;
 class SecurityService;
 struct TableBackends;
 
@@ -69,6 +70,7 @@ class Gateway {
   HttpRouter http_router_;
   std::function<std::string()> scrape_;
   std::vector<std::unique_ptr<Service>> services_;
+  ShareService* shares_ = nullptr;
   MonitorService* monitor_ = nullptr;  ///< one of services_
   Server server_;
   SecurityService& security_;

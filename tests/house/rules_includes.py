@@ -43,7 +43,7 @@ SERVER_LAYERS = [
     {'sequencer', 'groups', 'quotas', 'registry', 'backups'},
     {'partition', 'tables'},
     {'produce', 'fetch', 'monitor'},
-    {'transaction_apis', 'console'},
+    {'transaction_apis', 'shares', 'console'},
 ]
 
 # Each back end's headers and where they may be seen.

@@ -18,6 +18,7 @@
 #include "runtime/wait.h"
 #include "server/group_state/group_deletion.h"
 #include "server/group_state/group_store.h"
+#include "server/group_state/share_store.h"
 
 namespace lakestream {
 namespace {
@@ -38,9 +39,11 @@ struct GroupPartition {
   std::optional<std::int64_t> offset;
   std::optional<std::int64_t> end;
   std::optional<std::int64_t> commit_ms;
-  std::optional<std::string> member_id;
+  std::optional<std::string> member_id;  ///< in a share group, one of those that have it
+  std::optional<ShareRecord> share;
 
   std::optional<std::int64_t> lag() const {
+    if (share && end) return share->Lag(0, *end);
     if (!offset || !end || *offset < 0) return std::nullopt;
     return std::max<std::int64_t>(*end - *offset, 0);
   }
@@ -52,7 +55,7 @@ using GroupPartitions = std::map<std::pair<std::string, std::int32_t>, GroupPart
 class GroupReader {
  public:
   GroupReader(Environment& environment, Deployment& deployment)
-      : environment_(environment), store_(environment.runtime(), deployment.metadata()) {}
+      : environment_(environment), metadata_(deployment.metadata()), store_(environment.runtime(), metadata_) {}
 
   Status LoadTopicNames() {
     LS_ASSIGN(const std::vector<StreamListing> streams, environment_.catalog().ListStreams("default").Get());
@@ -77,6 +80,7 @@ class GroupReader {
       }
     }
     std::ranges::sort(ids);
+    ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
     return ids;
   }
 
@@ -86,8 +90,9 @@ class GroupReader {
     return std::move(stored.group);
   }
 
-  Result<GroupPartitions> Partitions(const groups::Group& group) {
+  Result<GroupPartitions> Partitions(const std::string& id, const groups::Group& group) {
     GroupPartitions result;
+    LS_TRY(AddShares(id, group, result));
     group.offsets().ForEach([&](const groups::TopicPartition& partition, const groups::CommittedOffset& committed) {
       const auto name = names_.find(Base64UrlEncode(partition.topic.bytes));
       if (name == names_.end()) return;
@@ -101,7 +106,10 @@ class GroupReader {
       }
     }
     for (auto& [key, partition] : result) {
-      LS_ASSIGN(partition.end, EndOffset(key.first, key.second));
+      LS_ASSIGN(const TopicLogs* topic, Logs(key.first));
+      if (key.second < 0 || key.second >= std::ssize(topic->ranges)) continue;
+      const Result<LogRange>& range = topic->ranges[static_cast<std::size_t>(key.second)];
+      if (range.ok()) partition.end = range->end.value();
     }
     return result;
   }
@@ -113,19 +121,29 @@ class GroupReader {
     const std::string* previous = nullptr;
     for (const auto& [key, partition] : partitions) {
       const auto ends = ends_.find(key.first);
-      if (ends != ends_.end() && (previous == nullptr || *previous != key.first)) count += std::ssize(ends->second);
+      if (ends != ends_.end() && (previous == nullptr || *previous != key.first))
+        count += std::ssize(ends->second.logs);
       previous = &key.first;
       if (partition.lag()) --count;
     }
     return count;
   }
 
- private:
-  OpContext Call() const { return OpContext().WithDeadline(environment_.runtime().Now() + kGroupReadTimeout); }
+  /// Frees the records that a deleted share group has in its partitions.
+  Status FreeShares(const std::string& id, const groups::ShareTopics& topics, MetadataStore& metadata) {
+    const groups::ShareStore shares(environment_.runtime(), metadata, groups::GroupKey::Of(id).digest);
+    for (const auto& [topic_id, shared] : topics) {
+      LS_ASSIGN(const TopicLogs* topic, Logs(shared.name));
+      LS_TRY(Wait(shares.Delete(Call(), topic->logs, shared.incarnation)));
+    }
+    return OkStatus();
+  }
 
   static std::map<std::string, groups::PartitionsByName> Assignments(const groups::Group& group) {
     std::map<std::string, groups::PartitionsByName> result;
-    if (const groups::ConsumerGroup* consumer = group.consumer()) {
+    if (const groups::ShareGroup* share = group.share()) {
+      for (const auto& [id, member] : share->state().members) result[id] = share->AssignedByName(member);
+    } else if (const groups::ConsumerGroup* consumer = group.consumer()) {
       for (const auto& [id, member] : consumer->state().members) result[id] = consumer->AssignedByName(member);
     } else if (group.ProtocolType() == groups::kConsumerProtocolType && group.StateName() == "Stable") {
       for (const auto& [id, member] : group.classic()->state().members) {
@@ -136,32 +154,57 @@ class GroupReader {
     return result;
   }
 
-  Result<std::optional<std::int64_t>> EndOffset(const std::string& topic, std::int32_t partition) {
-    using End = std::optional<std::int64_t>;
-    const auto it = ends_.find(topic);
-    if (it == ends_.end()) return End();
-    std::vector<End>& ends = it->second;
-    if (ends.empty()) {
-      const Result<StreamMetadata> stream = environment_.catalog().LoadStream(topic).Get();
-      if (stream.status().code() == StatusCode::kNotFound) return End();
-      LS_TRY(stream.status());
-      LS_ASSIGN(const std::vector<Result<LogRange>> ranges,
-                environment_.catalog().log_storage().GetRanges(stream->logs).Get());
-      for (const Result<LogRange>& range : ranges) {
-        // The topic may be deleted meanwhile.
-        const StatusCode code = range.status().code();
-        if (code != StatusCode::kFenced && code != StatusCode::kNotFound) LS_TRY(range.status());
-        ends.push_back(range.ok() ? End(range->end.value()) : End());
+ private:
+  struct TopicLogs {
+    std::vector<LogId> logs;
+    std::vector<Result<LogRange>> ranges;
+  };
+
+  OpContext Call() const { return OpContext().WithDeadline(environment_.runtime().Now() + kGroupReadTimeout); }
+
+  Status AddShares(const std::string& id, const groups::Group& group, GroupPartitions& result) {
+    if (group.share() == nullptr) return OkStatus();
+    const groups::ShareStore shares(environment_.runtime(), metadata_, groups::GroupKey::Of(id).digest);
+    for (const auto& [topic_id, shared] : group.share()->state().topics) {
+      if (!names_.contains(Base64UrlEncode(topic_id.bytes))) continue;
+      LS_ASSIGN(const TopicLogs* topic, Logs(shared.name));
+      LS_ASSIGN(const std::vector<groups::StoredShare> stored, Wait(shares.Read(Call(), topic->logs)));
+      for (std::size_t index = 0; index < stored.size(); ++index) {
+        if (!stored[index].record.ok()) environment_.Warn(stored[index].record.status().With("group", id).message());
+        const ShareRecord* const record = stored[index].Of(shared.incarnation);
+        if (record == nullptr) continue;
+        GroupPartition& out = result[{shared.name, static_cast<std::int32_t>(index)}];
+        out.share = *record;
+        out.offset = record->start;
       }
     }
-    return partition >= 0 && partition < std::ssize(ends) ? ends[static_cast<std::size_t>(partition)] : End();
+    return OkStatus();
+  }
+
+  /// Empty if there is no such topic.
+  Result<const TopicLogs*> Logs(const std::string& name) {
+    const bool listed = ends_.contains(name);
+    TopicLogs& topic = ends_[name];
+    if (!listed || !topic.logs.empty()) return &topic;
+    const Result<StreamMetadata> stream = environment_.catalog().LoadStream(name).Get();
+    if (stream.status().code() == StatusCode::kNotFound) return &topic;
+    LS_TRY(stream.status());
+    LS_ASSIGN(topic.ranges, environment_.catalog().log_storage().GetRanges(stream->logs).Get());
+    for (const Result<LogRange>& range : topic.ranges) {
+      // The topic may be deleted meanwhile.
+      const StatusCode code = range.status().code();
+      if (code != StatusCode::kFenced && code != StatusCode::kNotFound) LS_TRY(range.status());
+    }
+    topic.logs = stream->logs;
+    return &topic;
   }
 
   Environment& environment_;
+  MetadataStore& metadata_;
   groups::GroupStore store_;
   groups::GroupReadAccount unlimited_;
-  std::map<std::string, std::string> names_;                              // by topic ID
-  std::map<std::string, std::vector<std::optional<std::int64_t>>> ends_;  // by topic; empty until read
+  std::map<std::string, std::string> names_;  // by topic ID
+  std::map<std::string, TopicLogs> ends_;     // by topic; empty until read
 };
 
 JsonValue NullableInt(const std::optional<std::int64_t>& value) {
@@ -175,7 +218,10 @@ JsonValue NullableText(const std::optional<std::string>& value) {
 JsonValue GroupSummary(const std::string& id, const groups::Group& group, const GroupPartitions& partitions,
                        std::int64_t uncommitted) {
   std::optional<std::int64_t> lag;
+  std::optional<std::int64_t> dead_letters;
+  if (group.share() != nullptr) dead_letters = 0;
   for (const auto& [key, partition] : partitions) {
+    if (partition.share) dead_letters = dead_letters.value_or(0) + partition.share->dead_letters;
     if (const std::optional<std::int64_t> own = partition.lag()) lag = lag.value_or(0) + *own;
   }
   JsonValue json = JsonValue::Object();
@@ -184,15 +230,16 @@ JsonValue GroupSummary(const std::string& id, const groups::Group& group, const 
       .Add("state", JsonValue::String(group.StateName()))
       .Add("member_count", JsonValue::Int(static_cast<std::int64_t>(group.size())))
       .Add("lag", NullableInt(lag))
-      .Add("uncommitted_partitions", JsonValue::Int(uncommitted));
+      .Add("uncommitted_partitions", JsonValue::Int(uncommitted))
+      .Add("dead_letters", NullableInt(dead_letters));
   return json;
 }
 
 template <class Members>
-JsonValue GroupMembers(const Members& members, const GroupPartitions& partitions) {
+JsonValue GroupMembers(const Members& members, const groups::Group& group) {
   std::map<std::string, std::int64_t> assigned;
-  for (const auto& [key, partition] : partitions) {
-    if (partition.member_id) ++assigned[*partition.member_id];
+  for (const auto& [id, topics] : GroupReader::Assignments(group)) {
+    for (const auto& [topic, indexes] : topics) assigned[id] += std::ssize(indexes);
   }
   JsonValue list = JsonValue::Array();
   for (const auto& [id, member] : members) {
@@ -220,7 +267,7 @@ Status ListGroups(Environment& environment, const GroupOptions& options) {
       continue;
     }
     LS_TRY(group.status());
-    LS_ASSIGN(const GroupPartitions partitions, reader.Partitions(*group));
+    LS_ASSIGN(const GroupPartitions partitions, reader.Partitions(id, *group));
     if (group->exists()) list.Append(GroupSummary(id, *group, partitions, reader.CountUncommitted(partitions)));
   }
   environment.out().Write(options.json ? DumpJson(list) + "\n"
@@ -235,19 +282,23 @@ Status DescribeGroup(Environment& environment, const GroupOptions& options) {
   if (!group.exists())
     return NotFound("no such consumer group; see \"lakestream group list\"").With("group", options.id);
   LS_TRY(reader.LoadTopicNames());
-  LS_ASSIGN(const GroupPartitions partitions, reader.Partitions(group));
+  LS_ASSIGN(const GroupPartitions partitions, reader.Partitions(options.id, group));
 
   JsonValue json = GroupSummary(options.id, group, partitions, reader.CountUncommitted(partitions));
   json.Add("protocol_type", JsonValue::String(group.ProtocolType()));
-  if (const groups::ConsumerGroup* consumer = group.consumer()) {
+  if (const groups::ShareGroup* share = group.share()) {
+    json.Add("assignor", JsonValue::String(groups::kShareAssignor))
+        .Add("epoch", JsonValue::Int(share->state().epoch))
+        .Add("members", GroupMembers(share->state().members, group));
+  } else if (const groups::ConsumerGroup* consumer = group.consumer()) {
     json.Add("assignor", JsonValue::String(consumer->Assignor()))
         .Add("epoch", JsonValue::Int(consumer->state().epoch))
-        .Add("members", GroupMembers(consumer->state().members, partitions));
+        .Add("members", GroupMembers(consumer->state().members, group));
   } else {
     const groups::ClassicState& state = group.classic()->state();
     json.Add("assignor", NullableText(state.protocol_name))
         .Add("epoch", JsonValue::Int(state.generation))
-        .Add("members", GroupMembers(state.members, partitions));
+        .Add("members", GroupMembers(state.members, group));
   }
   JsonValue offsets = JsonValue::Array();
   for (const auto& [key, partition] : partitions) {
@@ -268,10 +319,18 @@ Status DescribeGroup(Environment& environment, const GroupOptions& options) {
 
 Status DeleteGroup(Environment& environment, const GroupOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  GroupReader reader(environment, *deployment);
+  // A group that cannot be loaded can still be deleted.
+  const Result<groups::Group> group = reader.Load(options.id);
   const Status deleted =
       Wait(groups::DeleteStoredGroup(environment.runtime(), deployment->sessions(), options.id, options.force));
   LS_TRY(deleted.With("group", options.id));
   environment.NoteChanged("the group was deleted");
+  if (group.ok() && group->share() != nullptr) {
+    Status freed = reader.LoadTopicNames();
+    if (freed.ok()) freed = reader.FreeShares(options.id, group->share()->state().topics, deployment->sessions());
+    if (!freed.ok()) environment.Warn("unused records of the group remain: " + std::string(freed.message()));
+  }
   if (!environment.quiet()) PrintNote("deleted group " + options.id);
   return OkStatus();
 }
@@ -291,12 +350,12 @@ int RunGroupDescribe(Environment& environment, const GroupOptions& options) {
 }  // namespace
 
 void DefineGroup(Command& root) {
-  Command& group = root.Subcommand("group", "Show Kafka consumer groups and their lag, or delete them");
+  Command& group = root.Subcommand("group", "Show consumer and share groups and their lag, or delete them");
   group.Details("Works on the stores, so no gateway needs to run. Use Kafka's tools to reset offsets.");
   group.Examples("  lakestream group list\n");
   group.Hints({{"ls", "list"}, {"info", "describe"}, {"lag", "describe"}, {"rm", "delete"}});
 
-  Command& list = group.Subcommand("list", "List consumer groups with their state and total lag");
+  Command& list = group.Subcommand("list", "List groups with their state and total lag");
   list.Examples("  lakestream group list\n");
   list.Flag("--json", &list.Runs(RunGroupList).json, "Print a JSON array");
   list.CommonFlags();

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "format/share_record.h"
 #include "format/transaction_records.h"
 
 namespace lakestream {
@@ -24,7 +25,10 @@ Task<Result<bool>> HasAllPages(FsckJob& job, LogId log, const Ledger& ledger) {
 }  // namespace
 
 Task<Status> CheckTransactionRecord(FsckJob& job, const MetadataRecord& record) {
-  const std::optional<Description> described = DescribeTransactionRecord(record.key, record.value.span());
+  const bool of_share_group = IsShareKey(record.key);
+  const std::optional<Description> described = of_share_group
+                                                   ? DescribeShareRecord(record.value.span(), record.key)
+                                                   : DescribeTransactionRecord(record.key, record.value.span());
   if (!described) co_return OkStatus();
   Status damage = described->damage;
   std::int64_t id = 0;
@@ -42,6 +46,7 @@ Task<Status> CheckTransactionRecord(FsckJob& job, const MetadataRecord& record) 
   std::string_view remedy = "restore a backup, or delete the topic";
   if (record.key.starts_with(kTransactionPrefix)) remedy = "lakestream restore --discard-transaction";
   if (record.key.starts_with(kPendingOffsetsPrefix)) remedy = "lakestream group delete";
+  if (of_share_group) remedy = "reset the share group's offsets";
   if (damage.code() == StatusCode::kUnimplemented) remedy = "upgrade";
   job.Report(Finding(FindingKind::kUnreadableRecord)
                  .With("record", record.key)

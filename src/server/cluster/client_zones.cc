@@ -75,10 +75,10 @@ Task<ZoneId> ClientZones::RouteOf(const RequestContext& request) const {
   co_return detour.ok() ? *detour : named;
 }
 
-Task<void> ClientZones::Steer(const RequestContext& request, ZoneId zone) const {
+Task<void> ClientZones::Steer(const RequestContext& request, ZoneId zone, bool renew) const {
   if (!HasRoutes()) co_return;
   const ZoneId route = co_await RouteOf(request);
-  if (route == zone) co_return;
+  if (route == zone && (!renew || Of(request) == zone)) co_return;
   const std::uint32_t client = ClientHash(request, Of(request));
   std::string value;
   AppendInt64(value, client);
@@ -86,7 +86,7 @@ Task<void> ClientZones::Steer(const RequestContext& request, ZoneId zone) const 
   AppendInt32(value, zone);
   const OpContext brief = request.op().WithDeadline(gateway_.runtime.Now() + kDetourPatience);
   (void)co_await gateway_.metadata.Put(brief, NodesPartition(), DetourKey(client), Buffer(std::move(value)));
-  gateway_.membership.NoteClientMoved();
+  if (route != zone) gateway_.membership.NoteClientMoved();
 }
 
 }  // namespace lakestream::server

@@ -25,7 +25,8 @@ class ClientZones {
   Task<ZoneId> RouteOf(const RequestContext& request) const;
   /// Call it after refusing a batch, with the zone of its producer ID. If the client would be given another zone's
   /// leaders, which would refuse it forever, this stores a detour. It gives up quietly, as the client will be back.
-  Task<void> Steer(const RequestContext& request, ZoneId zone) const;
+  /// With `renew`, a detour that is already in place starts its lifetime again.
+  Task<void> Steer(const RequestContext& request, ZoneId zone, bool renew = false) const;
 
  private:
   bool HasRoutes() const;

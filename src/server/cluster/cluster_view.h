@@ -19,6 +19,7 @@ enum class Feature : std::uint8_t {
   kZones,
   kWithdrawal,
   kLeaders,  ///< rising leader epochs and even placement
+  kShareGroups,
 };
 
 /// A live gateway.

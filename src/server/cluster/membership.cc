@@ -67,8 +67,8 @@ class Membership::Impl {
     self_.instance = runtime.random.Uuid();
     self_.node.id = fixed_id_;
     self_.node.zone = settings.Text("broker.rack");
-    self_.node.features = {Feature::kCleaning, Feature::kTransactions, Feature::kZones, Feature::kWithdrawal,
-                           Feature::kLeaders};
+    self_.node.features = {Feature::kCleaning,   Feature::kTransactions, Feature::kZones,
+                           Feature::kWithdrawal, Feature::kLeaders,      Feature::kShareGroups};
     const std::string policy = settings.Text("cluster.mismatch.policy");
     self_.forbids_mismatch = policy == "refuse";
     joins_anyway_ = policy == "join";

@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::string_view kNodesPrefix = kGatewayNodesPrefix;
 /// By Feature.
-constexpr std::array<std::string_view, 5> kFeatureNames = {"cleaning", "transactions", "zones", "withdrawal",
-                                                           "leaders"};
+constexpr std::array<std::string_view, 6> kFeatureNames = {"cleaning",   "transactions", "zones",
+                                                           "withdrawal", "leaders",      "share"};
 
 }  // namespace
 

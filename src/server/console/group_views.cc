@@ -12,6 +12,7 @@
 #include "server/cluster/membership.h"
 #include "server/console/console_call.h"
 #include "server/group_state/consumer_protocol.h"
+#include "server/group_state/share_store.h"
 
 namespace lakestream::server::console {
 namespace {
@@ -41,6 +42,7 @@ struct GroupPosition {
   TopicLog place;
   std::optional<groups::CommittedOffset> committed = std::nullopt;
   std::string member = {};
+  std::optional<ShareRecord> share = std::nullopt;  ///< its start is also the committed offset
 };
 /// By topic name and partition.
 using GroupPositions = std::map<std::pair<std::string, std::int32_t>, GroupPosition>;
@@ -54,13 +56,39 @@ GroupPosition* AddPosition(const ConsoleCall& call, GroupPositions& positions, c
   return &positions.try_emplace({topic->name, partition}, GroupPosition{{topic, *log}}).first->second;
 }
 
-GroupPositions CommittedPositions(const ConsoleCall& call, const Group& group) {
+Task<Status> AddSharePositions(const ConsoleCall& call, const StoredGroup& stored, GroupPositions& positions) {
+  const groups::ShareStore store(call.runtime(), call.state.gateway.metadata, groups::GroupKey::Of(stored.id).digest);
+  for (const auto& [id, shared] : stored.group.share()->state().topics) {
+    const TopicPtr topic = call.state.topics.Find(id);
+    if (topic == nullptr || !call.MayDescribe(*topic)) continue;
+    LS_CO_ASSIGN(const std::vector<groups::StoredShare> shares, co_await store.Read(call.op, topic->stream.logs));
+    for (std::int32_t index = 0; index < topic->partitions(); ++index) {
+      const ShareRecord* const record = shares[static_cast<std::size_t>(index)].Of(shared.incarnation);
+      GroupPosition* const position = record != nullptr ? AddPosition(call, positions, topic, index) : nullptr;
+      if (position == nullptr) continue;
+      position->share = *record;
+      position->committed = groups::CommittedOffset{.offset = record->start, .commit_ms = -1, .metadata = {}};
+    }
+  }
+  co_return OkStatus();
+}
+
+/// -1 unless it is a share group.
+std::int64_t CountDeadLetters(const Group& group, const GroupPositions& positions) {
+  std::int64_t count = group.share() != nullptr ? 0 : -1;
+  for (const auto& [name, position] : positions) count += position.share ? position.share->dead_letters : 0;
+  return count;
+}
+
+Task<Result<GroupPositions>> CommittedPositions(const ConsoleCall& call, const StoredGroup& stored) {
+  const Group& group = stored.group;
   GroupPositions positions;
+  if (group.share() != nullptr) LS_CO_TRY(co_await AddSharePositions(call, stored, positions));
   group.offsets().ForEach([&](const groups::TopicPartition& at, const groups::CommittedOffset& committed) {
     GroupPosition* const position = AddPosition(call, positions, call.state.topics.Find(at.topic), at.partition);
     if (position != nullptr && committed.offset >= 0) position->committed = committed;
   });
-  return positions;
+  co_return positions;
 }
 
 void WantRanges(const GroupPositions& positions, KnownRanges& known, std::vector<TopicLog>& wanted) {
@@ -80,6 +108,7 @@ Task<void> LearnRanges(const ConsoleCall& call, const std::vector<TopicLog>& wan
 std::int64_t LagOf(const GroupPosition& position, const KnownRanges& known) {
   const std::optional<PartitionRange>& range = known.at(position.place.log);
   if (!range || !position.committed) return -1;
+  if (position.share) return position.share->Lag(range->start.value(), range->end.value());
   return range->end - std::clamp(Offset(position.committed->offset), range->start, range->end);
 }
 
@@ -112,6 +141,7 @@ struct GroupRow {
   GroupSummary summary;
   std::int64_t lag = -1;
   std::int64_t uncommitted = 0;
+  std::int64_t dead_letters = -1;
   bool has_partitions = false;
 };
 
@@ -147,7 +177,7 @@ JsonValue DescribeMembers(const ConsoleCall& call, const Group& group, GroupPosi
       for (const std::int32_t partition : partitions) {
         GroupPosition* const position = AddPosition(call, positions, topic, partition);
         // A classic group's leader can assign a partition any number of times.
-        if (position == nullptr || !position->member.empty()) continue;
+        if (position == nullptr || (!position->member.empty() && group.share() == nullptr)) continue;
         position->member = id.substr(0, 200);
         visible.Append(JsonValue::Int(partition));
       }
@@ -162,6 +192,10 @@ JsonValue DescribeMembers(const ConsoleCall& call, const Group& group, GroupPosi
                        .Add("host", JsonValue::String(client.host))
                        .Add("assignment", std::move(topics)));
   };
+  if (const groups::ShareGroup* const share = group.share()) {
+    for (const auto& [id, member] : share->state().members) add(id, member.client, share->AssignedByName(member));
+    return members;
+  }
   if (const groups::ConsumerGroup* const consumer = group.consumer()) {
     for (const auto& [id, member] : consumer->state().members) add(id, member.client, consumer->AssignedByName(member));
     return members;
@@ -195,9 +229,10 @@ Task<Status> MeasureGroups(const ConsoleCall& call, std::span<GroupRow> rows) {
     for (std::size_t i = 0; i < loaded.size(); ++i) {
       if (loaded[i].status().code() == StatusCode::kResourceExhausted) continue;
       LS_CO_TRY(loaded[i].status());
-      positions[i] = CommittedPositions(call, loaded[i]->group);
+      LS_CO_ASSIGN(positions[i], co_await CommittedPositions(call, *loaded[i]));
       DescribeMembers(call, loaded[i]->group, positions[i]);
       if (!topic.empty()) std::erase_if(positions[i], [&topic](const auto& one) { return one.first.first != topic; });
+      chosen[i]->dead_letters = CountDeadLetters(loaded[i]->group, positions[i]);
       WantRanges(positions[i], known, wanted);
     }
     co_await LearnRanges(call, wanted, known);
@@ -251,13 +286,14 @@ Task<Result<JsonValue>> ViewGroups(const ConsoleCall& call) {
   if (!by_lag && !of_topic) LS_CO_TRY(co_await MeasureGroups(call, shown));
 
   JsonValue list = JsonValue::Array();
-  for (const auto& [group, lag, uncommitted, has_partitions] : shown) {
+  for (const auto& [group, lag, uncommitted, dead_letters, has_partitions] : shown) {
     list.Append(JsonValue::Object()
                     .Add("id", JsonValue::String(group.id))
                     .Add("type", JsonValue::String(group.type))
                     .Add("state", JsonValue::String(group.state))
                     .Add("members", MayDescribeGroup(call, group.id) ? Count(group.members) : JsonValue::Int(-1))
                     .Add("lag", JsonValue::Int(lag))
+                    .Add("dead_letters", JsonValue::Int(dead_letters))
                     .Add("uncommitted", JsonValue::Int(uncommitted)));
   }
   JsonValue json = JsonValue::Object();
@@ -275,7 +311,7 @@ Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call) {
   LS_CO_TRY(stored.damage);
   const Group& group = stored.group;
   if (!group.exists()) co_return NotFound("There is no such group.");
-  GroupPositions positions = CommittedPositions(call, group);
+  LS_CO_ASSIGN(GroupPositions positions, co_await CommittedPositions(call, stored));
   JsonValue members = DescribeMembers(call, group, positions);
   const Page page = call.PageOf(positions.size(), 200);
   const GroupPositions shown(std::next(positions.begin(), static_cast<std::ptrdiff_t>(page.begin)),
@@ -303,6 +339,7 @@ Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call) {
       .Add("coordinator", JsonValue::Int(coordinator != nullptr ? coordinator->id : -1))
       .Add("lag", JsonValue::Int(total_lag ? TotalLag(positions, known) : -1))
       .Add("uncommitted", JsonValue::Int(CountUncommitted(positions)))
+      .Add("dead_letters", JsonValue::Int(CountDeadLetters(group, positions)))
       .Add("member_count", Count(group.size()))
       .Add("members", std::move(members))
       .Add("topics", std::move(topics))

@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "kafka/protocol/messages/alter_client_quotas.h"
+#include "kafka/protocol/messages/alter_share_group_offsets.h"
 #include "kafka/protocol/messages/alter_user_scram_credentials.h"
 #include "kafka/protocol/messages/create_acls.h"
 #include "kafka/protocol/messages/create_partitions.h"
@@ -61,6 +62,7 @@ constexpr ConsoleApi kConsoleApis[] = {
     {"ListOffsets", NewExchange<wire::ListOffsetsRequest, 10>, false},
     {"ListTransactions", NewExchange<wire::ListTransactionsRequest, 0>, false},
     {"AlterClientQuotas", NewExchange<wire::AlterClientQuotasRequest, 1>, true},
+    {"AlterShareGroupOffsets", NewExchange<wire::AlterShareGroupOffsetsRequest, 0>, true},
     {"AlterUserScramCredentials", NewExchange<wire::AlterUserScramCredentialsRequest, 0>, true},
     {"CreateAcls", NewExchange<wire::CreateAclsRequest, 3>, true},
     {"CreatePartitions", NewExchange<wire::CreatePartitionsRequest, 3>, true},
@@ -113,7 +115,14 @@ Task<Status> DeleteGroup(const ConsoleCall& call, KafkaExchange& exchange) {
   co_return co_await call.state.groups.Coordinate(call.context, names[0], Exchange(call, exchange));
 }
 
+Task<Status> ResetShareOffsets(const ConsoleCall& call, KafkaExchange& exchange) {
+  const std::string& group = static_cast<const wire::AlterShareGroupOffsetsRequest*>(exchange.request)->group_id;
+  if (!call.context.Allowed(AclOperation::kRead, ResourceType::kGroup, group)) return Exchange(call, exchange);
+  return call.state.groups.Coordinate(call.context, group, Exchange(call, exchange));
+}
+
 Task<Status> Send(const ConsoleCall& call, KafkaExchange& exchange) {
+  if (exchange.key == wire::ApiKey::kAlterShareGroupOffsets) return ResetShareOffsets(call, exchange);
   if (exchange.key == wire::ApiKey::kOffsetCommit) return ResetOffsets(call, exchange);
   return exchange.key == wire::ApiKey::kDeleteGroups ? DeleteGroup(call, exchange) : Exchange(call, exchange);
 }

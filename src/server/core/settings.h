@@ -21,6 +21,7 @@ enum class ConfigSource : std::int8_t {
   kDynamicDefault = 3,
   kStaticBroker = 4,
   kDefault = 5,
+  kGroup = 8,
 };
 
 struct ConfigValue {

@@ -24,12 +24,6 @@ constexpr Duration kFetchReadTimeout = std::chrono::seconds(15);
 constexpr Duration kSharedReadTimeout = std::chrono::seconds(2);
 /// Clients retry a failed partition at once, so the response is delayed.
 constexpr Duration kFailureDelay = std::chrono::milliseconds(500);
-/// A request that is further behind than this uses the catch-up pool.
-constexpr std::int64_t kTailLagBytes = std::int64_t{8} << 20;
-/// Sizes are estimated from a log's average, so a read always asks for at least this much.
-constexpr std::int64_t kMinReadBytes = std::int64_t{1} << 20;
-/// A smaller first batch exceeds the smallest grant by too little to be charged before it is read.
-constexpr std::int64_t kLargeBatchBytes = std::int64_t{2} << 20;
 
 /// One Fetch request.
 class FetchCall {
@@ -189,33 +183,18 @@ Duration FetchCall::ReadTimeout(const std::vector<KafkaPartition*>& readable) {
 
 Task<bool> FetchCall::Read() {
   std::vector<KafkaPartition*> readable;
-  std::int64_t lag = 0;
-  std::int64_t largest = 0;
-  std::int64_t expected = 0;
   for (const Item& item : items_) {
-    if (!item.HasRecords()) continue;
-    const KafkaPartition& partition = *readable.emplace_back(item.partition);
-    lag += partition.EstimateBytesLeft();
-    const std::int64_t left = partition.BytesLeft().value_or(partition.range().cumulative_size);
-    largest = std::max(largest, std::min<std::int64_t>(partition.topic().config.max_message_bytes, left));
-    expected += std::min(2 * partition.EstimateBytesLeft(), partition.max_bytes());
+    if (item.HasRecords()) readable.push_back(item.partition);
   }
   if (readable.empty()) co_return false;
-  largest = std::min(largest, state_.gateway.catalog.max_entry_bytes());
-  FetchMemory& pool = lag > kTailLagBytes ? *state_.catch_up_memory : *state_.tail_memory;
   const OpContext patient = context_.op().WithDeadline(std::max(wait_until_, runtime_.Now() + kFailureDelay));
-  SharedPool::Lease first_batch(state_.large_batches, context_.session().client);
-  if (largest > kLargeBatchBytes) {
-    const Status room = co_await first_batch.Grow(patient, largest);
-    if (!room.ok()) co_return true;
-  }
-  grant_ = co_await pool.Acquire(patient, context_.session().client,
-                                 std::min(max_bytes_, std::max(expected, kMinReadBytes)));
+  ReadRoom room = co_await state_.Reserve(patient, context_.session().client, readable, max_bytes_);
+  grant_ = std::move(room.grant);
   if (grant_ == nullptr) co_return true;
 
   // Partitions that cannot get a share of the grant are left out.
   std::size_t count = 0;
-  for (expected = 0; count < readable.size() && expected < 2 * grant_->bytes(); ++count) {
+  for (std::int64_t expected = 0; count < readable.size() && expected < 2 * grant_->bytes(); ++count) {
     expected += std::min(readable[count]->EstimateBytesLeft(), readable[count]->max_bytes());
   }
   bool limited = count < readable.size();

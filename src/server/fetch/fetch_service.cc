@@ -1,13 +1,21 @@
 #include "server/fetch/fetch_service.h"
 
 #include "base/logging.h"
+#include "lakestream/catalog.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
 #include "server/fetch/fetch_state.h"
+#include "server/partition/partition.h"
 
 namespace lakestream::server {
 namespace {
 
+/// A request that is further behind than this uses the catch-up pool.
+constexpr std::int64_t kTailLagBytes = std::int64_t{8} << 20;
+/// Sizes are estimated from a log's average, so a read always asks for at least this much.
+constexpr std::int64_t kMinReadBytes = std::int64_t{1} << 20;
+/// A smaller first batch exceeds the smallest grant by too little to be charged before it is read.
+constexpr std::int64_t kLargeBatchBytes = std::int64_t{2} << 20;
 constexpr std::int64_t kSearchesAtOnce = 16;
 constexpr const char* kSessionsSetting = "max.incremental.fetch.session.cache.slots";
 
@@ -39,6 +47,28 @@ FetchState::FetchState(GatewayContext& gateway_context, TopicsService& topics_se
 void FetchState::ReportFailure(const Status& status) {
   ++failed_reads;
   if (reports.Admit(gateway.runtime.Now())) LogMessage(LogLevel::kWarning, "cannot read a partition", status);
+}
+
+Task<ReadRoom> FetchState::Reserve(OpContext context, PoolClientPtr client, std::span<KafkaPartition* const> readable,
+                                   std::int64_t max_bytes) const {
+  std::int64_t lag = 0;
+  std::int64_t largest = 0;
+  std::int64_t expected = 0;
+  for (const KafkaPartition* partition : readable) {
+    lag += partition->EstimateBytesLeft();
+    const std::int64_t left = partition->BytesLeft().value_or(partition->range().cumulative_size);
+    largest = std::max(largest, std::min<std::int64_t>(partition->topic().config.max_message_bytes, left));
+    expected += std::min(2 * partition->EstimateBytesLeft(), partition->max_bytes());
+  }
+  largest = std::min(largest, gateway.catalog.max_entry_bytes());
+  ReadRoom room{SharedPool::Lease(large_batches, client), nullptr};
+  if (largest > kLargeBatchBytes) {
+    const Status grown = co_await room.first_batch.Grow(context, largest);
+    if (!grown.ok()) co_return room;
+  }
+  FetchMemory& pool = lag > kTailLagBytes ? *catch_up_memory : *tail_memory;
+  room.grant = co_await pool.Acquire(context, client, std::min(max_bytes, std::max(expected, kMinReadBytes)));
+  co_return room;
 }
 
 FetchService::FetchService(GatewayContext& gateway, TopicsService& topics, Partitions& partitions)

@@ -16,6 +16,8 @@ class FetchService final : public Service {
   FetchService(GatewayContext& gateway, TopicsService& topics, Partitions& partitions);
   ~FetchService() override;
 
+  FetchState& state() { return *state_; }
+
   void Register(Router& router) override;
   void Collect(MetricSink& sink) const override;
 

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 
 #include "kafka/protocol/error_code.h"
 #include "server/core/limits.h"
@@ -15,12 +16,24 @@
 
 namespace lakestream::server {
 
+class KafkaPartition;
+
+/// The memory for one read of several partitions.
+struct ReadRoom {
+  SharedPool::Lease first_batch;              ///< release it after the read
+  std::shared_ptr<FetchMemory::Grant> grant;  ///< null if there was no room in time
+};
+
 /// What the handlers of this folder share.
 struct FetchState {
   FetchState(GatewayContext& gateway_context, TopicsService& topics_service, Partitions& all_partitions);
 
   /// Logs a failed read, at most once per second.
   void ReportFailure(const Status& status);
+
+  /// Waits for room to read up to `max_bytes`. Requires: each partition HasRecords().
+  Task<ReadRoom> Reserve(OpContext context, PoolClientPtr client, std::span<KafkaPartition* const> readable,
+                         std::int64_t max_bytes) const;
 
   GatewayContext& gateway;
   TopicsService& topics;

@@ -58,7 +58,7 @@ bool Replace(T& field, T value) {
 
 void ConsumerGroup::Touch(const Step& step, ConsumerMember& member) {
   member.expires = member.classic() ? step.After(member.classic_session_timeout_ms)
-                                    : step.now + step.config.consumer_session_timeout;
+                                    : step.now + step.timing.value_or(step.config.consumer).session_timeout;
 }
 
 void ConsumerGroup::Resume(Step& step) {
@@ -110,7 +110,7 @@ wire::ConsumerGroupHeartbeatResponse ConsumerGroup::Heartbeat(Step& step,
 
   response.member_id = request.member_id;
   response.member_epoch = member.epoch;
-  Duration interval = step.config.consumer_heartbeat_interval;
+  Duration interval = step.timing.value_or(step.config.consumer).heartbeat_interval;
   if (!Reconciled(member)) interval = std::min(interval, kWaitingHeartbeatInterval);
   response.heartbeat_interval_ms = static_cast<std::int32_t>(ToMillis(interval));
   // A client sends all fields after an error, when it may have missed an assignment.

@@ -52,6 +52,7 @@ MonotonicTime Group::NextDeadline() const {
 }
 
 void Group::Join(Step& step, const JoinParams& join, const TopicLookup& lookup) {
+  if (share() != nullptr) return step.Reply(JoinError(ErrorCode::kInconsistentGroupProtocol, join.member_id));
   if (consumer() != nullptr && size() == 0) {
     // The generation continues from the epoch, so that no number is used twice.
     ClassicState state;
@@ -71,6 +72,7 @@ void Group::Join(Step& step, const JoinParams& join, const TopicLookup& lookup) 
 }
 
 void Group::Sync(Step& step, const wire::SyncGroupRequest& request) {
+  if (share() != nullptr) return step.Reply(ErrorCode::kUnknownMemberId);
   if (auto* group = std::get_if<ClassicGroup>(&machine_)) {
     group->Sync(step, request);
   } else {
@@ -80,6 +82,7 @@ void Group::Sync(Step& step, const wire::SyncGroupRequest& request) {
 }
 
 ErrorCode Group::Heartbeat(Step& step, const MemberRef& from, const TopicLookup& lookup) {
+  if (share() != nullptr) return ErrorCode::kUnknownMemberId;
   if (auto* group = std::get_if<ClassicGroup>(&machine_)) return group->Heartbeat(step, from);
   const ErrorCode error = std::get<ConsumerGroup>(machine_).ClassicHeartbeat(step, from, lookup);
   Finish(step);
@@ -95,6 +98,7 @@ ErrorCode Group::Leave(Step& step, const MemberRef& who) {
 wire::ConsumerGroupHeartbeatResponse Group::ConsumerHeartbeat(Step& step,
                                                               const wire::ConsumerGroupHeartbeatRequest& request,
                                                               const MemberClient& client, const TopicLookup& lookup) {
+  if (share() != nullptr) return HeartbeatError(ErrorCode::kGroupIdNotFound, "The group is a share group.");
   if (auto* group = std::get_if<ClassicGroup>(&machine_)) {
     if (request.member_epoch != 0) {
       if (!exists_) return HeartbeatError(ErrorCode::kGroupIdNotFound, "The group does not exist.");
@@ -120,7 +124,17 @@ wire::ConsumerGroupHeartbeatResponse Group::ConsumerHeartbeat(Step& step,
   return response;
 }
 
+ErrorCode Group::WithShare(Step& step, const std::function<void(ShareGroup&)>& change) {
+  if (!exists_ && size() == 0) machine_.emplace<ShareGroup>();
+  if (share() == nullptr) return ErrorCode::kGroupIdNotFound;
+  change(std::get<ShareGroup>(machine_));
+  Finish(step);
+  if (!exists_) machine_.emplace<ClassicGroup>();
+  return ErrorCode::kNone;
+}
+
 ErrorCode Group::CheckCommit(Step& step, const MemberRef& from, bool knows_epochs, const Commits& commits) {
+  if (share() != nullptr) return ErrorCode::kGroupIdNotFound;
   if (!exists_ && from.epoch >= 0) return knows_epochs ? ErrorCode::kGroupIdNotFound : ErrorCode::kIllegalGeneration;
   if (auto* group = std::get_if<ClassicGroup>(&machine_)) return group->CheckCommit(step, from);
   PartitionList partitions;
@@ -130,6 +144,7 @@ ErrorCode Group::CheckCommit(Step& step, const MemberRef& from, bool knows_epoch
 }
 
 ErrorCode Group::CheckTransactionalCommit(Step& step, const MemberRef& from, const Commits& commits) {
+  if (share() != nullptr) return ErrorCode::kGroupIdNotFound;
   // Older producers do not name their consumer.
   if (from.epoch < 0 && from.member_id.empty() && !from.instance_id) return ErrorCode::kNone;
   switch (const ErrorCode error = CheckCommit(step, from, true, commits)) {
@@ -142,6 +157,7 @@ ErrorCode Group::CheckTransactionalCommit(Step& step, const MemberRef& from, con
 }
 
 void Group::Install(Step& step, Commits commits) {
+  if (share() != nullptr) return;
   for (auto& [partition, offset] : commits) {
     const CommittedOffset* stored = offsets_.Find(partition);
     if (stored == nullptr || stored->commit_ms <= offset.commit_ms) offsets_.Put(partition, std::move(offset));
@@ -176,6 +192,12 @@ ErrorCode Group::Delete(Step& step) {
 }
 
 void Group::Expire(Step& step, const std::function<std::optional<std::string>(const Uuid&)>& name_of) {
+  // As in Kafka, a share group's progress does not expire.
+  if (auto* group = std::get_if<ShareGroup>(&machine_)) {
+    group->Untrack(step, [&name_of](const Uuid& topic) { return !name_of(topic); });
+    if (group->state().topics.empty()) Delete(step);
+    return;
+  }
   const std::optional<std::set<std::string>> subscribed = SubscribedTopics();
   const std::int64_t cutoff = step.wall_ms - ToMillis(step.config.retention) - CommitTimeSlackMs(step.config);
   // While a classic group rebalances, its subscriptions are not settled.
@@ -194,17 +216,23 @@ std::size_t Group::size() const {
   return std::visit([](const auto& machine) { return machine.state().members.size(); }, machine_);
 }
 
+std::string_view Group::TypeName() const {
+  if (share() != nullptr) return "share";
+  return classic() != nullptr ? "classic" : "consumer";
+}
+
 std::string_view Group::StateName() const {
   return std::visit([](const auto& machine) { return machine.StateName(); }, machine_);
 }
 
 std::string_view Group::ProtocolType() const {
+  if (share() != nullptr) return "share";
   return classic() != nullptr ? std::string_view(classic()->state().protocol_type) : kConsumerProtocolType;
 }
 
 std::optional<std::set<std::string>> Group::SubscribedTopics() const {
   if (classic() != nullptr) return classic()->SubscribedTopics();
-  return consumer()->SubscribedTopics();
+  return share() != nullptr ? share()->SubscribedTopics() : consumer()->SubscribedTopics();
 }
 
 }  // namespace lakestream::server::groups

@@ -13,15 +13,16 @@
 #include "server/group_state/classic_group.h"
 #include "server/group_state/consumer_group.h"
 #include "server/group_state/offset_table.h"
+#include "server/group_state/share_group.h"
 #include "server/group_state/step.h"
 
 namespace lakestream::server::groups {
 
-/// A group of either type with its offsets. One that does not exist behaves like an empty classic group, and comes
+/// A group of any type with its offsets. One that does not exist behaves like an empty classic group, and comes
 /// into being with its first change.
 class Group {
  public:
-  using Machine = std::variant<ClassicGroup, ConsumerGroup>;
+  using Machine = std::variant<ClassicGroup, ConsumerGroup, ShareGroup>;
   using Commits = std::vector<std::pair<TopicPartition, CommittedOffset>>;
 
   Group() = default;
@@ -37,6 +38,9 @@ class Group {
   ErrorCode Leave(Step& step, const MemberRef& who);
   wire::ConsumerGroupHeartbeatResponse ConsumerHeartbeat(Step& step, const wire::ConsumerGroupHeartbeatRequest& request,
                                                          const MemberClient& client, const TopicLookup& lookup);
+  /// Calls `change` with the share group, which it creates by changing it. Returns GROUP_ID_NOT_FOUND if the group is
+  /// of another type.
+  ErrorCode WithShare(Step& step, const std::function<void(ShareGroup&)>& change);
   /// Commits all or nothing. `knows_epochs` is set for OffsetCommit v9 and later.
   ErrorCode Commit(Step& step, const MemberRef& from, bool knows_epochs, Commits commits);
   ErrorCode CheckTransactionalCommit(Step& step, const MemberRef& from, const Commits& commits);
@@ -52,14 +56,15 @@ class Group {
   bool exists() const { return exists_; }
   /// When the membership last changed; for an empty group, when it became empty.
   std::int64_t changed_ms() const { return changed_ms_; }
-  /// Exactly one of the two is not null.
+  /// Exactly one of the three is not null.
   const ClassicGroup* classic() const { return std::get_if<ClassicGroup>(&machine_); }
   const ConsumerGroup* consumer() const { return std::get_if<ConsumerGroup>(&machine_); }
+  const ShareGroup* share() const { return std::get_if<ShareGroup>(&machine_); }
   OffsetTable& offsets() { return offsets_; }
   const OffsetTable& offsets() const { return offsets_; }
 
   std::size_t size() const;
-  std::string_view TypeName() const { return classic() != nullptr ? "classic" : "consumer"; }
+  std::string_view TypeName() const;
   std::string_view StateName() const;
   std::string_view ProtocolType() const;
   /// Nothing if the members are not consumers.

@@ -57,6 +57,16 @@ std::size_t BytesOf(const ConsumerState& state) {
   return bytes;
 }
 
+std::size_t BytesOf(const ShareGroupState& state) {
+  std::size_t bytes = NodeBytes(state.members) + NodeBytes(state.topics);
+  for (const auto& [id, member] : state.members) {
+    bytes += HeapBytes(id) + BytesOf(member.client) + BytesOf(member.rack) + BytesOf(member.topics) +
+             (member.assigned.capacity() * sizeof(TopicPartition));
+  }
+  for (const auto& [id, topic] : state.topics) bytes += HeapBytes(topic.name);
+  return bytes;
+}
+
 // The member that a request updates or replaces, or null.
 template <class Member>
 const Member* Sender(const std::map<std::string, Member>& members, const std::string& member_id,
@@ -69,11 +79,13 @@ const Member* Sender(const std::map<std::string, Member>& members, const std::st
 }  // namespace
 
 std::size_t MembershipBytes(const Group& group) {
+  if (group.share() != nullptr) return BytesOf(group.share()->state());
   if (group.consumer() != nullptr) return BytesOf(group.consumer()->state());
   return BytesOf(group.classic()->state()) + (group.classic()->pending_members() * kPendingIdBytes);
 }
 
 std::size_t GrowthOf(const Group& group, const JoinParams& join) {
+  if (group.share() != nullptr) return 0;
   const std::size_t given = BytesOf(join.client) + BytesOf(join.protocols);
   if (group.classic() != nullptr) {
     const auto* member = Sender(group.classic()->state().members, join.member_id, join.client.instance_id);
@@ -105,6 +117,15 @@ std::size_t GrowthOf(const Group& group, const wire::ConsumerGroupHeartbeatReque
   std::size_t held = HeapBytes(member->regex) + BytesOf(member->rack);
   for (const std::string& name : member->topics) held += sizeof(std::string) + name.size();
   return Excess(given, held);
+}
+
+std::size_t GrowthOf(const Group& group, const wire::ShareGroupHeartbeatRequest& request) {
+  if (request.member_epoch < 0 || !request.subscribed_topic_names) return 0;
+  const ShareMember* member = nullptr;
+  if (group.share() != nullptr) member = Sender(group.share()->state().members, request.member_id, {});
+  const std::size_t given = BytesOf(*request.subscribed_topic_names) + BytesOf(request.rack_id);
+  if (member != nullptr) return Excess(given, BytesOf(member->topics) + BytesOf(member->rack));
+  return given + sizeof(ShareMember) + kMapNodeBytes + HeapBytes(request.member_id);
 }
 
 std::size_t GrowthOf(const Group& group, const Group::Commits& commits) {

@@ -14,6 +14,7 @@ std::size_t MembershipBytes(const Group& group);
 std::size_t GrowthOf(const Group& group, const JoinParams& join);
 std::size_t GrowthOf(const Group& group, const wire::SyncGroupRequest& request);
 std::size_t GrowthOf(const Group& group, const wire::ConsumerGroupHeartbeatRequest& request);
+std::size_t GrowthOf(const Group& group, const wire::ShareGroupHeartbeatRequest& request);
 std::size_t GrowthOf(const Group& group, const Group::Commits& commits);
 
 }  // namespace lakestream::server::groups

@@ -19,6 +19,8 @@ constexpr char kZstdBody = 1;
 constexpr std::size_t kCompressAbove = std::size_t{16} << 10U;
 constexpr std::size_t kRoomStepBytes = std::size_t{64} << 10U;
 
+enum class StoredKind : std::uint8_t { kClassic, kConsumer, kShare };
+
 // The stored fields of each type, in order. Any change needs a new kRecordVersion.
 template <class T>
 auto StoredFields(T& v) {
@@ -42,6 +44,12 @@ auto StoredFields(T& v) {
                     v.target, v.assigned, v.revoking, v.classic_protocols, v.classic_session_timeout_ms);
   } else if constexpr (std::same_as<Type, ConsumerState>) {
     return std::tie(v.epoch, v.assignment_epoch, v.members, v.topics, v.regexes);
+  } else if constexpr (std::same_as<Type, ShareTopic>) {
+    return std::tie(v.name, v.incarnation, v.first_partitions, v.assigned_partitions);
+  } else if constexpr (std::same_as<Type, ShareMember>) {
+    return std::tie(v.client, v.rack, v.topics);
+  } else if constexpr (std::same_as<Type, ShareGroupState>) {
+    return std::tie(v.epoch, v.members, v.topics);
   } else {
     return std::tie(v.first, v.second);
   }
@@ -198,18 +206,26 @@ bool IsConsistent(const ClassicState& state) {
          (state.phase <= ClassicPhase::kStable && state.members.contains(state.leader));
 }
 
+// The assignment is computed from these counts, so damage could make it huge.
+bool IsConsistent(const ShareGroupState& state) {
+  constexpr std::int32_t kMaxCount = 1'000'000;
+  return std::ranges::all_of(state.topics, [](const auto& one) { return one.second.assigned_partitions <= kMaxCount; });
+}
+
 }  // namespace
 
 std::string EncodeGroupBody(const std::string& id, const Group& group) {
   BodyWriter out;
-  out.Add(id, group.changed_ms(), group.consumer() != nullptr);
-  if (group.consumer() != nullptr) {
-    out.Add(group.consumer()->state());
+  out.Add(id, group.changed_ms());
+  if (group.share() != nullptr) {
+    out.Add(StoredKind::kShare, group.share()->state());
+  } else if (group.consumer() != nullptr) {
+    out.Add(StoredKind::kConsumer, group.consumer()->state());
   } else {
     // A new member may not know its ID yet. If it were stored, the next coordinator would wait for it in vain.
     ClassicState state = group.classic()->state();
     std::erase_if(state.members, [](const auto& member) { return member.second.is_new; });
-    out.Add(state);
+    out.Add(StoredKind::kClassic, state);
   }
   return out.Take();
 }
@@ -238,10 +254,15 @@ Result<GroupSummary> DecodeGroupSummary(const Buffer& value) {
   BodyReader in(std::move(body), nullptr);
   GroupSummary summary;
   std::int64_t changed_ms = 0;
-  bool consumer = false;
-  in.Get(summary.id, changed_ms, consumer);
+  StoredKind kind = StoredKind::kClassic;
+  in.Get(summary.id, changed_ms, kind);
   Group sample;
-  if (consumer) {
+  if (kind == StoredKind::kShare) {
+    ShareGroupState state;
+    in.Get(state.epoch, summary.members);
+    if (summary.members > 0) state.members.try_emplace("");
+    sample = Group(ShareGroup(std::move(state)), changed_ms);
+  } else if (kind == StoredKind::kConsumer) {
     ConsumerState state;
     in.Get(state.epoch, state.assignment_epoch, summary.members);
     sample = Group(ConsumerGroup(), changed_ms);
@@ -257,7 +278,7 @@ Result<GroupSummary> DecodeGroupSummary(const Buffer& value) {
     in.Get(state.phase, state.generation, state.protocol_type, state.protocol_name, state.leader, summary.members);
     sample = Group(ClassicGroup(std::move(state)), changed_ms);
   }
-  LS_TRY(in.Finish(true, false));
+  LS_TRY(in.Finish(kind <= StoredKind::kShare, false));
   summary.protocol_type = sample.ProtocolType();
   summary.type = sample.TypeName();
   summary.state = sample.StateName();
@@ -269,9 +290,14 @@ Result<GroupRecord> DecodeGroupRecord(const Buffer& value, const Room& room) {
   BodyReader in(std::move(body), room);
   GroupRecord record;
   std::int64_t changed_ms = 0;
-  bool consumer = false;
-  in.Get(record.id, changed_ms, consumer);
-  if (consumer) {
+  StoredKind kind = StoredKind::kClassic;
+  in.Get(record.id, changed_ms, kind);
+  if (kind == StoredKind::kShare) {
+    ShareGroupState state;
+    in.Get(state);
+    LS_TRY(in.Finish(IsConsistent(state)));
+    record.group = Group(ShareGroup(std::move(state)), changed_ms);
+  } else if (kind == StoredKind::kConsumer) {
     ConsumerState state;
     in.Get(state);
     LS_TRY(in.Finish(true));
@@ -279,7 +305,7 @@ Result<GroupRecord> DecodeGroupRecord(const Buffer& value, const Room& room) {
   } else {
     ClassicState state;
     in.Get(state);
-    LS_TRY(in.Finish(IsConsistent(state)));
+    LS_TRY(in.Finish(kind == StoredKind::kClassic && IsConsistent(state)));
     record.group = Group(ClassicGroup(std::move(state)), changed_ms);
   }
   return record;

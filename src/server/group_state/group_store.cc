@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -34,7 +35,17 @@ std::string PageStem(const GroupKey& key) { return PagePrefix(key.slot) + key.di
 
 std::string RecordKey(const GroupKey& key, std::int32_t record) {
   if (record == kMembershipRecord) return MembershipPrefix(key.slot) + key.digest;
+  if (record == kShareGroupRecord) return MembershipPrefix(key.slot) + "s" + key.digest;
   return PageStem(key) + "-" + std::to_string(record);
+}
+
+KeyRange MembershipRange(int slot) {
+  return {SlotPartition(slot), MembershipPrefix(slot) + "0", MembershipPrefix(slot) + "t"};
+}
+
+// Requires: `record` is a result of ReadMembership.
+std::int32_t MembershipNumber(const GroupKey& key, const MetadataRecord& record) {
+  return record.key == RecordKey(key, kShareGroupRecord) ? kShareGroupRecord : kMembershipRecord;
 }
 
 KeyRange PageRange(const GroupKey& key) { return {SlotPartition(key.slot), PageStem(key) + "-", PageStem(key) + "."}; }
@@ -56,8 +67,8 @@ class GroupAssembler {
   GroupAssembler(const GroupKey& key, const Room& room) : key_(key), room_(room) {}
 
   Status Add(const MetadataRecord& record) {
-    if (record.key == RecordKey(key_, kMembershipRecord)) {
-      stored_.versions[kMembershipRecord] = record.version;
+    if (record.key.starts_with(MembershipPrefix(key_.slot))) {
+      stored_.versions[MembershipNumber(key_, record)] = record.version;
       Result<GroupRecord> decoded = DecodeGroupRecord(record.value, room_);
       if (decoded.ok()) stored_.id = std::move(decoded->id);
       if (decoded.ok()) stored_.group = std::move(decoded->group);
@@ -125,6 +136,13 @@ Task<bool> AnyStoredOffsets(Runtime& runtime, MetadataStore& metadata, OpContext
   co_return std::ranges::any_of(pages, [](const Result<KeyPage>& page) { return page.ok() && !page->keys.empty(); });
 }
 
+Task<Result<ReadAnswer>> GroupStore::ReadMembership(OpContext context, const GroupKey& key) const {
+  std::vector<ReadRequest> requests = {{SlotPartition(key.slot), RecordKey(key, kMembershipRecord)},
+                                       {SlotPartition(key.slot), RecordKey(key, kShareGroupRecord)}};
+  LS_CO_ASSIGN(std::vector<ReadAnswer> answers, co_await metadata_.Read(context, std::move(requests)));
+  co_return std::move(answers[answers[0] ? 0 : 1]);
+}
+
 Task<Result<FairQueue::Turn>> GroupStore::ReadTurn(OpContext context, int slot, std::string user) const {
   const ShardId shard = metadata_.ShardIdOf(SlotPartition(slot));
   const MutexLock lock(mutex_);
@@ -171,8 +189,7 @@ Task<Result<StoredGroup>> GroupStore::Load(OpContext context, GroupKey key, cons
   ScanPage page;
   {
     LS_CO_ASSIGN(const FairQueue::Turn turn, co_await ReadTurn(context, key.slot, account.user));
-    LS_CO_ASSIGN(ReadAnswer membership,
-                 co_await metadata_.Get(context, SlotPartition(key.slot), RecordKey(key, kMembershipRecord)));
+    LS_CO_ASSIGN(ReadAnswer membership, co_await ReadMembership(context, key));
     LS_CO_ASSIGN(page, co_await metadata_.Scan(context, PageRange(key), std::string(), kScanPageRecords));
     if (membership) page.records.push_back(*std::move(membership));
   }
@@ -187,8 +204,7 @@ Task<Result<StoredGroup>> GroupStore::Load(OpContext context, GroupKey key, cons
 
 Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::string cursor, int limit,
                                              const GroupReadAccount& account) const {
-  const KeyRange range{SlotPartition(slot), MembershipPrefix(slot) + "0", MembershipPrefix(slot) + "g"};
-  LS_CO_ASSIGN(ScanPage page, co_await ReadPage(context, slot, range, cursor, limit, account.user));
+  LS_CO_ASSIGN(ScanPage page, co_await ReadPage(context, slot, MembershipRange(slot), cursor, limit, account.user));
   GroupListPage listed;
   listed.next = std::move(page.next);
   const Decoder add = [&listed](const MetadataRecord& record) {
@@ -208,20 +224,21 @@ Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::s
 
 Task<Result<std::vector<GroupKey>>> GroupStore::ListKeys(OpContext context, int slot) const {
   constexpr int kKeysPerPage = 1000;
-  const std::string prefix = MembershipPrefix(slot);
-  const KeyRange range{SlotPartition(slot), prefix + "0", prefix + "g"};
-  std::vector<GroupKey> keys;
+  const KeyRange range = MembershipRange(slot);
+  std::set<std::string> digests;
   for (std::optional<std::string> cursor = ""; cursor;) {
     LS_CO_ASSIGN(KeyPage page, co_await metadata_.List(context, range, *cursor, kKeysPerPage));
-    for (const std::string& key : page.keys) keys.push_back(GroupKey{slot, key.substr(prefix.size())});
+    for (const std::string& key : page.keys) digests.insert(key.substr(key.find_last_of("/s") + 1));
     cursor = std::move(page.next);
   }
+  std::vector<GroupKey> keys;
+  keys.reserve(digests.size());
+  for (const std::string& digest : digests) keys.push_back(GroupKey{slot, digest});
   co_return keys;
 }
 
 Task<Result<std::size_t>> GroupStore::CountMembers(OpContext context, GroupKey key) const {
-  LS_CO_ASSIGN(const ReadAnswer membership,
-               co_await metadata_.Get(context, SlotPartition(key.slot), RecordKey(key, kMembershipRecord)));
+  LS_CO_ASSIGN(const ReadAnswer membership, co_await ReadMembership(context, key));
   std::size_t members = 0;
   if (membership) {
     const Result<GroupSummary> summary = DecodeGroupSummary(membership->value);
@@ -241,11 +258,11 @@ Task<Result<std::size_t>> GroupStore::CountMembers(OpContext context, GroupKey k
 
 Task<Status> GroupStore::Purge(OpContext context, GroupKey key, std::shared_ptr<MetadataSession> session) const {
   const WriteGuard guard = GuardedBy(session);
-  LS_CO_ASSIGN(const ReadAnswer membership,
-               co_await metadata_.Get(context, SlotPartition(key.slot), RecordKey(key, kMembershipRecord)));
+  LS_CO_ASSIGN(const ReadAnswer membership, co_await ReadMembership(context, key));
   // This ends the group in one step: pages without it do not count.
   if (membership) {
-    LS_CO_TRY((co_await WriteOne(context, key, kMembershipRecord, std::nullopt, membership->version, guard)).status());
+    const std::int32_t record = MembershipNumber(key, *membership);
+    LS_CO_TRY((co_await WriteOne(context, key, record, std::nullopt, membership->version, guard)).status());
   }
   Status deleted = co_await DeleteAll(context, PageRange(key), guard);
   if (deleted.ok()) deleted = co_await DeleteAll(context, PendingRange(key), guard);

@@ -55,16 +55,22 @@ class TopicLookup {
   virtual std::uint64_t generation() const = 0;
 };
 
+struct MemberTiming {
+  Duration session_timeout = std::chrono::seconds(45);
+  Duration heartbeat_interval = std::chrono::seconds(5);
+};
+
 struct GroupConfig {
   Duration initial_rebalance_delay = std::chrono::seconds(3);
   Duration min_session_timeout = std::chrono::seconds(6);
   Duration max_session_timeout = std::chrono::minutes(30);
-  Duration consumer_session_timeout = std::chrono::seconds(45);
-  Duration consumer_heartbeat_interval = std::chrono::seconds(5);
+  MemberTiming consumer;
+  MemberTiming share;
   Duration retention = std::chrono::days(7);
   Duration retention_check_interval = std::chrono::minutes(10);
   std::size_t max_size = 10'000;
   std::size_t consumer_max_size = 10'000;
+  std::size_t share_max_size = 200;
   std::size_t max_metadata_bytes = 4096;
   std::size_t max_active_groups = 100'000;
   std::size_t memory_bytes = std::size_t{384} << 20U;
@@ -115,6 +121,8 @@ struct Step {
   MonotonicTime now;
   std::int64_t wall_ms = 0;
   Ticket ticket = 0;
+  /// From the group's configs, which only a heartbeat reads.
+  std::optional<MemberTiming> timing = std::nullopt;
 
   /// The membership has changed and must be stored.
   bool changed = false;

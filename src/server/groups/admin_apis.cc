@@ -3,15 +3,18 @@
 #include <set>
 #include <utility>
 
+#include "base/logging.h"
 #include "base/try.h"
 #include "kafka/protocol/messages/consumer_group_describe.h"
 #include "kafka/protocol/messages/delete_groups.h"
 #include "kafka/protocol/messages/describe_groups.h"
 #include "kafka/protocol/messages/list_groups.h"
+#include "kafka/protocol/messages/share_group_describe.h"
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
 #include "server/core/admin_log.h"
 #include "server/group_state/group_bytes.h"
+#include "server/group_state/share_store.h"
 #include "server/groups/handlers.h"
 #include "server/topics/topic_cache.h"
 
@@ -20,6 +23,7 @@ namespace {
 
 using DescribedClassic = wire::DescribeGroupsResponse::DescribedGroup;
 using DescribedConsumer = wire::ConsumerGroupDescribeResponse::DescribedGroup;
+using DescribedShare = wire::ShareGroupDescribeResponse::DescribedGroup;
 using DeletedGroup = wire::DeleteGroupsResponse::DeletableGroupResult;
 
 constexpr std::size_t kGroupsInParallel = 64;
@@ -262,18 +266,69 @@ Task<wire::ConsumerGroupDescribeResponse> ConsumerGroupDescribe(Coordinator& coo
   co_return response;
 }
 
+void FillShare(const Group& group, const RequestContext& context, DescribedShare& out) {
+  if (group.share() == nullptr) {
+    out.error_code = ErrorCode::kGroupIdNotFound;
+    out.error_message = "Group " + out.group_id + (group.exists() ? " is not a share group." : " not found.");
+    return;
+  }
+  const ShareGroupState& state = group.share()->state();
+  for (const auto& [id, member] : state.members) {
+    out.members.push_back({id, member.rack, member.epoch, member.client.id, member.client.host, member.topics});
+    auto& topics = out.members.back().assignment.topic_partitions;
+    for (const TopicPartition& at : member.assigned) {
+      if (topics.empty() || topics.back().topic_id != at.topic) {
+        topics.push_back({at.topic, state.topics.at(at.topic).name, {}});
+        if (!AllowedOnTopic(context, AclOperation::kDescribe, topics.back().topic_name)) {
+          out.members.clear();
+          out.error_code = ErrorCode::kTopicAuthorizationFailed;
+          out.error_message = "The group reads topics that the client may not describe.";
+          return;
+        }
+      }
+      topics.back().partitions.push_back(at.partition);
+    }
+  }
+  out.group_state = group.StateName();
+  out.group_epoch = out.assignment_epoch = state.epoch;
+  out.assignor_name = kShareAssignor;
+}
+
+Task<DescribedShare> DescribeShare(Coordinator& coordinator, RequestContext& context, ResponseCharge& charge,
+                                   std::string id) {
+  const auto fill = [&context](const Group& group, DescribedShare& out) { FillShare(group, context, out); };
+  return Describe<DescribedShare>(coordinator, context, charge, std::move(id), fill);
+}
+
+Task<wire::ShareGroupDescribeResponse> ShareGroupDescribe(Coordinator& coordinator, RequestContext& context,
+                                                          wire::ShareGroupDescribeRequest request) {
+  wire::ShareGroupDescribeResponse response;
+  response.groups = co_await ForEachGroup(coordinator, context, std::move(request.group_ids), DescribeShare);
+  for (DescribedShare& group : response.groups) {
+    if (group.group_id.empty() && group.error_code == ErrorCode::kGroupIdNotFound)
+      group.error_code = ErrorCode::kInvalidGroupId;
+  }
+  if (request.include_authorized_operations) AddAuthorizedOperations(context, response.groups);
+  co_return response;
+}
+
 Task<DeletedGroup> DeleteGroup(Coordinator& coordinator, RequestContext& context, ResponseCharge& /*charge*/,
                                std::string id) {
   DeletedGroup result{id, ErrorCode::kGroupAuthorizationFailed};
   if (!AllowedOnGroup(context, AclOperation::kDelete, id)) co_return result;
   GroupOperation operation;
   operation.accepts_damaged = operation.uses_offsets = true;
-  operation.apply = [&](Group& group, Step& step) { result.error_code = group.Delete(step); };
+  ShareTopics shared;
+  operation.apply = [&](Group& group, Step& step) {
+    if (group.share() != nullptr) shared = group.share()->state().topics;
+    result.error_code = group.Delete(step);
+  };
   const ErrorCode error = co_await coordinator.Run(context, id, std::move(operation));
   if (result.error_code == ErrorCode::kNone)
     LogAdminChange(context, {"delete", "Group", id, error != ErrorCode::kNone});
   if (error != ErrorCode::kNone) result.error_code = error;
   if (result.error_code == ErrorCode::kNone) {
+    co_await FreeShares(coordinator, id, std::move(shared));
     const ErrorCode discarded = co_await coordinator.DiscardPendingOffsets(context, id);
     if (discarded != ErrorCode::kNone) result.error_code = discarded;
   }
@@ -289,10 +344,25 @@ Task<wire::DeleteGroupsResponse> DeleteGroups(Coordinator& coordinator, RequestC
 
 }  // namespace
 
+Task<void> FreeShares(Coordinator& coordinator, std::string group_id, ShareTopics topics) {
+  GatewayContext& gateway = coordinator.gateway();
+  const ShareStore store(gateway.runtime, gateway.metadata, GroupKey::Of(group_id).digest);
+  for (const auto& [id, shared] : topics) {
+    const TopicPtr topic = coordinator.topics().Find(id);
+    if (topic == nullptr) continue;
+    const OpContext call = OpContext().WithDeadline(gateway.runtime.Now() + kStoreTimeout);
+    const Status freed = co_await store.Delete(call, topic->stream.logs, shared.incarnation);
+    if (freed.ok()) continue;
+    LogMessage(LogLevel::kWarning, "cannot free a share group's records", freed.With("group", group_id));
+    break;
+  }
+}
+
 void AddAdminApis(Router& router, Coordinator& coordinator) {
   AddApi(router, coordinator, ListGroups);
   AddApi(router, coordinator, DescribeGroups);
   AddApi(router, coordinator, ConsumerGroupDescribe);
+  AddApi(router, coordinator, ShareGroupDescribe);
   AddApi(router, coordinator, DeleteGroups);
 }
 

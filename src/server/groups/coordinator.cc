@@ -41,16 +41,17 @@ std::string UserOf(const RequestContext& context) {
   return session.principal == "User:ANONYMOUS" ? session.principal + "@" + session.host : session.principal;
 }
 
-Coordinator::Coordinator(GatewayContext& gateway, TopicCache& topics, Transactions& transactions,
+Coordinator::Coordinator(GatewayContext& gateway, TopicsService& topics, Transactions& transactions,
                          const GroupConfig& config)
     : gateway_(gateway),
+      configs_(topics.group_configs()),
       shared_{gateway.runtime,
-              topics,
+              topics.cache(),
               transactions,
               gateway.limits.Add("pending_offsets", nullptr),
               GroupStore(gateway.runtime, gateway.metadata),
               config,
-              OffsetsTopic(gateway, topics),
+              OffsetsTopic(gateway, topics.cache()),
               GroupMemory(gateway.limits, config.memory_bytes, config.max_active_groups)},
       work_(gateway.runtime) {
   gateway.membership.OnChange([this] { ReviewAll(); });
@@ -279,6 +280,12 @@ Task<ErrorCode> Coordinator::DiscardPendingOffsets(const RequestContext& request
 Task<ErrorCode> Coordinator::Run(const RequestContext& request, std::string group_id, GroupOperation operation) {
   const Outcome outcome = co_await Execute(request, std::move(group_id), std::move(operation));
   co_return std::get<ErrorCode>(outcome);
+}
+
+Task<GroupRulesPtr> Coordinator::RulesOf(const RequestContext& request, std::string group_id) {
+  const OpContext brief = request.op().WithDeadline(gateway_.runtime.Now() + kReviewInterval);
+  const Result<GroupRulesPtr> rules = co_await configs_.Rules(brief, std::move(group_id));
+  co_return rules.ok() ? *rules : configs_.defaults();
 }
 
 int Coordinator::OwnedSlots() const {

@@ -9,8 +9,10 @@
 #include "runtime/background.h"
 #include "server/core/request_context.h"
 #include "server/core/service.h"
+#include "server/group_state/group_configs.h"
 #include "server/group_state/group_deletion.h"
 #include "server/groups/group_slot.h"
+#include "server/topics/topics_service.h"
 
 namespace lakestream::server::groups {
 
@@ -22,7 +24,7 @@ std::string UserOf(const RequestContext& context);
 /// Thread safety: any thread.
 class Coordinator {
  public:
-  Coordinator(GatewayContext& gateway, TopicCache& topics, Transactions& transactions, const GroupConfig& config);
+  Coordinator(GatewayContext& gateway, TopicsService& topics, Transactions& transactions, const GroupConfig& config);
 
   void Start();
   /// Releases all slots, so that their next owners need not wait for this gateway's session to end.
@@ -44,6 +46,9 @@ class Coordinator {
 
   GatewayContext& gateway() { return gateway_; }
   TopicCache& topics() { return shared_.topics; }
+  GroupConfigs& configs() { return configs_; }
+  /// The defaults if the configs cannot be read, which must not stop heartbeats.
+  Task<GroupRulesPtr> RulesOf(const RequestContext& request, std::string group_id);
   GroupMemory& memory() { return shared_.memory; }
   const SlotContext& shared() const { return shared_; }
   int OwnedSlots() const;
@@ -84,6 +89,7 @@ class Coordinator {
   SlotState& StateOf(int index) LS_REQUIRES(mutex_) { return slots_[static_cast<std::size_t>(index)]; }
 
   GatewayContext& gateway_;
+  GroupConfigs& configs_;
   SlotContext shared_;
   std::vector<Refill> refills_ = std::vector<Refill>(kSlots);  ///< by slot; used only by RefillOffsetsTopic
 

@@ -11,8 +11,8 @@ namespace {
 
 // Web consoles take the cluster's version from metadata.version. Level 25 is 4.0-IV3, the release that finalized the
 // consumer protocol.
-constexpr std::array<std::pair<std::string_view, std::int16_t>, 3> kFeatures = {
-    {{"group.version", 1}, {"metadata.version", 25}, {"transaction.version", 2}}};
+constexpr std::array<std::pair<std::string_view, std::int16_t>, 4> kFeatures = {
+    {{"group.version", 1}, {"metadata.version", 25}, {"share.version", 2}, {"transaction.version", 2}}};
 
 // Why the update is refused, or an empty string.
 std::string FeatureUpdateError(const wire::UpdateFeaturesRequest::FeatureUpdateKey& update) {

@@ -16,9 +16,17 @@ struct GroupOffsets {
     std::int64_t offset = 0;
   };
 
+  /// A topic of a share group, whose progress is stored with the partitions.
+  struct Shared {
+    kafka::protocol::Uuid topic;
+    std::int64_t incarnation = 0;
+  };
+
   std::string id;
   std::string digest;  ///< of the ID, in hexadecimal
   std::vector<Committed> offsets = {};
+  std::vector<Shared> shared = {};
+  std::size_t members = 0;
   /// Time alone expires nothing of the group before this.
   std::int64_t expires_ms = 0;
 };

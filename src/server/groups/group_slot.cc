@@ -38,6 +38,10 @@ using Verdict = GroupMemory::Verdict;
 
 std::size_t BaseBytes(const std::string& group_id) { return kEntryBytes + (2 * HeapBytes(group_id)); }
 
+bool IsStored(const RecordVersions& versions) {
+  return versions.contains(kMembershipRecord) || versions.contains(kShareGroupRecord);
+}
+
 ErrorCode RefusalOf(Verdict verdict, const GroupOperation& operation) {
   if (verdict == Verdict::kFull) return ErrorCode::kCoordinatorLoadInProgress;
   return operation.response != nullptr ? ErrorCode::kInvalidRequest : ErrorCode::kUnknownServerError;
@@ -256,10 +260,9 @@ Task<void> GroupSlot::Run(std::shared_ptr<Entry> entry) {
     if (!round.writes.empty()) {
       context_.records_written += std::ssize(round.writes);
       const OpContext write = OpContext().WithDeadline(runtime.Now() + kStoreTimeout);
-      const bool existed = entry->versions.contains(kMembershipRecord);
+      const bool existed = IsStored(entry->versions);
       written = co_await context_.store.Write(write, entry->key, std::move(round.writes), entry->versions, session_);
-      stored_offsets_.Forget(entry->key.digest,
-                             !written.ok() || existed != entry->versions.contains(kMembershipRecord));
+      stored_offsets_.Forget(entry->key.digest, !written.ok() || existed != IsStored(entry->versions));
     }
     if (!FinishRound(*entry, round, written)) co_return;
     context_.offsets_topic.Add(index_, round.user, entry->id, round.offsets);
@@ -324,8 +327,12 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
     if (group.offsets().dirty() && !entry.membership_written) entry.changed = true;
     if (std::exchange(entry.changed, false)) {
       entry.membership_written = true;
-      std::optional<std::string>& body = round.writes[kMembershipRecord];
-      if (group.exists()) body = EncodeGroupBody(entry.id, group);
+      // A group may have been deleted and created with another type.
+      for (const std::int32_t record : {kMembershipRecord, kShareGroupRecord}) {
+        if (entry.versions.contains(record)) round.writes[record] = std::nullopt;
+      }
+      const std::int32_t record = group.share() != nullptr ? kShareGroupRecord : kMembershipRecord;
+      if (group.exists()) round.writes[record] = EncodeGroupBody(entry.id, group);
     }
     for (const std::int32_t number : group.offsets().TakeDirty()) {
       std::optional<std::string>& body = round.writes[number];
@@ -418,8 +425,9 @@ Task<Status> GroupSlot::ExpireIfDue(OpContext context, bool* topics_refreshed, c
   LS_CO_TRY(context.Check(context_.runtime.Now()));
   // A topic that is missing after this has been deleted: later commits refresh the cache themselves.
   if (!std::exchange(*topics_refreshed, true)) LS_CO_TRY(co_await context_.topics.Refresh(context));
-  const auto is_deleted = [this](const GroupOffsets::Committed& offset) { return !context_.topics.Find(offset.topic); };
-  if (ToMillis(context_.runtime.clock.Wall()) < group.expires_ms && std::ranges::none_of(group.offsets, is_deleted)) {
+  const auto is_deleted = [this](const auto& progress) { return !context_.topics.Find(progress.topic); };
+  if (ToMillis(context_.runtime.clock.Wall()) < group.expires_ms && std::ranges::none_of(group.offsets, is_deleted) &&
+      std::ranges::none_of(group.shared, is_deleted)) {
     co_return OkStatus();
   }
   const GroupKey key = GroupKey::Of(group.id);

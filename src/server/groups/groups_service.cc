@@ -11,17 +11,18 @@
 namespace lakestream::server {
 namespace {
 
-groups::GroupConfig ReadGroupConfig(const Settings& settings) {
+groups::GroupConfig ReadGroupConfig(const Settings& settings, const groups::GroupRules& defaults) {
   groups::GroupConfig config;
   const auto count = [&](IntSetting name) { return static_cast<std::size_t>(settings.Int(name)); };
   config.initial_rebalance_delay = settings.Millis("group.initial.rebalance.delay.ms");
   config.min_session_timeout = settings.Millis("group.min.session.timeout.ms");
   config.max_session_timeout = settings.Millis("group.max.session.timeout.ms");
-  config.consumer_session_timeout = settings.Millis("group.consumer.session.timeout.ms");
-  config.consumer_heartbeat_interval = settings.Millis("group.consumer.heartbeat.interval.ms");
+  config.consumer = defaults.consumer;
+  config.share = defaults.share;
   config.retention_check_interval = settings.Millis("offsets.retention.check.interval.ms");
   config.max_size = count("group.max.size");
   config.consumer_max_size = count("group.consumer.max.size");
+  config.share_max_size = count("group.share.max.size");
   config.max_metadata_bytes = count("offset.metadata.max.bytes");
   config.max_active_groups = count("group.max.active");
   config.memory_bytes = count("group.memory.bytes");
@@ -52,8 +53,8 @@ Task<Status> AwaitBorrowedSlot(groups::Coordinator& coordinator, const RequestCo
 }  // namespace
 
 GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions)
-    : coordinator_(std::make_unique<groups::Coordinator>(gateway, topics.cache(), transactions,
-                                                         ReadGroupConfig(gateway.settings))) {}
+    : coordinator_(std::make_unique<groups::Coordinator>(
+          gateway, topics, transactions, ReadGroupConfig(gateway.settings, *topics.group_configs().defaults()))) {}
 
 GroupsService::~GroupsService() = default;
 

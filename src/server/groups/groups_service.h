@@ -20,7 +20,7 @@ namespace groups {
 class Coordinator;
 }
 
-/// Consumer groups of both protocols, their committed offsets and their admin APIs.
+/// Consumer groups of both protocols and their committed offsets, the members of share groups, and their admin APIs.
 class GroupsService final : public Service {
  public:
   GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions);
@@ -34,6 +34,8 @@ class GroupsService final : public Service {
   /// borrowed as `lakestream group delete` borrows it, which pauses its other groups for a moment.
   /// Errors: those of `work`; before it runs, not_found, precondition_failed, unavailable and the store's.
   Task<Status> Coordinate(const RequestContext& request, std::string group_id, Task<Status> work);
+
+  groups::Coordinator& coordinator() { return *coordinator_; }
 
   void Register(Router& router) override;
   Task<Status> Start(OpContext context) override;

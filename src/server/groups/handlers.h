@@ -8,14 +8,19 @@
 
 namespace lakestream::server::groups {
 
-/// FindCoordinator, JoinGroup, SyncGroup, Heartbeat, LeaveGroup and ConsumerGroupHeartbeat.
+/// FindCoordinator, JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat and ShareGroupHeartbeat.
 void AddMemberApis(Router& router, Coordinator& coordinator);
 /// OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete.
 void AddOffsetApis(Router& router, Coordinator& coordinator);
-/// ListGroups, DescribeGroups, ConsumerGroupDescribe and DeleteGroups.
+/// ListGroups, DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe and DeleteGroups.
 void AddAdminApis(Router& router, Coordinator& coordinator);
 /// UpdateFeatures, and the features in ApiVersions.
 void AddFeatureApi(Router& router);
+
+/// Frees the records of topics that a share group has dropped. One that is left behind is never read again.
+Task<void> FreeShares(Coordinator& coordinator, std::string group_id, ShareTopics topics);
+/// Why no share group can be joined or created, or null.
+const char* ShareGroupsRefusal(Coordinator& coordinator);
 
 template <class Request>
 void AddApi(Router& router, Coordinator& coordinator,

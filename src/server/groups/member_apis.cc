@@ -207,6 +207,21 @@ Task<wire::LeaveGroupResponse> LeaveGroup(Coordinator& coordinator, RequestConte
   co_return response;
 }
 
+using Subscription = std::optional<std::vector<std::string>>;
+
+bool IsTooLarge(const Subscription& names) {
+  if (!names) return false;
+  std::size_t bytes = 0;
+  for (const std::string& name : *names) bytes += sizeof(std::string) + name.size();
+  return bytes > kMaxMemberBytes;
+}
+
+ErrorCode CheckSubscriberAccess(const RequestContext& context, const std::string& group_id, const Subscription& names) {
+  const auto may_describe = [&](const auto& name) { return AllowedOnTopic(context, AclOperation::kDescribe, name); };
+  if (!AllowedOnGroup(context, AclOperation::kRead, group_id)) return ErrorCode::kGroupAuthorizationFailed;
+  return !names || std::ranges::all_of(*names, may_describe) ? ErrorCode::kNone : ErrorCode::kTopicAuthorizationFailed;
+}
+
 const char* InvalidHeartbeatField(const wire::ConsumerGroupHeartbeatRequest& request, std::int16_t version) {
   const bool joining = request.member_epoch == 0;
   if (request.group_id.empty()) return "GroupId must not be empty.";
@@ -215,11 +230,7 @@ const char* InvalidHeartbeatField(const wire::ConsumerGroupHeartbeatRequest& req
   if (request.rack_id == "") return "RackId must not be empty.";
   if (request.member_epoch < kStaticLeaveEpoch) return "MemberEpoch must be at least -2.";
   if (request.member_epoch == kStaticLeaveEpoch && !request.instance_id) return "MemberEpoch -2 requires InstanceId.";
-  if (request.subscribed_topic_names) {
-    std::size_t bytes = 0;
-    for (const std::string& name : *request.subscribed_topic_names) bytes += sizeof(std::string) + name.size();
-    if (bytes > kMaxMemberBytes) return "SubscribedTopicNames must not exceed 4 MiB.";
-  }
+  if (IsTooLarge(request.subscribed_topic_names)) return "SubscribedTopicNames must not exceed 4 MiB.";
   if (!joining) return nullptr;
   if (request.rebalance_timeout_ms < 0) return "Joining requires RebalanceTimeoutMs.";
   if (!request.topic_partitions || !request.topic_partitions->empty()) return "Joining requires empty TopicPartitions.";
@@ -232,13 +243,10 @@ const char* InvalidHeartbeatField(const wire::ConsumerGroupHeartbeatRequest& req
 wire::ConsumerGroupHeartbeatResponse CheckHeartbeat(const RequestContext& context,
                                                     const wire::ConsumerGroupHeartbeatRequest& request) {
   wire::ConsumerGroupHeartbeatResponse response;
-  const auto may_describe = [&](const auto& name) { return AllowedOnTopic(context, AclOperation::kDescribe, name); };
   const std::optional<std::string>& assignor = request.server_assignor;
-  if (!AllowedOnGroup(context, AclOperation::kRead, request.group_id)) {
-    response.error_code = ErrorCode::kGroupAuthorizationFailed;
-  } else if (request.subscribed_topic_names && !std::ranges::all_of(*request.subscribed_topic_names, may_describe)) {
-    response.error_code = ErrorCode::kTopicAuthorizationFailed;
-  } else if (const char* reason = InvalidHeartbeatField(request, context.version())) {
+  response.error_code = CheckSubscriberAccess(context, request.group_id, request.subscribed_topic_names);
+  if (response.error_code != ErrorCode::kNone) return response;
+  if (const char* reason = InvalidHeartbeatField(request, context.version())) {
     response.error_code = ErrorCode::kInvalidRequest;
     response.error_message = reason;
   } else if (assignor && assignor != kUniformAssignor && assignor != kRangeAssignor) {
@@ -261,12 +269,14 @@ Task<wire::ConsumerGroupHeartbeatResponse> ConsumerGroupHeartbeat(Coordinator& c
   // So that a topic that was just created is assigned at once. If this fails, a later heartbeat assigns it.
   if (request.member_epoch == 0) (void)co_await coordinator.topics().Refresh(context.op());
 
+  const GroupRulesPtr rules = co_await coordinator.RulesOf(context, request.group_id);
   const MemberClient client = ClientOf(context, request.instance_id);
   const CachedTopics topics(coordinator.topics(), context);
   GroupOperation operation;
   operation.by_consumer = true;
   operation.cost = [&](const Group& group) { return GrowthOf(group, request); };
   operation.apply = [&](Group& group, Step& step) {
+    step.timing = rules->consumer;
     response = group.ConsumerHeartbeat(step, request, client, topics);
   };
   const ErrorCode error = co_await coordinator.Run(context, request.group_id, std::move(operation));
@@ -277,7 +287,64 @@ Task<wire::ConsumerGroupHeartbeatResponse> ConsumerGroupHeartbeat(Coordinator& c
   co_return response;
 }
 
+const char* InvalidHeartbeatField(const wire::ShareGroupHeartbeatRequest& request) {
+  if (request.group_id.empty()) return "GroupId must not be empty.";
+  if (request.member_id.empty()) return "MemberId must not be empty.";
+  if (request.rack_id == "") return "RackId must not be empty.";
+  if (request.member_epoch < kLeaveEpoch) return "MemberEpoch must be at least -1.";
+  if (IsTooLarge(request.subscribed_topic_names)) return "SubscribedTopicNames must not exceed 4 MiB.";
+  const bool subscribes = request.subscribed_topic_names && !request.subscribed_topic_names->empty();
+  return request.member_epoch == 0 && !subscribes ? "Joining requires SubscribedTopicNames." : nullptr;
+}
+
+wire::ShareGroupHeartbeatResponse ShareHeartbeatError(ErrorCode error, const char* message = nullptr) {
+  wire::ShareGroupHeartbeatResponse response;
+  response.error_code = error;
+  if (message != nullptr) response.error_message = message;
+  return response;
+}
+
+Task<wire::ShareGroupHeartbeatResponse> ShareGroupHeartbeat(Coordinator& coordinator, RequestContext& context,
+                                                            wire::ShareGroupHeartbeatRequest request) {
+  ErrorCode error = CheckSubscriberAccess(context, request.group_id, request.subscribed_topic_names);
+  if (error != ErrorCode::kNone) co_return ShareHeartbeatError(error);
+  if (const char* why = InvalidHeartbeatField(request)) co_return ShareHeartbeatError(ErrorCode::kInvalidRequest, why);
+  if (request.member_epoch == 0) {
+    if (const char* why = ShareGroupsRefusal(coordinator)) {
+      co_return ShareHeartbeatError(ErrorCode::kUnsupportedVersion, why);
+    }
+    (void)co_await coordinator.topics().Refresh(context.op());
+  }
+
+  const GroupRulesPtr rules = co_await coordinator.RulesOf(context, request.group_id);
+  const MemberClient client = ClientOf(context, std::nullopt);
+  const CachedTopics topics(coordinator.topics(), context);
+  const auto incarnation = static_cast<std::int64_t>(coordinator.gateway().runtime.random.Next());
+  wire::ShareGroupHeartbeatResponse response =
+      ShareHeartbeatError(ErrorCode::kGroupIdNotFound, "A group of another type has this ID.");
+  GroupOperation operation;
+  operation.by_consumer = true;
+  operation.cost = [&](const Group& group) { return GrowthOf(group, request); };
+  operation.apply = [&](Group& group, Step& step) {
+    step.timing = rules->share;
+    if (!group.exists() && request.member_epoch != 0) {
+      response.error_message = "The group does not exist.";
+      return;
+    }
+    group.WithShare(step,
+                    [&](ShareGroup& share) { response = share.Heartbeat(step, request, client, topics, incarnation); });
+  };
+  error = co_await coordinator.Run(context, request.group_id, std::move(operation));
+  co_return error == ErrorCode::kNone ? response : ShareHeartbeatError(error);
+}
+
 }  // namespace
+
+const char* ShareGroupsRefusal(Coordinator& coordinator) {
+  const std::shared_ptr<const ClusterView> view = coordinator.gateway().membership.view();
+  if (view->nodes.empty() || view->AllSupport(Feature::kShareGroups)) return nullptr;
+  return "Share groups need release 0.3.0 or later on every gateway.";
+}
 
 void AddMemberApis(Router& router, Coordinator& coordinator) {
   AddApi(router, coordinator, FindCoordinator);
@@ -286,6 +353,7 @@ void AddMemberApis(Router& router, Coordinator& coordinator) {
   AddApi(router, coordinator, Heartbeat);
   AddApi(router, coordinator, LeaveGroup);
   AddApi(router, coordinator, ConsumerGroupHeartbeat);
+  AddApi(router, coordinator, ShareGroupHeartbeat);
 }
 
 }  // namespace lakestream::server::groups

@@ -347,7 +347,7 @@ Task<wire::OffsetFetchResponse> OffsetFetch(Coordinator& coordinator, RequestCon
 void DeleteOffsets(Coordinator& coordinator, const RequestContext& context, const wire::OffsetDeleteRequest& request,
                    Group& group, wire::OffsetDeleteResponse& response) {
   const std::optional<std::set<std::string>> subscribed = group.SubscribedTopics();
-  if (!group.exists()) {
+  if (!group.exists() || group.share() != nullptr) {
     response.error_code = ErrorCode::kGroupIdNotFound;
   } else if (group.size() != 0 && group.ProtocolType() != kConsumerProtocolType) {
     response.error_code = ErrorCode::kNonEmptyGroup;

@@ -14,11 +14,13 @@ constexpr std::size_t kMaxCachedGroupKeys = 4000;
 constexpr std::size_t kCachedGroupBytes = 384;
 
 std::size_t CachedBytes(const GroupOffsets& group) {
-  return kCachedGroupBytes + group.id.size() + (group.offsets.size() * sizeof(GroupOffsets::Committed));
+  return kCachedGroupBytes + group.id.size() + (group.offsets.size() * sizeof(GroupOffsets::Committed)) +
+         (group.shared.size() * sizeof(GroupOffsets::Shared));
 }
 
 /// No later than Group::Expire would remove an offset or the group.
 std::int64_t EarliestExpiry(const Group& group, Duration retention) {
+  if (group.share() != nullptr && !group.share()->state().topics.empty()) return INT64_MAX;
   std::int64_t earliest = group.offsets().empty() && group.size() == 0 ? 0 : INT64_MAX;
   const std::int64_t emptied_ms = group.size() == 0 ? group.changed_ms() : 0;
   group.offsets().ForEach([&](const TopicPartition& /*partition*/, const CommittedOffset& offset) {
@@ -70,6 +72,10 @@ Task<Result<OffsetsCache::OffsetsPtr>> OffsetsCache::Load(OpContext context, Gro
   stored->group.offsets().ForEach([&group](const TopicPartition& at, const CommittedOffset& committed) {
     group.offsets.push_back({at.topic, at.partition, committed.offset});
   });
+  if (const ShareGroup* const share = stored->group.share()) {
+    for (const auto& [id, topic] : share->state().topics) group.shared.push_back({id, topic.incarnation});
+  }
+  group.members = stored->group.size();
   group.expires_ms = EarliestExpiry(stored->group, context_.config.retention);
   co_return std::make_shared<const GroupOffsets>(std::move(group));
 }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -16,6 +17,7 @@
 #include "runtime/background.h"
 #include "server/cluster/membership.h"
 #include "server/core/metric_sink.h"
+#include "server/group_state/share_store.h"
 #include "server/groups/groups_service.h"
 #include "server/monitor/topic_traffic.h"
 #include "server/partition/partition_set.h"
@@ -42,7 +44,8 @@ struct UsageSurvey::Measured {
     std::uint64_t hint = 0;  ///< taken before the lookup
     MonotonicTime at;
     std::optional<PartitionRange> range;
-    std::optional<std::int64_t> survivor_bytes;  ///< of compaction by key
+    std::optional<std::int64_t> survivor_bytes;              ///< of compaction by key
+    std::map<std::string, groups::StoredShare> shares = {};  ///< by group digest; writing one changes the hint
   };
 
   std::unordered_map<LogId, Log> logs;
@@ -114,13 +117,40 @@ void KeepLargestLags(UsageSnapshot& usage, std::size_t limit) {
 }
 
 struct LagSurvey {
+  GatewayContext& gateway;
   const TopicCache& topics;
   SurveyedRanges& ranges;
   UsageSnapshot& usage;
   std::size_t limit;
   OpContext op;
 
+  Task<Status> AddShared(const GroupOffsets& group, const GroupOffsets::Shared& shared) {
+    const TopicPtr topic = topics.Find(shared.topic);
+    if (topic == nullptr) co_return OkStatus();
+    auto& measured = ranges.measured().logs;
+    std::vector<LogId> unread;
+    for (const LogId log : topic->stream.logs) {
+      ranges.Want(topic, log);
+      if (!measured[log].shares.contains(group.digest)) unread.push_back(log);
+    }
+    const groups::ShareStore store(gateway.runtime, gateway.metadata, group.digest);
+    const OpContext call = op.WithDeadline(gateway.runtime.Now() + kRangesTimeout);
+    LS_CO_ASSIGN(std::vector<groups::StoredShare> read, co_await store.Read(call, unread));
+    for (std::size_t i = 0; i < unread.size(); ++i) measured[unread[i]].shares[group.digest] = std::move(read[i]);
+    LS_CO_TRY(co_await ranges.Read(op));
+    UsageSnapshot::GroupLag lag{GroupLabel(group.id, group.digest), topic->name, 0, group.members};
+    for (const LogId log : topic->stream.logs) {
+      const ShareRecord* const record = measured[log].shares[group.digest].Of(shared.incarnation);
+      if (record == nullptr) continue;
+      lag.dead_letters += record->dead_letters;
+      if (const auto range = ranges.Of(log)) lag.records += record->Lag(range->start.value(), range->end.value());
+    }
+    usage.lags.push_back(std::move(lag));
+    co_return OkStatus();
+  }
+
   Task<Status> Add(const GroupOffsets& group) {
+    for (const GroupOffsets::Shared& shared : group.shared) LS_CO_TRY(co_await AddShared(group, shared));
     struct Position {
       TopicPtr topic;
       LogId log;
@@ -194,7 +224,7 @@ Task<Result<UsageSnapshot>> UsageSurvey::Measure(OpContext op) const {
   }
   usage.topics.shrink_to_fit();
 
-  LagSurvey survey{topics_, ranges, usage, options_.max_lags, op};
+  LagSurvey survey{gateway_, topics_, ranges, usage, options_.max_lags, op};
   const GroupsService::OffsetsVisitor visit = std::bind_front(&LagSurvey::Add, &survey);
   if (options_.max_lags > 0) LS_CO_TRY(co_await groups_.VisitOffsets(op, visit));
   KeepLargestLags(usage, options_.max_lags);
@@ -255,6 +285,17 @@ void UsageSurvey::Collect(MetricSink& sink) const {
   for (const UsageSnapshot::GroupLag& lag : usage->lags) {
     sink.Gauge("lakestream_gateway_group_lag_records", "Records after a consumer group's committed offsets.",
                static_cast<double>(lag.records), {{"group", lag.group}, {"topic", lag.topic}});
+  }
+  for (const UsageSnapshot::GroupLag& lag : usage->lags) {
+    if (!lag.members) continue;
+    sink.Gauge("lakestream_gateway_share_group_dead_letters", "Dead letters that a share group has written so far.",
+               static_cast<double>(lag.dead_letters), {{"group", lag.group}, {"topic", lag.topic}});
+  }
+  std::set<std::string_view> counted;
+  for (const UsageSnapshot::GroupLag& lag : usage->lags) {
+    if (!lag.members || !counted.insert(lag.group).second) continue;
+    sink.Gauge("lakestream_gateway_share_group_members", "Members of a share group.", static_cast<double>(*lag.members),
+               {{"group", lag.group}});
   }
   sink.Gauge("lakestream_gateway_group_lags_omitted", "Pairs of group and topic left out for metrics.max.group.lags.",
              static_cast<double>(usage->omitted_lags));

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,9 @@ struct UsageSnapshot {
     std::string group;  ///< a long or unprintable ID is shortened or escaped, and followed by a hash
     std::string topic;
     std::int64_t records = 0;  ///< after the committed offsets, and not yet deleted
+    // Only a share group has these.
+    std::optional<std::int64_t> members = std::nullopt;
+    std::int64_t dead_letters = 0;
   };
 
   /// Each has the largest, in descending order.

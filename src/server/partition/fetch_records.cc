@@ -67,7 +67,7 @@ class RecordsBuilder {
 
 /// False if the limit was reached.
 Result<bool> AddEntry(RecordsBuilder& builder, const LogEntry& entry, Offset from, std::int64_t max_bytes,
-                      bool at_least_one) {
+                      bool at_least_one, BatchIndex* index) {
   Offset offset = entry.header.offset;
   for (std::size_t at = 0; at < entry.payload.size() || offset < entry.header.end();) {
     LS_ASSIGN(const kafka::BatchHeader header,
@@ -80,7 +80,12 @@ Result<bool> AddEntry(RecordsBuilder& builder, const LogEntry& entry, Offset fro
     if (offset + offsets > from) {
       const bool fits = builder.size() + static_cast<std::int64_t>(header.size_bytes) <= max_bytes;
       if (!fits && !(at_least_one && builder.size() == 0)) return false;
+      const std::int64_t before = builder.size();
       LS_TRY(builder.Add(entry.payload, at, header, offset));
+      if (index != nullptr) {
+        index->end = offset.value() + offsets;
+        index->batches.push_back({offset.value(), index->end, builder.size() - before});
+      }
     }
     at += header.size_bytes;
     offset = offset + offsets;
@@ -91,14 +96,15 @@ Result<bool> AddEntry(RecordsBuilder& builder, const LogEntry& entry, Offset fro
 }  // namespace
 
 Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, Offset from, Offset next,
-                                    std::int64_t max_bytes, bool at_least_one) {
+                                    std::int64_t max_bytes, bool at_least_one, BatchIndex* index) {
   RecordsBuilder builder;
   for (const LogEntry& entry : entries) {
-    const Result<bool> more = AddEntry(builder, entry, from, max_bytes, at_least_one);
+    const Result<bool> more = AddEntry(builder, entry, from, max_bytes, at_least_one, index);
     if (!more.ok() && builder.size() == 0) return more.status().With("entry", entry.header.offset.value());
     if (!more.ok() || !*more) return builder.Finish();
   }
   if (next > (entries.empty() ? from : entries.back().header.end())) {
+    if (index != nullptr) index->end = next.value();
     const std::int64_t timestamp = entries.empty() ? -1 : entries.back().header.timestamp_ms;
     const Buffer marker = kafka::CommitMarker(next.value() - 1, kBatchEpoch, kFirstStamp + kMaxSerials - 1, timestamp);
     const bool fits = builder.size() + static_cast<std::int64_t>(marker.size()) <= max_bytes;

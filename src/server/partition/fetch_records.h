@@ -9,6 +9,18 @@
 
 namespace lakestream::server {
 
+/// Which offsets a result of AssembleRecords has.
+struct BatchIndex {
+  struct Batch {
+    std::int64_t first = 0;
+    std::int64_t end = 0;
+    std::int64_t bytes = 0;
+  };
+
+  std::vector<Batch> batches;  ///< in the order of the result, without the marker
+  std::int64_t end = 0;        ///< from the position up to here, an offset that no batch has is aborted or compacted
+};
+
 /// The record batches of entries, from the one that contains `from`, as a Fetch response carries them. Each
 /// gets its base offset and the leader epoch; the rest of a large batch is shared with the entry. Stops before a batch
 /// that would exceed `max_bytes`, unless it is the first and `at_least_one` is set. An invalid batch ends the result,
@@ -17,6 +29,6 @@ namespace lakestream::server {
 /// If `next` lies beyond the entries, the offsets in between are aborted. A marker at the last of them then follows, as
 /// clients would otherwise fetch them forever. Errors: corrupt, resource_exhausted.
 Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, Offset from, Offset next,
-                                    std::int64_t max_bytes, bool at_least_one);
+                                    std::int64_t max_bytes, bool at_least_one, BatchIndex* index = nullptr);
 
 }  // namespace lakestream::server

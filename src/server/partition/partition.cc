@@ -102,7 +102,7 @@ std::int64_t KafkaPartition::OnRead(const TargetRead& read, std::int64_t room, b
     size_before_ = front.cumulative_size - front.entry_size;
     range_.cumulative_size = std::max(range_.cumulative_size, entries.back().header.cumulative_size);
   }
-  Result<BufferChain> records = AssembleRecords(entries, position(), next, std::min(max_bytes(), room), first);
+  Result<BufferChain> records = AssembleRecords(entries, position(), next, std::min(max_bytes(), room), first, index_);
   status_ = records.status().With("log", log().value());
   if (records.ok()) records_ = *std::move(records);
   return static_cast<std::int64_t>(records_.size());

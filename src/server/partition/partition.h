@@ -14,6 +14,7 @@
 
 namespace lakestream::server {
 
+struct BatchIndex;
 class Partitions;
 class PartitionWriter;
 class PendingBatch;
@@ -62,6 +63,12 @@ class KafkaPartition {
 
   /// Call it before the lookup. Requires: `max_bytes` is positive.
   void Seek(Offset position, std::int64_t max_bytes);
+  /// The next read ends before it would exceed `max_records`, unless with its first entry, and fills `index`.
+  void ReadInto(BatchIndex* index, std::int64_t max_records) {
+    index_ = index;
+    tracked_.target.bounds.max_records = max_records;
+  }
+  Offset position() const { return tracked_.target.from; }
   std::int64_t max_bytes() const { return tracked_.target.bounds.max_bytes; }
   bool InRange() const { return range_.start <= position() && position() <= range_.end; }
   bool HasRecords() const { return status_.ok() && InRange() && position() < limit(); }
@@ -86,7 +93,6 @@ class KafkaPartition {
  private:
   friend class PartitionSet;
 
-  Offset position() const { return tracked_.target.from; }
   void OnLookup();
   /// Keeps up to `room` bytes of the read, and returns how many. `first`: one batch is kept in any case.
   std::int64_t OnRead(const TargetRead& read, std::int64_t room, bool first);
@@ -99,6 +105,7 @@ class KafkaPartition {
   PartitionRange range_;
   std::optional<std::int64_t> size_before_;  ///< the log's cumulative size at the position
   BufferChain records_;
+  BatchIndex* index_ = nullptr;
 };
 
 }  // namespace lakestream::server

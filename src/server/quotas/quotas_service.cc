@@ -7,6 +7,7 @@
 
 #include "kafka/protocol/messages/fetch.h"
 #include "kafka/protocol/messages/produce.h"
+#include "kafka/protocol/messages/share_fetch.h"
 #include "runtime/background.h"
 #include "server/core/metric_sink.h"
 #include "server/core/router.h"
@@ -22,6 +23,8 @@ using kafka::protocol::FetchRequest;
 using kafka::protocol::FetchResponse;
 using kafka::protocol::ProduceRequest;
 using kafka::protocol::ProduceResponse;
+using kafka::protocol::ShareFetchRequest;
+using kafka::protocol::ShareFetchResponse;
 
 // request_percentage charges an estimate, because a request's work is spread over threads and shared with others.
 constexpr double kSecondsPerRequest = 50e-6;
@@ -141,6 +144,22 @@ struct QuotasService::Impl final : ClientQuotas {
     co_return response;
   }
 
+  // Acquired records must reach the client, so one that is over its quota acquires none.
+  Task<ShareFetchResponse> ShareFetch(const Router::Handler<ShareFetchRequest>& next, RateLimiter::Client client,
+                                      RequestContext& context, ShareFetchRequest request) {
+    const double balance = consumers.Charge(client, 0, runtime.Now()).amount;
+    const double allowed = balance < 0 ? 0 : std::max(balance + client.quota.rate, 1.0);
+    if (allowed < request.max_bytes) request.max_bytes = static_cast<std::int32_t>(allowed);
+    Task<ShareFetchResponse> call = next(context, std::move(request));
+    ShareFetchResponse response = co_await call;
+    double bytes = 0;
+    for (const auto& topic : response.responses) {
+      for (const auto& partition : topic.partitions) bytes += static_cast<double>(partition.records.size());
+    }
+    Mute(kFetchQuota, context, consumers.Charge(client, bytes, runtime.Now()).throttle);
+    co_return response;
+  }
+
   Runtime& runtime;
   QuotaStore store;
   const Duration burst;
@@ -171,6 +190,11 @@ void QuotasService::Register(Router& router) {
     const std::optional<RateLimiter::Client> client = impl.Find(kFetchQuota, context);
     if (!client) return next(context, std::move(request));
     return impl.Fetch(next, *client, context, std::move(request));
+  });
+  router.Wrap<ShareFetchRequest>([&impl](const auto& next, RequestContext& context, ShareFetchRequest request) {
+    const std::optional<RateLimiter::Client> client = impl.Find(kFetchQuota, context);
+    if (!client) return next(context, std::move(request));
+    return impl.ShareFetch(next, *client, context, std::move(request));
   });
 }
 

@@ -20,6 +20,7 @@
 #include "server/core/admin_log.h"
 #include "server/core/router.h"
 #include "server/core/settings_table.h"
+#include "server/group_state/group_configs.h"
 #include "server/topics/cleaning_copies.h"
 #include "server/topics/config_resources.h"
 #include "topic/append_rules.h"
@@ -215,6 +216,34 @@ Task<AdminResult> AlterBroker(TopicAdmin& admin, OpContext op, const ResourceCha
   co_return AdminResult{ErrorCode::kRequestTimedOut, why};
 }
 
+AdminResult ApplyGroupChanges(const groups::GroupConfigs& configs, const ResourceChange& resource,
+                              Properties& overrides) {
+  for (const ConfigChange& change : resource.configs) {
+    const SettingDefinition* const config = groups::FindGroupConfig(change.name);
+    if (config == nullptr && change.config_operation == kDeleteConfig) continue;
+    if (config == nullptr) return {ErrorCode::kInvalidConfig, "Unknown group config name: " + change.name};
+    const auto normalize = [&](std::string_view value) { return configs.Normalize(*config, value); };
+    AdminResult applied = ApplyConfigChange(config->syntax.type, normalize, "", change, overrides);
+    if (!applied.ok()) return applied;
+  }
+  const Status agree = configs.Check(overrides);
+  return agree.ok() ? AdminResult() : AdminResult{ErrorCode::kInvalidConfig, std::string(agree.message())};
+}
+
+Task<AdminResult> AlterGroup(TopicAdmin& admin, OpContext op, const ResourceChange* resource, AlterMode mode) {
+  if (resource->resource_name.empty()) co_return AdminResult::EmptyGroupName();
+  std::optional<AdminResult> only_checked;
+  const auto edit = [&](groups::GroupOverrides& overrides) {
+    if (mode.replace) overrides.clear();
+    AdminResult applied = ApplyGroupChanges(admin.group_configs, *resource, overrides);
+    if (applied.ok() && !mode.validate_only) return OkStatus();
+    only_checked = std::move(applied);
+    return Cancelled("there is nothing to store");
+  };
+  const Status updated = co_await admin.group_configs.Update(op, resource->resource_name, edit);
+  co_return only_checked.value_or(AdminResult::OfStore(updated));
+}
+
 AdminResult CheckResourceChange(const RequestContext& context, const ResourceChange& resource, int occurrences) {
   if (occurrences > 1) return {ErrorCode::kInvalidRequest, "Each resource must appear at most once."};
   std::set<std::string_view> names;
@@ -224,10 +253,10 @@ AdminResult CheckResourceChange(const RequestContext& context, const ResourceCha
   AdminResult allowed =
       AuthorizeConfigs(context, AclOperation::kAlterConfigs, resource.resource_type, resource.resource_name);
   if (!allowed.ok() || resource.resource_type == kTopicConfigs || resource.resource_type == kBrokerConfigs ||
-      resource.configs.empty()) {
+      resource.resource_type == kGroupConfigs || resource.configs.empty()) {
     return allowed;
   }
-  return {ErrorCode::kInvalidRequest, "Only topic and broker configs can be changed."};
+  return {ErrorCode::kInvalidRequest, "Only topic, broker and group configs can be changed."};
 }
 
 void LogConfigChange(const RequestContext& context, const ResourceChange& resource, AlterMode mode, ErrorCode error) {
@@ -242,7 +271,8 @@ void LogConfigChange(const RequestContext& context, const ResourceChange& resour
     configs += config.config_operation == kDeleteConfig ? "default" : secret ? "hidden" : config.value.value_or("");
   }
   const std::string name = resource.resource_name.empty() ? "<default>" : resource.resource_name;
-  const char* const type = resource.resource_type == kTopicConfigs ? "Topic" : "Broker";
+  const char* type = resource.resource_type == kTopicConfigs ? "Topic" : "Broker";
+  if (resource.resource_type == kGroupConfigs) type = "Group";
   LogAdminChange(context, {"alter_configs", type, name, error != ErrorCode::kNone}, {{"configs", configs}});
 }
 
@@ -271,6 +301,8 @@ Task<std::vector<AdminResult>> AlterResources(TopicAdmin& admin, RequestContext&
       result = CheckBrokerName(admin, resource.resource_name);
       if (!result.ok()) continue;
       changes.push_back(AlterBroker(admin, op, &resource, mode));
+    } else if (resource.resource_type == kGroupConfigs) {
+      changes.push_back(AlterGroup(admin, op, &resource, mode));
     } else {
       continue;
     }

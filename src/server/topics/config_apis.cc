@@ -10,6 +10,7 @@
 #include "server/cluster/membership.h"
 #include "server/core/router.h"
 #include "server/core/settings_table.h"
+#include "server/group_state/group_configs.h"
 #include "server/topics/config_resources.h"
 
 namespace lakestream::server {
@@ -119,14 +120,16 @@ AdminResult DescribeBroker(TopicAdmin& admin, const std::string& name, const Sta
   return {};
 }
 
-/// A group has no overrides, so it reports the gateway's settings.
-AdminResult DescribeGroup(TopicAdmin& admin, const std::string& name, std::vector<DescribedConfig>& configs) {
-  if (name.empty()) return {ErrorCode::kInvalidRequest, "Group name must not be empty."};
-  for (const std::string config : {"consumer.heartbeat.interval.ms", "consumer.session.timeout.ms"}) {
-    const SettingDefinition& setting = *FindSetting("group." + config);
-    configs.push_back(DescribeSetting(config, setting, admin.gateway.settings.Resolve(setting)));
+Task<AdminResult> DescribeGroup(TopicAdmin& admin, OpContext op, std::string name,
+                                std::vector<DescribedConfig>& configs) {
+  if (name.empty()) co_return AdminResult::EmptyGroupName();
+  const Result<groups::GroupOverrides> overrides = co_await admin.group_configs.Read(op, name);
+  if (!overrides.ok()) co_return AdminResult::OfStore(overrides.status());
+  for (const SettingDefinition& config : groups::AllGroupConfigs()) {
+    const std::vector<ConfigValue> values = admin.group_configs.Resolve(config, *overrides);
+    configs.push_back(DescribeConfig(config.name, config.syntax.type, config.description, values));
   }
-  return {};
+  co_return AdminResult();
 }
 
 AdminResult DescribeTopic(TopicAdmin& admin, const std::string& name, const Status& refreshed,
@@ -145,6 +148,7 @@ AdminResult DescribeTopic(TopicAdmin& admin, const std::string& name, const Stat
 Task<DescribeConfigsResponse> HandleDescribeConfigs(TopicAdmin& admin, RequestContext& context,
                                                     DescribeConfigsRequest request) {
   const Status refreshed = co_await admin.cache.Refresh(context.op());
+  const OpContext op = admin.WithTimeout(context);
   DescribeConfigsResponse response;
   std::set<std::pair<std::int8_t, std::string_view>> seen;
   for (const auto& resource : request.resources) {
@@ -160,7 +164,7 @@ Task<DescribeConfigsResponse> HandleDescribeConfigs(TopicAdmin& admin, RequestCo
     std::vector<DescribedConfig> configs;
     if (result.ok() && type == kTopicConfigs) result = DescribeTopic(admin, name, refreshed, configs);
     if (result.ok() && type == kBrokerConfigs) result = DescribeBroker(admin, name, refreshed, configs);
-    if (result.ok() && type == kGroupConfigs) result = DescribeGroup(admin, name, configs);
+    if (result.ok() && type == kGroupConfigs) result = co_await DescribeGroup(admin, op, name, configs);
     std::size_t bytes = configs.size() * kDescribedConfigBytes;
     for (const DescribedConfig& config : configs) {
       // A long value is also among the synonyms, and both are encoded.
@@ -207,6 +211,13 @@ Task<ListConfigResourcesResponse> HandleListConfigResources(TopicAdmin& admin, R
   if (types.empty() || std::ranges::count(types, kBrokerConfigs) > 0) {
     const std::shared_ptr<const ClusterView> view = admin.gateway.membership.view();
     for (const Node& node : view->nodes) response.config_resources.push_back({std::to_string(node.id), kBrokerConfigs});
+  }
+  if (types.empty() || std::ranges::count(types, kGroupConfigs) > 0) {
+    const auto admit = [&context](std::size_t bytes) { return context.TryCharge(kDescribedConfigBytes + (2 * bytes)); };
+    Result<std::vector<std::string>> ids = co_await admin.group_configs.List(admin.WithTimeout(context), admit);
+    response.error_code = AdminResult::OfStore(ids.status()).code;
+    if (!ids.ok()) co_return response;
+    for (std::string& id : *ids) response.config_resources.push_back({std::move(id), kGroupConfigs});
   }
   co_return response;
 }

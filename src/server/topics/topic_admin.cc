@@ -75,9 +75,11 @@ std::vector<std::int32_t> ReplicasOf(const Leaders& leaders, const std::vector<s
   return replicas;
 }
 
-TopicAdmin::TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache)
+TopicAdmin::TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache,
+                       groups::GroupConfigs& configs_of_groups)
     : gateway(gateway_context),
       cache(topic_cache),
+      group_configs(configs_of_groups),
       quota(gateway, cache),
       adopted(DeploymentOf(gateway.catalog).record().adopted),
       default_partitions(static_cast<std::int32_t>(gateway.settings.Int("num.partitions"))),

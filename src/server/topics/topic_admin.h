@@ -22,6 +22,10 @@
 
 namespace lakestream::server {
 
+namespace groups {
+class GroupConfigs;
+}
+
 inline constexpr std::int32_t kMaxTopicPartitions = 10'000;
 
 /// The outcome of one item of an admin request.
@@ -37,6 +41,9 @@ struct AdminResult {
   static AdminResult UnknownTopic();
   static AdminResult TopicDenied();
   static AdminResult ShortOfMemory();
+  static AdminResult EmptyGroupName() {
+    return {kafka::protocol::ErrorCode::kInvalidRequest, "Group name must not be empty."};
+  }
   /// Charges the client's quota for creating or deleting partitions. `can_retry`: it knows the error for that.
   static AdminResult OfMutations(RequestContext& context, std::int64_t partitions, bool can_retry);
   template <class Response>
@@ -63,7 +70,7 @@ class TopicAdmin {
     Properties properties = {};
   };
 
-  TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache);
+  TopicAdmin(GatewayContext& gateway_context, TopicCache& topic_cache, groups::GroupConfigs& configs_of_groups);
 
   /// Creates topics, and returns once the cache shows them. Requires: they were added to `claim`.
   Task<std::vector<Result<StreamMetadata>>> Create(OpContext context, std::vector<NewTopic> topics,
@@ -90,6 +97,7 @@ class TopicAdmin {
 
   GatewayContext& gateway;
   TopicCache& cache;
+  groups::GroupConfigs& group_configs;
   const PartitionQuota quota;
   const bool adopted;  ///< the deployment is another implementation's
   const std::int32_t default_partitions;

@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "runtime/background.h"
 #include "server/core/metric_sink.h"
+#include "server/group_state/group_configs.h"
 #include "server/topics/cleaning_copies.h"
 #include "server/topics/retention_publisher.h"
 #include "server/topics/topic_admin.h"
@@ -12,9 +13,14 @@
 namespace lakestream::server {
 
 struct TopicsService::Impl {
-  explicit Impl(GatewayContext& gateway) : cache(gateway), admin(gateway, cache), work(gateway.runtime) {}
+  explicit Impl(GatewayContext& gateway)
+      : cache(gateway),
+        group_configs(gateway.runtime, gateway.metadata, gateway.settings),
+        admin(gateway, cache, group_configs),
+        work(gateway.runtime) {}
 
   TopicCache cache;
+  groups::GroupConfigs group_configs;
   TopicAdmin admin;
   BackgroundWork work;
 };
@@ -24,6 +30,8 @@ TopicsService::TopicsService(GatewayContext& gateway) : impl_(std::make_unique<I
 TopicsService::~TopicsService() = default;
 
 TopicCache& TopicsService::cache() { return impl_->cache; }
+
+groups::GroupConfigs& TopicsService::group_configs() { return impl_->group_configs; }
 
 void TopicsService::BeforeDrop(DropHook hook) { impl_->admin.before_drop = std::move(hook); }
 

@@ -8,6 +8,10 @@
 
 namespace lakestream::server {
 
+namespace groups {
+class GroupConfigs;
+}
+
 /// Metadata and the admin APIs for topics and configs. It owns what other services know about topics, so it starts
 /// before them and stops after them.
 class TopicsService final : public Service {
@@ -19,6 +23,7 @@ class TopicsService final : public Service {
   using DropHook = std::function<Task<void>(OpContext, std::string)>;
 
   TopicCache& cache();
+  groups::GroupConfigs& group_configs();
   /// Call before Start.
   void BeforeDrop(DropHook hook);
 

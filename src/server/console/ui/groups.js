@@ -32,6 +32,7 @@ export function groupsPage(page) {
     { title: "Members", kind: "number", cell: (group) => count(group.members) },
     { title: "Lag", sort: "lag", kind: "number", cell: (group) =>
       [count(group.lag), h("p", "muted", omission(group))] },
+    { title: "Dead letters", kind: "number minor", cell: (group) => count(group.dead_letters) },
   ];
   return [topic ? topicHeading(page) : heading("Consumer groups"), listing(page, {
     search: "Search groups",
@@ -84,6 +85,7 @@ export function groupPage(page) {
   let points = [];
   /** @type {string[]} */
   let topics = [];
+  let share = false;
   const load = async () => {
     // The first response leaves out the total lag if that takes more partitions than the page has.
     const brief = points.length === 0;
@@ -93,6 +95,7 @@ export function groupPage(page) {
     const now = Date.now();
     points = [...points.filter((point) => point.time >= now - CHART_SPAN), { time: now, lag: group.lag }];
     topics = group.topics;
+    share = group.type === "share";
     return { group, now };
   };
   /** @type {HTMLElement & { reload: () => void }} */
@@ -101,7 +104,8 @@ export function groupPage(page) {
       ["State", group.state, `${group.type} protocol`],
       ["Lag", count(group.lag), omission(group) || "records"],
       ["Members", count(group.member_count), `for ${plural(group.total, "partition")}`],
-      ["Coordinator", group.coordinator < 0 ? UNKNOWN : `Gateway ${group.coordinator}`],
+      group.dead_letters < 0 ? ["Coordinator", group.coordinator < 0 ? UNKNOWN : `Gateway ${group.coordinator}`]
+        : ["Dead letters", count(group.dead_letters), "written so far"],
     ]),
     card("Lag over time", "while this page is open",
       chart(points, [["Records", ({ lag }) => (lag < 0 ? NaN : lag)]], { format: count, least: 2 })),
@@ -110,7 +114,7 @@ export function groupPage(page) {
       pager(page, group.total, content.reload)),
   ], 2000, 10);
   const actions = !page.session.read_only && [
-    button("Reset offsets", () => resetOffsets(id, topics, content.reload)),
+    button("Reset offsets", () => resetOffsets(id, topics, share, content.reload)),
     button("Delete group", () => deleteGroup(id)),
   ];
   return [heading(id, { above: link("Consumer groups", "groups"), actions }), content];

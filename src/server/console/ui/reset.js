@@ -9,9 +9,10 @@ import { field, fieldFor, select, toast } from "./widgets.js";
 /**
  * @param {string} group
  * @param {string[]} topics
+ * @param {boolean} share whether it is a share group
  * @param {() => void} done
  */
-export function resetOffsets(group, topics, done) {
+export function resetOffsets(group, topics, share, done) {
   const topic = select("topic", topics.map((name) => [name, name]));
   topic.required = true;
   const partition = h("input", { name: "partition", type: "number", min: 0, max: 1e9, placeholder: "all" });
@@ -42,7 +43,14 @@ export function resetOffsets(group, topics, done) {
       const committed_offset = wanted < 0 ? row.stable : Math.min(Math.max(wanted, row.start), row.end);
       return { partition_index: row.partition, committed_offset };
     });
-    await change("OffsetCommit", { group_id: group, topics: [{ name: topic.value, partitions }] });
+    if (share) {
+      const starts = partitions.map(({ partition_index, committed_offset }) =>
+        ({ partition_index, start_offset: committed_offset }));
+      const changes = [{ topic_name: topic.value, partitions: starts }];
+      await change("AlterShareGroupOffsets", { group_id: group, topics: changes });
+    } else {
+      await change("OffsetCommit", { group_id: group, topics: [{ name: topic.value, partitions }] });
+    }
     toast(`Reset ${plural(partitions.length, "partition")} of ${topic.value}.`);
     done();
   }, "danger");

@@ -69,6 +69,7 @@ interface GroupRow {
   members: number;
   lag: number;
   uncommitted: number;
+  dead_letters: number;
 }
 
 interface GroupMember {
@@ -95,6 +96,7 @@ interface Group {
   coordinator: number;
   lag: number;
   uncommitted: number;
+  dead_letters: number;
   member_count: number;
   members: GroupMember[];
   topics: string[];

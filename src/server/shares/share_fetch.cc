@@ -1,0 +1,469 @@
+// ShareFetch and ShareAcknowledge.
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "kafka/protocol/messages/share_acknowledge.h"
+#include "kafka/protocol/messages/share_fetch.h"
+#include "server/partition/partition_set.h"
+#include "server/shares/share_apis.h"
+#include "server/shares/share_takeover.h"
+
+namespace lakestream::server::shares {
+namespace {
+
+using groups::TopicPartition;
+
+/// Below the request timeouts of clients, so that they see an error instead of a dead connection.
+constexpr Duration kShareReadTimeout = std::chrono::seconds(15);
+/// Clients retry a failed partition at once, so the response waits this long for records of the others.
+constexpr Duration kShareErrorDelay = std::chrono::milliseconds(100);
+/// Well within the lifetime of a detour.
+constexpr Duration kSteeringInterval = std::chrono::seconds(20);
+constexpr std::size_t kMaxShareMemberId = 36;
+constexpr std::int64_t kMinShareReadBytes = std::int64_t{1} << 20U;
+/// The memory of a session's partition while a request reads it.
+constexpr std::size_t kWantedShareBytes = 768;
+
+/// The batches that have acquired records.
+BufferChain KeepAcquired(const BufferChain& records, const BatchIndex& index, std::span<const AcquiredRange> acquired) {
+  BufferChain kept;
+  auto part = records.parts().begin();
+  std::size_t used = 0;
+  for (const BatchIndex::Batch& batch : index.batches) {
+    while (!acquired.empty() && acquired.front().last < batch.first) acquired = acquired.subspan(1);
+    if (acquired.empty()) break;
+    for (auto left = static_cast<std::size_t>(batch.bytes); left > 0;) {
+      const std::size_t size = std::min(left, part->size() - used);
+      if (acquired.front().first < batch.end) kept.Append(part->Slice(used, size));
+      left -= size;
+      used = (used + size) % part->size();
+      if (used == 0) ++part;
+    }
+  }
+  return kept;
+}
+
+/// What a response says about one partition.
+struct ShareOutcome {
+  ErrorCode error = ErrorCode::kNone;
+  std::variant<ErrorCode, Future<ErrorCode>> acknowledged = ErrorCode::kNone;
+  BufferChain records = {};
+  std::vector<AcquiredRange> acquired = {};
+};
+
+/// One request of a share session.
+class ShareCall {
+ public:
+  ShareCall(ShareLeader& leader, RequestContext& request)
+      : leader_(leader), context_(leader.context), runtime_(context_.runtime), request_(request) {}
+
+  template <class Request>
+  Task<ErrorCode> Begin(const Request& request);
+  template <class Request>
+  void Acknowledge(const Request& request);
+  Task<void> Fetch(const wire::ShareFetchRequest& request);
+  /// Waits until the acknowledgements are stored, and ends the use of the session.
+  Task<void> Finish();
+
+  std::map<TopicPartition, ShareOutcome>& outcomes() { return outcomes_; }
+  std::int32_t lock_ms() const {
+    const groups::GroupRulesPtr& rules = rules_ != nullptr ? rules_ : context_.coordinator.configs().defaults();
+    return static_cast<std::int32_t>(ToMillis(rules->lock_duration));
+  }
+
+ private:
+  struct Item : WantedShare {
+    TopicPartition at;
+    KafkaPartition* reader = nullptr;
+    bool positioned = false;
+    Demand demand = {};
+    BatchIndex index = {};
+  };
+
+  /// Sets the topic, the log or the error.
+  WantedShare Resolve(const TopicPartition& at);
+  void ListItems(const wire::ShareFetchRequest& request);
+  Task<void> Prepare();
+  /// The next partitions in turn that have enough records for the demand.
+  std::vector<Item*> Choose(bool due, std::int64_t min_bytes);
+  /// Returns whether any partition has moved on.
+  Task<bool> Deliver(OpContext patient, std::vector<Item*> chosen);
+  /// Drops the shares whose record another has taken, and fails the items if that cannot be told.
+  Task<void> ConfirmHolders(OpContext op, const std::vector<Item*>& items);
+  void Fail(Item& item, const Status& status);
+
+  ShareLeader& leader_;
+  ShareContext& context_;
+  Runtime& runtime_;
+  RequestContext& request_;
+  ShareSessions::Use session_;
+  groups::GroupRulesPtr rules_;  // null if the configs cannot be read
+  std::map<TopicPartition, ShareOutcome> outcomes_;
+  TopicPtr last_topic_;  // which the client may read
+  bool fresh_topics_ = true;
+
+  std::vector<Item> items_;
+  std::optional<PartitionSet> set_;
+  Demand demand_;
+  std::int64_t max_bytes_ = 0;
+};
+
+template <class Request>
+Task<ErrorCode> ShareCall::Begin(const Request& request) {
+  if (!request.group_id) co_return ErrorCode::kInvalidRequest;
+  if (!request_.Allowed(AclOperation::kRead, ResourceType::kGroup, *request.group_id)) {
+    co_return ErrorCode::kGroupAuthorizationFailed;
+  }
+  const std::string member = request.member_id.value_or("");
+  if (request.group_id->empty() || member.empty() || member.size() > kMaxShareMemberId) {
+    co_return ErrorCode::kInvalidRequest;
+  }
+  auto begun = leader_.sessions.Begin(request_, *request.group_id, member, request.share_session_epoch);
+  if (const ErrorCode* const error = std::get_if<ErrorCode>(&begun)) co_return *error;
+  session_ = std::get<ShareSessions::Use>(std::move(begun));
+
+  const OpContext call = request_.op().WithDeadline(runtime_.Now() + groups::kStoreTimeout);
+  const Result<groups::GroupRulesPtr> rules = co_await context_.coordinator.configs().Rules(call, session_->group);
+  if (rules.ok()) rules_ = *rules;
+  const auto unknown = [this](const auto& wanted) {
+    const TopicPtr topic = context_.topics.Find(wanted.topic_id);
+    const auto lacks = [&topic](const auto& one) { return one.partition_index >= topic->partitions(); };
+    return topic == nullptr || std::ranges::any_of(wanted.partitions, lacks);
+  };
+  if (std::ranges::any_of(request.topics, unknown)) {
+    const Status refreshed = co_await context_.topics.Refresh(call);
+    fresh_topics_ = refreshed.ok();
+  }
+  co_return ErrorCode::kNone;
+}
+
+WantedShare ShareCall::Resolve(const TopicPartition& at) {
+  if (last_topic_ == nullptr || last_topic_->id != at.topic) {
+    const Result<TopicPtr> topic = context_.topics.Lookup(at.topic);
+    if (!topic.ok() || (*topic == nullptr && !fresh_topics_)) return {.error = ErrorCode::kNotLeaderOrFollower};
+    if (*topic == nullptr) return {.error = ErrorCode::kUnknownTopicId};
+    if (!request_.Allowed(AclOperation::kRead, ResourceType::kTopic, (*topic)->name)) {
+      return {.error = ErrorCode::kTopicAuthorizationFailed};
+    }
+    last_topic_ = *topic;
+  }
+  const std::optional<LogId> log = last_topic_->LogOf(at.partition);
+  if (!log) return {.error = ErrorCode::kUnknownTopicOrPartition};
+  return {nullptr, last_topic_, at.partition, *log};
+}
+
+// A gateway that no longer leads still takes them while it holds the record, which spares a redelivery.
+template <class Request>
+void ShareCall::Acknowledge(const Request& request) {
+  std::map<TopicPartition, std::vector<Acknowledgement>> all;
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      for (const auto& batch : partition.acknowledgement_batches) {
+        all[{topic.topic_id, partition.partition_index}].push_back(
+            {batch.first_offset, batch.last_offset, batch.acknowledge_types});
+      }
+    }
+  }
+  for (const auto& [at, acknowledgements] : all) {
+    auto& result = outcomes_[at].acknowledged;
+    const WantedShare found = Resolve(at);
+    const auto slot = session_->slots.find(at);
+    HeldShare* const share = slot != session_->slots.end() ? slot->second.share.get() : nullptr;
+    if (found.error != ErrorCode::kNone) {
+      result = found.error;
+    } else if (share != nullptr && !share->dropped()) {
+      result = share->Acknowledge(session_->owner, acknowledgements, request.is_renew_ack, rules_);
+    } else {
+      result =
+          context_.Leads(*found.topic, found.log) ? ErrorCode::kInvalidRecordState : ErrorCode::kNotLeaderOrFollower;
+    }
+  }
+}
+
+void ShareCall::ListItems(const wire::ShareFetchRequest& request) {
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const TopicPartition at{topic.topic_id, partition.partition_index};
+      if (request.share_session_epoch == kOpeningEpoch) outcomes_[at];
+      if (!session_->Add(at)) outcomes_[at].error = ErrorCode::kKafkaStorageError;
+    }
+  }
+  for (const auto& topic : request.forgotten_topics_data) {
+    for (const std::int32_t partition : topic.partitions) {
+      const auto slot = session_->slots.find({topic.topic_id, partition});
+      if (slot != session_->slots.end()) slot->second.fetching = false;
+    }
+  }
+  session_->Prune();
+  if (demand_.records <= 0 || max_bytes_ <= 0) return;
+  const bool admitted = rules_ != nullptr && request_.TryCharge(session_->slots.size() * kWantedShareBytes);
+  set_.emplace(context_.fetch.partitions, admitted ? session_->slots.size() : 0, admitted && rules_->read_committed);
+  for (auto& [at, slot] : session_->slots) {
+    if (!slot.fetching) continue;
+    Item& item = items_.emplace_back(Item{Resolve(at), at});
+    item.slot = &slot;
+    if (item.error == ErrorCode::kNone && !admitted) item.error = ErrorCode::kKafkaStorageError;
+    if (item.error == ErrorCode::kNone && !context_.Leads(*item.topic, item.log)) {
+      item.error = ErrorCode::kNotLeaderOrFollower;
+    }
+    if (item.error == ErrorCode::kNone) item.reader = &set_->Add(item.topic, item.log);
+  }
+  std::ranges::rotate(items_, std::ranges::upper_bound(items_, session_->last_served, {}, &Item::at));
+}
+
+void ShareCall::Fail(Item& item, const Status& status) {
+  item.error = FetchError(status, INT16_MAX);
+  if (status.code() != StatusCode::kFenced && !request_.op().cancel.stop_requested())
+    context_.fetch.ReportFailure(status);
+}
+
+Task<void> ShareCall::Prepare() {
+  // The second pass takes what the first has found to be outdated.
+  for (int pass = 0; pass < 2; ++pass) {
+    std::vector<WantedShare*> unchecked;
+    for (Item& item : items_) {
+      if (item.error == ErrorCode::kNone && (!item.slot->checked || item.slot->share->dropped()))
+        unchecked.push_back(&item);
+    }
+    if (unchecked.empty()) break;
+    co_await TakeShares(context_, leader_.shares, request_, *session_, unchecked);
+  }
+  for (Item& item : items_) {
+    const bool usable = item.error == ErrorCode::kNone && item.slot->checked;
+    const std::optional<std::int64_t> next = usable ? item.slot->share->Next(rules_) : std::nullopt;
+    item.positioned = next.has_value();
+    if (next) item.reader->Seek(Offset(*next), max_bytes_);
+  }
+}
+
+std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes) {
+  std::vector<Item*> chosen;
+  std::int64_t records = 0;
+  std::int64_t bytes = 0;
+  for (Item& item : items_) {
+    if (item.error == ErrorCode::kNone && !item.reader->status().ok()) Fail(item, item.reader->status());
+    if (item.error != ErrorCode::kNone || !item.positioned) continue;
+    KafkaPartition& reader = *item.reader;
+    if (reader.position() < reader.range().start) {
+      item.slot->share->Trim(reader.range().start.value());
+      const std::optional<std::int64_t> next = item.slot->share->Next(rules_);
+      if (!next) continue;
+      reader.Seek(Offset(*next), max_bytes_);
+    }
+    if (!reader.HasRecords()) continue;
+    bytes += reader.EstimateBytesLeft();
+    if (records >= demand_.records || chosen.size() == groups::kSharesAtOnce) continue;
+    item.demand = demand_;
+    item.demand.records = std::min({demand_.records - records, reader.limit() - reader.position(), rules_->max_locks});
+    records += item.demand.records;
+    // The backlog may be far larger than what can be acquired, and would take memory from other readers.
+    const std::int64_t average = (reader.range().cumulative_size / reader.range().end.value()) + 1;
+    const std::int64_t expected = 2 * std::min(average, max_bytes_) * item.demand.records;
+    reader.Seek(reader.position(), std::min(max_bytes_, std::max(expected, kMinShareReadBytes)));
+    chosen.push_back(&item);
+  }
+  if (!due && bytes < min_bytes) chosen.clear();
+  return chosen;
+}
+
+// Acquiring writes nothing. Without this read, a gateway that does not know that it has been replaced would deliver
+// records whose acknowledgements its successor has confirmed.
+Task<void> ShareCall::ConfirmHolders(OpContext op, const std::vector<Item*>& items) {
+  std::vector<LogId> logs;
+  logs.reserve(items.size());
+  for (const Item* item : items) logs.push_back(item->log);
+  const groups::ShareStore store(runtime_, context_.gateway.metadata, session_->digest);
+  const Result<std::vector<groups::StoredShare>> stored = co_await store.Read(op, std::move(logs));
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    HeldShare& share = *items[i]->slot->share;
+    if (!stored.ok()) Fail(*items[i], stored.status().As(StatusCode::kUnavailable));
+    if (stored.ok() && !(*stored)[i].HeldBy(share.holder())) share.Drop();
+  }
+}
+
+Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
+  std::vector<KafkaPartition*> readers;
+  readers.reserve(chosen.size());
+  for (const Item* item : chosen) readers.push_back(item->reader);
+  ReadRoom room = co_await context_.fetch.Reserve(patient, request_.session().client, readers, max_bytes_);
+  if (room.grant == nullptr) co_return false;
+
+  readers.clear();
+  std::erase_if(chosen, [&](Item* item) {
+    if (!item->slot->share->Claim(session_->owner, item->reader->position().value(), item->demand)) return true;
+    item->index = BatchIndex();
+    // The margin is for the batch that is acquired to its end.
+    item->reader->ReadInto(&item->index, item->demand.records + std::max<std::int64_t>(item->demand.records / 4, 64));
+    readers.push_back(item->reader);
+    return false;
+  });
+  if (chosen.empty()) co_return false;
+  const OpContext reading = request_.op().WithDeadline(runtime_.Now() + kShareReadTimeout);
+  co_await set_->Read(reading, readers, room.grant->bytes(), max_bytes_);
+  co_await ConfirmHolders(reading, chosen);
+
+  bool moved = false;
+  std::int64_t bytes = 0;
+  for (Item* const item : chosen) {
+    KafkaPartition& reader = *item->reader;
+    if (!reader.status().ok()) Fail(*item, reader.status());
+    if (item->error != ErrorCode::kNone) item->index = BatchIndex();
+    // With read_uncommitted, no offset is missing because it was aborted.
+    const std::int64_t compacted = rules_->read_committed ? reader.range().covered.value() : INT64_MAX;
+    Demand demand{std::min(item->demand.records, demand_.records), item->demand.exact, demand_.has_none,
+                  demand_.isolates};
+    const std::int64_t wanted = demand.records;
+    std::vector<AcquiredRange> acquired =
+        item->slot->share->Acquire(session_->owner, reader.position().value(), item->index, compacted, demand);
+    const BufferChain records = reader.TakeRecords();
+    moved = moved || item->index.end > reader.position().value() || !reader.InRange();
+    if (acquired.empty()) continue;
+    demand_.records = demand.isolates ? 0 : demand_.records - (wanted - demand.records);
+    demand_.has_none = false;
+    ShareOutcome& outcome = outcomes_[item->at];
+    outcome.records = KeepAcquired(records, item->index, acquired);
+    outcome.acquired = std::move(acquired);
+    bytes += static_cast<std::int64_t>(outcome.records.size());
+    session_->last_served = item->at;
+  }
+  room.grant->Resize(bytes);
+  context_.fetch.fetched_bytes += bytes;
+  if (bytes > 0) request_.HoldUntilSent(std::move(room.grant));
+  co_return moved;
+}
+
+Task<void> ShareCall::Fetch(const wire::ShareFetchRequest& request) {
+  request_.session().has_fetched = true;
+  demand_ = {request.max_records, request.share_acquire_mode != 0};
+  max_bytes_ = std::min<std::int64_t>(request.max_bytes, context_.fetch.max_response_bytes);
+  ListItems(request);
+  if (!set_) co_return;
+  if (runtime_.Now() >= session_->steer_at) {
+    session_->steer_at = runtime_.Now() + kSteeringInterval;
+    co_await context_.zones.Steer(request_, 0, true);
+  }
+  const MonotonicTime began = runtime_.Now();
+  MonotonicTime until = began + std::chrono::milliseconds(std::max(request.max_wait_ms, 0));
+  const std::stop_callback on_cancel(request_.op().cancel, [waker = session_->waker] { waker->Wake(); });
+  const auto failed = [](const Item& item) { return item.error != ErrorCode::kNone; };
+  for (std::stop_token woken = session_->waker->Arm(); !request_.op().cancel.stop_requested();
+       woken = session_->waker->Arm()) {
+    co_await Prepare();
+    // A client that does not wait cannot benefit from a hint that is still in flight.
+    co_await set_->LookUp(request_.op(), request.max_wait_ms <= 0);
+    const bool due = runtime_.Now() >= until || context_.fetch.partitions.draining();
+    std::vector<Item*> chosen = Choose(due, std::min<std::int64_t>(request.min_bytes, max_bytes_));
+    bool moved = false;
+    if (!chosen.empty()) {
+      moved = co_await Deliver(request_.op().WithDeadline(std::max(until, runtime_.Now() + kShareErrorDelay)), chosen);
+    }
+    if (!demand_.has_none || due) break;
+    if (std::ranges::any_of(items_, failed)) until = std::min(until, began + kShareErrorDelay);
+    if (moved) {
+      co_await Yield(runtime_);
+      continue;
+    }
+    ++context_.fetch.waiting_fetches;
+    (void)co_await set_->AwaitChange(OpContext().WithCancel(woken).WithDeadline(until));
+    --context_.fetch.waiting_fetches;
+  }
+  bool misdirected = false;
+  for (const Item& item : items_) {
+    if (failed(item)) outcomes_[item.at].error = item.error;
+    misdirected = misdirected || item.error == ErrorCode::kNotLeaderOrFollower;
+  }
+  if (misdirected) co_await context_.zones.Steer(request_, 0);
+}
+
+Task<void> ShareCall::Finish() {
+  for (auto& [at, outcome] : outcomes_) {
+    const auto* const stored = std::get_if<Future<ErrorCode>>(&outcome.acknowledged);
+    if (stored == nullptr) continue;
+    co_await stored->Ready();
+    const ErrorCode error = stored->value();
+    outcome.acknowledged = error;
+  }
+  session_ = nullptr;
+}
+
+template <class Response>
+auto& AddSharePartition(Response& response, const TopicPartition& at) {
+  if (response.responses.empty() || response.responses.back().topic_id != at.topic) {
+    response.responses.emplace_back().topic_id = at.topic;
+  }
+  auto& partition = response.responses.back().partitions.emplace_back();
+  partition.partition_index = at.partition;
+  return partition;
+}
+
+const char* InvalidShareFetchField(const wire::ShareFetchRequest& request) {
+  const auto acknowledges = [](const auto& topic) {
+    return std::ranges::any_of(topic.partitions, [](const auto& one) { return !one.acknowledgement_batches.empty(); });
+  };
+  if (request.share_session_epoch == kOpeningEpoch && std::ranges::any_of(request.topics, acknowledges)) {
+    return "The first request of a share session cannot have acknowledgements.";
+  }
+  if (request.share_acquire_mode != 0 && request.share_acquire_mode != 1) return "ShareAcquireMode must be 0 or 1.";
+  const bool fetches =
+      request.max_bytes != 0 || request.min_bytes != 0 || request.max_records != 0 || request.max_wait_ms != 0;
+  return request.is_renew_ack && fetches ? "With IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0."
+                                         : nullptr;
+}
+
+Task<wire::ShareFetchResponse> HandleShareFetch(ShareLeader& leader, RequestContext& context,
+                                                wire::ShareFetchRequest request) {
+  wire::ShareFetchResponse response;
+  if (const char* const why = InvalidShareFetchField(request)) {
+    response.error_code = ErrorCode::kInvalidRequest;
+    response.error_message = why;
+    co_return response;
+  }
+  ShareCall call(leader, context);
+  response.error_code = co_await call.Begin(request);
+  if (response.error_code == ErrorCode::kShareSessionLimitReached) {
+    // Clients retry at once.
+    (void)co_await SleepFor(leader.context.runtime, context.op(), std::chrono::milliseconds(request.max_wait_ms));
+  }
+  if (response.error_code != ErrorCode::kNone) co_return response;
+  call.Acknowledge(request);
+  if (request.share_session_epoch != kClosingEpoch) co_await call.Fetch(request);
+  co_await call.Finish();
+  response.acquisition_lock_timeout_ms = call.lock_ms();
+  for (auto& [at, outcome] : call.outcomes()) {
+    auto& partition = AddSharePartition(response, at);
+    partition.error_code = outcome.error;
+    partition.acknowledge_error_code = std::get<ErrorCode>(outcome.acknowledged);
+    partition.records = std::move(outcome.records);
+    for (const AcquiredRange& range : outcome.acquired) {
+      partition.acquired_records.push_back({range.first, range.last, range.deliveries});
+    }
+  }
+  co_return response;
+}
+
+Task<wire::ShareAcknowledgeResponse> HandleShareAcknowledge(ShareLeader& leader, RequestContext& context,
+                                                            wire::ShareAcknowledgeRequest request) {
+  wire::ShareAcknowledgeResponse response;
+  ShareCall call(leader, context);
+  response.error_code = ErrorCode::kInvalidShareSessionEpoch;
+  if (request.share_session_epoch != kOpeningEpoch) response.error_code = co_await call.Begin(request);
+  if (response.error_code != ErrorCode::kNone) co_return response;
+  call.Acknowledge(request);
+  co_await call.Finish();
+  response.acquisition_lock_timeout_ms = call.lock_ms();
+  for (const auto& [at, outcome] : call.outcomes()) {
+    AddSharePartition(response, at).error_code = std::get<ErrorCode>(outcome.acknowledged);
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void AddShareFetchApis(Router& router, ShareLeader& leader) {
+  router.Add<wire::ShareFetchRequest>(std::bind_front(HandleShareFetch, std::ref(leader)));
+  router.Add<wire::ShareAcknowledgeRequest>(std::bind_front(HandleShareAcknowledge, std::ref(leader)));
+}
+
+}  // namespace lakestream::server::shares

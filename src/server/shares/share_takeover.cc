@@ -1,0 +1,190 @@
+#include "server/shares/share_takeover.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "runtime/when_all.h"
+#include "server/partition/partition_set.h"
+
+namespace lakestream::server::shares {
+namespace {
+
+constexpr Duration kTakeoverTimeout = std::chrono::seconds(15);
+
+class Takeover {
+ public:
+  Takeover(ShareContext& context, RequestContext& request, const ShareSession& session)
+      : context_(context),
+        request_(request),
+        session_(session),
+        store_(context.runtime, context.gateway.metadata, session.digest),
+        op_(request.op().WithDeadline(context.runtime.Now() + kTakeoverTimeout)) {}
+
+  /// `created`: the share waits for this to take its record.
+  void Add(WantedShare& wanted, bool created) { items_.push_back({&wanted, wanted.slot->share, created}); }
+  Task<void> Run();
+
+ private:
+  struct Item {
+    WantedShare* wanted;
+    HeldSharePtr share;
+    bool created;
+    groups::StoredShare stored = {};
+    const groups::ShareTopic* subscription = nullptr;
+  };
+
+  Task<Status> Load();
+  Task<void> TakeAll(std::span<Item* const> items);
+  /// Returns whether it has created the record.
+  Task<bool> Take(Item& item, const KafkaPartition& partition);
+  Task<Result<std::int64_t>> FirstOffset(const Item& item, const KafkaPartition& partition) const;
+  static void Fail(Item& item, ErrorCode error);
+
+  ShareContext& context_;
+  RequestContext& request_;
+  const ShareSession& session_;
+  const groups::ShareStore store_;
+  const OpContext op_;
+  std::vector<Item> items_;
+  groups::Group group_;
+  groups::GroupRulesPtr rules_;
+};
+
+void Takeover::Fail(Item& item, ErrorCode error) {
+  item.wanted->error = error;
+  if (item.created) item.share->Drop();
+}
+
+// The records are read first. Otherwise a request that has seen a deleted group could replace its successor's record.
+Task<Status> Takeover::Load() {
+  std::vector<LogId> logs;
+  logs.reserve(items_.size());
+  for (const Item& item : items_) logs.push_back(item.wanted->log);
+  LS_CO_ASSIGN(std::vector<groups::StoredShare> stored, co_await store_.Read(op_, std::move(logs)));
+  for (std::size_t i = 0; i < items_.size(); ++i) items_[i].stored = std::move(stored[i]);
+
+  groups::GroupReadAccount account;
+  account.user = groups::UserOf(request_);
+  account.room = [this](std::ptrdiff_t bytes) {
+    return bytes <= 0 || request_.TryCharge(static_cast<std::size_t>(bytes));
+  };
+  const groups::GroupStore& groups = context_.coordinator.shared().store;
+  LS_CO_ASSIGN(groups::StoredGroup group, co_await groups.Load(op_, groups::GroupKey::Of(session_.group), account));
+  LS_CO_TRY(group.damage);
+  group_ = std::move(group.group);
+  LS_CO_ASSIGN(rules_, co_await context_.coordinator.configs().Rules(op_, session_.group, true));
+  co_return OkStatus();
+}
+
+Task<void> Takeover::Run() {
+  if (items_.empty()) co_return;
+  const Status loaded = co_await Load();
+  const ErrorCode failure =
+      loaded.ok() ? ErrorCode::kNone : NoteWriteFailure(context_, items_[0].share->name(), loaded);
+  std::vector<Item*> untaken;
+  for (Item& item : items_) {
+    if (const groups::ShareGroup* const share = group_.share()) {
+      const auto found = share->state().topics.find(item.wanted->topic->id);
+      if (found != share->state().topics.end()) item.subscription = &found->second;
+    }
+    if (!loaded.ok()) {
+      Fail(item, failure);
+    } else if (item.subscription == nullptr) {
+      item.share->Drop();
+      Fail(item, ErrorCode::kUnknownTopicOrPartition);
+    } else if (!item.stored.record.ok()) {
+      Fail(item, NoteWriteFailure(context_, item.share->name(), item.stored.record.status()));
+    } else if (item.created) {
+      untaken.push_back(&item);
+    } else if (item.stored.HeldBy(item.share->holder()) &&
+               item.share->incarnation() == item.subscription->incarnation) {
+      item.wanted->slot->checked = true;
+    } else {
+      item.share->Drop();
+    }
+  }
+  for (std::size_t at = 0; at < untaken.size(); at += groups::kSharesAtOnce) {
+    co_await TakeAll(std::span(untaken).subspan(at, std::min(groups::kSharesAtOnce, untaken.size() - at)));
+  }
+}
+
+Task<void> Takeover::TakeAll(std::span<Item* const> items) {
+  PartitionSet before(context_.fetch.partitions, items.size(), rules_->read_committed);
+  for (const Item* item : items) before.Add(item->wanted->topic, item->wanted->log);
+  co_await before.LookUp(op_, true);
+  std::vector<Task<bool>> takes;
+  for (std::size_t i = 0; i < items.size(); ++i) takes.push_back(Take(*items[i], before.all()[i]));
+  const std::vector<bool> created = co_await WhenAll(context_.runtime, std::move(takes));
+  if (std::ranges::count(created, true) == 0) co_return;
+
+  // A log is fenced before its records are deleted, so this finds any that came too late for that.
+  PartitionSet after(context_.fetch.partitions, items.size());
+  for (const Item* item : items) after.Add(item->wanted->topic, item->wanted->log);
+  co_await after.LookUp(op_, true);
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    if (after.all()[i].status().code() != StatusCode::kFenced) continue;
+    (void)co_await store_.Delete(op_, std::span(&items[i]->wanted->log, 1), items[i]->subscription->incarnation);
+  }
+}
+
+Task<Result<std::int64_t>> Takeover::FirstOffset(const Item& item, const KafkaPartition& partition) const {
+  const std::optional<std::int64_t> age_ms = rules_->reset_age_ms;
+  if (!age_ms || item.wanted->partition >= item.subscription->first_partitions)
+    co_return partition.range().start.value();
+  if (*age_ms == 0) co_return partition.limit().value();
+  SharedPool::Lease turn(context_.fetch.searches, request_.session().client);
+  LS_CO_TRY(co_await turn.Grow(op_, 1));
+  const std::int64_t since_ms = std::max<std::int64_t>(ToMillis(context_.runtime.clock.Wall()) - *age_ms, 0);
+  LS_CO_ASSIGN(const std::optional<TimedOffset> found, co_await partition.FindTime(op_, since_ms));
+  co_return (found ? std::min(found->offset, partition.limit()) : partition.limit()).value();
+}
+
+// The start is stored before any record is delivered, so that `latest` is resolved only once.
+Task<bool> Takeover::Take(Item& item, const KafkaPartition& partition) {
+  const ShareRecord* const stored = item.stored.Of(item.subscription->incarnation);
+  ShareRecord record = stored != nullptr ? *stored : ShareRecord{.incarnation = item.subscription->incarnation};
+  record.holder = item.share->holder();
+  Status status = partition.status();
+  if (status.ok() && stored == nullptr) {
+    const Result<std::int64_t> start = co_await FirstOffset(item, partition);
+    status = start.status();
+    if (start.ok()) record.start = *start;
+  }
+  if (!status.ok()) {
+    Fail(item, FetchError(status, INT16_MAX));
+    co_return false;
+  }
+  ++context_.writes;
+  const Result<std::int64_t> version = co_await store_.Write(op_, item.wanted->log, record, item.stored.version);
+  if (version.ok()) {
+    item.share->Begin(record, *version, rules_);
+    item.wanted->slot->checked = true;
+  } else {
+    const ErrorCode error = NoteWriteFailure(context_, item.share->name(), version.status());
+    // Java would take a timeout for a fatal error.
+    Fail(item, error == ErrorCode::kRequestTimedOut ? ErrorCode::kKafkaStorageError : error);
+  }
+  co_return !item.stored.version;
+}
+
+}  // namespace
+
+Task<void> TakeShares(ShareContext& context, HeldShares& shares, RequestContext& request, ShareSession& session,
+                      std::span<WantedShare* const> wanted) {
+  Takeover takeover(context, request, session);
+  for (WantedShare* const one : wanted) {
+    ShareName name{session.group, session.digest, one->topic, one->partition, one->log};
+    HeldShares::Joined joined = shares.Join(std::move(name), session.payer, session.owner, session.waker);
+    one->slot->share = std::move(joined.share);
+    one->slot->checked = false;
+    if (one->slot->share == nullptr) {
+      one->error = ErrorCode::kKafkaStorageError;
+    } else if (joined.created || one->slot->share->incarnation()) {
+      takeover.Add(*one, joined.created);
+    }
+  }
+  co_await takeover.Run();
+}
+
+}  // namespace lakestream::server::shares
