@@ -95,6 +95,7 @@ struct Plan {
   int producers = 0;  ///< Kafka clients of the whole cluster, as are the next three
   int consumers = 0;
   int committers = 0;
+  int workers = 0;  ///< of a share group
   int tellers = 0;    ///< transactional producers; with any, consumers read only committed records
   int zones = 0;      ///< that the gateways are spread over
   int catalogers = 0;    ///< where there are some, appends go to the catalog's logs too

@@ -121,6 +121,11 @@ Task<void> Cluster::RunKeyWorkloads() {
 Task<void> Cluster::RunWorkloads() {
   co_await CreateKafkaTopic(AddClient("admin"));
   const Plan& plan = world_.plan();
+  if (plan.workers > 0) co_await PrepareQueue(AddClient("queue admin"));
+  for (int i = 0; i < plan.workers; ++i) {
+    const std::string name = fmt::format("worker-{}", i);
+    Spawn(name, RunWorker(AddClient(name), i, i % plan.logs));
+  }
   for (int i = 0; i < plan.producers; ++i) {
     const std::string name = fmt::format("producer-{}", i);
     Spawn(name, RunIdempotentProducer(AddClient(name), i, i % plan.logs));
@@ -177,6 +182,7 @@ void Cluster::ReadEverything() {
                                         : ReadPartition(reader, partition, history.final_records));
     if (!AwaitTasks("at the end")) return;
   }
+  if (plan.workers > 0) Spawn("last worker", DrainQueue(AddClient("last worker")));
   std::set<std::string> groups;
   for (const OffsetCall& call : history.offset_calls) groups.insert(call.group);
   for (const std::string& group : groups) Spawn(group, FetchOffset(AddClient("reader of " + group), group));

@@ -66,6 +66,20 @@ struct ConsumerPosition {
   std::int64_t records = 0;
 };
 
+/// What a worker of the share group did with a record.
+struct ShareEvent {
+  enum class Kind : std::uint8_t {
+    kDelivered,
+    kAccepting,  ///< it has sent the acknowledgement
+    kConfirmed,  ///< of accepting or rejecting
+    kDeadLetter,
+  };
+  Kind kind = Kind::kDelivered;
+  std::int32_t partition = 0;
+  std::int64_t offset = 0;
+  std::size_t asked_after = 0;  ///< of a delivery: how many events there were when its request was sent
+};
+
 /// What the Kafka clients of a run saw.
 struct KafkaHistory {
   struct Line {
@@ -80,6 +94,8 @@ struct KafkaHistory {
   std::vector<Transfer> transfers;
   std::vector<ResumePoint> resume_points;
   std::vector<ConsumerPosition> positions;
+  std::vector<ShareEvent> share_events;
+  bool shares_from_earliest = false;
   std::vector<std::string> fatal_errors;  ///< that would stop a real producer
   std::vector<Line> trace;
   KeyHistory keys;

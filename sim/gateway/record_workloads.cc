@@ -175,14 +175,10 @@ Task<bool> FetchOnce(KafkaClient& client, std::int32_t partition, std::int64_t& 
   co_return next >= data.high_watermark;
 }
 
-}  // namespace
-
-Task<void> CreateKafkaTopic(KafkaClient& client) {
+Task<void> CreateTopicOf(KafkaClient& client, wire::CreateTopicsRequest::CreatableTopic topic) {
   wire::CreateTopicsRequest request;
-  wire::CreateTopicsRequest::CreatableTopic& topic = request.topics.emplace_back();
-  topic.name = kKafkaTopic;
-  topic.num_partitions = client.world().plan().logs;
-  topic.replication_factor = 1;
+  request.topics.push_back(std::move(topic));
+  request.topics.front().replication_factor = 1;
   while (true) {
     co_await client.Pause();
     wire::CreateTopicsResponse response;
@@ -192,6 +188,18 @@ Task<void> CreateKafkaTopic(KafkaClient& client) {
     client.Note(fmt::format("creates the topic: error {}", static_cast<int>(error)));
     if (error == wire::ErrorCode::kNone || error == wire::ErrorCode::kTopicAlreadyExists) co_return;
   }
+}
+
+}  // namespace
+
+Task<void> CreateKafkaTopic(KafkaClient& client) {
+  return CreateTopicOf(client, {.name = kKafkaTopic, .num_partitions = client.world().plan().logs});
+}
+
+Task<void> CreateDeadLetterTopic(KafkaClient& client, std::string name) {
+  return CreateTopicOf(
+      client,
+      {.name = std::move(name), .num_partitions = 1, .configs = {{"errors.deadletterqueue.group.enable", "true"}}});
 }
 
 Task<void> RunIdempotentProducer(KafkaClient& client, int producer, std::int32_t partition) {

@@ -11,6 +11,8 @@
 namespace lakestream::sim {
 
 Task<void> CreateKafkaTopic(KafkaClient& client);
+/// With one partition.
+Task<void> CreateDeadLetterTopic(KafkaClient& client, std::string name);
 
 /// Pipelines up to five batches, and retries each until it is acknowledged.
 Task<void> RunIdempotentProducer(KafkaClient& client, int producer, std::int32_t partition);
@@ -30,5 +32,12 @@ Task<void> FetchOffset(KafkaClient& client, std::string group);
 Task<void> RunTeller(KafkaClient& client, int teller);
 /// Retries until the stable offset of the teller's group is in the history.
 Task<void> FetchResumePoint(KafkaClient& client, int teller);
+
+/// Sets the share group's configs, and creates its topic for dead letters.
+Task<void> PrepareQueue(KafkaClient& client);
+/// Accepts, releases, rejects and abandons records of a partition. It keeps to a gateway until that fails it.
+Task<void> RunWorker(KafkaClient& client, int worker, std::int32_t partition);
+/// Accepts records until the share group has no lag, and then adds the dead letters to the history.
+Task<void> DrainQueue(KafkaClient& client);
 
 }  // namespace lakestream::sim

@@ -153,6 +153,13 @@ enum class Rule : std::uint8_t {
   kTrimmedIsReclaimed,
   kCandidateKeepsItsTime,
   kRangeClosesForWhatItPins,
+  // Share groups.
+  kShareHolderIsConfirmed,
+  kAcknowledgementWaitsForItsWrite,
+  kDeadLetterPrecedesDone,
+  kLocksAreStoredAsAvailable,
+  kOnlyReturnedRecordsAreAcquired,
+  kQueueReadsCommitted,
   // Staging.
   kPackedBeforeDeleted,
   kPackWaitsForItsCommits,

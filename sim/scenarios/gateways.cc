@@ -76,7 +76,22 @@ void FillInZones(Plan& plan, Random& random) {
   plan.zones = 3;
 }
 
+void FillQueues(Plan& plan, Random& random) {
+  FillGateways(plan, random);
+  plan.workers = 6;
+  plan.producers = 2;
+  plan.tellers = static_cast<int>(random.Below(2));
+  plan.operations = 250;
+  plan.time = seconds(90);
+  plan.chaos.sessions = 4;
+  plan.metadata.apply_late = 300;
+  // What the producers assume.
+  plan.metadata.max_late = milliseconds(900);
+  if (random.Below(3) == 0) plan.zones = 2;
+}
+
 const ScenarioRegistration kRegistered[] = {
+    ScenarioRegistration({"gateway_queues", "a share group's workers acknowledge while partitions move", FillQueues}),
     ScenarioRegistration({"gateway_producers", "idempotent producers retry while partitions move", FillProducers}),
     ScenarioRegistration({"gateway_commits", "consumers commit offsets while coordinators change", FillCommits}),
     ScenarioRegistration(
