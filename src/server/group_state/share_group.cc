@@ -106,33 +106,30 @@ void ShareGroup::NextEpoch(Step& step) {
   Assign();
 }
 
-// Members with the same subscription divide its partitions, or share them evenly if there are fewer. The result
+// Topics with the same subscribers are divided among those, or shared evenly if they have fewer partitions. The result
 // depends only on the stored state, so it need not be stored.
 void ShareGroup::Assign() {
-  std::map<std::string_view, const ShareTopics::value_type*> by_name;
-  for (const auto& entry : state_.topics) {
-    if (entry.second.assigned_partitions > 0) by_name[entry.second.name] = &entry;
-  }
-  const auto by_topics = [](const ShareMember* a, const ShareMember* b) { return a->topics < b->topics; };
-  std::map<const ShareMember*, std::vector<ShareMember*>, decltype(by_topics)> alike(by_topics);
+  std::vector<ShareMember*> all;
+  std::map<std::string_view, std::vector<std::size_t>> subscribers;
   for (auto& [id, member] : state_.members) {
     member.assigned = PartitionList();
-    alike[&member].push_back(&member);
+    for (const std::string& name : member.topics) subscribers[name].push_back(all.size());
+    all.push_back(&member);
   }
-  for (const auto& [first, members] : alike) {
-    PartitionList partitions;
-    for (const std::string& name : first->topics) {
-      const auto found = by_name.find(name);
-      if (found == by_name.end()) continue;
-      const auto& [id, topic] = *found->second;
-      for (std::int32_t index = 0; index < topic.assigned_partitions; ++index) partitions.push_back({id, index});
-    }
+  std::map<std::vector<std::size_t>, PartitionList> by_subscribers;
+  for (const auto& [id, topic] : state_.topics) {
+    const auto found = subscribers.find(topic.name);
+    if (found == subscribers.end()) continue;
+    PartitionList& partitions = by_subscribers[found->second];
+    for (std::int32_t index = 0; index < topic.assigned_partitions; ++index) partitions.push_back({id, index});
+  }
+  for (const auto& [members, partitions] : by_subscribers) {
     if (partitions.empty()) continue;
-    std::ranges::sort(partitions);
     for (std::size_t i = 0; i < std::max(members.size(), partitions.size()); ++i) {
-      members[i % members.size()]->assigned.push_back(partitions[i % partitions.size()]);
+      all[members[i % members.size()]]->assigned.push_back(partitions[i % partitions.size()]);
     }
   }
+  for (ShareMember* const member : all) std::ranges::sort(member->assigned);
 }
 
 void ShareGroup::Tick(Step& step) {

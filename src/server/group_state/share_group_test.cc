@@ -23,9 +23,10 @@ class ShareGroupTest : public testing::Test, protected TopicLookup {
     topics_[name] = {Uuid{{id}}, partitions};
     ++generation_;
   }
-  wire::ShareGroupHeartbeatResponse Beat(const std::string& member, std::int32_t epoch) {
+  wire::ShareGroupHeartbeatResponse Beat(const std::string& member, std::int32_t epoch,
+                                         const std::vector<std::string>& topics = {"a", "b"}) {
     wire::ShareGroupHeartbeatRequest request{"g", member, epoch};
-    if (epoch == 0) request.subscribed_topic_names = {"a", "b"};
+    if (epoch == 0) request.subscribed_topic_names = topics;
     Step step{config_, now_};
     wire::ShareGroupHeartbeatResponse response;
     group_.WithShare(step, [&](ShareGroup& share) { response = share.Heartbeat(step, request, {}, *this, ++random_); });
@@ -61,6 +62,16 @@ TEST_F(ShareGroupTest, EveryMemberHasWorkAndEveryPartitionAMember) {
     EXPECT_EQ(sharers.size(), 7U);
     for (const auto& [partition, count] : sharers) EXPECT_LE(count, (members + 6) / 7);
   }
+}
+
+TEST_F(ShareGroupTest, DifferentSubscriptionsDoNotMultiplyTheAssignment) {
+  SetTopic("a", 1, 1000);
+  for (std::uint8_t i = 0; i < 10; ++i) {
+    const std::string own = "own" + std::to_string(i);
+    SetTopic(own, static_cast<std::uint8_t>(2 + i), 1);
+    Beat(own, 0, {"a", own});
+  }
+  for (const auto& [id, member] : state().members) EXPECT_EQ(member.assigned.size(), 101U);
 }
 
 TEST_F(ShareGroupTest, AJoinIsOneWrite) {
