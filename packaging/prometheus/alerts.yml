@@ -133,6 +133,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A consumer group's lag exceeds 10,000 records and keeps growing.
+      - alert: LakestreamDeadLettersFailing
+        expr: increase(lakestream_gateway_share_dead_letter_failures_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A share group cannot write its dead letters, and will stop. The gateway's log says why.
       - alert: LakestreamTransactionStuck
         expr: lakestream_gateway_transaction_oldest_age_seconds > 1200
         for: 5m

@@ -163,6 +163,14 @@ tests:
         exp_samples: [{value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'lakestream_gateway_share_dead_letter_failures_total', values: 0 3x20 9+6x50}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamDeadLettersFailing", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'lakestream_gateway_transaction_oldest_age_seconds', values: 0+60x70}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 10m}
