@@ -209,6 +209,9 @@ void Settings::CheckCombinations() {
   if (Int("group.consumer.heartbeat.interval.ms") >= Int("group.consumer.session.timeout.ms")) {
     Fail(BadSetting("group.consumer.heartbeat.interval.ms", "must be less than group.consumer.session.timeout.ms"));
   }
+  if (Int("group.share.heartbeat.interval.ms") >= Int("group.share.session.timeout.ms")) {
+    Fail(BadSetting("group.share.heartbeat.interval.ms", "must be less than group.share.session.timeout.ms"));
+  }
   for (const auto& [name, value] : given_) {
     // No error, because earlier releases started with any value. It admits nobody.
     const Status parsed = name.ends_with("sasl.jaas.config") ? ParseJaasUsers(value, "PLAIN").status() : OkStatus();
