@@ -57,9 +57,11 @@ int RunUpgrade(Environment& environment, const UpgradeOptions& options) {
 void DefineUpgrade(Command& root) {
   Command& command = root.Subcommand("upgrade", "Enable low-latency writes or leader epochs in an older deployment");
   command.Details(
-      "Raises the layout of the metadata in LMDB or PostgreSQL, so that small writes can be staged there. Earlier "
-      "releases cannot open the deployment afterwards. Stop all its processes and take a backup first. It is safe to "
-      "interrupt and to repeat. See docs/guides/upgrading.md.");
+      "Raises the layout of the metadata in LMDB or PostgreSQL, so that small writes can be staged there. Builds "
+      "before 0.2.0 cannot open the deployment afterwards. Stop all its processes and take a backup first. It is safe "
+      "to "
+      "interrupt and to repeat. See docs/reference/earlier-releases.md, and docs/guides/upgrading.md for "
+      "--leader-epochs.");
   command.Examples("  lakestream upgrade\n  lakestream upgrade --leader-epochs --deployment lake.toml\n");
   UpgradeOptions& options = command.Runs(RunUpgrade);
   command.Flag("--leader-epochs", &options.leader_epochs,
