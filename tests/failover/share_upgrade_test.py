@@ -1,5 +1,6 @@
 """Share groups beside a gateway of f9424c6a, which does not know them."""
 
+import re
 import sys
 import unittest
 from pathlib import Path
@@ -22,19 +23,18 @@ class ShareUpgradeDeep(DurabilityTestCase):
 
     def stored(self):
         keys = self.server.run("inspect", "meta", "--keys", "").stdout.splitlines()
-        return [key for key in keys if "share" in key or "config" in key]
+        return [key for key in keys if re.search(r"/share-|/group-configs/|/groups/\w+/s\w{64}", key)]
 
     def test_share_groups_are_refused_while_it_is_a_member(self):
         old = self.earlier()
         producing.await_cluster([self.server, old])
-        groups = [self.unique("g") for _ in range(20)]
-        for group in groups:
+        errors = set()
+        for group in map(self.unique, "g" * 20):
             join = {"group_id": group, "member_id": "m", "subscribed_topic_names": [self.topic]}
-            self.assertNotEqual(self.admin.call("ShareGroupHeartbeat", 1, **join).error_code, 0)
+            errors.add(self.admin.call("ShareGroupHeartbeat", 1, **join).error_code)
             topics = [{"topic_name": self.topic, "partitions": [{}]}]
-            self.assertNotEqual(
-                self.admin.call("AlterShareGroupOffsets", 0, group_id=group, topics=topics).error_code, 0
-            )
+            errors.add(self.admin.call("AlterShareGroupOffsets", 0, group_id=group, topics=topics).error_code)
+        self.assertEqual(errors - set(gm.RETRIABLE), {gm.UNSUPPORTED_VERSION})
         self.assertEqual((self.admin.groups(), self.share_keys()), ({}, []))
         old.stop()
         wait_until(lambda: self.stranger().heartbeat().error_code == 0)
@@ -44,6 +44,7 @@ class ShareUpgradeDeep(DurabilityTestCase):
         self.half_done()
         self.server.stop()
         before, old = self.stored(), self.earlier()
+        self.assertEqual(len(before), 3)
         admin = self.connect(old)
         self.assertEqual(admin.groups(), {})
         self.assertEqual(admin.delete_group(self.group), gm.GROUP_NOT_FOUND)
@@ -62,7 +63,7 @@ class ShareUpgradeDeep(DurabilityTestCase):
         self.assert_half_done()
         self.assert_healthy()
 
-    def test_a_consumer_group_that_it_creates_with_the_same_id_does_not_erase_the_progress(self):
+    def test_a_consumer_group_that_it_creates_with_the_same_id_only_hides_the_progress(self):
         self.half_done()
         self.server.stop()
         old = self.earlier()
@@ -70,6 +71,10 @@ class ShareUpgradeDeep(DurabilityTestCase):
         wait_until(lambda: gm.commit(admin, self.group, {(self.topic, 0): 1}) == [0])
         old.stop()
         self.admin = self.connect(self.server.start())
+        self.assertEqual(self.admin.describe(self.group).error_code, gm.GROUP_NOT_FOUND)
+        listed = self.admin.call("ListGroups", 5).groups
+        self.assertEqual([(group.group_id, group.group_type) for group in listed], [(self.group, "classic")])
+        self.assertEqual(self.admin.delete_group(self.group), 0)
         self.assert_half_done()
 
     def test_it_can_delete_a_topic_that_a_share_group_reads(self):

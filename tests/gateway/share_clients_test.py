@@ -27,11 +27,11 @@ class Librdkafka:
         self.close = self._consumer.close
 
     def poll(self):
-        messages = {message.offset(): message for message in self._consumer.poll(0.2)}
-        assert not (errors := [message.error() for message in messages.values() if message.error()]), errors
-        self._messages |= messages
-        self.values += [message.value() for message in messages.values()]
-        return {offset: message.delivery_count() for offset, message in messages.items()}
+        messages = list(self._consumer.poll(0.2))
+        assert not (errors := [message.error() for message in messages if message.error()]), errors
+        self._messages |= {message.offset(): message for message in messages}
+        self.values += [message.value() for message in messages]
+        return {message.offset(): message.delivery_count() for message in messages}
 
     def acknowledge(self, offset, kind):
         self._consumer.acknowledge(self._messages[offset], confluent_kafka.AcknowledgeType(kind))
@@ -105,10 +105,11 @@ class ShareLibrdkafka(ConsumersTestCase):
         topic = self.dead_letter_topic(configs={sm.DELIVERY_LIMIT: 2, sm.COPY_RECORD: "true"})
         self.produce(4)
         consumer = self.consumer(EXPLICIT)
-        for count, kinds in enumerate(({0: ACCEPT, 1: RELEASE, 2: REJECT, 3: RELEASE}, {1: ACCEPT, 3: RELEASE}), 1):
-            self.assertEqual(wait_until(consumer.poll), counted(kinds, count))
-            for offset, kind in kinds.items():
-                consumer.acknowledge(offset, kind)
+        # By offset and delivery count.
+        plan = {(0, 1): ACCEPT, (1, 1): RELEASE, (2, 1): REJECT, (3, 1): RELEASE, (1, 2): ACCEPT, (3, 2): RELEASE}
+        while plan:
+            for offset, count in wait_until(consumer.poll).items():
+                consumer.acknowledge(offset, plan.pop((offset, count)))
             self.assertEqual(consumer.commit(), [])
         self.assertEqual(sorted(letter.value for letter in self.dead_letters(topic, 2)), [b"2", b"3"])
         self.await_progress(4, 0)
@@ -131,6 +132,20 @@ class ShareLibrdkafka(ConsumersTestCase):
             producer.send(self.topic, value, value)
             end()
         self.assertEqual(self.collect(self.consumer(), 4), [b"first", b"first", b"last", b"last"])
+
+
+class ShareLibrdkafkaGaps(ConsumersTestCase):
+    def test_a_compacted_topic_is_finished(self):
+        self.new_queue(configs={"cleanup.policy": "compact"})
+        self.configure({sm.LOCK_LIMIT: 100})
+        for batch in range(4):
+            self.produce(200, keys=[b"%d" % batch if n == 50 * batch else b"again" for n in range(200)])
+        self.produce(1, keys=[b"last"])
+        self.server.run("compact", "--keys", "--now")
+        expected = [b"0", b"250", b"500", b"750", b"799", b"800"]
+        wait_until(lambda: producing.values(self.admin, self.topic) == expected)
+        self.assertEqual(self.collect(self.consumer(), len(expected)), expected)
+        self.await_progress(801, 0)
 
 
 class JavaTestCase(ConsumersTestCase):
@@ -174,13 +189,18 @@ class ShareJava(JavaTestCase, ShareLibrdkafka):
         self.await_progress(1, 0)
 
     def test_a_late_acknowledgement_is_reported(self):
-        self.configure({sm.LOCK_MS: 1000})
-        self.produce(1)
-        consumer = self.consumer(EXPLICIT)
+        self.configure({sm.LOCK_MS: 1000, sm.DELIVERY_LIMIT: 10})
+        self.produce(2)
+        consumer, other = self.consumer(EXPLICIT), self.member()
         wait_until(consumer.poll)
-        self.assertEqual(self.member().take(), {0: 2})
-        consumer.acknowledge(0, ACCEPT)
+        wait_until(lambda: other.poll() and other.acknowledge((1, 1, ACCEPT)) == 0)
+        for offset in (0, 1):
+            consumer.acknowledge(offset, ACCEPT)
         self.assertEqual(consumer.commit(), ["InvalidRecordStateException"])
+
+
+class ShareJavaGapsDeep(JavaTestCase, ShareLibrdkafkaGaps):
+    pass
 
 
 class ShareLibrdkafkaMovesDeep(ConsumersTestCase):

@@ -42,8 +42,10 @@ class DurabilityTestCase(QueueTestCase):
         self.assertEqual([f for f in findings if "share" in str(f) or f["kind"].startswith("foreign")], [])
 
     def metric(self, name):
-        """The sum over all labels."""
-        return sum(value for sample, value in self.server.metrics().items() if sample.partition("{")[0] == name)
+        return producing.metric(self.server, f"share_{name}")
+
+    def counted_as(self, event):
+        return self.metric(f'records_total{{event="{event}"}}')
 
 
 class ShareRestarts(DurabilityTestCase):
@@ -149,7 +151,8 @@ class ShareGaps(DurabilityTestCase):
             wait_until(
                 lambda m=member, got=got, mode=mode: got.update(m.poll(share_acquire_mode=mode)) or kept[-1] in got
             )
-            self.assertEqual(got, counted(kept))
+            # As in Kafka, the offsets that are missing within a batch may be acquired, and clients report them as gaps.
+            self.assertEqual({offset: got.get(offset) for offset in kept}, counted(kept))
             self.assertEqual(member.acknowledge(*runs(got)), 0)
             self.assertEqual(self.progress(), (len(history), 0))
 
@@ -172,9 +175,11 @@ class ShareGaps(DurabilityTestCase):
         self.assertEqual(self.admin.delete_records(self.topic, 13), (0, 13))
         self.assertEqual(self.progress()[1], 7)
         self.assertEqual(member.take(), counted(range(13, 20)))
-        wait_until(lambda: self.metric(sm.REMOVED_METRIC))
-        self.assertEqual(self.metric(sm.REMOVED_METRIC), 8)
-        self.assertRegex(self.server.log(), rf"(?m)^(?=.*\b{self.group}\b)(?=.*\b{self.topic}\b).*\b8\b")
+        wait_until(lambda: self.counted_as("removed"))
+        self.assertEqual(self.counted_as("removed"), 8)
+        self.assertRegex(
+            self.server.log(), rf"(?m)^(?=.*has missed records)(?=.*\b{self.group}\b)(?=.*\b{self.topic}\b).*\b8\b"
+        )
 
     def test_aborted_records_stay_hidden_after_a_restart(self):
         self.configure(sm.READ_COMMITTED)
@@ -197,21 +202,26 @@ class ShareGaps(DurabilityTestCase):
 
 
 class ShareLateDeadLetters(DurabilityTestCase):
-    def reject_one_of_three(self, topic, value=b"0"):
+    def reject_one_of_three(self, topic):
         self.configure({sm.DEAD_LETTERS: topic, sm.COPY_RECORD: "true"})
-        self.admin.produce(self.topic, [value, b"1", b"2"])
+        self.produce(3)
         member = self.member()
         member.take()
         self.assertEqual(member.acknowledge((0, 2, REJECT, ACCEPT, ACCEPT)), 0)
-        wait_until(lambda: self.metric(sm.DEAD_LETTER_FAILURES_METRIC))
+        wait_until(lambda: self.metric("dead_letter_failures_total"))
+        wait_until(
+            lambda: "cannot write dead letters" in self.server.log() and self.metric("dead_letters_waiting") == 1
+        )
         self.assertEqual(self.progress()[0], 0)
         self.produce(1)
         self.assertEqual(member.collect(1), [b"3"], "the queue goes on, and the rejected record does not return")
         return member
 
-    def assert_arrives(self, topic, value=b"0"):
-        self.assertEqual([letter.value for letter in self.dead_letters(topic, 1)], [value])
+    def assert_arrives(self, topic):
+        self.assertEqual([letter.value for letter in self.dead_letters(topic, 1)], [b"0"])
         self.await_progress(4, 0)
+        wait_until(lambda: self.metric("dead_letters_waiting") == 0)
+        self.assertEqual(json.loads(self.server.run("group", "list", "--json").stdout)[0]["dead_letters"], 1)
 
     def test_a_missing_topic_is_awaited_across_a_kill(self):
         self.reject_one_of_three("dlq.late")
@@ -226,26 +236,31 @@ class ShareLateDeadLetters(DurabilityTestCase):
         self.assertEqual(self.admin.configure("dlq.closed", sm.TAKES_DEAD_LETTERS, kind=2), 0)
         self.assert_arrives("dlq.closed")
 
+    def test_waiting_letters_follow_the_groups_config(self):
+        self.reject_one_of_three("dlq.misspelled")
+        self.assert_arrives(self.dead_letter_topic())
+
     def test_a_topic_needs_the_prefix(self):
         self.create("payments", 1, sm.TAKES_DEAD_LETTERS)
-        if self.admin.configure(self.group, {sm.DEAD_LETTERS: "payments"}) != sm.INVALID_CONFIG:
-            self.reject_one_of_three("payments")
-            self.assert_arrives(self.dead_letter_topic())
-        self.assertEqual(producing.values(self.admin, "payments"), [])
+        self.assertEqual(self.admin.configure(self.group, {sm.DEAD_LETTERS: "payments"}), sm.INVALID_CONFIG)
 
-    def test_a_letter_that_is_too_large_waits_for_a_higher_limit(self):
+    def test_a_copy_that_is_too_large_has_only_the_headers(self):
         self.create("dlq.small", 1, sm.TAKES_DEAD_LETTERS | {"max.message.bytes": "2000"})
-        value = b"".join(numbers(0, 5000))
-        self.reject_one_of_three("dlq.small", value)
-        self.assertEqual(self.admin.configure("dlq.small", {"max.message.bytes": 100_000}, kind=2), 0)
-        self.assert_arrives("dlq.small", value)
+        self.configure({sm.DEAD_LETTERS: "dlq.small", sm.COPY_RECORD: "true"})
+        values = [b"".join(numbers(0, 5000)), *numbers(1, 50)]
+        self.admin.produce(self.topic, values)
+        self.member().collect(51, kind=REJECT)
+        letters = self.dead_letters("dlq.small", 51)
+        self.assertEqual(sm.source_offsets(letters), list(range(51)))
+        self.assertEqual([letter.value for letter in letters], [None, *values[1:]])
 
     def test_records_that_are_archived_without_a_letter_are_counted(self):
         self.configure({sm.DELIVERY_LIMIT: 2})
         self.produce(3)
         self.member().drain(RELEASE)
         self.await_progress(3, 0)
-        self.assertEqual(self.metric(sm.ARCHIVED_METRIC), 3)
+        events = {"delivered": 6, "accepted": 0, "discarded": 3, "dead_lettered": 0}
+        self.assertEqual({event: self.counted_as(event) for event in events}, events)
 
 
 class ShareOperations(DurabilityTestCase):
@@ -286,6 +301,16 @@ class ShareOperations(DurabilityTestCase):
         for path, data in objects.items():
             path.write_bytes(data)
         self.assertEqual(member.take(), counted([0, 1]))
+
+    def test_the_metrics_show_lag_members_and_dead_letters(self):
+        self.dead_letter_topic()
+        self.half_done()
+        self.await_progress(3, 5)
+        self.restart()
+        labels = f'{{group="{self.group}",topic="{self.topic}"}}'
+        expected = {f"group_lag_records{labels}": 5, f"share_group_dead_letters{labels}": 1}
+        expected[f'share_group_members{{group="{self.group}"}}'] = 1
+        wait_until(lambda: all(self.server.metrics().get(f"lakestream_gateway_{k}") == v for k, v in expected.items()))
 
     def test_the_command_lists_describes_and_deletes_a_share_group(self):
         self.half_done()

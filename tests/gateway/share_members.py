@@ -7,12 +7,13 @@ import time
 import uuid
 
 from accounts import error_codes
-from apache_kafka import ApacheKafka
 from group_members import RETRIABLE
 from harness import GatewayTest, wait_until
 from kafka_calls import Client
 from producing import read_all
 from transacting import delivered
+
+from apache_kafka import ApacheKafka  # isort: skip
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 BATCH_MODE, RECORD_LIMIT = 0, 1
@@ -36,10 +37,6 @@ LOCK_MS, DELIVERY_LIMIT = "share.record.lock.duration.ms", "share.delivery.count
 LOCK_LIMIT, READ_COMMITTED = "share.partition.max.record.locks", {"share.isolation.level": "read_committed"}
 DEAD_LETTERS, COPY_RECORD = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable"
 TAKES_DEAD_LETTERS = {"errors.deadletterqueue.group.enable": "true"}
-
-REMOVED_METRIC = "lakestream_kafka_share_removed_records_total"
-ARCHIVED_METRIC = "lakestream_kafka_share_archived_records_total"
-DEAD_LETTER_FAILURES_METRIC = "lakestream_kafka_share_dead_letter_failures_total"
 
 
 def numbers(first, count):

@@ -224,6 +224,8 @@ class ShareAcknowledgements(QueueTestCase):
 
 
 class ShareDelivery(QueueTestCase):
+    isolating_limits = (2, 3, 5, 10)
+
     def attempts(self, member):
         """Releases whatever it gets. Returns the size and the delivery count of each fetch."""
         result, got = [], member.take()
@@ -323,7 +325,7 @@ class ShareDelivery(QueueTestCase):
             self.await_progress(8, 0)
 
     def test_one_bad_record_does_not_exhaust_its_neighbors(self):
-        for limit in (3, 5, 10):
+        for limit in self.isolating_limits:
             self.new_queue()
             self.configure({sm.DELIVERY_LIMIT: limit})
             self.produce(8, batches=2)
@@ -476,6 +478,7 @@ class ShareDeadLetters(QueueTestCase):
 class ShareWireOnKafkaDeep(
     sm.KafkaTestCase, ShareSessions, ShareAcknowledgements, ShareDelivery, ShareStart, ShareDeadLetters
 ):
+    isolating_limits = (3, 5, 10)
     # Apache Kafka 4.4 lets the fetch wait after a release, and stalls behind the aborted records.
     test_a_waiting_fetch_is_woken = test_aborted_records_do_not_fill_the_lock_limit = None
 

@@ -1,0 +1,39 @@
+"""A share group in the console."""
+
+import unittest
+
+from console_case import Api, BrowserTestCase
+
+import share_members as sm  # isort: skip
+
+
+class ShareGroupPages(sm.QueueTestCase, BrowserTestCase):
+    def test_lag_dead_letters_reset_and_deletion(self):
+        self.dead_letter_topic()
+        self.produce(10)
+        member = self.member()
+        member.take()
+        self.assertEqual(member.acknowledge((0, 1, sm.REJECT), (2, 2, sm.ACCEPT), (5, 6, sm.ACCEPT)), 0)
+        self.await_progress(3, 5)
+        self.show(self.server, "groups", "Dead letters")
+        for number, text in enumerate((self.group, "Stable", "share", "1", "5", "2"), 1):
+            self.expect_column(number, [text])
+        self.show(self.server, "group", "share protocol", "written so far", member.id, group=self.group)
+        described = Api(self.server)("group", group=self.group, limit=10)
+        self.assertEqual([(row["offset"], row["lag"]) for row in described["partitions"]], [(3, 5)])
+
+        member.leave()
+        self.browser.expect("No consumer is running")
+        self.browser.click("Reset offsets")
+        self.browser.fill(target="offset", offset=1)
+        self.browser.click("Reset")
+        self.browser.expect("Reset 1 partition")
+        self.assertEqual(self.progress(), (1, 9))
+        self.browser.click("Delete group")
+        self.browser.click("Delete")
+        self.browser.expect("No consumer groups")
+        self.assertEqual(self.admin.groups(), {})
+
+
+if __name__ == "__main__":
+    unittest.main()
