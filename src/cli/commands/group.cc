@@ -80,7 +80,6 @@ class GroupReader {
       }
     }
     std::ranges::sort(ids);
-    ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
     return ids;
   }
 

@@ -43,7 +43,8 @@ KeyRange MembershipRange(int slot) {
   return {SlotPartition(slot), MembershipPrefix(slot) + "0", MembershipPrefix(slot) + "t"};
 }
 
-// Requires: `record` is a result of ReadMembership.
+std::string DigestInKey(const std::string& key) { return key.substr(key.find_last_of("/s") + 1); }
+
 std::int32_t MembershipNumber(const GroupKey& key, const MetadataRecord& record) {
   return record.key == RecordKey(key, kShareGroupRecord) ? kShareGroupRecord : kMembershipRecord;
 }
@@ -205,6 +206,20 @@ Task<Result<StoredGroup>> GroupStore::Load(OpContext context, GroupKey key, cons
 Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::string cursor, int limit,
                                              const GroupReadAccount& account) const {
   LS_CO_ASSIGN(ScanPage page, co_await ReadPage(context, slot, MembershipRange(slot), cursor, limit, account.user));
+  std::vector<ReadRequest> hiding;
+  for (const MetadataRecord& record : page.records) {
+    const GroupKey key{slot, DigestInKey(record.key)};
+    if (MembershipNumber(key, record) != kShareGroupRecord) continue;
+    hiding.push_back({SlotPartition(slot), RecordKey(key, kMembershipRecord)});
+  }
+  if (!hiding.empty()) {
+    LS_CO_ASSIGN(const std::vector<ReadAnswer> others, co_await metadata_.Read(context, std::move(hiding)));
+    for (const ReadAnswer& other : others) {
+      if (!other) continue;
+      const std::string hidden = RecordKey({slot, DigestInKey(other->key)}, kShareGroupRecord);
+      std::erase_if(page.records, [&hidden](const MetadataRecord& record) { return record.key == hidden; });
+    }
+  }
   GroupListPage listed;
   listed.next = std::move(page.next);
   const Decoder add = [&listed](const MetadataRecord& record) {
@@ -228,7 +243,7 @@ Task<Result<std::vector<GroupKey>>> GroupStore::ListKeys(OpContext context, int 
   std::set<std::string> digests;
   for (std::optional<std::string> cursor = ""; cursor;) {
     LS_CO_ASSIGN(KeyPage page, co_await metadata_.List(context, range, *cursor, kKeysPerPage));
-    for (const std::string& key : page.keys) digests.insert(key.substr(key.find_last_of("/s") + 1));
+    for (const std::string& key : page.keys) digests.insert(DigestInKey(key));
     cursor = std::move(page.next);
   }
   std::vector<GroupKey> keys;

@@ -187,7 +187,8 @@ void ShareCall::ListItems(const wire::ShareFetchRequest& request) {
     for (const auto& partition : topic.partitions) {
       const TopicPartition at{topic.topic_id, partition.partition_index};
       if (request.share_session_epoch == kOpeningEpoch) outcomes_[at];
-      if (!session_->Add(at)) outcomes_[at].error = ErrorCode::kKafkaStorageError;
+      const ErrorCode error = session_->Add(at) ? Resolve(at).error : ErrorCode::kKafkaStorageError;
+      if (error != ErrorCode::kNone) outcomes_[at].error = error;
     }
   }
   for (const auto& topic : request.forgotten_topics_data) {
