@@ -2,8 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include <random>
 #include <set>
+
+#include "runtime/random.h"
 
 namespace lakestream::server::shares {
 namespace {
@@ -11,6 +12,18 @@ namespace {
 using namespace std::chrono_literals;
 using Acquired = std::vector<AcquiredRange>;
 using enum AckType;
+
+class SeededDice final : public Random {
+ public:
+  explicit SeededDice(std::uint64_t seed) : state_(seed) {}
+  std::uint64_t Next() override {
+    state_ = (state_ * 6364136223846793005U) + 1442695040888963407U;
+    return state_ ^ (state_ >> 33U);
+  }
+
+ private:
+  std::uint64_t state_;
+};
 
 class SharePartitionTest : public testing::Test {
  protected:
@@ -149,33 +162,33 @@ TEST_F(SharePartitionTest, EachRecordIsFinishedExactlyOnce) {
   rules_->max_locks = 40;
   rules_->dead_letter_topic = "dlq.a";
   for (unsigned seed = 1; seed <= 50; ++seed) {
-    std::mt19937 random(seed);
+    SeededDice random(seed);
     partition_ = std::make_unique<SharePartition>(ShareRecord(), rules_);
     std::map<std::int64_t, Owner> locks;
     std::set<std::int64_t> finished;
     const std::int64_t batch = 1 + (seed % 7);
     for (int step = 0; std::ssize(finished) < kRecords; ++step) {
       ASSERT_LT(step, 100'000) << "seed " << seed;
-      const Owner owner = 1 + (random() % 3);
-      const auto wanted = static_cast<std::int64_t>(1 + (random() % 20));
-      for (const AcquiredRange& range : Fetch(owner, kRecords, batch, {wanted, random() % 2 == 0})) {
+      const Owner owner = 1 + random.Below(3);
+      const auto wanted = static_cast<std::int64_t>(1 + random.Below(20));
+      for (const AcquiredRange& range : Fetch(owner, kRecords, batch, {wanted, random.Below(2) == 0})) {
         ASSERT_LE(range.deliveries, rules_->delivery_limit);
         for (std::int64_t offset = range.first; offset <= range.last; ++offset) {
           ASSERT_TRUE(!finished.contains(offset) && locks.emplace(offset, owner).second) << "seed " << seed;
         }
       }
       std::erase_if(locks, [&](const auto& lock) {
-        if (lock.second != owner || random() % 3 == 0) return false;
-        const auto type = static_cast<AckType>(1 + (random() % 4));
+        if (lock.second != owner || random.Below(3) == 0) return false;
+        const auto type = static_cast<AckType>(1 + random.Below(4));
         EXPECT_EQ(Ack(owner, lock.first, lock.first, {type}), ErrorCode::kNone);
         if (type == kAccept) finished.insert(lock.first);
         return type != kRenew;
       });
-      if (random() % 20 == 0) {
+      if (random.Below(20) == 0) {
         Restart();
         locks.clear();
       }
-      const std::vector<DeadLetter> letters = partition_->DeadLetters(random() % 4);
+      const std::vector<DeadLetter> letters = partition_->DeadLetters(random.Below(4));
       for (const DeadLetter& letter : letters) ASSERT_TRUE(finished.insert(letter.offset).second);
       partition_->FinishDeadLetters(letters, true);
     }
