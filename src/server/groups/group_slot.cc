@@ -89,6 +89,7 @@ struct GroupSlot::Round {
   std::shared_ptr<Event> wake;
   OpContext sleep;
   RecordWrites writes;
+  bool deletes = false;
   std::string user;
   OffsetsTopic::Changes offsets;
   std::vector<std::pair<Ticket, Outcome>> replies;
@@ -332,6 +333,7 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
         if (entry.versions.contains(record)) round.writes[record] = std::nullopt;
       }
       const std::int32_t record = group.share() != nullptr ? kShareGroupRecord : kMembershipRecord;
+      round.deletes = !group.exists();
       if (group.exists()) round.writes[record] = EncodeGroupBody(entry.id, group);
     }
     for (const std::int32_t number : group.offsets().TakeDirty()) {
@@ -380,7 +382,9 @@ bool GroupSlot::FinishRound(Entry& entry, Round& round, const Status& written) {
   for (auto& [ticket, outcome] : round.replies) {
     if (const auto node = entry.waiting.extract(ticket)) node.mapped().Set(std::move(outcome));
   }
-  if (entry.evicted) Drop(entry, ErrorCode::kNone);
+  // The deleted group may have hidden a share group, which the next request loads.
+  const bool gone = round.deletes && !entry.dirty() && entry.group.NextDeadline() == kNever;
+  if (entry.evicted || gone) Drop(entry, ErrorCode::kNone);
   Account(entry);
   return true;
 }
