@@ -36,7 +36,7 @@ def consume(driver: load.Driver, broker: load.Broker, topic: str, records: int, 
         before = broker.cpu_seconds()
         output = driver.run(
             f"ShareConsumerPerformance --bootstrap-server {broker.address} --topic {topic} --group {group} "
-            f"--num-records {records} --threads {consumers} --timeout 60000 --hide-header"
+            f"--num-records {records} --threads {consumers} --timeout 600000 --hide-header"
         )
         cpu = broker.cpu_seconds() - before
         lag = sum(p.lag for each in admin.share_offsets(group).topics for p in each.partitions)
@@ -203,7 +203,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("shapes", nargs="*", help=f"of {', '.join(shapes)} (default: all)")
     parser.add_argument("--rounds", type=int, default=5, help="for throughput")
-    parser.add_argument("--records", type=int, default=1_000_000, help="for throughput")
+    parser.add_argument("--records", type=int, default=400_000, help="for throughput")
     parser.add_argument("--seconds", type=float, default=30, help="for idle")
     parser.add_argument("--acknowledgements", type=int, default=10_000_000, help="for growth")
     options = parser.parse_args()

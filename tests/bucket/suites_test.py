@@ -61,6 +61,15 @@ class TransactionStateDeep(BucketTestCase, transactions_test.TransactionState):
     test_a_producer_that_outlives_a_restore_cannot_commit_half_a_transaction = None
 
 
+class ShareTakeover(BucketTestCase, share_durability_test.DurabilityTestCase):
+    def test_another_machine_continues_the_queue(self):
+        self.half_done()
+        self.server.kill()
+        self.server = self.start(machine="b")
+        self.admin = self.connect()
+        self.assert_half_done()
+
+
 class ShareRestartsDeep(BucketTestCase, share_durability_test.ShareRestarts):
     pass
 

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import producing
 import share_members as sm
-import transacting
 from apache_kafka import java_command, run_tool
 from harness import wait_until
 from share_members import ACCEPT, REJECT, RELEASE, RENEW, QueueTestCase, counted, numbers
@@ -126,11 +125,9 @@ class ShareLibrdkafka(ConsumersTestCase):
 
     def test_read_committed(self):
         self.configure(sm.READ_COMMITTED)
-        producer = transacting.Producer(self.connect(), self.group)
-        for value, end in ((b"first", producer.commit), (b"aborted", producer.abort), (b"last", producer.commit)):
-            wait_until(lambda: transacting.describe(self.admin, self.group).transaction_state[:7] != "Prepare")
-            producer.send(self.topic, value, value)
-            end()
+        producer = self.producer()
+        for value in (b"first", b"aborted", b"last"):
+            self.transact(producer, [value] * 2, value != b"aborted")
         self.assertEqual(self.collect(self.consumer(), 4), [b"first", b"first", b"last", b"last"])
 
 

@@ -10,10 +10,12 @@ import transacting
 import wire
 from accounts import error_codes
 from group_members import GROUP_NOT_FOUND, INVALID_REQUEST
-from harness import wait_until
+from harness import oxia_deployment, wait_until
 from keyed_records import last_batch, survivors, workload, write
 from share_members import ACCEPT, REJECT, RELEASE, QueueTestCase, counted, numbers, partitions_of, runs
 from share_workers import Workers
+
+from oxia_server import Oxia  # isort: skip
 
 LATEST = {"share.auto.offset.reset": "latest"}
 
@@ -135,6 +137,12 @@ class ShareRestarts(DurabilityTestCase):
         workers.await_progress()
         workers.finish(self.admin)
         self.assert_healthy()
+
+
+class ShareRestartsOnOxiaDeep(ShareRestarts):
+    def start(self):
+        deployment = oxia_deployment(self.tmp, self.enterContext(Oxia(2)))
+        return super().start({"broker.session.timeout.ms": 4000}, deployment=deployment)
 
 
 class ShareGaps(DurabilityTestCase):

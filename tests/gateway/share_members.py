@@ -11,7 +11,7 @@ from group_members import RETRIABLE
 from harness import GatewayTest, wait_until
 from kafka_calls import Client
 from producing import read_all
-from transacting import delivered
+from transacting import Producer, delivered, describe
 
 from apache_kafka import ApacheKafka  # isort: skip
 
@@ -275,6 +275,17 @@ class QueueTestCase(GatewayTest):
         end = self.admin.call("ListOffsets", 6, replica_id=-1, topics=topics).topics[0].partitions[0].offset
         for i in range(batches):
             self.admin.produce(self.topic, numbers(end + i * count, count), [partition], **batch)
+
+    def producer(self):
+        """A transactional producer. Apache Kafka loads its coordinator in the background."""
+        when_loaded(lambda: describe(self.admin, self.group))
+        return Producer(self.connect(), self.group)
+
+    def transact(self, producer, values, commit):
+        """Returns once the transaction is complete, which in Apache Kafka is after the response."""
+        producer.send(self.topic, *values)
+        self.assertEqual(producer.end(commit), 0)
+        wait_until(lambda: not describe(self.admin, producer.name).transaction_state.startswith("Prepare"))
 
     def stranger(self, connection=None, group=None, topic=None, **options):
         """A member that has not joined yet."""

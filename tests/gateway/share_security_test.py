@@ -75,7 +75,7 @@ class ShareQuotas(QueueTestCase):
 
 
 class ShareMemory(UsersTestCase):
-    settings = {"group.memory.bytes": 16 * MIB, "group.share.max.share.sessions": 20}
+    settings = {"group.memory.bytes": 16 * MIB, "group.share.max.share.sessions": 20, "group.share.memory.bytes": MIB}
 
     def setUp(self):
         super().setUp()
@@ -94,6 +94,21 @@ class ShareMemory(UsersTestCase):
         errors = [team.call("ShareGroupHeartbeat", 1, group_id=f"large{n}", **join).error_code for n in range(20)]
         self.assertEqual((errors[0], errors[-1]), (0, gm.LOADING))
         self.assertLessEqual(producing.metric(self.server, "group_memory_bytes"), 16 * MIB)
+        self.assert_other_works()
+
+    def test_one_users_locks_leave_room_for_others(self):
+        wide = self.create("wide", 50)
+        self.admin.produce(wide, [b"x"] * 2000, range(50))
+        self.configure(sm.EARLIEST | {sm.LOCK_MS: 60_000}, "busy")
+        member = self.member(self.login("team"), group="busy", topic=wide, partitions=range(50))
+        # Alternating states take the most memory.
+        types = [sm.RELEASE if i % 2 else ACCEPT for i in range(2000)]
+        for _ in range(10):
+            fetched = partitions_of(member.fetch(max_wait_ms=100, max_records=100_000))
+            whole = [index for index, result in fetched.items() if len(sm.acquired(result)) == 2000]
+            member.send("ShareAcknowledge", {index: [(0, 1999, *types)] for index in whole})
+            self.assertEqual(error_codes(member.receive()), set())
+        self.assertGreater(producing.metric(self.server, 'limit_reached_total{limit="share_memory"}'), 0)
         self.assert_other_works()
 
     def test_one_users_sessions_leave_room_for_others(self):

@@ -1,12 +1,10 @@
 """Share sessions, acknowledgements and delivery, one request at a time. The deep tier runs the same on Apache Kafka."""
 
 import select
-import time
 import unittest
 import uuid
 
 import share_members as sm
-import transacting
 from group_members import INVALID_REQUEST, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID
 from harness import wait_until
 from kafka_calls import now_ms
@@ -352,11 +350,9 @@ class ShareDelivery(QueueTestCase):
 
     def transactions(self):
         """Returns a producer whose open transaction follows a committed and an aborted one."""
-        producer = transacting.Producer(self.connect(), self.group)
-        for value, end in ((b"committed", producer.commit), (b"aborted", producer.abort)):
-            producer.send(self.topic, value, value)
-            end()
-            time.sleep(0.2)  # Apache Kafka writes its markers in the background.
+        producer = self.producer()
+        self.transact(producer, [b"committed"] * 2, True)
+        self.transact(producer, [b"aborted"] * 2, False)
         self.admin.produce(self.topic, [b"before"])
         producer.send(self.topic, b"open")
         self.admin.produce(self.topic, [b"after"])
@@ -380,7 +376,7 @@ class ShareDelivery(QueueTestCase):
 
     def test_aborted_records_do_not_fill_the_lock_limit(self):
         self.configure(sm.READ_COMMITTED | {sm.LOCK_LIMIT: 100})
-        producer = transacting.Producer(self.connect(), self.group)
+        producer = self.producer()
         for _ in range(5):
             producer.send(self.topic, *[b"aborted"] * 90)
         producer.abort()

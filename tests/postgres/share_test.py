@@ -99,6 +99,24 @@ class ShareMigration(PostgresTestCase, durability.DurabilityTestCase):
         self.assert_healthy()
 
 
+class ShareDamage(SuiteTestCase, durability.DurabilityTestCase):
+    def test_damaged_progress_is_reported_and_repaired_by_a_reset(self):
+        member = self.half_done()
+        member.heartbeat(member_epoch=sm.LEAVE)
+        self.server.stop()
+        self.pg.sql(f"update {self.schema}.records set value = 'damaged' where position('/share-'::bytea in key) > 0")
+        checked = self.server.run("fsck", check=False)
+        self.assertEqual((checked.returncode, "share-" in checked.stdout), (5, True), checked.stdout)
+        self.admin = self.connect(self.server.start())
+        member = self.member()
+        result = partitions_of(member.fetch(max_wait_ms=500))[0]
+        self.assertEqual((result.error_code, result.acquired_records), (producing.CORRUPT_MESSAGE, []))
+        member.leave()
+        self.assertEqual(partitions_of(self.admin.reset(self.group, self.topic, {0: 3}))[0].error_code, 0)
+        self.assertEqual(self.member().take(), counted(range(3, 10)))
+        self.assert_healthy()
+
+
 class ShareComeAndGo(SuiteTestCase, durability.ShareClusterTestCase):
     def test_under_load(self):
         self.come_and_go(self.pair(), ("kill", "stop"))
