@@ -277,8 +277,9 @@ class QueueTestCase(GatewayTest):
             self.admin.produce(self.topic, numbers(end + i * count, count), [partition], **batch)
 
     def producer(self):
-        """A transactional producer. Apache Kafka loads its coordinator in the background."""
-        when_loaded(lambda: describe(self.admin, self.group))
+        """A transactional producer. Apache Kafka gets its first producer IDs in the background."""
+        identity = {"transactional_id": self.group, "transaction_timeout_ms": 60_000}
+        when_loaded(lambda: self.admin.call("InitProducerId", 4, **identity))
         return Producer(self.connect(), self.group)
 
     def transact(self, producer, values, commit):
