@@ -198,14 +198,32 @@ def growth(options: argparse.Namespace) -> None:
             )
 
 
+def replay(options: argparse.Namespace) -> None:
+    """The same records ten times, so the log and the cache do not grow. But each reset also frees the group's state."""
+    with harness.Gateway() as gateway, sm.Admin(gateway.address) as admin:
+        topic_id = producing.create_topic(admin, "replay")
+        batch, batches = wire.batch([b"x"] * BATCH), options.acknowledgements // 10 // BATCH
+        for _ in range(batches):
+            assert producing.produce(admin, "replay", batch).error_code == 0
+        heap = []
+        for _ in range(10):
+            assert not error_codes(admin.reset("g", "replay", {0: 0}))
+            member = sm.Member(admin, "g", "replay", topic_id).join()
+            work_off(member, batches * BATCH)
+            assert admin.progress("g", "replay") == (batches * BATCH, 0)
+            heap.append(f"{gateway.memory_mib('RssAnon'):.1f}")
+            member.leave()
+        print(f"heap after each pass over {batches * BATCH:,} records: {', '.join(heap)} MiB", flush=True)
+
+
 def main() -> None:
-    shapes = {shape.__name__: shape for shape in (throughput, idle, growth)}
+    shapes = {shape.__name__: shape for shape in (throughput, idle, growth, replay)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("shapes", nargs="*", help=f"of {', '.join(shapes)} (default: all)")
     parser.add_argument("--rounds", type=int, default=5, help="for throughput")
     parser.add_argument("--records", type=int, default=400_000, help="for throughput")
     parser.add_argument("--seconds", type=float, default=30, help="for idle")
-    parser.add_argument("--acknowledgements", type=int, default=10_000_000, help="for growth")
+    parser.add_argument("--acknowledgements", type=int, default=10_000_000, help="for growth and replay")
     options = parser.parse_args()
     if unknown := set(options.shapes) - shapes.keys():
         sys.exit(f"unknown shapes: {', '.join(sorted(unknown))}")
