@@ -1,8 +1,11 @@
 """Automatic backups copy only what has changed (docs/reference/backup.md)."""
 
+import os
 import re
 import secrets
+import subprocess
 import sys
+import time
 import unittest
 
 import recovery_test as recovery
@@ -120,6 +123,28 @@ class EarlierReleaseDeep(ChangesTestCase):
         gateway = Gateway(settings, lake, env=self.environment)
         gateway.program = earlier_release.program()
         return gateway
+
+    def test_its_restore_takes_an_empty_wal_object_for_a_sign_of_life(self):
+        """It waits for 660 quiet seconds. By its clock, only what is written after the sleep is younger."""
+        copies, objects = self.backups(), set(self.keys("wal"))
+        time.sleep(30)
+        self.await_backup(self.running)
+        self.assertEqual(self.backups(), copies)
+        lake = self.lake(f"lmdb://{self.tmp}/restored", name="restored")
+        command = [earlier_release.program(), "restore", "--latest", "--to", lake]
+        shifted = self.environment | {"LD_PRELOAD": os.environ["LAKESTREAM_CLOCK"], "SHIFT_CLOCK_SECONDS": "630"}
+
+        def restore():
+            return subprocess.run(command, capture_output=True, text=True, timeout=120, env=shifted, check=False)
+
+        refused = restore()
+        self.assertEqual(refused.returncode, 1, refused.stderr)
+        self.assertIn("may still be running", refused.stderr)
+        self.running.kill()
+        for key in set(self.keys("wal")) - objects:
+            self.server.request("DELETE", f"/{self.server.bucket}/{key}")
+        restored = restore()
+        self.assertEqual(restored.returncode, 0, restored.stderr)
 
     def test_both_releases_back_up_and_prune(self):
         self.change(b"first")

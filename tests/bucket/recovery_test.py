@@ -232,8 +232,9 @@ class LostFolder(RecoveryTestCase):
         lake = self.lake()
         gateway = self.serve(lake)
         self.await_backup(gateway)
+        wait_until(lambda: any(re.search(r"/wal/\d{4}/", key) for key in self.keys("wal")), 60)  # a sign of life
         self.lose_folder(gateway)
-        refusal = self.on(lake, "serve", "--listen", "PLAINTEXT://127.0.0.1:0", "--metrics", "127.0.0.1:0", status=5)
+        refusal = self.on(lake, "serve", "--listen", "PLAINTEXT://127.0.0.1:0", "--metrics", "127.0.0.1:0", status=1)
         self.assertIn(f"lakestream salvage --deployment '{lake}'", refusal)
         shim = {
             "LD_PRELOAD": os.environ["LAKESTREAM_CLOCK"],

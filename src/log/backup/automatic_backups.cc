@@ -13,6 +13,7 @@
 #include "format/catalog_records.h"
 #include "log/backup/backup.h"
 #include "log/backup/backup_changes.h"
+#include "log/deployment/sign_of_life.h"
 #include "log/holds/pins.h"
 #include "log/writer/wal_name.h"
 
@@ -153,10 +154,9 @@ Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext co
 /// Stands in for the new backup by which a restore of any release, and the other gateways, would tell that the
 /// deployment is alive: a WAL object without entries.
 Task<Status> NoteUpToDate(Runtime& runtime, Deployment& deployment, OpContext context, std::int64_t checked_ms) {
-  constexpr std::string_view kEmptyWalObject("\0\0\0\4\0\0\0\3", 8);
   const WallTime now = runtime.clock.Wall();
   const std::string name = WalObjectName(now, UuidInOrder(now, runtime.random.Uuid()), false);
-  const BufferChain bytes(Buffer::CopyOf(kEmptyWalObject));
+  const BufferChain bytes(Buffer::CopyOf(kSignOfLifeObject));
   LS_CO_TRY(co_await deployment.wal().Put(context, name, bytes, PutMode::kCreate));
   const std::string key(kBackupCheckKey);
   const Buffer time(std::to_string(checked_ms));

@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "log/deployment/root_witnesses.h"
+#include "log/deployment/sign_of_life.h"
 
 namespace lakestream {
 
@@ -108,13 +109,16 @@ class Creation {
 }  // namespace
 
 Task<Status> CheckRootIsFree(Root& root, OpContext context, std::string own_key) {
-  LS_CO_ASSIGN(const ListPage page, co_await root.unguarded().List(context, "", "", kObjectsInspected));
   std::string marker;
   std::string object;
-  for (const ObjectInfo& info : page.objects) {
-    if (IsWitnessKey(info.key)) continue;
-    std::string& first = IsOwnerMarkerKey(info.key) ? marker : object;
-    if (first.empty() && info.key != own_key) first = info.key;
+  for (std::optional<std::string> after = ""; after && object.empty();) {
+    LS_CO_ASSIGN(ListPage page, co_await root.unguarded().List(context, "", *after, kObjectsInspected));
+    for (const ObjectInfo& info : page.objects) {
+      if (IsWitnessKey(info.key) || IsSignOfLife(info)) continue;
+      std::string& first = IsOwnerMarkerKey(info.key) ? marker : object;
+      if (first.empty() && info.key != own_key) first = info.key;
+    }
+    after = std::move(page.next);
   }
   if (marker.find('/') != std::string::npos) {
     const Status outer = PreconditionFailed("the root contains another deployment's root; choose a separate location");

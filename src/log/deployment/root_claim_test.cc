@@ -6,6 +6,7 @@
 #include <set>
 
 #include "log/deployment/owned_object_store.h"
+#include "log/deployment/sign_of_life.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "objstore/memory/memory_object_store.h"
 #include "runtime/sim/sim_runtime.h"
@@ -113,6 +114,20 @@ Task<Result<std::string>> MarkerAfter(Runtime& runtime, OpContext context, Durat
 
 Task<void> PutInBackground(ObjectStore& store) {
   (void)co_await store.Put(OpContext(), "background", BufferChain(Buffer::CopyOf("x")), PutMode::kCreate);
+}
+
+TEST(RootClaim, SignsOfLifeAreNotDataAndHideNone) {
+  SimScheduler sim(1);
+  Root root(sim.runtime(), StoreUrl(), std::make_unique<MemoryObjectStore>(sim.runtime()), RemoteOptions());
+  const auto put = [&](std::int64_t second, std::string_view bytes) {
+    const std::string name = WalObjectName(WallTimeFromMillis(second * 1000), sim.runtime().random.Uuid(), false);
+    return sim.Run(root.unguarded().Put(OpContext(), name, BufferChain(Buffer::CopyOf(bytes)), PutMode::kCreate));
+  };
+  for (int i = 0; i < 1100; ++i) ASSERT_TRUE(put(i, kSignOfLifeObject).ok());
+  ASSERT_TRUE(sim.Run(root.PutMarker(OpContext(), OwnerMarkerKey("other"), OwnerMarker())).ok());
+  EXPECT_EQ(sim.Run(CheckRootIsFree(root, OpContext(), "")).code(), StatusCode::kPreconditionFailed);
+  ASSERT_TRUE(put(2000, "an object with entries").ok());
+  EXPECT_EQ(sim.Run(CheckRootIsFree(root, OpContext(), "")).code(), StatusCode::kCorrupt);
 }
 
 TEST(OwnerMarker, AWriteDoesNotWaitForAStuckLookup) {
