@@ -134,8 +134,10 @@ class LiveHolder(DamageTestCase):
         (self.tmp / "link").symlink_to(self.machine("b")["TMPDIR"])
         self.on(self.url, "stream", "create", "s", status=1, **self.machine("link"))
         self.assertEqual(self.keys("meta/claims"), [])
-        holder.kill()
-        holder.process = None  # it may have missed its folder, and exited by itself
+        # The holder's path now leads to a folder without its working copy.
+        self.assertEqual(holder.process.wait(60), 1)
+        self.assertIn("the working copy has been deleted", holder.log())
+        holder.process = None
 
 
 class Copies(DamageTestCase):

@@ -373,7 +373,7 @@ TEST_F(StagingTest, AReaderFetchesBlocksOnlyWhereItNeedsMuchOfThem) {
     return counted.Snapshot().of(ObjectOp::kGet);
   };
   EXPECT_LT(read(2).bytes, 3 << 20) << "of 38 MiB";
-  EXPECT_LT(read(1).calls(), 80) << "for 480 members, of which the first in a block is read alone";
+  EXPECT_LT(read(1).calls(), 61) << "for 480 members, of which the first in a block is read alone";
 }
 
 }  // namespace
