@@ -7,8 +7,7 @@ namespace lakestream {
 int ChangeHub::SlotOf(const Partition& partition) { return ShardOf(partition, kSlots); }
 
 std::uint64_t ChangeHub::Hint(int slot) const {
-  const std::lock_guard lock(mutex_);
-  return HintLocked(slot);
+  return changes_[static_cast<std::size_t>(slot)] + shared_[static_cast<std::size_t>(slot % kSharedSlots)].changes;
 }
 
 std::uint64_t ChangeHub::Total() const {
@@ -18,7 +17,7 @@ std::uint64_t ChangeHub::Total() const {
 
 std::shared_ptr<Event> ChangeHub::Watch(int slot, std::uint64_t seen) {
   const std::lock_guard lock(mutex_);
-  if (HintLocked(slot) != seen) return nullptr;
+  if (Hint(slot) != seen) return nullptr;
   std::shared_ptr<Event>& next = SharedOf(slot).waits[slot];
   if (!next) next = std::make_shared<Event>(executor_);
   return next;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -37,18 +38,15 @@ class ChangeHub {
 
  private:
   struct SharedSlot {
-    std::uint64_t changes = 0;
+    std::atomic<std::uint64_t> changes = 0;
     std::unordered_map<int, std::shared_ptr<Event>> waits;  ///< by slot
   };
 
   SharedSlot& SharedOf(int slot) { return shared_[static_cast<std::size_t>(slot % kSharedSlots)]; }
-  std::uint64_t HintLocked(int slot) const {
-    return changes_[static_cast<std::size_t>(slot)] + shared_[static_cast<std::size_t>(slot % kSharedSlots)].changes;
-  }
 
   Executor& executor_;
-  mutable std::mutex mutex_;
-  std::vector<std::uint32_t> changes_;
+  mutable std::mutex mutex_;  ///< is not needed to read a hint, which each poll does for each partition
+  std::vector<std::atomic<std::uint32_t>> changes_;
   std::array<SharedSlot, kSharedSlots> shared_;
   std::uint64_t total_ = 0;
 };

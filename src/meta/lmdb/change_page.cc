@@ -118,7 +118,8 @@ ChangePage::Others ChangePage::AwaitOthers(Duration limit) {
 
 ChangePage::Others ChangePage::PollOthers() {
   const std::uint32_t touches = shared_->touches.load();
-  return polled_.exchange(touches) == touches ? Others() : Collect();
+  // The load keeps the threads of an idle process from contending for the cache line.
+  return polled_.load() == touches || polled_.exchange(touches) == touches ? Others() : Collect();
 }
 
 void ChangePage::Close() {

@@ -15,8 +15,8 @@
 namespace lakestream {
 
 /// Memory that all processes of a store share, in DIR/changes: counters of changes, and a futex for those who wait for
-/// one. A hint, no more: a process that dies between its commit and its count is seen only by RepairUncounted, and what stands in the
-/// file after a crash of the machine means nothing. Thread safety: any thread.
+/// one. A hint, no more: a process that dies between its commit and its count is seen only by RepairUncounted, and what
+/// stands in the file after a crash of the machine means nothing. Thread safety: any thread.
 class ChangePage {
  public:
   /// Makes the file where it is missing. Errors: as ErrnoStatus.

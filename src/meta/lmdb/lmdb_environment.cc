@@ -404,35 +404,34 @@ Result<std::optional<std::uint64_t>> LmdbEnvironment::VerifySnapshot(const OpCon
 }
 
 Task<Status> LmdbEnvironment::CopyTo(OpContext context, std::string file) {
-  auto copy = [self = shared_from_this(), file] { return self->CopySnapshot(file); };
-  for (int round = 0; round < kMaxMapRounds; ++round) {
-    LS_CO_TRY(context.Check(runtime_.Now()));
-    auto copying = RunBlocking(runtime_, copy);
-    LS_CO_ASSIGN(const bool copied, co_await copying);
-    if (copied) co_return OkStatus();
-    LS_CO_TRY(co_await FollowMap(context));
-  }
-  co_return Unavailable("the LMDB map keeps being resized; try again");
+  return ExportSnapshot(std::move(context), [this, file = std::move(file)] { return CopySnapshot(file); });
 }
 
 Task<Status> LmdbEnvironment::ReadRanges(OpContext context, RangeReading read) {
-  auto attempt = [self = shared_from_this(), read = std::move(read)]() -> Result<bool> {
-    {
-      const LmdbMap::ReadScope snapshot(*self->map_);
-      if (snapshot.rc() == MDB_MAP_RESIZED) return false;
-      if (snapshot.rc() != 0) return LmdbError(snapshot.rc(), "the metadata cannot be copied");
-      LS_TRY(ReadLmdbRanges(snapshot.txn(), read));
-    }
-    // As for a whole copy.
+  return ExportSnapshot(std::move(context), [this, read = std::move(read)]() -> Result<bool> {
+    const LmdbMap::ReadScope snapshot(*map_);
+    if (snapshot.rc() == MDB_MAP_RESIZED) return false;
+    if (snapshot.rc() != 0) return LmdbError(snapshot.rc(), "the metadata cannot be copied");
+    LS_TRY(ReadLmdbRanges(snapshot.txn(), read));
+    return true;
+  });
+}
+
+Task<Status> LmdbEnvironment::ExportSnapshot(OpContext context, std::function<Result<bool>()> copy) {
+  auto attempt = [self = shared_from_this(), copy = std::move(copy)]() -> Result<bool> {
+    LS_ASSIGN(const bool copied, copy());
+    if (!copied) return false;
+    // The objects that the copy references must be as durable as the copy.
     if (self->no_sync_) LS_TRY(self->no_sync_->SyncFileSystem());
+    // Looked at last: a store that was moved away meanwhile lacks what others write to the one in its place.
     LS_TRY(self->map_->CheckFile());
     return true;
   };
   for (int round = 0; round < kMaxMapRounds; ++round) {
     LS_CO_TRY(context.Check(runtime_.Now()));
-    auto reading = RunBlocking(runtime_, attempt);
-    LS_CO_ASSIGN(const bool done, co_await reading);
-    if (done) co_return OkStatus();
+    auto copying = RunBlocking(runtime_, attempt);
+    LS_CO_ASSIGN(const bool copied, co_await copying);
+    if (copied) co_return OkStatus();
     LS_CO_TRY(co_await FollowMap(context));
   }
   co_return Unavailable("the LMDB map keeps being resized; try again");
@@ -445,10 +444,6 @@ Result<bool> LmdbEnvironment::CopySnapshot(const std::string& file) {
   if (rc == MDB_MAP_RESIZED) return false;
   if (rc != 0) return LmdbError(rc, "the metadata cannot be copied").With("file", file);
   if (fsync(target.get()) != 0) return ErrnoStatus(errno, "the copy cannot be synced", file);
-  // The objects that the copy references must be as durable as the copy.
-  if (no_sync_) LS_TRY(no_sync_->SyncFileSystem());
-  // Looked at last: a store that was moved away meanwhile lacks what others write to the one in its place.
-  LS_TRY(map_->CheckFile());
   return true;
 }
 

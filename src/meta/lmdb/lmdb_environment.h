@@ -86,6 +86,8 @@ class LmdbEnvironment : public std::enable_shared_from_this<LmdbEnvironment> {
                   std::unique_ptr<SessionLocks> locks, std::shared_ptr<ChangePage> page);
   /// Sets shards_ and staging_; not_found where there is no header yet.
   Status LoadHeader();
+  /// Runs `copy` on the blocking pool, and again after following the map if it returns false.
+  Task<Status> ExportSnapshot(OpContext context, std::function<Result<bool>()> copy);
   /// Blocks. False where the map has to be followed first.
   Result<bool> CopySnapshot(const std::string& file);
   /// Blocks. The sessions of the newest snapshot, with their owners.

@@ -5,7 +5,8 @@
 
 namespace lakestream {
 
-/// Calls `read` with a reader of the transaction's snapshot. Errors also: unimplemented (the store has several shards).
+/// Calls `read` with a reader of the transaction's snapshot. Errors also: unimplemented if the store has several
+/// shards, which only tests create.
 Status ReadLmdbRanges(const LmdbTxn& txn, const RangeReading& read);
 
 }  // namespace lakestream
