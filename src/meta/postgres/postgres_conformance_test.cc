@@ -183,6 +183,25 @@ TEST_P(MetadataStoreConformance, PostgresWritesPassAStagedPutUntilItIsInDoubt) {
   EXPECT_EQ(Keys(kLog, "7", "8").size(), 2U);
 }
 
+TEST_P(MetadataStoreConformance, PostgresLeavesAConnectionToSmallReads) {
+  ASSERT_TRUE(Put(kLog, "small", "v").ok());
+  ASSERT_TRUE(RunSql(runtime(), "alter function @.read set lock_timeout = 0").ok());
+  OpenTransaction blocker(runtime(), "lock table @.staged");
+  const KeyRange staged{StagedPartition(), StagedKey(""), StagedKey("~")};
+  std::vector<std::future<Status>> scans;
+  // More than there are connections, and one after another, so that they share no statement.
+  for (int i = 0; i < 6; ++i) {
+    scans.push_back(
+        std::async(std::launch::async, [&] { return Wait(store().Scan(Context(), staged, "", 1000)).status(); }));
+    blocker.AwaitWaiter();
+    LetTimePass(std::chrono::milliseconds(50));
+  }
+  EXPECT_EQ(ValueOf(kLog, "small"), "v");
+  blocker.End();
+  for (std::future<Status>& scan : scans) EXPECT_TRUE(scan.get().ok());
+  EXPECT_TRUE(RunSql(runtime(), "alter function @.read set lock_timeout = '900ms'").ok());
+}
+
 TEST_P(MetadataStoreConformance, PostgresStopsOtherWritesWhenOnlyAStagedCommitIsMissing) {
   ASSERT_TRUE(Stage(store(), "a").ok());
   ASSERT_TRUE(RunSql(runtime(), "update @.writers set turn = turn - 1, commits = commits - 1 where id > 0").ok());
