@@ -1,6 +1,8 @@
 """Servers and credential sources that differ from the usual ones. Usage: quirks_test.py LAKESTREAM CLASS"""
 
+import base64
 import fcntl
+import hashlib
 import os
 import pathlib
 import re
@@ -113,6 +115,29 @@ class ServerQuirks(QuirkTestCase):
         self.folder += "/versioned"
         self.configure()
         self.assertIn("ExpiredObjectDeleteMarker", self.doctor()["wal.versioning"]["detail"])
+
+        def check(*rules):
+            if rules:
+                body = f"<LifecycleConfiguration>{''.join(rules)}</LifecycleConfiguration>".encode()
+                headers = {"content-md5": base64.b64encode(hashlib.md5(body).digest()).decode()}
+                options = {"query": {"lifecycle": ""}, "headers": headers, "body": body}
+                self.assertEqual(self.server.request("PUT", "/versioned", **options).status, 200)
+            found = self.doctor()["compacted.deleted_objects"]
+            return f"{found['status']}: {found['detail']}"
+
+        def rule(days, condition, status="Enabled"):
+            expiration = f"<NoncurrentDays>{days}</NoncurrentDays>"
+            return (
+                f"<Rule><Status>{status}</Status><Filter>{condition}</Filter>"
+                f"<NoncurrentVersionExpiration>{expiration}</NoncurrentVersionExpiration></Rule>"
+            )
+
+        self.assertRegex(check(), "^warning: .*for ever")
+        month = rule(30, "<Prefix></Prefix>")
+        temporary = f"<Prefix>{self.prefix}/compacted/lakestream-gc/</Prefix>"
+        others = rule(1, "<Prefix>other/</Prefix>"), rule(1, "<Tag><Key>k</Key><Value>v</Value></Tag>")
+        self.assertRegex(check(month, rule(1, temporary, "Disabled"), *others), "^warning: .*for 30 days")
+        self.assertRegex(check(month, rule(1, temporary)), "^ok: ")
 
     def test_a_lost_completion_without_checksums(self):
         self.configure("&checksums=false")

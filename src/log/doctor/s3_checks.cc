@@ -18,7 +18,9 @@ class S3Checks {
       : runtime_(runtime), root_(root), limits_(limits), list_(list) {}
 
   Task<void> Run() {
-    ReportChecksums(co_await Attempt(&s3::ProbeChecksums));
+    const Result<s3::ChecksumSupport> support = co_await Attempt(&s3::ProbeChecksums);
+    ReportChecksums(support);
+    if (support.ok() && support->versioned) co_await CheckDeletedObjects();
     if (limits_.reports_expiry) {
       const Status kept = co_await CheckNotExpiring(root_, Context(), keys_.back());
       if (!kept.ok()) list_.Add("expiry", Health::kWarning, kept.message(), kExpiryRemedy);
@@ -65,6 +67,26 @@ class S3Checks {
     if (support->versioned) {
       list_.Add("versioning", Health::kOk,
                 "on; the bucket needs lifecycle rules with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker");
+    }
+  }
+
+  /// Among them are the temporary copies of records that a sweep writes, which are needed only for minutes.
+  Task<void> CheckDeletedObjects() {
+    const std::string temporary = CollectionProbeName("");
+    auto& store = dynamic_cast<S3ObjectStore&>(root_.backend());
+    const Result<std::optional<std::uint64_t>> days = co_await s3::ReadNoncurrentDays(store, Context(), temporary);
+    if (!days.ok()) {
+      list_.Add("deleted_objects", Health::kSkipped,
+                "cannot read the lifecycle rules: " + std::string(days.status().message()));
+    } else if (*days && **days <= 1) {
+      list_.Add("deleted_objects", Health::kOk, "temporary objects expire a day after their deletion");
+    } else {
+      list_.Add("deleted_objects", Health::kWarning,
+                "the bucket keeps deleted objects " + (*days ? "for " + std::to_string(**days) + " days" : "for ever") +
+                    ", including temporary ones, which in the compacted root are copies of records",
+                "add a lifecycle rule with NoncurrentVersionExpiration after 1 day for the root, or at least for its "
+                "prefix " +
+                    temporary);
     }
   }
 

@@ -95,6 +95,17 @@ Task<Result<bool>> ProbeUploadListing(S3ObjectStore& store, OpContext context, s
   co_return listed;
 }
 
+Task<Result<std::optional<std::uint64_t>>> ReadNoncurrentDays(S3ObjectStore& store, OpContext context,
+                                                              std::string prefix) {
+  S3Client& client = store.client();
+  BucketRequest request("GET", "s3:GetLifecycleConfiguration", "");
+  request.query["lifecycle"] = "";
+  const BucketResponse response = co_await client.Send(std::move(context), std::move(request));
+  if (response.error_code == "NoSuchLifecycleConfiguration") co_return std::optional<std::uint64_t>();
+  LS_CO_TRY(response.status);
+  co_return ParseNoncurrentDays(response.body.text(), client.key_prefix() + prefix);
+}
+
 bool IsSlowListing(const Status& status) { return status.reason() == StatusReason::kSlowListing; }
 
 }  // namespace lakestream::s3

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "objstore/s3/s3_object_store.h"
@@ -23,6 +25,10 @@ Task<Result<bool>> ProbeMultipartUpload(S3ObjectStore& store, OpContext context,
 
 /// Starts, lists and aborts an upload. Returns whether the listing had its start time.
 Task<Result<bool>> ProbeUploadListing(S3ObjectStore& store, OpContext context, std::string key);
+
+/// The days for which a versioned bucket keeps the deleted objects with this prefix; nothing if it keeps them for ever.
+Task<Result<std::optional<std::uint64_t>>> ReadNoncurrentDays(S3ObjectStore& store, OpContext context,
+                                                              std::string prefix);
 
 /// Whether a List ran out of time although the server was returning pages.
 bool IsSlowListing(const Status& status);

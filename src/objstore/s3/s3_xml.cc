@@ -112,6 +112,24 @@ Result<UploadListing> ParseUploadListing(std::string_view xml) {
   return listing;
 }
 
+Result<std::optional<std::uint64_t>> ParseNoncurrentDays(std::string_view xml, std::string_view prefix) {
+  pugi::xml_document document;
+  LS_ASSIGN(const pugi::xml_node root, ParseXmlRoot(document, xml, "LifecycleConfiguration"));
+  std::optional<std::uint64_t> fewest;
+  for (const pugi::xml_node rule : root.children("Rule")) {
+    const pugi::xml_node filter = rule.child("Filter");
+    // A rule with tags or sizes applies only to some objects.
+    const auto narrows = [](pugi::xml_node node) { return std::string_view(node.name()) != "Prefix"; };
+    if (std::string_view(rule.child_value("Status")) != "Enabled" || !filter.find_child(narrows).empty()) continue;
+    if (!prefix.starts_with((filter.empty() ? rule : filter).child_value("Prefix"))) continue;
+    const pugi::xml_node expiration = rule.child("NoncurrentVersionExpiration");
+    if (http::ParseUnsigned(expiration.child_value("NewerNoncurrentVersions")).value_or(0) > 0) continue;
+    const std::optional<std::uint64_t> days = http::ParseUnsigned(expiration.child_value("NoncurrentDays"));
+    if (days) fewest = std::min(*days, fewest.value_or(*days));
+  }
+  return fewest;
+}
+
 Result<PartListing> ParsePartListing(std::string_view xml) {
   pugi::xml_document document;
   LS_ASSIGN(const pugi::xml_node root, ParseXmlRoot(document, xml, "ListPartsResult"));

@@ -45,6 +45,10 @@ struct PartListing {
 };
 Result<PartListing> ParsePartListing(std::string_view xml);
 
+/// The fewest days after which a lifecycle configuration deletes every noncurrent version of the keys with this prefix;
+/// nothing if it never does.
+Result<std::optional<std::uint64_t>> ParseNoncurrentDays(std::string_view xml, std::string_view prefix);
+
 Result<std::string> ParseUploadId(std::string_view xml);
 /// ok for a complete <CompleteMultipartUploadResult>.
 Status ParseCompleteResult(std::string_view xml);
