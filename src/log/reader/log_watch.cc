@@ -36,6 +36,12 @@ MonotonicTime PollTime(MonotonicTime checked_at, Duration age) {
 constexpr Duration kTrustedIdleAge = std::chrono::hours(2);
 constexpr std::int64_t kTrustedPollPhases = 720;
 
+MonotonicTime ReadUntil(const LookupPolicy& policy, MonotonicTime now) { return now + policy.idle_age + kUnusedAge; }
+
+bool IsSilence(const Status& status) {
+  return status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kDeadlineExceeded;
+}
+
 bool SameEnds(const LogEnds& a, const LogEnds& b) {
   const auto start = [](const LogEnds& ends) {
     return ends.log_start->ok() ? **ends.log_start : LogStart{.start = Offset(-1)};
@@ -58,65 +64,91 @@ bool LogWatch::SpansShards(TrackedLogs logs) const {
   return std::ranges::any_of(logs, [&](const TrackedLog* log) { return shard_of(log) != first; });
 }
 
-LogWatch::Entry& LogWatch::UseLocked(LogId log, MonotonicTime now) {
-  Entry& entry = entries_.try_emplace(log, log).first->second;
+void LogWatch::Entry::AddWaiter(const WaiterPtr& waiter) {
+  // A request may name a log many times.
+  if (!waiters.empty() && waiters.back() == waiter) return;
+  if (waiters.size() == waiters.capacity()) {
+    PruneWaiters();
+    waiters.reserve(2 * waiters.size());  // so that pruning takes constant time per waiter
+  }
+  waiters.push_back(waiter);
+}
+
+bool LogWatch::Entry::PruneWaiters() {
+  std::erase_if(waiters, [](const WaiterPtr& waiter) { return waiter->done.load(); });
+  return !waiters.empty();
+}
+
+LogWatch::Entry& LogWatch::Stripe::Use(LogId log, MonotonicTime now) {
+  Entry& entry = entries.try_emplace(log, log).first->second;
   entry.used_at = now;
   return entry;
 }
 
-LogWatch::Entry& LogWatch::UseLocked(const TrackedLog& log, const LookupPolicy& policy, MonotonicTime now) {
-  Entry& entry = UseLocked(log.target.log, now);
+LogWatch::Entry& LogWatch::Stripe::Use(const TrackedLog& log, const LookupPolicy& policy, MonotonicTime now) {
+  Entry& entry = Use(log.target.log, now);
   entry.log_start = entry.log_start || policy.log_start;
-  if (!log.target.bounds.headers_only) {
-    entry.read_until = std::max(entry.read_until, now + policy.idle_age + kUnusedAge);
-    read_until_ = std::max(read_until_, entry.read_until);
-  }
+  if (!log.target.bounds.headers_only) entry.read_until = std::max(entry.read_until, ReadUntil(policy, now));
   return entry;
 }
 
-void LogWatch::ExpireLocked(MonotonicTime now) {
-  if (now < next_expiry_) return;
-  next_expiry_ = now + kUnusedAge / 2;
-  std::erase_if(entries_, [now](const auto& item) {
-    const Entry& entry = item.second;
-    const bool busy = !entry.waiters.empty() || entry.watched || entry.lookup_since;
-    return !busy && entry.used_at + kUnusedAge < now && entry.read_until < now;
-  });
+void LogWatch::NoteReaders(TrackedLogs logs, const LookupPolicy& policy, MonotonicTime now) {
+  if (std::ranges::all_of(logs, [](const TrackedLog* log) { return log->target.bounds.headers_only; })) return;
+  const MonotonicTime until = ReadUntil(policy, now);
+  for (MonotonicTime known = read_until_; known < until;) {
+    if (read_until_.compare_exchange_weak(known, until)) return;
+  }
+}
+
+void LogWatch::Expire(MonotonicTime now) {
+  MonotonicTime due = next_expiry_;
+  if (now < due || !next_expiry_.compare_exchange_strong(due, now + kUnusedAge / 2)) return;
+  for (Stripe& stripe : stripes_) {
+    const MutexLock lock(stripe.mutex);
+    for (auto at = stripe.entries.begin(); at != stripe.entries.end();) {
+      Entry& entry = at->second;
+      const bool busy = entry.PruneWaiters() || entry.watched || entry.lookup_since;
+      const bool unused = !busy && entry.used_at + kUnusedAge < now && entry.read_until < now;
+      at = unused ? stripe.entries.erase(at) : std::next(at);
+    }
+  }
 }
 
 bool LogWatch::HasReaders(LogId log) {
   const MonotonicTime now = runtime_.Now();
-  const MutexLock lock(mutex_);
-  const auto found = entries_.find(log);
-  return found != entries_.end() && now < found->second.read_until;
+  Stripe& stripe = StripeOf(log);
+  const MutexLock lock(stripe.mutex);
+  const auto found = stripe.entries.find(log);
+  return found != stripe.entries.end() && now < found->second.read_until;
 }
 
 bool LogWatch::HasAnyReaders() {
   const MonotonicTime now = runtime_.Now();
-  const MutexLock lock(mutex_);
-  ExpireLocked(now);
-  return now < read_until_;
+  Expire(now);
+  return now < read_until_.load();
 }
 
 void LogWatch::Invalidate(LogId log) {
-  const MutexLock lock(mutex_);
-  if (const auto found = entries_.find(log); found != entries_.end()) found->second.valid_after = last_ticket_;
+  Stripe& stripe = StripeOf(log);
+  const MutexLock lock(stripe.mutex);
+  const auto found = stripe.entries.find(log);
+  if (found != stripe.entries.end()) found->second.valid_after = last_ticket_;
 }
 
-void LogWatch::QueueLookupLocked(Entry& entry, MonotonicTime now) {
-  // The task starts by way of the executor, so whatever is queued until then joins the batch.
-  if (entry.lookup_since || (queued_.empty() && !gate_.Spawn(RunQueuedLookups()))) return;
+void LogWatch::QueueLookup(Entry& entry, MonotonicTime now) {
+  if (entry.lookup_since) return;
   entry.lookup_since = now;
   entry.shard = meta_.ShardIdOf(entry.partition);
+  const MutexLock lock(mutex_);
   Shard& shard = shards_[entry.shard];
   if (shard.logs++ == 0) shard.silent_since = now;
   queued_[entry.shard].push_back(entry.log);
 }
 
-void LogWatch::RemoveWaiter(TrackedLogs logs, const WaiterPtr& waiter) {
-  const MonotonicTime now = runtime_.Now();
+void LogWatch::StartLookups() {
   const MutexLock lock(mutex_);
-  for (const TrackedLog* log : logs) std::erase(UseLocked(log->target.log, now).waiters, waiter);
+  // The task starts by way of the executor, so whatever is queued until then joins the batch.
+  if (!queued_.empty() && !starting_) starting_ = gate_.Spawn(RunQueuedLookups());
 }
 
 MonotonicTime LogWatch::IdlePollTime(const Entry& entry, const LookupPolicy& policy) const {
@@ -141,13 +173,23 @@ bool LogWatch::Accepts(const Call& call, const TrackedLog& log, const Entry& ent
   return !ready || !call.spans_shards || index_.Holds(log.target, ends.last->span.start);
 }
 
-bool LogWatch::ResolveLocked(Call& call, bool retry_failed, MonotonicTime now) {
+bool LogWatch::Resolve(Call& call, bool retry_failed, bool share) {
+  const MonotonicTime now = runtime_.Now();
+  Expire(now);
+  NoteReaders(call.logs, call.policy, now);
   bool remaining = false;
   for (TrackedLog* log : call.logs) {
     if (!log->pending) continue;
-    const Entry& entry = UseLocked(*log, call.policy, now);
+    Stripe& stripe = StripeOf(log->target.log);
+    const MutexLock lock(stripe.mutex);
+    Entry& entry = stripe.Use(*log, call.policy, now);
     log->pending = !Accepts(call, *log, entry, now) || (retry_failed && !entry.batch_status.ok());
     remaining = remaining || log->pending;
+    if (log->pending && share) {
+      if (call.waiter == nullptr) call.waiter = std::make_shared<Waiter>(runtime_.executor, true);
+      QueueLookup(entry, now);
+      entry.AddWaiter(call.waiter);
+    }
     if (log->pending) continue;
     log->ends = entry.status.ok() ? Result<LogEnds>(*entry.ends) : Result<LogEnds>(entry.status);
     if (entry.batch_status.ok()) continue;
@@ -157,11 +199,12 @@ bool LogWatch::ResolveLocked(Call& call, bool retry_failed, MonotonicTime now) {
   return remaining;
 }
 
-MonotonicTime LogWatch::GiveUpTimeLocked(const Call& call) {
+MonotonicTime LogWatch::GiveUpTime(const Call& call) {
   if (!call.spans_shards) return MonotonicTime::max();
+  const MonotonicTime now = runtime_.Now();
   std::set<ShardId> slow;
   for (const TrackedLog* log : call.logs) {
-    if (log->pending) slow.insert(entries_.at(log->target.log).shard);
+    if (log->pending) slow.insert(meta_.ShardIdOf(Partition::OfLog(log->target.log)));
   }
   bool answered = false;
   bool readable = false;
@@ -173,7 +216,10 @@ MonotonicTime LogWatch::GiveUpTimeLocked(const Call& call) {
   MonotonicTime latest = MonotonicTime::min();
   for (const TrackedLog* log : call.logs) {
     if (!log->pending) continue;
-    const Entry& entry = entries_.at(log->target.log);
+    Stripe& stripe = StripeOf(log->target.log);
+    const MutexLock lock(stripe.mutex);
+    const Entry& entry = stripe.Use(log->target.log, now);
+    const MutexLock shards_lock(mutex_);
     const Shard& shard = shards_[entry.shard];
     // A caller comes back for a log that is known to have entries, and a long poll for one that is idle.
     const bool deferrable = entry.ends && entry.status.ok() &&
@@ -188,10 +234,11 @@ MonotonicTime LogWatch::GiveUpTimeLocked(const Call& call) {
 
 void LogWatch::GiveUp(const Call& call) {
   const MonotonicTime now = runtime_.Now();
-  const MutexLock lock(mutex_);
   for (TrackedLog* log : call.logs) {
     if (!std::exchange(log->pending, false)) continue;
-    const Entry& entry = UseLocked(log->target.log, now);
+    Stripe& stripe = StripeOf(log->target.log);
+    const MutexLock lock(stripe.mutex);
+    const Entry& entry = stripe.Use(log->target.log, now);
     const bool idle = call.policy.idle_age > Duration::zero() && entry.ends && entry.status.ok() &&
                       log->target.from == entry.ends->extent.end && (entry.ends->log_start || !call.policy.log_start);
     log->ends = idle ? Result<LogEnds>(*entry.ends) : Result<LogEnds>(SilentShard(entry.log));
@@ -204,31 +251,20 @@ Task<Status> LogWatch::LookUp(OpContext context, TrackedLogs logs, LookupPolicy 
   for (bool first = true, waiting = true;; first = false) {
     // A shared lookup has a timeout of its own.
     const bool alone = (policy.patient && !call.spans_shards) || stop_.stop_requested();
-    std::vector<LogId> own;
-    WaiterPtr waiter;
-    MonotonicTime give_up;
-    {
-      const MonotonicTime now = runtime_.Now();
-      const MutexLock lock(mutex_);
-      ExpireLocked(now);
-      if (!ResolveLocked(call, alone && first, now) || !waiting) break;
-      if (!alone) waiter = std::make_shared<Waiter>(runtime_.executor, true);
-      for (const TrackedLog* log : logs) {
-        if (log->pending && alone) own.push_back(log->target.log);
-        if (!log->pending || alone) continue;
-        Entry& entry = entries_.at(log->target.log);
-        QueueLookupLocked(entry, now);
-        // A request may name a log many times.
-        if (entry.waiters.empty() || entry.waiters.back() != waiter) entry.waiters.push_back(waiter);
-      }
-      if (!alone) give_up = GiveUpTimeLocked(call);
-    }
+    if (!Resolve(call, alone && first, waiting && !alone) || !waiting) break;
     if (alone) {
+      std::vector<LogId> own;
+      for (const TrackedLog* log : logs) {
+        if (log->pending) own.push_back(log->target.log);
+      }
       LS_CO_TRY(co_await RunLookup(context, std::move(own), false));
       continue;
     }
+    const WaiterPtr waiter = std::exchange(call.waiter, nullptr);
+    const MonotonicTime give_up = GiveUpTime(call);
+    StartLookups();
     const Status woken = co_await waiter->event.WaitFor(context.WithDeadline(give_up));
-    RemoveWaiter(logs, waiter);
+    waiter->done = true;
     waiting = woken.ok();
     if (!waiting) LS_CO_TRY(context.Check(runtime_.Now()));
   }
@@ -238,19 +274,29 @@ Task<Status> LogWatch::LookUp(OpContext context, TrackedLogs logs, LookupPolicy 
 
 std::optional<MonotonicTime> LogWatch::Poll(TrackedLogs logs, const LookupPolicy& policy, const WaiterPtr& waiter) {
   const MonotonicTime now = runtime_.Now();
-  MonotonicTime next = PollTime(now, policy.idle_age);
-  const MutexLock lock(mutex_);
+  NoteReaders(logs, policy, now);
+  std::optional<MonotonicTime> next = PollTime(now, policy.idle_age);
+  bool queued = false;
   for (const TrackedLog* log : logs) {
     if (!log->ends.ok()) continue;
-    Entry& entry = UseLocked(*log, policy, now);
-    if (!entry.ends || !entry.status.ok() || !SameEnds(*entry.ends, *log->ends)) return std::nullopt;
-    if (waiter != nullptr && (entry.waiters.empty() || entry.waiters.back() != waiter)) entry.waiters.push_back(waiter);
+    Stripe& stripe = StripeOf(log->target.log);
+    const MutexLock lock(stripe.mutex);
+    Entry& entry = stripe.Use(*log, policy, now);
+    if (!entry.ends || !entry.status.ok() || !SameEnds(*entry.ends, *log->ends)) {
+      next.reset();
+      break;
+    }
+    if (waiter != nullptr) entry.AddWaiter(waiter);
     const std::uint64_t hint = meta_.ChangeHint(entry.partition);
     const MonotonicTime due = IdlePollTime(entry, policy);
-    if (hint != entry.hint || due <= now) QueueLookupLocked(entry, now);
-    if (due > now) next = std::min(next, due);
+    if (hint != entry.hint || due <= now) {
+      QueueLookup(entry, now);
+      queued = true;
+    }
+    if (due > now) next = std::min(*next, due);
     if (!entry.watched) entry.watched = gate_.Spawn(Watch(entry.log, hint));
   }
+  if (queued) StartLookups();
   return next;
 }
 
@@ -266,7 +312,7 @@ Task<Status> LogWatch::AwaitChange(OpContext context, TrackedLogs logs, LookupPo
     status = context.Check(runtime_.Now());
     if (!status.ok()) break;
   }
-  RemoveWaiter(logs, waiter);
+  waiter->done = true;
   co_return status;
 }
 
@@ -275,6 +321,7 @@ Task<void> LogWatch::RunQueuedLookups() {
   {
     const MutexLock lock(mutex_);
     queued.swap(queued_);
+    starting_ = false;
   }
   std::vector<LogId> own;
   for (auto& [shard, logs] : queued) {
@@ -295,18 +342,16 @@ Task<void> LogWatch::RunSharedLookup(std::vector<LogId> logs) {
 
 Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, bool shared) {
   const MonotonicTime began = runtime_.Now();
-  LookupTicket ticket = 0;
+  const LookupTicket ticket = ++last_ticket_;
   std::vector<std::uint64_t> hints;
   hints.reserve(logs.size());
   bool log_start = false;
-  {
-    const MutexLock lock(mutex_);
-    ticket = ++last_ticket_;
-    for (const LogId log : logs) {
-      const Entry& entry = UseLocked(log, began);
-      hints.push_back(meta_.ChangeHint(entry.partition));
-      log_start = log_start || entry.log_start;
-    }
+  for (const LogId log : logs) {
+    Stripe& stripe = StripeOf(log);
+    const MutexLock lock(stripe.mutex);
+    const Entry& entry = stripe.Use(log, began);
+    hints.push_back(meta_.ChangeHint(entry.partition));
+    log_start = log_start || entry.log_start;
   }
   if (log_start) topic_lookups_ += std::ssize(logs);
   const EndsQuery query{.fences = true, .log_start = log_start};
@@ -314,37 +359,46 @@ Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, boo
   // The failure may be due to the caller's context.
   if (!found.ok() && !shared) co_return found.status();
   const Status status = found.status();
-  const bool silent = status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kDeadlineExceeded;
 
   const MonotonicTime now = runtime_.Now();
-  const MutexLock lock(mutex_);
+  std::vector<WaiterPtr> woken;
   for (std::size_t i = 0; i < logs.size(); ++i) {
-    Entry& entry = UseLocked(logs[i], now);
-    if (shared) {
-      entry.lookup_since.reset();
-      Shard& shard = shards_[entry.shard];
-      --shard.logs;
-      if (found.ok()) shard.silent_since = now;
-      shard.failing_until = silent ? now + kFailureMemory : MonotonicTime::min();
-    }
+    Stripe& stripe = StripeOf(logs[i]);
+    const MutexLock lock(stripe.mutex);
+    Entry& entry = stripe.Use(logs[i], now);
+    if (shared) EndSharedLookup(entry, status, now);
     bool changed = false;
     if (ticket > entry.ticket) {
       entry.batch_status = status;
       entry.status = found.ok() ? (*found)[i].status() : status;
-      if (silent) entry.status = SilentShard(entry.log).With("cause", status.message());
+      if (IsSilence(status)) entry.status = SilentShard(entry.log).With("cause", status.message());
       changed = !entry.status.ok() || !entry.ends || !SameEnds(*entry.ends, *(*found)[i]);
       if (entry.status.ok()) entry.ends = *(*found)[i];
       entry.ticket = ticket;
       entry.hint = hints[i];
       entry.checked_at = began;
     }
-    std::erase_if(entry.waiters, [changed](const WaiterPtr& waiter) {
-      if (changed || waiter->any_result) waiter->event.Set();
-      return changed || waiter->any_result;
+    entry.PruneWaiters();
+    std::erase_if(entry.waiters, [changed, &woken](const WaiterPtr& waiter) {
+      if (!changed && !waiter->any_result) return false;
+      if (woken.empty() || woken.back() != waiter) woken.push_back(waiter);
+      return true;
     });
-    if (!entry.waiters.empty() && entry.hint != meta_.ChangeHint(entry.partition)) QueueLookupLocked(entry, now);
+    if (!entry.waiters.empty() && entry.hint != meta_.ChangeHint(entry.partition)) QueueLookup(entry, now);
   }
+  // Only now, so that a call finds the results of all its logs.
+  for (const WaiterPtr& waiter : woken) waiter->event.Set();
+  StartLookups();
   co_return status;
+}
+
+void LogWatch::EndSharedLookup(Entry& entry, const Status& status, MonotonicTime now) {
+  entry.lookup_since.reset();
+  const MutexLock lock(mutex_);
+  Shard& shard = shards_[entry.shard];
+  --shard.logs;
+  if (status.ok()) shard.silent_since = now;
+  shard.failing_until = IsSilence(status) ? now + kFailureMemory : MonotonicTime::min();
 }
 
 Task<void> LogWatch::Watch(LogId log, std::uint64_t hint) {
@@ -355,11 +409,14 @@ Task<void> LogWatch::Watch(LogId log, std::uint64_t hint) {
         co_await meta_.AwaitChange(context.WithDeadline(runtime_.Now() + kWatchTime), partition, hint);
     if (!waited.ok()) (void)co_await SleepFor(runtime_, context, std::chrono::seconds(1));
     hint = meta_.ChangeHint(partition);
-    const MutexLock lock(mutex_);
-    Entry& entry = entries_.at(log);
-    entry.watched = !entry.waiters.empty() && !stop_.stop_requested();
+    Stripe& stripe = StripeOf(log);
+    const MutexLock lock(stripe.mutex);
+    Entry& entry = stripe.entries.at(log);
+    entry.watched = entry.PruneWaiters() && !stop_.stop_requested();
     if (!entry.watched) co_return;
-    if (hint != entry.hint) QueueLookupLocked(entry, runtime_.Now());
+    if (hint == entry.hint) continue;
+    QueueLookup(entry, runtime_.Now());
+    StartLookups();
   }
 }
 

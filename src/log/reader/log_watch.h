@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -22,7 +23,8 @@ class LogIndex;
 
 /// Knows where the logs that this process reads begin and end (docs/adr/0034). A log is looked up again when its change
 /// hint moves, and after a while in case a hint was lost. Calls share the lookups, which are batched by shard, so an
-/// idle long poll makes no store call and a failed shard delays only its own logs. Thread safety: any thread.
+/// idle long poll makes no store call and a failed shard delays only its own logs.
+/// Thread safety: any thread. A call locks one log's stripe at a time, so calls with many logs run in parallel.
 class LogWatch {
  public:
   /// All outlive this.
@@ -60,6 +62,8 @@ class LogWatch {
     Waiter(Executor& executor, bool any) : event(executor), any_result(any) {}
     Event event;
     const bool any_result;  ///< wakes for every lookup, not only for changed ends
+    /// Its call has stopped waiting. It is removed later, which saves the call a pass over its logs.
+    std::atomic<bool> done = false;
   };
   using WaiterPtr = std::shared_ptr<Waiter>;
 
@@ -83,6 +87,18 @@ class LogWatch {
     bool log_start = false;                           ///< some caller needs it
     bool watched = false;
     std::vector<WaiterPtr> waiters;
+
+    void AddWaiter(const WaiterPtr& waiter);
+    /// Removes those that are done, and returns whether any remain.
+    bool PruneWaiters();
+  };
+
+  struct alignas(64) Stripe {
+    Mutex mutex;
+    std::unordered_map<LogId, Entry> entries LS_GUARDED_BY(mutex);
+
+    Entry& Use(LogId log, MonotonicTime now) LS_REQUIRES(mutex);
+    Entry& Use(const TrackedLog& log, const LookupPolicy& policy, MonotonicTime now) LS_REQUIRES(mutex);
   };
 
   struct Shard {
@@ -98,20 +114,23 @@ class LogWatch {
     bool spans_shards = false;
     std::size_t failed = 0;  ///< logs whose store call failed
     Status failure = OkStatus();
+    WaiterPtr waiter = nullptr;  ///< of its pending logs, unless it looks them up alone
   };
 
-  Entry& UseLocked(LogId log, MonotonicTime now) LS_REQUIRES(mutex_);
-  Entry& UseLocked(const TrackedLog& log, const LookupPolicy& policy, MonotonicTime now) LS_REQUIRES(mutex_);
-  void ExpireLocked(MonotonicTime now) LS_REQUIRES(mutex_);
-  void QueueLookupLocked(Entry& entry, MonotonicTime now) LS_REQUIRES(mutex_);
-  void RemoveWaiter(TrackedLogs logs, const WaiterPtr& waiter);
+  Stripe& StripeOf(LogId log) { return stripes_[static_cast<std::uint64_t>(log.value()) % stripes_.size()]; }
+  void NoteReaders(TrackedLogs logs, const LookupPolicy& policy, MonotonicTime now);
+  void Expire(MonotonicTime now);
+  /// Requires: the entry's stripe is locked, and StartLookups follows.
+  void QueueLookup(Entry& entry, MonotonicTime now);
+  void StartLookups();
 
   /// When a lookup that showed nothing to read stops being acceptable.
   MonotonicTime IdlePollTime(const Entry& entry, const LookupPolicy& policy) const;
   bool Accepts(const Call& call, const TrackedLog& log, const Entry& entry, MonotonicTime now) const;
-  /// Resolves the pending logs whose last lookup is acceptable, and returns whether any remain.
-  bool ResolveLocked(Call& call, bool retry_failed, MonotonicTime now) LS_REQUIRES(mutex_);
-  MonotonicTime GiveUpTimeLocked(const Call& call) LS_REQUIRES(mutex_);
+  /// Resolves the pending logs whose last lookup is acceptable, and returns whether any remain. With `share`, it queues
+  /// their lookups and sets the call's waiter.
+  bool Resolve(Call& call, bool retry_failed, bool share);
+  MonotonicTime GiveUpTime(const Call& call);
   void GiveUp(const Call& call);
   /// Adds the waiter and starts the lookups that are due. Returns when to poll next; nothing if a log has changed.
   std::optional<MonotonicTime> Poll(TrackedLogs logs, const LookupPolicy& policy, const WaiterPtr& waiter);
@@ -119,6 +138,8 @@ class LogWatch {
   Task<void> RunQueuedLookups();
   Task<void> RunSharedLookup(std::vector<LogId> logs);
   Task<Status> RunLookup(OpContext context, std::vector<LogId> logs, bool shared);
+  /// Requires: the entry's stripe is locked.
+  void EndSharedLookup(Entry& entry, const Status& status, MonotonicTime now);
   Task<void> Watch(LogId log, std::uint64_t hint);
 
   Runtime& runtime_;
@@ -129,12 +150,13 @@ class LogWatch {
   std::stop_source stop_;
   std::atomic<LookupTicket> last_ticket_ = 0;
   std::atomic<std::int64_t> topic_lookups_ = 0;
-  Mutex mutex_;
-  std::unordered_map<LogId, Entry> entries_ LS_GUARDED_BY(mutex_);
+  std::atomic<MonotonicTime> read_until_ = MonotonicTime::min();
+  std::atomic<MonotonicTime> next_expiry_ = MonotonicTime::min();
+  std::array<Stripe, 61> stripes_;  ///< a prime number, since a topic's log IDs can have any stride
+  Mutex mutex_;                     ///< is locked after a stripe's
   std::map<ShardId, Shard> shards_ LS_GUARDED_BY(mutex_);
   std::map<ShardId, std::vector<LogId>> queued_ LS_GUARDED_BY(mutex_);
-  MonotonicTime read_until_ LS_GUARDED_BY(mutex_) = MonotonicTime::min();
-  MonotonicTime next_expiry_ LS_GUARDED_BY(mutex_) = MonotonicTime::min();
+  bool starting_ LS_GUARDED_BY(mutex_) = false;  ///< a task is about to take `queued_`
   Gate gate_;
 };
 

@@ -1,7 +1,11 @@
 #include <gtest/gtest.h>
 
+#include "base/try.h"
+#include "log/reader/log_watch.h"
 #include "log/reader/testing/reader_world.h"
 #include "runtime/runtime.h"
+#include "runtime/thread_runtime.h"
+#include "runtime/when_all.h"
 
 namespace lakestream::tail_test {
 namespace {
@@ -146,6 +150,61 @@ TEST(ReadOrAwait, NoChangeIsLostBetweenLookAndWait) {
   const auto read = world.sim.Run(AwaitLogOnce(reader, OpContext(), kLog, Offset(0), ReadBounds()));
   EXPECT_EQ(ReaderWorld::Text(read), "0:a ->1");
   EXPECT_LT(world.sim.Now() - start, std::chrono::seconds(1));
+}
+
+/// Follows the logs until each has `end` records. No poll is due meanwhile, so a lost wake-up ends with the deadline.
+Task<Status> FollowEnds(Runtime& runtime, LogWatch& watch, std::vector<ReadTarget> targets, Offset end) {
+  const OpContext context = OpContext().WithDeadline(runtime.Now() + std::chrono::minutes(2));
+  const TrackedLogList list(targets);
+  LookupPolicy policy;
+  policy.since = watch.Now();
+  policy.idle_age = std::chrono::hours(1000);
+  policy.patient = false;
+  while (true) {
+    LS_CO_TRY(co_await watch.LookUp(context, list.logs(), policy));
+    for (TrackedLog* log : list.logs()) {
+      LS_CO_TRY(log->ends.status());
+      log->target.from = log->ends->extent.end;
+    }
+    const auto finished = [end](const TrackedLog* log) { return log->target.from == end; };
+    if (std::ranges::all_of(list.logs(), finished)) co_return OkStatus();
+    LS_CO_TRY(co_await watch.AwaitChange(context, list.logs(), policy, std::stop_token()));
+  }
+}
+
+Task<Status> AppendToEach(MetadataStore& meta, int logs, int rounds) {
+  const EntryIndexValue index = *MakeRawEntryIndex(WalSection{kLog, {WalEntry{0, 1, 1}}}, "o", 1, false);
+  for (int i = 0; i < logs * rounds; ++i) {
+    const LogId log(i % logs);
+    std::vector<SequencedPutRequest> requests;
+    SequencedPutRequest request = {Partition::OfLog(log),           IndexKeyPrefix(log), 1,      1,
+                                   Buffer(EncodeEntryIndex(index)), WriteGuard(),        nullptr};
+    requests.push_back(std::move(request));
+    const auto put = co_await meta.SequencedPut(OpContext(), std::move(requests));
+    LS_CO_TRY(put.front().status());
+  }
+  co_return OkStatus();
+}
+
+TEST(LogWatch, CallsOnManyThreadsMissNoChange) {
+  constexpr int kLogs = 130;
+  constexpr int kRounds = 10;
+  ThreadRuntime threads(ThreadRuntimeOptions{4, 2});
+  Runtime& runtime = threads.runtime();
+  MemoryMetadataStore meta(runtime);
+  MemoryObjectStore objects(runtime);
+  PlainLogHomes homes;
+  LogReader reader(runtime, meta, objects, objects, homes, ReaderOptions());
+  reader.Start();
+  std::vector<Task<Status>> tasks;
+  for (int stride = 1; stride <= 12; ++stride) {
+    std::vector<ReadTarget> targets;
+    for (int log = 0; log < kLogs; log += stride) targets.push_back(ReadTarget{LogId(log), Offset(0), ReadBounds()});
+    tasks.push_back(FollowEnds(runtime, reader.watch(), std::move(targets), Offset(kRounds)));
+  }
+  tasks.push_back(AppendToEach(meta, kLogs, kRounds));
+  for (const Status& status : Wait(WhenAll(runtime, std::move(tasks)))) EXPECT_TRUE(status.ok()) << status.ToString();
+  Wait(reader.Stop());
 }
 
 }  // namespace
