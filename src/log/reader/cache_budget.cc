@@ -29,7 +29,8 @@ CacheBudget::Slot CacheBudget::AddLocked(std::int64_t bytes, std::function<void(
 }
 
 void CacheBudget::TouchLocked(Slot slot) {
-  items_.splice(items_.begin(), slot->ahead ? ahead_ : items_, slot);
+  items_.splice(items_.begin(), ListOf(slot), slot);
+  if (std::exchange(slot->spent, false)) spent_bytes_ -= slot->bytes;
   if (!std::exchange(slot->ahead, false)) return;
   ahead_bytes_ -= slot->bytes;
   bytes_ += slot->bytes;
@@ -40,16 +41,29 @@ void CacheBudget::RetireLocked(Slot slot) {
   items_.splice(items_.end(), items_, slot);
 }
 
+void CacheBudget::SpendLocked(Slot slot) {
+  RetireLocked(slot);
+  if (!spent_limit_) return;
+  spent_.splice(spent_.begin(), items_, slot);
+  slot->spent = true;
+  spent_bytes_ += slot->bytes;
+}
+
 void CacheBudget::DropLocked(Slot slot) {
+  std::list<Item>& list = ListOf(slot);
   const Item item = std::move(*slot);
-  (item.ahead ? ahead_ : items_).erase(slot);
+  list.erase(slot);
+  if (item.spent) spent_bytes_ -= item.bytes;
   (item.ahead ? ahead_bytes_ : bytes_) -= item.bytes;
   item.drop();
 }
 
 void CacheBudget::ShrinkLocked() {
   while (ahead_bytes_ > ahead_limit_) DropLocked(std::prev(ahead_.end()));
-  while (bytes_ > limit_ - std::min(ahead_bytes_, limit_ / 4)) DropLocked(std::prev(items_.end()));
+  while (spent_bytes_ > spent_limit_.value_or(0)) DropLocked(std::prev(spent_.end()));
+  while (bytes_ > limit_ - std::min(ahead_bytes_, limit_ / 4)) {
+    DropLocked(std::prev(spent_.empty() ? items_.end() : spent_.end()));
+  }
 }
 
 }  // namespace lakestream

@@ -4,6 +4,7 @@
 #include <functional>
 #include <list>
 #include <mutex>
+#include <optional>
 
 namespace lakestream {
 
@@ -16,11 +17,14 @@ class CacheBudget {
     std::int64_t bytes = 0;
     std::function<void()> drop;  ///< takes the item out of its cache; called with the mutex held
     bool ahead = false;
+    bool spent = false;
   };
   using Slot = std::list<Item>::iterator;
 
-  /// Limits in bytes, 0 or more.
-  explicit CacheBudget(std::int64_t limit, std::int64_t ahead_limit = 0) : limit_(limit), ahead_limit_(ahead_limit) {}
+  /// Limits in bytes, 0 or more. `spent_limit` is the part of `limit` that spent items may take.
+  explicit CacheBudget(std::int64_t limit, std::int64_t ahead_limit = 0,
+                       std::optional<std::int64_t> spent_limit = std::nullopt)
+      : limit_(limit), ahead_limit_(ahead_limit), spent_limit_(spent_limit) {}
 
   std::mutex& mutex() { return mutex_; }
   std::int64_t limit() const { return limit_; }
@@ -39,6 +43,8 @@ class CacheBudget {
   void TouchLocked(Slot slot);
   /// Marks the item as used and not needed again: it is the next to be dropped.
   void RetireLocked(Slot slot);
+  /// Retires an item that was fetched ahead for one reader, who is done with it.
+  void SpendLocked(Slot slot);
   void NoteHitLocked() { ++hits_; }
   /// Takes the item out of its cache.
   void DropLocked(Slot slot);
@@ -46,13 +52,18 @@ class CacheBudget {
   void ShrinkLocked();
 
  private:
+  std::list<Item>& ListOf(Slot slot) { return slot->ahead ? ahead_ : slot->spent ? spent_ : items_; }
+
   const std::int64_t limit_;
   const std::int64_t ahead_limit_;
+  const std::optional<std::int64_t> spent_limit_;
   mutable std::mutex mutex_;
   std::list<Item> items_;  ///< used last first
   std::list<Item> ahead_;  ///< newest first
+  std::list<Item> spent_;  ///< newest first; used only with a limit of their own
   std::int64_t bytes_ = 0;
   std::int64_t ahead_bytes_ = 0;
+  std::int64_t spent_bytes_ = 0;  ///< part of bytes_
   std::int64_t hits_ = 0;
 };
 

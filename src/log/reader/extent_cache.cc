@@ -102,7 +102,9 @@ ExtentCache::NodePtr ExtentCache::AddLocked(const OpContext& context, const std:
 
 void ExtentCache::TouchLocked(const Node& node) {
   if (!node.slot || !node.read) return;
-  if (node.use != Use::kRepeated && node.read_to_end) {
+  if (node.use == Use::kAhead && node.read_to_end) {
+    budget_.SpendLocked(*node.slot);
+  } else if (node.use == Use::kOnce && node.read_to_end) {
     budget_.RetireLocked(*node.slot);
   } else {
     budget_.TouchLocked(*node.slot);

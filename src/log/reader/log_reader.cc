@@ -68,6 +68,13 @@ Result<LogExtent> ExtentOf(const Result<LogEnds>& ends) {
   return ends->extent;
 }
 
+/// What a sequential reader has passed serves only another one that is close behind. That saves requests to a bucket,
+/// but a disk can read it again for less than the memory is worth.
+std::optional<std::int64_t> SpentLimit(ObjectStore& wal, ObjectStore& compacted, const ReaderOptions& options) {
+  if (!wal.capabilities().keys_are_paths || !compacted.capabilities().keys_are_paths) return std::nullopt;
+  return options.cache_bytes / 8;
+}
+
 }  // namespace
 
 struct LogReader::Impl {
@@ -76,7 +83,7 @@ struct LogReader::Impl {
         meta(m),
         options(o),
         background(std::make_unique<BackgroundTasks>(r)),
-        budget(o.cache_bytes / 4 * 3, o.read_ahead_bytes),
+        budget(o.cache_bytes / 4 * 3, o.read_ahead_bytes, SpentLimit(wal, compacted, o)),
         index(r, m, o),
         objects(r, wal, o, budget, background.get()),
         files(r, compacted, homes, budget, background.get()),

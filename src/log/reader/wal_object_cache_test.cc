@@ -212,6 +212,32 @@ TEST(WalObjectCache, KeepsWithinItsBudgetAndDropsTheOldest) {
   EXPECT_EQ(world.sim.Run(ReadLogOnce(reader, OpContext(), kLog, Offset(0), ReadBounds()))->entries.size(), 10u);
 }
 
+TEST(CacheBudget, SpentItemsHaveALimitAndAreDroppedFirst) {
+  CacheBudget budget(100, 50, 20);
+  std::string dropped;
+  const auto add = [&](char name, std::int64_t bytes, bool spend) {
+    const std::lock_guard lock(budget.mutex());
+    const auto drop = [&dropped, name] { dropped += name; };
+    const auto slot = budget.AddLocked(bytes, drop, spend);
+    if (spend) budget.SpendLocked(slot);
+    budget.ShrinkLocked();
+    return slot;
+  };
+  add('k', 30, false);
+  add('a', 10, true);
+  const auto read_again = add('b', 10, true);
+  add('c', 10, true);
+  EXPECT_EQ(dropped, "a");
+  {
+    const std::lock_guard lock(budget.mutex());
+    budget.TouchLocked(read_again);
+  }
+  add('d', 10, true);
+  add('l', 50, false);
+  EXPECT_EQ(dropped, "ac");
+  EXPECT_EQ(budget.bytes(), 100);
+}
+
 Task<Result<std::int64_t>> ReadAll(LogReader& reader, LogId log, std::int64_t expect) {
   Offset at(0);
   std::int64_t bytes = 0;
