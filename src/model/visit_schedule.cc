@@ -51,6 +51,11 @@ bool VisitSchedule::Visited(LogId log, std::uint64_t digest, std::optional<Monot
   return changed;
 }
 
+bool VisitSchedule::IsNew(LogId log) const {
+  const auto found = logs_.find(log);
+  return found == logs_.end() || !found->second.digest;
+}
+
 void VisitSchedule::IgnoreHints(LogId log, MonotonicTime until) {
   const auto found = logs_.find(log);
   if (found != logs_.end()) found->second.ignore_hints_until = until;

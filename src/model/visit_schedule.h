@@ -37,6 +37,8 @@ class VisitSchedule {
   /// `digest` summarizes what the visit found; returns true if it differs from that of the previous visit. `due`: when
   /// the log needs the next visit even if it does not change.
   bool Visited(LogId log, std::uint64_t digest, std::optional<MonotonicTime> due, MonotonicTime now);
+  /// Whether no visit of the log has had an outcome since it was listed.
+  bool IsNew(LogId log) const;
   /// Hints cause no visit before this time.
   void IgnoreHints(LogId log, MonotonicTime until);
   /// The log is known to have changed, so its next hint counts.

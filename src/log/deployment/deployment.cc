@@ -18,6 +18,7 @@
 #include "log/lease/lease_keeper.h"
 #include "log/reader/staged_object_store.h"
 #include "log/space/disk_guard.h"
+#include "log/space/reserve.h"
 #include "log/staging/pack_store.h"
 #include "log/staging/staging_groups.h"
 #include "meta/metadata_admin.h"
@@ -228,6 +229,7 @@ CompactorOptions Deployment::DefaultCompactorOptions() const {
   if (parts_->stores->urls().compacted.kind == StoreUrl::Kind::kFile) options.min_compression_saving = 1.0 / 3;
   for (const Volume& volume : ReadVolumes(StoreDirectories{"", parts_->stores->urls().compacted.directory(), ""})) {
     options.plan.target_bytes = std::min(options.plan.target_bytes, StepBytesOf(volume));
+    options.sort.scratch_bytes = kMaxBacklog.bytes - options.memory_bytes;  // the reserve has room for no more
   }
   options.plan.defer_shared = true;
   // On a disk, runs would take room that nothing reserves. Another program's collector would not know them.
@@ -256,6 +258,8 @@ CompactorParts Deployment::compactor_parts() {
 RetainerOptions Deployment::DefaultRetainerOptions() const {
   RetainerOptions options;
   options.settle_time = DefaultCompactorOptions().plan.settle_time;
+  // Concurrent visits share their statements.
+  if (!parts_->stores->metadata().capabilities().embedded) options.logs_at_once = 32;
   return options;
 }
 

@@ -12,6 +12,7 @@
 #include "format/entry_index.h"
 #include "format/index_key.h"
 #include "log/catalog/catalog_changes.h"
+#include "log/compactor/compactor.h"
 
 namespace lakestream {
 namespace {
@@ -19,15 +20,20 @@ namespace {
 constexpr Room kMaxFloor{std::int64_t{32} << 20, 128};
 constexpr std::int64_t kFloorDivisor = 16;
 constexpr std::int64_t kMaxStepBytes = std::int64_t{256} << 20;
-/// Compaction spools what does not fit into this much memory.
-constexpr std::int64_t kUnspooledBytes = std::int64_t{128} << 20;
-/// With more logs it sorts, which spools everything unless it fits into half of that.
-constexpr std::int64_t kUnsortedLogs = 16;
 /// A file and a companion for the range and for the last record, and up to two directories.
 constexpr std::int64_t kFilesPerLog = 6;
 constexpr std::int64_t kIndexRecordsPerFile = 1000;
 /// Copies of the pages that are deleted, and the collector's candidate records.
 constexpr std::int64_t kMetadataBytesPerIndexRecord = 256;
+
+/// Compaction spools what does not fit into its memory. With many logs it sorts, which spools everything unless that
+/// fits into one run. Deployment::DefaultCompactorOptions keeps a sort within the greatest amount that is spooled.
+std::int64_t ScratchBytesOf(std::int64_t bytes, std::int64_t logs) {
+  const CompactorOptions options;
+  const bool sorted = std::cmp_greater(logs, options.sort.unsorted_logs) && bytes > options.sort.run_bytes;
+  return std::clamp<std::int64_t>(sorted ? bytes : bytes - options.memory_bytes, 0,
+                                  kMaxBacklog.bytes - options.memory_bytes);
+}
 
 bool HasCompactPolicy(const MetadataRecord& record) {
   if (record.value.text().find("compact") == std::string_view::npos) return false;
@@ -91,9 +97,7 @@ Room ReserveOf(const Volume& volume, const Backlog& backlog) {
   if (volume.store == Volume::Store::kCompacted) {
     const std::int64_t files = std::min(backlog.logs, kMaxBacklog.logs) * kFilesPerLog + records / kIndexRecordsPerFile;
     const std::int64_t block_bytes = std::min<std::int64_t>(volume.block_bytes, 4096);
-    const bool sorted = backlog.logs > kUnsortedLogs && bytes > kUnspooledBytes / 2;
-    reserve.bytes +=
-        bytes + (sorted ? bytes : std::max<std::int64_t>(0, bytes - kUnspooledBytes)) + files * block_bytes;
+    reserve.bytes += bytes + ScratchBytesOf(bytes, backlog.logs) + files * block_bytes;
     if (volume.inodes > 0) reserve.inodes += files;
     // Compaction may use the second floor anyway.
     if (backlog.compacts_by_key) reserve.bytes += std::max<std::int64_t>(0, 2 * StepBytesOf(volume) - floor.bytes);

@@ -53,7 +53,7 @@ TEST(Reserve, HasRoomForTwoStepsOfCompactionByKey) {
 TEST(Reserve, IsBounded) {
   const Backlog huge{std::int64_t{1} << 50, std::int64_t{1} << 40, 1 << 30};
   const Room reserve = ReserveOf(VolumeOf(Volume::Store::kCompacted, 4'000'000, 100'000'000), huge);
-  EXPECT_LT(reserve.bytes, 8800 * kMiB);
+  EXPECT_LT(reserve.bytes, 8700 * kMiB);
   EXPECT_EQ(reserve.inodes, 61'256);
 }
 

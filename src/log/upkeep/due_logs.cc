@@ -89,6 +89,11 @@ void DueLogs::Note(LogId log, std::uint64_t digest, std::optional<std::int64_t> 
   schedule_.Visited(log, digest, due, runtime_.Now());
 }
 
+bool DueLogs::IsNew(LogId log) {
+  const MutexLock lock(mutex_);
+  return schedule_.IsNew(log);
+}
+
 void DueLogs::TrustNextHint(LogId log) {
   const MutexLock lock(mutex_);
   schedule_.TrustNextHint(log);

@@ -36,6 +36,8 @@ class DueLogs {
   void Note(const RetentionOutcome& outcome);
   /// `digest`: as for model::VisitSchedule.
   void Note(LogId log, std::uint64_t digest, std::optional<std::int64_t> due_ms);
+  /// As model::VisitSchedule::IsNew.
+  bool IsNew(LogId log);
   void TrustNextHint(LogId log);
   void MakeDue(LogId log);
 

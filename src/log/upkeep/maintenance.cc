@@ -21,6 +21,7 @@
 #include "log/upkeep/cleaning_job.h"
 #include "log/upkeep/due_logs.h"
 #include "log/upkeep/failing_logs.h"
+#include "log/upkeep/idle_logs.h"
 #include "log/upkeep/idle_scans.h"
 #include "log/upkeep/membership.h"
 #include "log/upkeep/rounds.h"
@@ -53,6 +54,13 @@ constexpr int kLocalCompactionDoublings = 2;
 /// The group of logs that starts at index `from`.
 std::vector<NamedLog> GroupAt(const std::vector<NamedLog>& logs, std::size_t from) {
   return std::vector<NamedLog>(logs.data() + from, logs.data() + std::min(logs.size(), from + LogGroups::kMost));
+}
+
+template <class Outcome>
+void EraseLogsOf(const std::vector<Outcome>& outcomes, std::vector<NamedLog>* logs) {
+  std::set<LogId> done;
+  for (const Outcome& outcome : outcomes) done.insert(outcome.log);
+  std::erase_if(*logs, [&done](const NamedLog& log) { return done.contains(log.log()); });
 }
 
 model::JobPace Every(Duration every) {
@@ -140,6 +148,8 @@ struct Maintenance::Impl {
   Task<Result<model::PassEnd>> Clean(OpContext context, const JobLoop& job);
   Task<Result<model::PassEnd>> Pack(OpContext context, const JobLoop& job);
   void Report(const NamedLog& log, const CompactionOutcome& outcome);
+  Task<void> SkipIdleCompactions(OpContext context, std::vector<NamedLog>* logs);
+  Task<void> SkipIdleRetentions(OpContext context, std::vector<NamedLog>* logs);
   void NoteCollected(const CollectionReport& report, MonotonicTime began);
   Task<Result<model::PassEnd>> Retain(OpContext context, const JobLoop& job);
   Task<Status> RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round, PassTally* tally);
@@ -270,6 +280,31 @@ Task<Status> Maintenance::Impl::StepSweep(OpContext context, CompactionTold told
   co_return swept;
 }
 
+Task<void> Maintenance::Impl::SkipIdleCompactions(OpContext context, std::vector<NamedLog>* logs) {
+  std::vector<LogId> unknown;
+  for (const NamedLog& log : *logs) {
+    if (to_compact.IsNew(log.log()) && !expedited.contains(log.log())) unknown.push_back(log.log());
+  }
+  const std::vector<CompactionOutcome> idle =
+      co_await FindIdleLogs(runtime, meta, std::move(context), std::move(unknown), compactor->options().plan);
+  for (const CompactionOutcome& outcome : idle) to_compact.Note(outcome);
+  EraseLogsOf(idle, logs);
+}
+
+/// Cached rules will do: nothing is trimmed, and a change of the rules makes the logs due.
+Task<void> Maintenance::Impl::SkipIdleRetentions(OpContext context, std::vector<NamedLog>* logs) {
+  std::vector<RetainedLog> unknown;
+  for (const NamedLog& log : *logs) {
+    if (!to_retain.IsNew(log.log())) continue;
+    const Result<model::RetentionRules> rules = model::RetentionRulesOf(log.stream->properties, default_retention);
+    if (rules.ok()) unknown.push_back(RetainedLog{log.log(), *rules});
+  }
+  const std::vector<RetentionOutcome> idle =
+      co_await FindIdleLogs(runtime, meta, std::move(context), std::move(unknown));
+  for (const RetentionOutcome& outcome : idle) to_retain.Note(outcome);
+  EraseLogsOf(idle, logs);
+}
+
 Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
   PassTally tally;
@@ -281,7 +316,8 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const
   Task<Status> refresh = streams.RefreshIfDue(context, to_compact.every(), WarnOfDamage(job));
   const Status listed = co_await refresh;
   const Status surveyed = co_await ExpediteIfDue(context);
-  const DueLogs::Chosen due = to_compact.Choose(streams.streams(), members.CompactionShare(), expedited);
+  DueLogs::Chosen due = to_compact.Choose(streams.streams(), members.CompactionShare(), expedited);
+  co_await SkipIdleCompactions(context, &due.logs);
   CompactionRound round;
   Status passed;
   for (std::size_t from = 0; from < due.logs.size() && passed.ok(); from += LogGroups::kMost) {
@@ -392,6 +428,7 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Retain(OpContext context, const 
   };
   std::map<ShardId, Shard> shards;
   DueLogs::Chosen due = to_retain.Choose(streams.streams(), members.RetentionShare());
+  co_await SkipIdleRetentions(context, &due.logs);
   for (NamedLog& log : due.logs) {
     Shard& shard = shards[meta.ShardIdOf(Partition::OfLog(log.log()))];
     shard.logs.push_back(std::move(log));

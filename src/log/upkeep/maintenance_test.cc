@@ -20,6 +20,9 @@
 #include "log/catalog/catalog_homes.h"
 #include "log/compactor/fail_fast_store.h"
 #include "log/deployment/epoch_guard.h"
+#include "log/trim/log_start.h"
+#include "log/trim/soft_trim.h"
+#include "log/upkeep/idle_logs.h"
 #include "log/writer/testing/append.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "objstore/memory/memory_object_store.h"
@@ -41,6 +44,7 @@ class ObservedStore final : public ForwardingMetadataStore {
     for (const ReadRequest& request : requests) {
       while (failed_shard == ShardIdOf(request.partition)) LS_CO_TRY(co_await SleepFor(runtime_, context, 1s));
     }
+    ++calls;
     records += static_cast<std::int64_t>(requests.size());
     const bool slow = slow_default && !requests.empty() && requests.front().key == kBrokerConfigsKey;
     Result<std::vector<ReadAnswer>> answers = co_await inner().Read(context, std::move(requests));
@@ -55,11 +59,13 @@ class ObservedStore final : public ForwardingMetadataStore {
       LS_CO_TRY(co_await SleepFor(runtime_, context, 1s));
     }
     Result<ScanPage> page = co_await inner().Scan(std::move(context), std::move(range), std::move(cursor), limit);
+    ++calls;
     if (page.ok()) records += std::max<std::int64_t>(1, static_cast<std::int64_t>(page->records.size()));
     co_return page;
   }
   std::uint64_t ChangeHint(const Partition& partition) override { return hints ? inner().ChangeHint(partition) : 0; }
 
+  std::int64_t calls = 0;
   std::int64_t records = 0;
   std::optional<ShardId> failed_shard;
   bool hints = true;
@@ -225,6 +231,84 @@ TEST_F(MaintenanceTest, IdleLogsCostUnder100RecordsPerSecond) {
   Append({logs[1234]});
   Wait(90s);
   EXPECT_TRUE(IsCompacted(logs[1234]));
+}
+
+TEST_F(MaintenanceTest, AStartMakesNoCallsForSingleIdleLogs) {
+  const std::vector<LogId> logs = Create("s", 1000, {{"retention.ms", "604800000"}});
+  Append(std::vector<LogId>(logs.begin(), logs.begin() + 500));
+  Process& earlier = Start();
+  Wait(5min);
+  earlier.stop.request_stop();
+  Wait(1min);
+  Append({logs[1], logs[999]});
+  Wait(2min);
+  Process& process = Start();
+  Wait(5s);
+  EXPECT_TRUE(IsCompacted(logs[1]) && IsCompacted(logs[999]));
+  EXPECT_LT(process.meta.calls, 400);
+}
+
+TEST_F(MaintenanceTest, ALogIsFoundIdleOnlyIfAVisitWouldFindTheSame) {
+  Runtime& runtime = writer_node.runtime();
+  const auto one_in = [&](std::uint64_t n) { return runtime.random.Below(n) == 0; };
+  const std::vector<LogId> logs = Create("s", 600);
+  const auto append_to_some = [&](int times) {
+    for (int i = 0; i < times; ++i) {
+      std::vector<LogId> some;
+      std::ranges::copy_if(logs, std::back_inserter(some), [&](LogId) { return one_in(3); });
+      Append(some);
+      Wait(20min);
+    }
+  };
+  append_to_some(4);
+  Process& process = Start();
+  Wait(5min);
+  process.stop.request_stop();
+  Wait(1min);
+  append_to_some(3);
+  std::vector<RetainedLog> retained;
+  for (const LogId log : logs) {
+    const auto last = sim.Run(meta.Floor(OpContext(), Partition::OfLog(log), LastIndexKey(log)));
+    const bool written = *last && IsIndexKeyOf((*last)->key, log);
+    const auto end = static_cast<std::uint64_t>(written ? IndexKey::Decode((*last)->key)->end.value() : 0);
+    const auto offset = [&] { return Offset(static_cast<std::int64_t>(runtime.random.Below(end))); };
+    if (written && one_in(4)) {
+      ASSERT_TRUE(sim.Run(SoftTrim(runtime, meta, leases, OpContext(), log, offset())).ok());
+    }
+    model::RetentionRules rules;
+    rules.kafka_topic = one_in(2);
+    if (written && rules.kafka_topic && one_in(3)) {
+      ASSERT_TRUE(sim.Run(RaiseLogStart(runtime, meta, OpContext(), log, offset() + 1)).ok());
+    }
+    if (!one_in(4)) rules.ms = ToMillis(30min) * static_cast<std::int64_t>(1 + runtime.random.Below(8));
+    if (one_in(4)) rules.records = 2;
+    retained.push_back(RetainedLog{log, rules});
+  }
+
+  CatalogHomes homes(meta);
+  MemoryScratchSpace scratch;
+  Compactor compactor(CompactorParts{runtime, meta, meta, wal, compacted, leases, homes, scratch}, CompactorOptions());
+  const auto uncompacted = sim.Run(FindIdleLogs(runtime, meta, OpContext(), logs, compactor.options().plan));
+  EXPECT_GT(uncompacted->size(), 300U);
+  EXPECT_LT(uncompacted->size(), logs.size());
+  for (const CompactionOutcome& idle : *uncompacted) {
+    const model::CompactionDecision visited = sim.Run(compactor.Plan(OpContext(), idle.log))->decision;
+    EXPECT_EQ(model::Explain(visited), model::Explain(idle.decision));
+    EXPECT_EQ(visited.look_again_ms, idle.decision.look_again_ms);
+  }
+
+  const auto untrimmed = sim.Run(FindIdleLogs(runtime, meta, OpContext(), retained));
+  EXPECT_GT(untrimmed->size(), 200U);
+  std::map<LogId, RetentionOutcome> visited;
+  Retainer retainer(RetainerParts{runtime, meta, wal, compacted, leases, homes}, RetainerOptions());
+  ASSERT_TRUE(sim.Run(retainer.Pass(OpContext(), retained, [&](const auto& one) { visited[one.log] = one; })).ok());
+  for (const RetentionOutcome& idle : *untrimmed) {
+    const RetentionOutcome& outcome = visited.at(idle.log);
+    EXPECT_EQ(outcome.kind, RetentionOutcome::Kind::kKept);
+    EXPECT_EQ(outcome.after, idle.after);
+    EXPECT_EQ(outcome.kept_records, idle.kept_records);
+    EXPECT_EQ(outcome.expires_ms, idle.expires_ms);
+  }
 }
 
 TEST_F(MaintenanceTest, ProcessesDivideTheLogsAndTakeOver) {

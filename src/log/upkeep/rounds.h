@@ -31,8 +31,8 @@ void AddTo(CompactionRound* sum, const CompactionRound& round);
 /// Called once for each outcome, one call at a time.
 using CompactionTold = std::function<void(const NamedLog&, const CompactionOutcome&)>;
 
-/// Makes the sweeps that are due, and then a pass. With `drain`, logs that have more to do are taken again until they have not. Errors: those of LogGroups::Next and
-/// Compactor::Pass, with outcomes for the logs that were done. What is referred to outlives the task.
+/// Makes the sweeps that are due, and then a pass, which `drain` repeats for logs that have more to do. Errors: those
+/// of LogGroups::Next and Compactor::Pass, with outcomes for the finished logs. The arguments outlive the task.
 Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups groups, bool drain,
                         CompactionTold told, CompactionRound& round);
 /// The pass for one group.
