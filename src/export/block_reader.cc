@@ -15,12 +15,12 @@ constexpr std::size_t kBlocksAhead = 3;
 }  // namespace
 
 BlockReader::BlockReader(Runtime& runtime, StreamScanner& scanner, HeaderScreen& screen, const TableSchema& schema,
-                         std::function<bool()> should_stop)
+                         std::shared_ptr<schema::WriterSchemas> key_writers, std::function<bool()> should_stop)
     : runtime_(runtime),
       scanner_(scanner),
       screen_(screen),
       writers_(schema.writers),
-      key_writers_(schema.key_writers),
+      key_writers_(std::move(key_writers)),
       builder_(schema),
       should_stop_(std::move(should_stop)) {}
 
@@ -28,7 +28,18 @@ BlockReader::~BlockReader() {
   for (const Pending& pending : ahead_) (void)WaitForValue(pending.rows);
 }
 
+Status BlockReader::NoteKeySchema(const kafka::Record& record) {
+  const std::string_view prefix = schema::FramePrefixOf(schema::SchemaNamedBy(*record.key, record.headers, true));
+  if (prefix.empty() || prefix == last_key_prefix_) return OkStatus();
+  if (key_writers_->NeedsLoad(prefix)) LS_TRY(Wait(key_writers_->Load(OpContext(), prefix)));
+  last_key_prefix_ = prefix;
+  // A number often looks as if it started with an ID.
+  if (key_writers_->Find(prefix).ok()) key_schemas_.emplace(prefix);
+  return OkStatus();
+}
+
 Status BlockReader::FillBlock() {
+  last_key_prefix_.clear();
   while (!builder_.full()) {
     const Result<bool> more = scanner_.Next();
     read_error_ = more.status();
@@ -39,10 +50,7 @@ Status BlockReader::FillBlock() {
       const std::string_view named = schema::SchemaNamedBy(*record.value, record.headers, false);
       if (writers_->NeedsLoad(named)) LS_TRY(Wait(writers_->Load(OpContext(), named)));
     }
-    if (key_writers_ != nullptr && record.key) {
-      const std::string_view named = schema::SchemaNamedBy(*record.key, record.headers, true);
-      if (key_writers_->NeedsLoad(named)) LS_TRY(Wait(key_writers_->Load(OpContext(), named)));
-    }
+    if (key_writers_ != nullptr && record.key) LS_TRY(NoteKeySchema(record));
     switch (screen_.Screen(record)) {
       case HeaderScreen::Verdict::kDecode: LS_TRY(builder_.Add(scanner_.partition(), record)); break;
       case HeaderScreen::Verdict::kFlag:
@@ -63,7 +71,7 @@ Status BlockReader::ReadAhead() {
     LS_ASSIGN(RowBlockBuilder::Parse parse, builder_.Seal());
     const Future<Result<RowBlock>> parsed(runtime_.executor);
     ahead_.push_back(Pending{parsed, oversized, scanner_.progress(), scanner_.trimmed(), scanner_.superseded(),
-                             scanner_.overtaken()});
+                             scanner_.overtaken(), std::exchange(key_schemas_, {})});
     runtime_.blocking.Submit([parsed, parse = std::move(parse)] { parsed.Set(parse()); });
   }
   return OkStatus();
@@ -79,7 +87,8 @@ Result<BlockReader::Block> BlockReader::Next() {
   Pending next = std::move(ahead_.front());
   ahead_.pop_front();
   LS_ASSIGN(RowBlock rows, std::move(WaitForValue(next.rows)));
-  return Block{std::move(rows), std::move(next.progress), next.trimmed, next.superseded, next.overtaken};
+  return Block{std::move(rows), std::move(next.progress), next.trimmed,
+               next.superseded, next.overtaken,           std::move(next.key_schemas)};
 }
 
 }  // namespace lakestream

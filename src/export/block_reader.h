@@ -4,6 +4,8 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "export/header_screen.h"
@@ -23,11 +25,13 @@ class BlockReader {
     std::int64_t trimmed = 0;                 ///< StreamScanner::trimmed at that point
     std::int64_t superseded = 0;              ///< likewise
     std::int64_t overtaken = 0;               ///< likewise
+    std::set<std::string> key_schemas;        ///< the prefixes by which its keys name a schema of `key_writers`
   };
 
   /// `runtime`, `scanner` and `screen` outlive this. `should_stop` is called after each block and ends the scan early.
+  /// `key_writers` may be null, unless the schema has any; then they are the same.
   BlockReader(Runtime& runtime, StreamScanner& scanner, HeaderScreen& screen, const TableSchema& schema,
-              std::function<bool()> should_stop);
+              std::shared_ptr<schema::WriterSchemas> key_writers, std::function<bool()> should_stop);
   /// Waits for the blocks that are being parsed.
   ~BlockReader();
   BlockReader(const BlockReader&) = delete;
@@ -49,10 +53,12 @@ class BlockReader {
     std::int64_t trimmed = 0;
     std::int64_t superseded = 0;
     std::int64_t overtaken = 0;
+    std::set<std::string> key_schemas;
   };
 
   Status ReadAhead();
   Status FillBlock();
+  Status NoteKeySchema(const kafka::Record& record);
 
   Runtime& runtime_;
   StreamScanner& scanner_;
@@ -62,6 +68,8 @@ class BlockReader {
   RowBlockBuilder builder_;
   const std::function<bool()> should_stop_;
   std::deque<Pending> ahead_;
+  std::set<std::string> key_schemas_;  // of the block in `builder_`
+  std::string last_key_prefix_;        // likewise
   bool scan_ended_ = false;
   Status read_error_;
 };

@@ -29,6 +29,12 @@ constexpr int kMaxFruitlessConflicts = 4;
 
 Status StreamWasDropped(const std::string& stream) { return NotFound("the stream was dropped").With("stream", stream); }
 
+/// Null if the keys have no subject.
+std::shared_ptr<schema::WriterSchemas> NewKeySchemas(const ExporterOptions& options) {
+  if (options.key_subject.empty()) return nullptr;
+  return std::make_shared<schema::WriterSchemas>(*options.registry, options.key_subject);
+}
+
 }  // namespace
 
 Exporter::Exporter(Runtime& runtime, const StreamCatalog& catalog, ExportTarget& target, ExporterOptions options)
@@ -107,9 +113,7 @@ Status Exporter::TryExport() {
   if (state_->checkpoint) checkpoint.parse_errors = state_->checkpoint->parse_errors;
   // After the ranges, so that the registry has the schema of every record in them.
   if (schema.format == ValueFormat::kSchema) schema.writers = NewWriterSchemas();
-  if (schema.native_types && !options_.key_subject.empty()) {
-    schema.key_writers = std::make_shared<schema::WriterSchemas>(*options_.registry, options_.key_subject);
-  }
+  if (schema.native_types) schema.key_writers = NewKeySchemas(options_);
   return CopyRecords(binding, std::move(checkpoint), ranges);
 }
 
@@ -270,7 +274,11 @@ Status Exporter::WriteFiles(Binding binding, HeaderScreen& screen, ExportCheckpo
 Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, ExportCheckpoint& checkpoint,
                                        const std::vector<LogRange>& ranges) {
   StreamScanner scanner(storage_, binding, ScanOrder::kFastest, checkpoint.partitions, ranges);
-  BlockReader blocks(runtime_, scanner, screen, checkpoint.schema, [this] { return ShouldStop(); });
+  // An upsert table must notice another schema of its keys even if it does not decode them.
+  std::shared_ptr<schema::WriterSchemas> key_writers = checkpoint.schema.key_writers;
+  if (key_writers == nullptr && checkpoint.upsert) key_writers = NewKeySchemas(options_);
+  BlockReader blocks(runtime_, scanner, screen, checkpoint.schema, std::move(key_writers),
+                     [this] { return ShouldStop(); });
   std::int64_t earlier_gap = 0;
   for (std::size_t p = 0; p < ranges.size(); ++p) {
     earlier_gap += std::max<std::int64_t>(ranges[p].first - checkpoint.partitions[p].next, 0);

@@ -6,7 +6,6 @@
 #include "base/try.h"
 #include "codec/base64.h"
 #include "model/cleaning.h"
-#include "schema/framed_record.h"
 
 namespace lakestream {
 
@@ -48,8 +47,8 @@ Status UpsertGuard::CheckBlock(const BlockReader::Block& block, std::int64_t now
     LS_TRY(Stop("compaction by key may have removed tombstones before it had read them"));
   }
   std::vector<std::string>& known = checkpoint.upsert->key_schemas;
-  for (const std::string& key : block.rows.key_samples) {
-    std::string name = Base64Encode(AsBytes(schema::FramePrefixOf(key)));
+  for (const std::string& prefix : block.key_schemas) {
+    std::string name = Base64Encode(AsBytes(prefix));
     if (std::ranges::count(known, name) > 0) continue;
     if (!known.empty()) LS_TRY(Stop("keys have another schema, which changes their bytes"));
     known.push_back(std::move(name));
