@@ -155,13 +155,10 @@ Result<bool> MergeFiles(const Table& table, std::int64_t file_bytes, const LiveR
   return more || read_files >= kMaxFilesPerMerge || read_bytes >= file_bytes;
 }
 
-/// Whether a merge takes the manifest. AlignDeletes sees to those of deletes.
-Result<bool> JoinsMerge(const Table& table, const ManifestFile& manifest, const LiveRows* live) {
-  if (live == nullptr) return IsOpenManifest(manifest);
-  if (manifest.content != 0) return false;
-  if (IsOpenManifest(manifest)) return true;
+/// Whether a merge takes a manifest that is not open, in order to rewrite one of its `files`.
+bool HasDueFile(const Table& table, const ManifestFile& manifest, const std::vector<ManifestEntry>& files,
+                const LiveRows* live) {
   const JsonValue* const spec = table.metadata().FindSpec(manifest.spec_id);
-  LS_ASSIGN(const std::vector<ManifestEntry> files, live->Files(manifest));
   return spec != nullptr && PartitionTypes(*spec, table.metadata().schema()) &&
          std::ranges::all_of(files, &ManifestEntry::parquet) &&
          std::ranges::any_of(files, [live](const ManifestEntry& file) { return IsDue(file, live); });
@@ -188,11 +185,13 @@ Result<bool> MergeManifests(Table& table, std::int64_t file_bytes, bool thorough
   std::int64_t manifest_bytes = 0;
   bool more = false;
   for (auto oldest = all.rbegin(); oldest != all.rend(); ++oldest) {
-    LS_ASSIGN(const bool joins, JoinsMerge(table, *oldest, live));
-    if (!joins) continue;
+    const bool open = IsOpenManifest(*oldest);
+    // With `live`, AlignDeletes merges the manifests of deletes.
+    if (live == nullptr ? !open : oldest->content != 0) continue;
+    LS_ASSIGN(std::vector<ManifestEntry> files, rows.Files(*oldest));
+    if (!open && !HasDueFile(table, *oldest, files, live)) continue;
     more = manifest_bytes >= kMaxManifestBytesPerMerge && draft.removed.size() > 1;
     if (more) break;
-    LS_ASSIGN(std::vector<ManifestEntry> files, rows.Files(*oldest));
     std::ranges::move(files, std::back_inserter(entries));
     manifest_bytes += oldest->bytes;
     draft.removed.insert(oldest->path);

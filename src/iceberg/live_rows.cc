@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "export/table/column_rewrite.h"
+#include "model/topic_config_table.h"
 #include "runtime/wait.h"
 
 namespace lakestream::iceberg {
@@ -26,6 +27,12 @@ std::int64_t TimeOfDeleteFile(std::string_view path) {
 }
 
 }  // namespace
+
+std::int64_t DefaultPurgeMs() {
+  static const std::int64_t kMs =
+      model::ConfigInteger(model::FindTopicConfig("lakestream.table.purge.ms")->default_value);
+  return kMs;
+}
 
 Status LiveRows::LoadDeletes(const std::vector<ManifestFile>& manifests) {
   for (const ManifestFile& manifest : manifests) {
@@ -71,7 +78,7 @@ const OffsetSet& LiveRows::DeletedIn(const ManifestEntry& file) const { return D
 std::int64_t LiveRows::DeletedSinceMs(const ManifestEntry& file) const { return DeletesOf(file).since_ms; }
 
 bool LiveRows::IsOverdue(const ManifestEntry& file) const {
-  const std::int64_t purge_ms = table_.retention().purge_ms.value_or(kDefaultPurgeMs);
+  const std::int64_t purge_ms = table_.retention().purge_ms.value_or(DefaultPurgeMs());
   return DeletedSinceMs(file) <= ToMillis(table_.runtime().clock.Wall()) - purge_ms;
 }
 

@@ -15,7 +15,7 @@
 namespace lakestream::iceberg {
 
 /// For an upsert table without a topic that says otherwise.
-inline constexpr std::int64_t kDefaultPurgeMs = std::int64_t{7} * 24 * 3'600'000;
+std::int64_t DefaultPurgeMs();
 
 /// The end of the name of a delete file, none of whose rows was deleted before this time.
 inline std::string DeleteFileSuffix(std::int64_t since_ms) { return "-d" + std::to_string(since_ms) + ".parquet"; }

@@ -136,7 +136,7 @@ class ExportCommand {
   /// The rows are committed whatever happens here, so a failure is only a warning.
   void MaintainTable(bool thorough) {
     if (table_->exists() && table_->checkpoint().upsert) {
-      table_->set_retention({std::nullopt, std::nullopt, iceberg::kDefaultPurgeMs});
+      table_->set_retention({std::nullopt, std::nullopt, iceberg::DefaultPurgeMs()});
     }
     for (bool more = true; more && signals_.received() == 0; thorough = false) {
       const Result<bool> done = upkeep_.Run(*table_, thorough);
