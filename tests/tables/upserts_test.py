@@ -22,6 +22,7 @@ from harness import wait_until
 from kafka_calls import Client
 from producing import produce
 from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.expressions import EqualTo
 from s3_proxy import S3Proxy
 
 sys.path += map(str, wheels.installed("polars").glob("lib/python3*/site-packages"))
@@ -253,6 +254,40 @@ class UpsertGateway(UpsertTestCase):
         self.assertEqual((listed["write"], listed["rows"]), ("upsert", len(self.expected)))
         self.assertEqual(self.findings("--deep"), [])
 
+    def test_in_an_outside_catalog_with_kills_another_engines_delete_and_a_rebuild(self):
+        uri = self.enterContext(tables.rest_catalog_server())
+        self.env["LAKESTREAM_CATALOG_TOKEN"] = tables.CATALOG_TOKEN
+        self.topic()
+        gateway = self.serve(settings={"table.catalog.uri": uri, "table.catalog.namespace": "kafka"})
+
+        def caught_up():
+            wait_until(lambda: self.listed().get("s", {}).get("lag") == 0, 120)
+            return tables.user_catalog(uri).load_table("kafka.s")
+
+        self.put(*((f"k{n}", n) for n in range(300)))
+        for turn in range(14):
+            self.churn(5, 300)
+            if turn % 5 == 4:
+                time.sleep(self.chance.random() / 10)
+                gateway.kill()
+                gateway.start()
+            table = caught_up()
+        self.assert_current(table)
+        self.assertNotEqual(table.current_snapshot().summary["total-delete-files"], "0")
+
+        # It rewrites the file, which moves the other rows.
+        gateway.stop()
+        key = min(self.expected)
+        caught_up().delete(EqualTo("key", key.encode()))
+        del self.expected[key]
+        self.churn(30, 300)
+        gateway.start()
+        self.assertEqual(live(caught_up()), sorted(self.expected.items()))
+        self.run_command("table", "rebuild", "s")
+        self.churn(30, 300)
+        self.assert_current(caught_up())
+        self.assertEqual(self.findings("--deep"), [])
+
     def test_changes_that_would_corrupt_it_are_refused(self):
         self.topic()
         gateway = self.serve()
@@ -361,22 +396,31 @@ class UpsertGateway(UpsertTestCase):
 
 
 class UpsertKeySchemas(TopicColumnsTestCase):
-    def test_another_schema_of_the_keys_stops_it(self):
-        self.create("t", 1, **table_configs("schema"), **UPSERT)
-        value = self.avro("t-value", avro_record(n="int"), {"n": 1})
-        connection = self.connect(self.server)
+    def send_key(self, topic, key, value):
+        batch = wire.batch([value], keys=[key])
+        wait_until(lambda: produce(self.connection, topic, batch).error_code == 0)
 
-        def send(schema):
-            batch = wire.batch([value], keys=[self.avro("t-key", schema, {"id": 7})])
-            wait_until(lambda: produce(connection, "t", batch).error_code == 0)
+    def await_rows(self, topic, count):
+        wait_until(lambda: self.listed().get(topic, {}).get("lag") == 0, 60)
+        self.assertEqual(self.listed()[topic]["rows"], count)
 
-        for _ in range(2):
-            send(avro_record("K", id="int"))
-            wait_until(lambda: self.listed().get("t", {}).get("lag") == 0, 60)
-        self.assertEqual(self.listed()["t"]["rows"], 1)
-        send(avro_record("K", id="long"))
-        wait_until(lambda: self.listed()["t"]["state"] == "stopped", 60)
-        self.assertIn("keys have another schema", self.run_command("table", "list").stderr)
+    def test_another_schema_of_the_keys_stops_it_in_every_format(self):
+        for name in ("schema", "json", "text", "binary"):
+            self.create(name, 1, **table_configs(name), **UPSERT)
+            value = self.avro("schema-value", avro_record(n="int"), {"n": 1}) if name == "schema" else b'{"n":1}'
+            for _ in range(2):
+                self.send_key(name, self.avro(f"{name}-key", avro_record("K", id="int"), {"id": 7}), value)
+                self.await_rows(name, 1)
+            self.send_key(name, self.avro(f"{name}-key", avro_record("K", id="long"), {"id": 7}), value)
+            wait_until(lambda: self.listed()[name]["state"] == "stopped", 60)  # noqa: B023
+            self.assertEqual(self.listed()[name]["rows"], 1)
+        self.assertEqual(self.run_command("table", "list").stderr.count("keys have another schema"), 4)
+
+    def test_numbers_that_look_like_the_ids_of_other_subjects_do_not(self):
+        self.create("t", 1, **table_configs("binary"), **UPSERT)
+        for kind in ("int", "long"):
+            self.send_key("t", self.avro("other-key", avro_record("K", id=kind), {"id": 7}), b"v")
+        self.await_rows("t", 2)
 
 
 if __name__ == "__main__":
