@@ -144,6 +144,58 @@ class Operations(BrowserTestCase):
         self.expect_left_tables(Api(gateway, "root"), "off", "t")
         self.expect_left_tables(Api(gateway, "ann"), "t")
 
+    def fill_tables(self, gateway):
+        """The topics "append" and "upsert" get 20 keys, and then an update of the first."""
+        table = ["--set", "lakestream.table=text", "--set", "lakestream.table.commit.interval.ms=50"]
+
+        def lags():
+            return [table["lag"] for table in json.loads(gateway.run("table", "list", "--json").stdout)]
+
+        for kind in ("append", "upsert"):
+            gateway.run("stream", "create", kind, *table, "--set", f"lakestream.table.write={kind}")
+        for keys in (20, 1):
+            for kind in ("append", "upsert"):
+                gateway.run("append", kind, "--key-separator", " ", input="".join(f"{n} v\n" for n in range(keys)))
+            wait_until(lambda: lags() == [0, 0], 120)
+
+    def stop_upsert_table(self, gateway):
+        gateway.stop()
+        for _ in range(2):
+            gateway.run("append", "upsert", "--key-separator", " ", input="1 w\n")
+        gateway.run("trim", "upsert", "--before", "22")
+        gateway.start()
+        wait_until(lambda: "stopped" in gateway.run("table", "list").stdout, 120)
+
+    def test_an_upsert_table_shows_its_kind_its_live_rows_and_why_it_stopped(self):
+        gateway = self.gateway()
+        self.fill_tables(gateway)
+        self.show(gateway, "tables", "Rows")
+        self.expect_column(3, ["every record", "last of each key"])
+        self.assertNotIn("gets no more records", self.browser.text())
+        self.show(gateway, "partitions", "20 rows", "last commit", topic="upsert")
+
+        # What another engine's rewrite can leave.
+        versions = self.tmp.glob("data/tables/append-*/metadata/v*.metadata.json")
+        newest = max(versions, key=lambda path: int(path.name[1:].split(".")[0]))
+        text = newest.read_text()
+        self.assertIn('"total-position-deletes":"0"', text)
+        newest.unlink()
+        newest.write_text(text.replace('"total-position-deletes":"0"', '"total-position-deletes":"5"'))
+        self.stop_upsert_table(gateway)
+        self.show(gateway, "partitions", "21 rows", "last commit", topic="append")
+        self.show(gateway, "tables", "The table upsert gets no more records", "records were deleted", "table resume")
+
+    def test_a_tables_kind_and_why_it_stopped_need_describe_configs(self):
+        gateway, _ = self.secure_gateway("Describe Topic:upsert", "Describe Cluster:kafka-cluster")
+        self.fill_tables(gateway)
+        self.stop_upsert_table(gateway)
+        for user, allowed in (("root", True), ("ann", False)):
+            api = Api(gateway, user)
+            topics = [api("topics", tables=flag, limit=9) for flag in (True, False)]
+            shown = json.dumps([*topics, api("partitions", topic="upsert", limit=9), api("cluster")])
+            self.assertIn('"name": "upsert"', shown)
+            self.assertEqual(("records were deleted" in shown, '"table_upsert": true' in shown), (allowed, allowed))
+
     def test_what_happened_before_the_page_was_opened(self):
         gateway = self.gateway()
         api, client = Api(gateway), self.connect(gateway)

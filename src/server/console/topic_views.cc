@@ -265,6 +265,7 @@ Task<Result<JsonValue>> ViewPartitions(const ConsoleCall& call) {
   JsonValue json = JsonValue::Object();
   json.Add("total", JsonValue::Int(topic->partitions()))
       .Add("table", JsonValue::String(table))
+      .Add("table_upsert", JsonValue::Bool(HasUpsertTable(call, *topic)))
       .Add("partitions", std::move(list));
   co_return json;
 }

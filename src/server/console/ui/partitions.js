@@ -36,6 +36,7 @@ function totals(page) {
   /** @type {Record<string, string> | null} */
   let snapshot = null;
   let format = "";
+  let upsert = false;
   const load = async () => {
     // Only what takes a single request is counted again.
     const earlier = total <= TOTALS_PAGE ? none : sums;
@@ -52,7 +53,7 @@ function totals(page) {
         segments: earlier.segments + sum(rows, (row) => row.segment_bytes),
         lag: earlier.lag + sum(rows, (row) => row.table_lag ?? 0),
       };
-      ({ total, table: format } = part);
+      ({ total, table: format, table_upsert: upsert } = part);
       if (sums.next < total) setTimeout(() => box.reload());
       else if (format) snapshot = await readSnapshot(topic, page.signal);
     }
@@ -61,7 +62,8 @@ function totals(page) {
   /** @type {HTMLElement & { reload: () => void }} */
   const box = page.watch(load, ({ readable, records, wal, parquet, segments, lag }) => {
     const scope = readable < total ? `in ${count(readable)} of` : "in";
-    const deleted = Number(snapshot?.["total-position-deletes"] ?? 0);
+    // In an append table, deletes are another engine's, and may refer to files that are gone.
+    const deleted = upsert ? Number(snapshot?.["total-position-deletes"] ?? 0) : 0;
     const committed = snapshot && `, last commit ${ago((Date.now() - Number(snapshot.time)) / 1000)}`;
     return tiles([
       ["Records", count(records), `${scope} ${plural(total, "partition")}`],

@@ -137,7 +137,7 @@ interface Responses {
   history: string[];
   encoded: string;
   topics: { total: number; partitions: number; bytes?: number; topics: TopicRow[]; left_tables?: LeftTables };
-  partitions: { total: number; table: string; partitions: PartitionRow[] };
+  partitions: { total: number; table: string; table_upsert: boolean; partitions: PartitionRow[] };
   records: RecordWindow[];
   groups: { total: number; groups: GroupRow[] };
   group: Group;
