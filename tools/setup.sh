@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the Debian 12 packages, wheels, jars and test servers that are missing, and nothing else.
-#   tools/setup.sh [--check] SET...     sets: run, s3, cluster, postgres, short, test, deep, long, data (each includes the ones it needs)
+#   tools/setup.sh [--check] SET...     sets: run, s3, cluster, postgres, short, test, deep, long, release, data (each includes the ones it needs)
 # With everything in place it neither calls apt nor needs the network. --check only names what is missing.
 # Each wheel has a virtual environment of its own, ~/.cache/lakestream/NAME-VERSION (or below $XDG_CACHE_HOME), and jars a
 # folder there. Servers need micromamba or Go; where that is missing, their tests are skipped.
@@ -63,10 +63,14 @@ test   mypy                 lint
 test   node-typescript      checks the types of the console
 test   eslint               lints its scripts
 test   chromium             runs it in the tests
-long   mmdebstrap           makes a base for the container image
-long   buildah              builds the image
-long   podman               runs it
-long   runc                 likewise
+release  dpkg-dev           computes the dependencies of the .deb
+release  file               likewise
+release  python3-dev        headers for the wheel
+release  kcat               tests the packages
+release  mmdebstrap         makes a base for the container image
+release  buildah            builds the image
+release  podman             runs it
+release  runc               likewise
 long   patroni              fails PostgreSQL over; its service is not used
 long   systemd              verifies the units of the .deb
 deep   clang-16             second compiler: ASan, every UBSan check, TSan, libFuzzer
@@ -139,6 +143,7 @@ long   helm      micromamba  kubernetes-helm=4.2.0
 long   etcd      micromamba  etcd=3.4.16
 long   kube-apiserver  micromamba  kubernetes-server=1.34
 long   docker-compose  micromamba  docker-compose
+long   actionlint  micromamba  actionlint=1.7.12
 '
 
 # set  suite or client              needs; tests/compat/install.sh fetches it
@@ -170,12 +175,13 @@ for arg in "$@"; do
     short) sets+=' run minio postgres short ' ;;
     test) sets+=' run minio cluster postgres short test ' ;;
     deep | ci) sets+=' run minio cluster postgres short test deep ' ;;
-    long) sets+=' run minio cluster postgres short test long ' ;;
+    long) sets+=' run minio cluster postgres short test long release ' ;;
+    release) sets+=' run release ' ;;
     data) sets+=' data ' ;;
-    *) fail "unknown argument \"$arg\"; expected --check, run, s3, cluster, postgres, short, test, deep, long or data" ;;
+    *) fail "unknown argument \"$arg\"; expected --check, run, s3, cluster, postgres, short, test, deep, long, release or data" ;;
   esac
 done
-[ -n "$sets" ] || fail 'name at least one set: run, s3, cluster, postgres, short, test, deep, long or data'
+[ -n "$sets" ] || fail 'name at least one set: run, s3, cluster, postgres, short, test, deep, long, release or data'
 
 if ! command -v dpkg-query >/dev/null; then
   say 'this is not Debian; going on with the tools and libraries that are here'

@@ -10,6 +10,8 @@ chmod 1777 "$root/tmp"
 {
   echo "$program" /usr/local/lib/lakestream /usr/local/share/doc/lakestream/{LICENSE,third-party}
   echo /etc/os-release /etc/ssl/certs/ca-certificates.crt
+  # Debian's copyright files refer to these texts.
+  echo /usr/share/common-licenses
   # OpenSSL loads it for older PKCS #12 stores.
   echo /usr/lib/*/ossl-modules/legacy.so
   "$packages" files "$program"

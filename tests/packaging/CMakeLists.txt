@@ -6,4 +6,7 @@ endif()
 include(../PythonTests.cmake)
 
 lakestream_runs(lakestream)
+if(LAKESTREAM_INSTALL)
+  add_dependencies(tests_packaging_runs lakestream_installables)
+endif()
 lakestream_python_tests(packaging ENVIRONMENT LAKESTREAM=$<TARGET_FILE:lakestream>)

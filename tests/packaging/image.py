@@ -1,6 +1,7 @@
 """Builds the container image around the command under test, and runs it with Podman.
 
-$LAKESTREAM names the command. No base image is pulled: mmdebstrap makes one, which is cached.
+$LAKESTREAM names the command, or $LAKESTREAM_IMAGE the archive of a finished image. No base image is pulled:
+mmdebstrap makes one, which is cached.
 """
 
 import atexit
@@ -107,6 +108,10 @@ def build():
     """Builds the image `lakestream`. Call it before any server is started, because it leaves the host's network."""
     if os.geteuid() != 0:
         skip("building the image needs root")
+    if archive := os.environ.get("LAKESTREAM_IMAGE"):
+        _isolate()
+        podman("tag", podman("load", "--input", archive).stdout.split()[-1], "localhost/lakestream")
+        return
     context = _folder() / "context"
     _install(context / "local")
     shutil.copy(_base(), context / "base.tar")
