@@ -172,6 +172,7 @@ enum class Rule : std::uint8_t {
   kCommitYieldsToAnotherWriter,
   kTableOffsetFollowsTheCommit,
   kUpsertsStopAtAGap,
+  kEveryFileIsScanned,
   kTombstonesHaveNoRow,
   kAppliedDeletesAreRemoved,
   kDeletesHaveTheirFilesPartition,

@@ -134,9 +134,28 @@ Contradiction CheckSnapshot(const std::vector<KeyedRecord>& written, const Upser
   return std::nullopt;
 }
 
+/// The records as the topic had them before a restore, or after it. Those that it lacked count as aborted.
+std::vector<KeyedRecord> RecordsOfHistory(const KafkaHistory& history, bool after_restore) {
+  std::vector<KeyedRecord> records = history.keys.written;
+  for (std::int64_t place = 0; place < std::ssize(records); ++place) {
+    const std::optional<Restored> restored = RestoreOf(history.table, place);
+    Fate& fate = records[static_cast<std::size_t>(place)].fate;
+    if (after_restore ? restored == Restored::kLost : !restored) fate = Fate::kAborted;
+    if (after_restore && restored == Restored::kEither && fate == Fate::kCommitted) fate = Fate::kUnknown;
+  }
+  return records;
+}
+
 Contradiction CheckUpserts(const Evidence& evidence) {
-  for (const UpsertSnapshot& snapshot : evidence.kafka.table.snapshots) {
-    if (Contradiction found = CheckSnapshot(evidence.kafka.keys.written, snapshot)) return found;
+  const TableHistory& table = evidence.kafka.table;
+  const std::vector<KeyedRecord> earlier = RecordsOfHistory(evidence.kafka, /*after_restore=*/false);
+  const std::vector<KeyedRecord> present = RecordsOfHistory(evidence.kafka, /*after_restore=*/true);
+  const bool diverged = std::ranges::any_of(table.readings, &TableReading::diverged);
+  for (const UpsertSnapshot& snapshot : table.snapshots) {
+    Contradiction found = CheckSnapshot(present, snapshot);
+    // A lost tombstone leaves no row, so only this comparison shows that the table should have diverged.
+    const bool may_be_earlier = table.restored && (diverged || &snapshot != &table.snapshots.back());
+    if (found && (!may_be_earlier || CheckSnapshot(earlier, snapshot))) return found;
   }
   return std::nullopt;
 }

@@ -42,10 +42,22 @@ void FillUpserts(Plan& plan, Random& random) {
   plan.operations = 50;
   plan.table_upserts = true;
   plan.table_widens = random.Below(3) == 0;
+  // Many small commits, whose scans often meet a failed read.
+  if (random.Below(2) == 0) {
+    plan.table_interval = milliseconds(200);
+    plan.compacted.fail = 600;
+  }
+}
+
+void FillUpsertRestores(Plan& plan, Random& random) {
+  FillRestores(plan, random);
+  plan.table_upserts = true;
 }
 
 const ScenarioRegistration kRegistered[] = {
     ScenarioRegistration({"gateway_table_upserts", "a table has the last record of each key", FillUpserts}),
+    ScenarioRegistration(
+        {"gateway_table_upsert_restores", "the same, and a backup is restored under the table", FillUpsertRestores}),
     ScenarioRegistration(
         {"gateway_tables", "a table follows a topic that expires and is compacted by key", FillTables}),
     ScenarioRegistration(
