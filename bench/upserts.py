@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 """Measures upsert tables through `export`: one commit to a large table, and DuckDB's scan after many commits.
 
-$LAKESTREAM names the command. `scan` needs tools/setup.sh long.
+$LAKESTREAM names the command. `scan` needs tools/setup.sh long. `append` compares append tables with an earlier build.
 """
 
 import argparse
+import functools
 import json
 import os
 import random
+import statistics
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "tests/gateway"))
@@ -38,15 +40,16 @@ print(f"DuckDB's scan: {updated:.3f} s, freshly written {fresh:.3f} s, ratio {up
 
 
 class Lab:
-    def __init__(self, folder: Path, keys: int) -> None:
+    def __init__(self, folder: Path, keys: int, program: str = harness.LAKESTREAM, upsert: bool = True) -> None:
         self.folder, self.keys, self.chance = folder, keys, random.Random(1)
+        self.program, self.options = program, ["--write", "upsert"] if upsert else []
         self.run("stream", "create", "s", "--partitions", "4")
         self.append(range(keys))
         self.export("table")
 
     def run(self, *arguments: str, lines: Iterable[str] = ()) -> tuple[float, int]:
         """Returns its CPU seconds and its peak memory in MiB."""
-        command = [harness.LAKESTREAM, *arguments, "--deployment", str(self.folder / "data"), "--quiet"]
+        command = [self.program, *arguments, "--deployment", str(self.folder / "data"), "--quiet"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True) as process:
             assert process.stdin
             process.stdin.writelines(lines)
@@ -66,7 +69,7 @@ class Lab:
         self.run("append", "s", "--key-separator", " ", lines=lines)
 
     def export(self, table: str) -> tuple[float, int]:
-        return self.run("export", "s", str(self.folder / table), "--iceberg", "--value", "json", "--write", "upsert")
+        return self.run("export", "s", str(self.folder / table), "--iceberg", "--value", "json", *self.options)
 
     def update(self) -> None:
         self.append(self.chance.sample(range(self.keys), UPDATES))
@@ -103,13 +106,37 @@ def scan(folder: Path, scale: float) -> None:
     subprocess.run([extensions[-1] / "bin/python", "-c", SCAN, folder / "table", folder / "fresh", *files], check=True)
 
 
+def append(folder: Path, scale: float, baseline: str) -> None:
+    programs = {"new": harness.LAKESTREAM, "old": baseline}
+    labs = [Lab(folder / name, int(2_000_000 * scale), program, upsert=False) for name, program in programs.items()]
+
+    def report(what: str, rounds: list[list[float]]) -> None:
+        new, old = (statistics.median(times) for times in zip(*rounds, strict=True))
+        low, ratio, high = statistics.quantiles([ours / theirs for ours, theirs in rounds])
+        print(f"{what}: {new:.3f} CPU s against {old:.3f}, ratio {ratio:.2f}, quartiles {low:.2f} and {high:.2f}")
+
+    report(f"a new table of {labs[0].keys} rows", [[lab.export(f"t{n}")[0] for lab in labs] for n in range(9)])
+    rounds = []
+    for _ in range(60):
+        for lab in labs:
+            lab.update()
+        rounds.append([lab.export("table")[0] for lab in labs])
+    report(f"a commit of {UPDATES} rows", rounds)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("part", choices=("commit", "scan"))
-    parser.add_argument("--scale", type=float, default=1, help="of the keys of `commit`, or the commits of `scan`")
+    parser.add_argument("part", choices=("commit", "scan", "append"))
+    parser.add_argument("--baseline", default=harness.LAKESTREAM, help="for `append`: the earlier command")
+    parser.add_argument("--scale", type=float, default=1, help="of the keys, or of the commits of `scan`")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        {"commit": commit, "scan": scan}[options.part](Path(folder), options.scale)
+        parts: dict[str, Callable[[Path, float], None]] = {
+            "commit": commit,
+            "scan": scan,
+            "append": functools.partial(append, baseline=options.baseline),
+        }
+        parts[options.part](Path(folder), options.scale)
 
 
 if __name__ == "__main__":
