@@ -42,10 +42,9 @@ buildah=(buildah --root "$work/images" --runroot "$work/run" --storage-driver vf
 bud=("${buildah[@]}" bud --quiet --isolation chroot --pull-never)
 "${bud[@]}" -t built "$work/built"
 "${bud[@]}" -t lakestream --build-arg BUILT=built -f packaging/Containerfile .
+# Not compressed, because Debian 12's Podman cannot load it then.
 image=$out/lakestream-$version-image-$architecture.tar
 "${buildah[@]}" push --quiet lakestream "docker-archive:$image:lakestream:$version"
-gzip --no-name "$image"
-image+=.gz
 image_root=$("${buildah[@]}" mount "$("${buildah[@]}" from --pull-never lakestream)")
 
 # Last, because it configures the tree anew. With the same options, only the Python module is left to compile.
