@@ -24,6 +24,7 @@ from producing import produce
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.expressions import EqualTo
 from s3_proxy import S3Proxy
+from s3_server import Minio
 
 sys.path += map(str, wheels.installed("polars").glob("lib/python3*/site-packages"))
 UPSERT = {"lakestream.table.write": "upsert"}
@@ -252,6 +253,29 @@ class UpsertGateway(UpsertTestCase):
         self.assert_current(self.caught_up(gateway))
         listed = self.listed()["s"]
         self.assertEqual((listed["write"], listed["rows"]), ("upsert", len(self.expected)))
+        self.assertEqual(self.findings("--deep"), [])
+
+    def test_the_command_move_takes_its_deletes_to_a_bucket(self):
+        self.topic(1)
+        gateway = self.serve()
+        self.put(*((f"k{n}", n) for n in range(100)))
+        self.caught_up(gateway)
+        self.put(("k1", None), ("k2", -1))
+        self.assertEqual(self.caught_up(gateway).current_snapshot().summary["total-position-deletes"], "2")
+        gateway.stop()
+        minio, config = self.enterContext(Minio()), self.tmp / "s3.toml"
+        self.env = minio.environment()
+        roots = "".join(f'{root} = "{minio.url("lake/" + root)}"\n' for root in ("wal", "compacted"))
+        config.write_text(f'metadata = "lmdb://{self.deployment}/meta"\n{roots}')
+        harness._run([harness.LAKESTREAM, "move", self.deployment, "--to", config], None, True, self.env)
+        shutil.rmtree(self.deployment / "tables")
+        self.deployment = config
+        location, s3 = self.listed()["s"]["location"], tables.s3_properties(minio) | {"s3.endpoint": minio.endpoint}
+        self.assert_current(load(location, **s3))
+        self.put(("k3", None), ("k2", -2))
+        self.serve()
+        wait_until(lambda: self.listed()["s"]["lag"] == 0, 120)
+        self.assert_current(load(location, **s3))
         self.assertEqual(self.findings("--deep"), [])
 
     def test_in_an_outside_catalog_with_kills_another_engines_delete_and_a_rebuild(self):
