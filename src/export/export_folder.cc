@@ -58,7 +58,9 @@ Task<Status> CheckNoOtherFiles(OpContext context, ObjectStore& store) {
     LS_CO_ASSIGN(ListPage page, co_await store.List(context, std::string(), start_after, 100));
     for (const ObjectInfo& object : page.objects) {
       if (object.key.starts_with('.') || object.key.starts_with('_') || ParseExportFileName(object.key)) continue;
-      co_return InvalidArgument("the destination is not empty and holds no export; choose a new or empty folder")
+      co_return InvalidArgument(
+          "the destination is not empty and holds no export; choose a new or empty folder, or pass --iceberg for a "
+          "table")
           .With("found", object.key);
     }
     if (!page.next) co_return OkStatus();
