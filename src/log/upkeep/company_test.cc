@@ -18,12 +18,12 @@ class CompanyTest : public testing::Test {
 
   /// A window exceeds scratch space, so the sort has both levels.
   static Shape Uneven() {
-    return Shape{.partitions = kSanitized ? 60 : 200,
+    return Shape{.partitions = 200,
                  .bytes_per_second = 1e6,
-                 .batch_bytes = kSanitized ? 256'000 : 128'000,
-                 .shrink = kSanitized ? 128 : 64,
+                 .batch_bytes = 128'000,
+                 .shrink = 64,
                  .gateways = 6,
-                 .time = std::chrono::minutes(kSanitized ? 45 : 130)};
+                 .time = std::chrono::minutes(130)};
   }
 };
 
@@ -36,7 +36,7 @@ TEST_F(CompanyTest, UnevenPartitionsReadTheWalAboutOnce) {
   EXPECT_GT(swept.run_puts, 0);
   EXPECT_EQ(swept.runs_left, 0);
   EXPECT_EQ(swept.failed_logs, 0);
-  if (kSanitized) return;  // the comparison needs the full size
+  if (kSanitized) return;  // the comparison would take ten minutes
   shape.sweeps = false;
   EXPECT_GT(company::Run(shape).ReadRatio(), 2 * swept.ReadRatio());
 }
