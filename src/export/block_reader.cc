@@ -72,7 +72,11 @@ Status BlockReader::ReadAhead() {
     const Future<Result<RowBlock>> parsed(runtime_.executor);
     ahead_.push_back(Pending{parsed, oversized, scanner_.progress(), scanner_.trimmed(), scanner_.superseded(),
                              scanner_.overtaken(), std::exchange(key_schemas_, {})});
-    runtime_.blocking.Submit([parsed, parse = std::move(parse)] { parsed.Set(parse()); });
+    runtime_.blocking.Submit([parsed, parse = std::move(parse)]() mutable {
+      // The function shares arrays with the rows. Arrow's reference counts are hidden from TSan, so release it first.
+      Result<RowBlock> rows = std::exchange(parse, nullptr)();
+      parsed.Set(std::move(rows));
+    });
   }
   return OkStatus();
 }
