@@ -37,9 +37,6 @@ ApiCost CostOfApi(kafka::protocol::ApiKey api) {
     case kOffsetFetch: return {.max_elements = 500'000};
     // A member lists each topic twice: as subscribed and as owned.
     case kConsumerGroupHeartbeat: return {.max_entries = 240'000, .max_elements = 360'000};
-    // An acknowledgement can have a type for each offset.
-    case kShareFetch:
-    case kShareAcknowledge: return {.max_elements = 1'000'000, .inner_element_bytes = 256};
     default: return {};
   }
 }
