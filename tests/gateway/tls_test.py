@@ -6,8 +6,8 @@ import ssl
 import subprocess
 import unittest
 
-import group_members
 import producing
+import share_members
 import wire
 from harness import ROOT, GatewayTest, kcat, wait_until
 from s3_server import skip
@@ -117,9 +117,9 @@ class Tls(TlsTestCase):
             {"ssl.client.auth": "requested", "super.users": "User:ANONYMOUS", "metrics.usage.interval.ms": 50}
         )
         with self.connect(gateway) as connection:
-            producing.create_topic(connection, "t")
-            wait_until(lambda: group_members.commit(connection, "g", {("t", 0): 0}) == [0])
-        wait_until(lambda: "group_lag_records" in gateway.get("/metrics"))
+            topic_id = producing.create_topic(connection, "t")
+            share_members.Member(connection, "queue", "t", topic_id).join()
+        wait_until(lambda: "share_group_members" in gateway.get("/metrics"))
         served = gateway.get("/metrics")
         page = (ROOT / "docs/reference/metrics.md").read_text()
         self.assertEqual(
