@@ -225,8 +225,13 @@ Task<void> ShareCall::Prepare() {
   for (int pass = 0; pass < 2; ++pass) {
     std::vector<WantedShare*> unchecked;
     for (Item& item : items_) {
-      if (item.error == ErrorCode::kNone && (!item.slot->checked || item.slot->share->dropped()))
+      if (item.error != ErrorCode::kNone || (item.slot->checked && !item.slot->share->dropped())) continue;
+      // The partition may have moved during the wait, and its new leader must not be displaced.
+      if (context_.Leads(*item.topic, item.log)) {
         unchecked.push_back(&item);
+      } else {
+        item.error = ErrorCode::kNotLeaderOrFollower;
+      }
     }
     if (unchecked.empty()) break;
     co_await TakeShares(context_, leader_.shares, request_, *session_, unchecked);
