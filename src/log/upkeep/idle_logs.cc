@@ -144,7 +144,7 @@ Task<Status> AddIdleOfCompaction(Runtime& runtime, MetadataStore& meta, OpContex
   co_return context.Check(runtime.Now());
 }
 
-/// Nothing if the log needs a visit, also if only its entries can tell.
+/// Nothing if the log needs a visit.
 std::optional<RetentionOutcome> RetainIfIdle(RetainedLog log, const IndexedSpan& first, const model::IndexSpan& last,
                                              Offset marker, const LogStart& start, std::int64_t now_ms) {
   const bool lags_log_start = std::min(start.start, last.start) > marker;
@@ -159,9 +159,9 @@ std::optional<RetentionOutcome> RetainIfIdle(RetainedLog log, const IndexedSpan&
   if (only_last && (!log.rules.kafka_topic || from >= last.end)) return outcome;
   log.rules.table.reset();  // it only ever keeps more
   model::RetentionCut cut(log.rules, from, last.end, last.cumulative_size, now_ms);
-  // The time of a PARQUET record is that of its last entry.
-  const bool one_time = first.plan.kind == FileType::kRaw || first.span.end - first.span.start == 1;
-  const std::optional<std::int64_t> time = one_time ? std::optional(first.plan.created_ms) : std::nullopt;
+  // The time of a PARQUET record is that of its last entry. Earlier ones may have expired, but trimming them frees no
+  // space, so it is left to the rotation instead of opening a file of every log.
+  const std::int64_t time = first.plan.created_ms;
   if (cut.TakeRecord(first.span, time) || cut.MayEnter(first.span, time)) return std::nullopt;
   outcome.expires_ms = cut.expires_ms();
   return outcome;

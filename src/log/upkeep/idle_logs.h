@@ -12,7 +12,8 @@ namespace lakestream {
 /// The outcomes that a pass would have for those of the logs in which it would find nothing to do.
 Task<std::vector<CompactionOutcome>> FindIdleLogs(Runtime& runtime, MetadataStore& meta, OpContext context,
                                                   std::vector<LogId> logs, model::CompactionOptions options);
-/// The same for retention. Of an outcome, only `after`, `kept_records` and `expires_ms` are set.
+/// The same for retention, except that a repacked range counts as expired only once all of it is. Of an outcome, only
+/// `after`, `kept_records` and `expires_ms` are set.
 Task<std::vector<RetentionOutcome>> FindIdleLogs(Runtime& runtime, MetadataStore& meta, OpContext context,
                                                  std::vector<RetainedLog> logs);
 

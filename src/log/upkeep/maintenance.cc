@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <map>
 #include <set>
 #include <stop_token>
 #include <string>
@@ -14,7 +13,6 @@
 #include "base/mutex.h"
 #include "base/try.h"
 #include "format/collection_holds.h"
-#include "log/compactor/shard_watch.h"
 #include "log/holds/holds.h"
 #include "log/space/reserve.h"
 #include "log/staging/pack_store.h"
@@ -23,7 +21,9 @@
 #include "log/upkeep/failing_logs.h"
 #include "log/upkeep/idle_logs.h"
 #include "log/upkeep/idle_scans.h"
+#include "log/upkeep/job_pass.h"
 #include "log/upkeep/membership.h"
+#include "log/upkeep/retention_job.h"
 #include "log/upkeep/rounds.h"
 #include "log/upkeep/stream_cache.h"
 #include "log/upkeep/sweeper.h"
@@ -36,7 +36,6 @@ namespace {
 constexpr Duration kShutdownTimeout = std::chrono::seconds(10);
 /// A pass gets the grace period, after which other collectors consider it abandoned, and at least this.
 constexpr Duration kMinCollectionDeadline = std::chrono::hours(6);
-constexpr Duration kShardTimeout = std::chrono::seconds(5);
 constexpr int kCollectedRecordsPerSecond = 20;
 constexpr Duration kPackingInterval = std::chrono::seconds(60);
 constexpr Duration kPackingTimeout = std::chrono::minutes(5);
@@ -51,48 +50,11 @@ constexpr int kPausePerScan = 20;
 /// Visits to logs are cheap on a local store, so false hints are ignored only briefly there.
 constexpr int kLocalCompactionDoublings = 2;
 
-/// The group of logs that starts at index `from`.
-std::vector<NamedLog> GroupAt(const std::vector<NamedLog>& logs, std::size_t from) {
-  return std::vector<NamedLog>(logs.data() + from, logs.data() + std::min(logs.size(), from + LogGroups::kMost));
-}
-
-template <class Outcome>
-void EraseLogsOf(const std::vector<Outcome>& outcomes, std::vector<NamedLog>* logs) {
-  std::set<LogId> done;
-  for (const Outcome& outcome : outcomes) done.insert(outcome.log);
-  std::erase_if(*logs, [&done](const NamedLog& log) { return done.contains(log.log()); });
-}
-
 model::JobPace Every(Duration every) {
   model::JobPace pace;
   pace.every = every;
   return pace;
 }
-
-/// Logs the summary of a pass. `did`: key=value pairs.
-void LogPass(bool did_something, const JobLoop& job, Duration took, const std::string& did) {
-  const double seconds = std::chrono::duration<double>(took).count();
-  LogMessage(did_something ? LogLevel::kInfo : LogLevel::kDebug,
-             fmt::format("a pass ended job={} seconds={:.3f} {}", job.name(), seconds, did));
-}
-
-Status WithLog(const Status& status, const NamedLog& log) {
-  return status.With("stream", log.stream_name()).With("partition", log.partition).With("log", log.log().value());
-}
-
-DamagedStreamSink WarnOfDamage(const JobLoop& job) {
-  return [&job](const Status& why) {
-    LogMessage(LogLevel::kWarning, "skipping a stream that cannot be read", why.With("job", job.name()));
-  };
-}
-
-/// What a pass shows about the health of this process. Damaged data fails in every process, so it does not count.
-struct PassTally {
-  std::int64_t succeeded = 0;
-  std::int64_t failed = 0;
-
-  void NoteStatus(const Status& status) { failed += !status.ok() && status.code() != StatusCode::kCorrupt ? 1 : 0; }
-};
 
 Task<Status> RunJob(JobLoop* job, OpContext context, std::stop_source* all) {
   Task<Status> run = job->Run(std::move(context));
@@ -113,7 +75,6 @@ struct Maintenance::Impl {
         pack_store(parts.pack_store),
         grace(parts.grace),
         compactor(std::move(parts.compactor)),
-        retainer(std::move(parts.retainer)),
         collector(std::move(parts.collector)),
         members(runtime, meta, parts.sessions, options.compact_every, options.retain_every, parts.name_tag),
         streams(runtime, meta, parts.catalog),
@@ -121,6 +82,7 @@ struct Maintenance::Impl {
                    parts.local_wal != nullptr ? kLocalCompactionDoublings : model::VisitSchedule::kMaxDoublings),
         to_retain(runtime, meta, options.retain_every,
                   parts.local_wal != nullptr ? 0 : model::VisitSchedule::kMaxDoublings),
+        retaining(runtime, meta, streams, to_retain, std::move(parts.retainer)),
         paces_collection(!options.collect_every),
         directories(std::move(parts.directories)) {
     if (parts.local_wal != nullptr) survey.emplace(meta, *parts.local_wal);
@@ -149,12 +111,8 @@ struct Maintenance::Impl {
   Task<Result<model::PassEnd>> Pack(OpContext context, const JobLoop& job);
   void Report(const NamedLog& log, const CompactionOutcome& outcome);
   Task<void> SkipIdleCompactions(OpContext context, std::vector<NamedLog>* logs);
-  Task<void> SkipIdleRetentions(OpContext context, std::vector<NamedLog>* logs);
   void NoteCollected(const CollectionReport& report, MonotonicTime began);
   Task<Result<model::PassEnd>> Retain(OpContext context, const JobLoop& job);
-  Task<Status> RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round, PassTally* tally);
-  Task<void> RefreshDefaultRetention(OpContext context);
-  Task<Status> UseCurrentConfigs(OpContext context, std::vector<NamedLog>* logs);
   Task<Result<model::PassEnd>> Collect(OpContext context, const JobLoop& job);
   void PaceCollection(const CollectionReport& report, Duration took);
   Task<IdleScans::Scope> ScopeOfCollection(OpContext context);
@@ -170,17 +128,15 @@ struct Maintenance::Impl {
   ObjectStore* const pack_store;
   const Duration grace;
   std::unique_ptr<Compactor> compactor;  ///< null if another family of compactors is in charge
-  const std::unique_ptr<Retainer> retainer;
   const std::unique_ptr<Collector> collector;
   Membership members;
   StreamCache streams;
   DueLogs to_compact;
   DueLogs to_retain;
+  RetentionJob retaining;
   std::optional<Sweeper> sweeper;
   std::atomic<std::uint64_t> log_changes = 0;  ///< by the sweeper's census
   std::optional<CleaningJob> cleaning;
-  model::DefaultRetention default_retention;    ///< as of the start of the running retention pass
-  std::atomic<bool> default_rechecked = false;  ///< the previous pass applied a longer one to some logs
   const bool paces_collection;
   const StoreDirectories directories;
   std::optional<WalSurvey> survey;  ///< set if the deployment may have a short grace period
@@ -291,20 +247,6 @@ Task<void> Maintenance::Impl::SkipIdleCompactions(OpContext context, std::vector
   EraseLogsOf(idle, logs);
 }
 
-/// Cached rules will do: nothing is trimmed, and a change of the rules makes the logs due.
-Task<void> Maintenance::Impl::SkipIdleRetentions(OpContext context, std::vector<NamedLog>* logs) {
-  std::vector<RetainedLog> unknown;
-  for (const NamedLog& log : *logs) {
-    if (!to_retain.IsNew(log.log())) continue;
-    const Result<model::RetentionRules> rules = model::RetentionRulesOf(log.stream->properties, default_retention);
-    if (rules.ok()) unknown.push_back(RetainedLog{log.log(), *rules});
-  }
-  const std::vector<RetentionOutcome> idle =
-      co_await FindIdleLogs(runtime, meta, std::move(context), std::move(unknown));
-  for (const RetentionOutcome& outcome : idle) to_retain.Note(outcome);
-  EraseLogsOf(idle, logs);
-}
-
 Task<Result<model::PassEnd>> Maintenance::Impl::Compact(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
   PassTally tally;
@@ -354,106 +296,15 @@ Task<Result<model::PassEnd>> Maintenance::Impl::Clean(OpContext context, const J
   co_return end;
 }
 
-/// Cached rules could trim what the stream has since been told to keep. Removes the logs of streams that are gone or
-/// cannot be read; they stay due.
-Task<Status> Maintenance::Impl::UseCurrentConfigs(OpContext context, std::vector<NamedLog>* logs) {
-  std::map<const StreamMetadata*, std::size_t> places;
-  std::vector<Task<Result<StreamCache::StreamPtr>>> reads;
-  for (const NamedLog& log : *logs) {
-    if (places.emplace(log.stream.get(), reads.size()).second) reads.push_back(streams.Current(context, log.stream));
-  }
-  const std::vector<Result<StreamCache::StreamPtr>> current = co_await WhenAll(runtime, std::move(reads));
-  Status failure;
-  std::vector<NamedLog> kept;
-  for (const NamedLog& log : *logs) {
-    const Result<StreamCache::StreamPtr>& stream = current[places.at(log.stream.get())];
-    const StatusCode code = stream.status().code();
-    if (stream.ok() && std::cmp_less(log.partition, (*stream)->logs.size()))
-      kept.push_back(NamedLog{*stream, log.partition});
-    if (failure.ok() && code != StatusCode::kNotFound && code != StatusCode::kCorrupt) failure = stream.status();
-  }
-  *logs = std::move(kept);
-  co_return failure;
-}
-
-Task<Status> Maintenance::Impl::RetainShard(OpContext context, std::vector<NamedLog> logs, RetentionRound* round,
-                                            PassTally* tally) {
-  RetentionTold told;
-  told.log = [this, tally](const NamedLog& log, const model::RetentionRules&, const RetentionOutcome& outcome) {
-    to_retain.Note(outcome);
-    if (outcome.kind == RetentionOutcome::Kind::kTrimmed) ++tally->succeeded;
-    if (outcome.kind != RetentionOutcome::Kind::kFailed) return;
-    tally->NoteStatus(outcome.status);
-    LogMessage(LogLevel::kWarning, "the retention of a log failed", WithLog(outcome.status, log));
-  };
-  told.refused = [](const StreamMetadata& stream, const Status& why) {
-    LogMessage(LogLevel::kWarning, "invalid retention property; nothing of the stream is trimmed",
-               why.With("stream", LogicalIdOf(stream).ToString()));
-  };
-  Status failure;
-  for (std::size_t from = 0; from < logs.size(); from += LogGroups::kMost) {
-    std::vector<NamedLog> group = GroupAt(logs, from);
-    const Status current = co_await UseCurrentConfigs(context, &group);
-    if (failure.ok()) failure = current;
-    const model::DefaultRetention fallback =
-        co_await RecheckDefaultRetention(runtime, meta, context, default_retention);
-    if (fallback != default_retention) default_rechecked = true;
-    LS_CO_TRY(co_await RetainGroup(*retainer, context, std::move(group), fallback, told, *round));
-  }
-  co_return failure;
-}
-
-/// A change of the default moves no hint, so it makes the logs that follow it due.
-Task<void> Maintenance::Impl::RefreshDefaultRetention(OpContext context) {
-  std::vector<StreamCache::StreamPtr> following = streams.streams();
-  std::erase_if(following, [](const auto& stream) { return !model::InheritsRetention(stream->properties); });
-  model::DefaultRetention current;
-  if (!following.empty()) current = co_await ReadDefaultRetention(runtime, meta, std::move(context));
-  const bool changed = std::exchange(default_retention, current) != current;
-  if (!default_rechecked.exchange(false) && !changed) co_return;
-  for (const StreamCache::StreamPtr& stream : following) {
-    for (const LogId log : stream->logs) to_retain.MakeDue(log);
-  }
-}
-
 Task<Result<model::PassEnd>> Maintenance::Impl::Retain(OpContext context, const JobLoop& job) {
   const MonotonicTime started = runtime.Now();
   Task<Status> refresh = streams.RefreshIfDue(context, to_retain.every(), WarnOfDamage(job));
-  Status passed = co_await refresh;
-  co_await RefreshDefaultRetention(context);
-  struct Shard {
-    std::vector<NamedLog> logs;
-    RetentionRound round;
-    PassTally tally;
-  };
-  std::map<ShardId, Shard> shards;
-  DueLogs::Chosen due = to_retain.Choose(streams.streams(), members.RetentionShare());
-  co_await SkipIdleRetentions(context, &due.logs);
-  for (NamedLog& log : due.logs) {
-    Shard& shard = shards[meta.ShardIdOf(Partition::OfLog(log.log()))];
-    shard.logs.push_back(std::move(log));
-  }
-  std::vector<Task<Status>> tasks;
-  for (auto& entry : shards) {
-    Shard* shard = &entry.second;
-    ShardWork work = [this, shard](OpContext watched) {
-      return RetainShard(std::move(watched), shard->logs, &shard->round, &shard->tally);
-    };
-    tasks.push_back(WhileShardResponds(runtime, meta, context, Partition::OfLog(shard->logs.front().log()),
-                                       kShardTimeout, std::move(work)));
-  }
-  const std::vector<Status> ended = co_await WhenAll(runtime, std::move(tasks));
-  for (const Status& status : ended) {
-    if (passed.ok()) passed = status;
-  }
+  const Status listed = co_await refresh;
   RetentionRound round;
   PassTally tally;
+  const Status retained = co_await retaining.Pass(std::move(context), members.RetentionShare(), &round, &tally);
+  const Status& passed = listed.ok() ? retained : listed;
   tally.NoteStatus(passed);
-  for (const auto& [id, shard] : shards) {
-    AddTo(&round, shard.round);
-    tally.succeeded += shard.tally.succeeded;
-    tally.failed += shard.tally.failed;
-  }
   members.NoteRetentionPass(tally.succeeded, tally.failed);
   {
     const MutexLock lock(mutex);
@@ -592,7 +443,7 @@ Task<Status> Maintenance::Impl::Run(OpContext context) {
 }
 
 CompactorOptions ForMaintenance(CompactorOptions options) {
-  options.shard_timeout = kShardTimeout;
+  options.shard_timeout = kJobShardTimeout;
   return options;
 }
 

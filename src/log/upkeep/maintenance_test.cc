@@ -25,6 +25,7 @@
 #include "log/upkeep/idle_logs.h"
 #include "log/writer/testing/append.h"
 #include "meta/memory/memory_metadata_store.h"
+#include "model/visit_schedule.h"
 #include "objstore/memory/memory_object_store.h"
 #include "runtime/sim/sim_runtime.h"
 #include "runtime/when_all.h"
@@ -248,6 +249,29 @@ TEST_F(MaintenanceTest, AStartMakesNoCallsForSingleIdleLogs) {
   EXPECT_LT(process.meta.calls, 400);
 }
 
+TEST_F(MaintenanceTest, AStartOpensNoFilesOfIdleLogsAndFreesThemInTime) {
+  const std::vector<LogId> logs = Create("s", 1000, {{"retention.ms", "3600000"}});
+  Append(logs);
+  Wait(20min);
+  Append(logs);
+  Append(logs);  // the last record gets a range of its own
+  Wait(2min);
+  Process& earlier = Start();
+  Wait(5min);
+  ASSERT_EQ(CountCompacted(logs), logs.size());
+  earlier.stop.request_stop();
+  Wait(38min);
+
+  // The first entry of each file has expired, and the second does in 15 minutes.
+  Process& process = Start();
+  Wait(5s);
+  EXPECT_LT(process.meta.calls, 400);
+  Wait(5min);
+  EXPECT_GE(CountTrimmed(logs), 4 * model::VisitSchedule::kRechecksPerPass);
+  Wait(12min);
+  EXPECT_EQ(CountTrimmed(logs), logs.size());
+}
+
 TEST_F(MaintenanceTest, ALogIsFoundIdleOnlyIfAVisitWouldFindTheSame) {
   Runtime& runtime = writer_node.runtime();
   const auto one_in = [&](std::uint64_t n) { return runtime.random.Below(n) == 0; };
@@ -299,11 +323,20 @@ TEST_F(MaintenanceTest, ALogIsFoundIdleOnlyIfAVisitWouldFindTheSame) {
 
   const auto untrimmed = sim.Run(FindIdleLogs(runtime, meta, OpContext(), retained));
   EXPECT_GT(untrimmed->size(), 200U);
+  std::set<LogId> expires_in_parts;
+  for (const RetainedLog& one : retained) {
+    const auto first = sim.Run(meta.Ceiling(OpContext(), Partition::OfLog(one.log), FirstIndexKey(one.log)));
+    if (!one.rules.ms || !*first || !IsIndexKeyOf((*first)->key, one.log)) continue;
+    const Result<EntryIndexValue> index = DecodeEntryIndex((*first)->value.span(), (*first)->key);
+    if (index->file_type == FileType::kParquet && index->message_count > 1) expires_in_parts.insert(one.log);
+  }
   std::map<LogId, RetentionOutcome> visited;
   Retainer retainer(RetainerParts{runtime, meta, wal, compacted, leases, homes}, RetainerOptions());
   ASSERT_TRUE(sim.Run(retainer.Pass(OpContext(), retained, [&](const auto& one) { visited[one.log] = one; })).ok());
   for (const RetentionOutcome& idle : *untrimmed) {
     const RetentionOutcome& outcome = visited.at(idle.log);
+    EXPECT_EQ(outcome.index_records + outcome.files, 0);
+    if (expires_in_parts.contains(idle.log)) continue;
     EXPECT_EQ(outcome.kind, RetentionOutcome::Kind::kKept);
     EXPECT_EQ(outcome.after, idle.after);
     EXPECT_EQ(outcome.kept_records, idle.kept_records);
