@@ -1,5 +1,6 @@
 """Background work follows what has changed. Each test compares counts."""
 
+import hashlib
 import sys
 import time
 import unittest
@@ -103,7 +104,31 @@ class Groups(ScaleTestCase):
         wait_until(lambda: self.total(gateway, lag) == 398, 60)
         client.produce("t", [b"c"])
         wait_until(lambda: self.total(gateway, lag) == 598, 60)
-        self.assertLess(self.total(gateway, scans) - before, 200)
+        self.assertLess(self.total(gateway, scans) - before, 32)
+
+    def test_a_start_reads_idle_groups_together(self):
+        def digest(name):
+            return hashlib.sha256(name.encode()).digest()
+
+        def serve():
+            return self.gateway(arguments=["--no-maintenance"], settings={"metrics.usage.interval.ms": 100})
+
+        gateway = serve()
+        client = self.client(gateway)
+        client.create("t", 3000)
+        client.produce("t", [b"a", b"b"], [0, 2999])
+        wide = dict.fromkeys((("t", partition) for partition in range(3000)), 0)
+        names = sorted((f"g{number}" for number in range(2000)), key=digest)
+        # The offsets of these neighbours in a slot do not fit in one page of a scan.
+        wide_names = [name for name in names if digest(name)[0] % 32 == 0][2:10]
+        for name in names:
+            offsets = wide if name in wide_names else {("t", 0): 1}
+            wait_until(lambda name=name, offsets=offsets: set(gm.commit(client, name, offsets)) == {0})
+        gateway.stop()
+
+        gateway = serve()
+        wait_until(lambda: self.total(gateway, "lakestream_gateway_group_lag_records") == 1992 + 8 * 4, 60)
+        self.assertLess(self.total(gateway, 'lakestream_metadata_calls_total{op="scan"'), 1000)
 
     def test_a_new_member_of_a_large_group_causes_few_writes(self):
         gateway = self.gateway(settings={"group.consumer.session.timeout.ms": 300_000})

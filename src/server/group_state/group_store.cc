@@ -203,6 +203,34 @@ Task<Result<StoredGroup>> GroupStore::Load(OpContext context, GroupKey key, cons
   }
 }
 
+Task<Result<std::vector<StoredGroup>>> GroupStore::LoadRun(OpContext context, std::span<const GroupKey> keys,
+                                                           const GroupReadAccount& account) const {
+  const int slot = keys.front().slot;
+  const std::array<std::string, 3> prefixes = {MembershipPrefix(slot), MembershipPrefix(slot) + "s", PagePrefix(slot)};
+  std::map<std::string, std::vector<MetadataRecord>> records;  // by digest
+  for (const std::string& prefix : prefixes) {
+    const KeyRange range{SlotPartition(slot), prefix + keys.front().digest, prefix + keys.back().digest + "."};
+    LS_CO_ASSIGN(ScanPage page, co_await ReadPage(context, slot, range, "", kScanPageRecords, account.user));
+    std::string digest;
+    for (MetadataRecord& record : page.records) {
+      digest = record.key.substr(prefix.size(), record.key.find('-', prefix.size()) - prefix.size());
+      std::vector<MetadataRecord>& own = records[digest];
+      // As in ReadMembership, a consumer group hides a share group.
+      if (prefix != prefixes[1] || own.empty()) own.push_back(std::move(record));
+    }
+    while (page.next && !keys.empty() && keys.back().digest >= digest) keys = keys.first(keys.size() - 1);
+    if (keys.empty()) break;
+  }
+  std::vector<StoredGroup> groups;
+  for (const GroupKey& key : keys) {
+    GroupAssembler assembler(key, account.room);
+    const Decoder add = [&assembler](const MetadataRecord& record) { return assembler.Add(record); };
+    LS_CO_TRY(co_await DecodeAll(context, records[key.digest], account, add));
+    groups.push_back(assembler.Finish());
+  }
+  co_return groups;
+}
+
 Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::string cursor, int limit,
                                              const GroupReadAccount& account) const {
   LS_CO_ASSIGN(ScanPage page, co_await ReadPage(context, slot, MembershipRange(slot), cursor, limit, account.user));
@@ -268,7 +296,7 @@ Task<Result<std::size_t>> GroupStore::CountMembers(OpContext context, GroupKey k
       cursor = std::move(page.next);
     }
   }
-  co_return NotFound("no such consumer group");
+  co_return NotFound("no such group");
 }
 
 Task<Status> GroupStore::Purge(OpContext context, GroupKey key, std::shared_ptr<MetadataSession> session) const {

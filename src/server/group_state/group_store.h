@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -71,6 +72,11 @@ class GroupStore {
 
   /// A group that is not stored is no error: it does not exist(). Errors: resource_exhausted, and the store's.
   Task<Result<StoredGroup>> Load(OpContext context, GroupKey key, const GroupReadAccount& account) const;
+
+  /// Loads as many of the groups as three scans cover: a prefix of `keys`, which may be empty. Requires: they belong
+  /// to one slot and ascend. Errors: as for Load.
+  Task<Result<std::vector<StoredGroup>>> LoadRun(OpContext context, std::span<const GroupKey> keys,
+                                                 const GroupReadAccount& account) const;
 
   /// Each write is conditional on `versions`, which it updates, and is refused once `session` may have ended. The
   /// writes are not atomic: after an error, load the group again. Errors: invalid_argument (too large; nothing was

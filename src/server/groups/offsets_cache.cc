@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t kMaxCachedOffsetBytes = std::size_t{1} << 20U;
 constexpr std::size_t kMaxCachedGroupKeys = 4000;
 constexpr std::size_t kCachedGroupBytes = 384;
+/// With one page of offsets each, they fit in one page of a scan.
+constexpr std::size_t kGroupsPerRead = 48;
 
 std::size_t CachedBytes(const GroupOffsets& group) {
   return kCachedGroupBytes + group.id.size() + (group.offsets.size() * sizeof(GroupOffsets::Committed)) +
@@ -28,6 +30,21 @@ std::int64_t EarliestExpiry(const Group& group, Duration retention) {
     earliest = std::min(earliest, offset.expire_ms >= 0 ? offset.expire_ms : by_age);
   });
   return earliest;
+}
+
+std::shared_ptr<const GroupOffsets> OffsetsOf(const GroupKey& key, const StoredGroup& stored, Duration retention) {
+  if (!stored.group.exists() || !stored.damage.ok()) return nullptr;
+  GroupOffsets group{stored.id, key.digest};
+  group.offsets.reserve(stored.group.offsets().size());
+  stored.group.offsets().ForEach([&group](const TopicPartition& at, const CommittedOffset& committed) {
+    group.offsets.push_back({at.topic, at.partition, committed.offset});
+  });
+  if (const ShareGroup* const share = stored.group.share()) {
+    for (const auto& [id, topic] : share->state().topics) group.shared.push_back({id, topic.incarnation});
+  }
+  group.members = stored.group.size();
+  group.expires_ms = EarliestExpiry(stored.group, retention);
+  return std::make_shared<const GroupOffsets>(std::move(group));
 }
 
 }  // namespace
@@ -57,56 +74,73 @@ Task<Result<OffsetsCache::KeysPtr>> OffsetsCache::Keys(OpContext context) {
   co_return keys;
 }
 
-Task<Result<OffsetsCache::OffsetsPtr>> OffsetsCache::Load(OpContext context, GroupKey key) {
+Task<Result<std::vector<OffsetsCache::OffsetsPtr>>> OffsetsCache::Load(OpContext context,
+                                                                       std::span<const GroupKey> keys) {
   GroupMemory& memory = context_.memory;
   GroupMemory::Charge charge(memory, "", GroupMemory::Charge::Kind::kResponse);
   GroupReadAccount account;
   account.room = [&](std::ptrdiff_t bytes) { return memory.Add(charge, bytes) == GroupMemory::Verdict::kAdded; };
   const OpContext call = context.WithDeadline(context_.runtime.Now() + kStoreTimeout);
-  Result<StoredGroup> stored = co_await context_.store.Load(call, key, account);
-  if (stored.status().code() == StatusCode::kResourceExhausted) co_return OffsetsPtr();
-  LS_CO_TRY(stored.status());
-  if (!stored->group.exists() || !stored->damage.ok()) co_return OffsetsPtr();
-  GroupOffsets group{std::move(stored->id), std::move(key.digest)};
-  group.offsets.reserve(stored->group.offsets().size());
-  stored->group.offsets().ForEach([&group](const TopicPartition& at, const CommittedOffset& committed) {
-    group.offsets.push_back({at.topic, at.partition, committed.offset});
-  });
-  if (const ShareGroup* const share = stored->group.share()) {
-    for (const auto& [id, topic] : share->state().topics) group.shared.push_back({id, topic.incarnation});
+  std::vector<OffsetsPtr> groups;
+  if (keys.size() == 1) {
+    const Result<StoredGroup> stored = co_await context_.store.Load(call, keys.front(), account);
+    if (stored.status().code() != StatusCode::kResourceExhausted) LS_CO_TRY(stored.status());
+    groups.push_back(stored.ok() ? OffsetsOf(keys.front(), *stored, context_.config.retention) : nullptr);
+    co_return groups;
   }
-  group.members = stored->group.size();
-  group.expires_ms = EarliestExpiry(stored->group, context_.config.retention);
-  co_return std::make_shared<const GroupOffsets>(std::move(group));
+  const Result<std::vector<StoredGroup>> run = co_await context_.store.LoadRun(call, keys, account);
+  if (run.status().code() == StatusCode::kResourceExhausted) co_return groups;
+  LS_CO_TRY(run.status());
+  for (const StoredGroup& stored : *run) {
+    groups.push_back(OffsetsOf(keys[groups.size()], stored, context_.config.retention));
+  }
+  co_return groups;
 }
 
-Task<Result<OffsetsCache::OffsetsPtr>> OffsetsCache::Get(OpContext context, GroupKey key) {
+Task<Result<std::vector<OffsetsCache::OffsetsPtr>>> OffsetsCache::Get(OpContext context,
+                                                                      std::span<const GroupKey> keys) {
   std::uint64_t read = 0;
   {
     const MutexLock lock(mutex_);
-    Entry& entry = entries_[key.digest];
-    if (entry.offsets != nullptr) co_return entry.offsets;
-    read = entry.read = ++reads_;
+    read = ++reads_;
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      Entry& entry = entries_[keys[i].digest];
+      if (entry.offsets == nullptr) {
+        entry.read = read;
+      } else if (i == 0) {
+        co_return std::vector<OffsetsPtr>(1, entry.offsets);
+      } else {
+        keys = keys.first(i);
+      }
+    }
   }
-  Result<OffsetsPtr> loaded = co_await Load(std::move(context), key);
+  Result<std::vector<OffsetsPtr>> loaded = co_await Load(context, keys);
+  if (loaded.ok() && loaded->empty()) loaded = co_await Load(context, keys.first(1));
   const MutexLock lock(mutex_);
-  const auto entry = entries_.find(key.digest);
-  if (entry == entries_.end() || entry->second.read != read) co_return loaded;
-  if (loaded.ok() && *loaded != nullptr && bytes_ + CachedBytes(**loaded) <= kMaxCachedOffsetBytes) {
-    bytes_ += CachedBytes(**loaded);
-    entry->second.offsets = *loaded;
-  } else {
-    entries_.erase(entry);
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const auto entry = entries_.find(keys[i].digest);
+    if (entry == entries_.end() || entry->second.read != read) continue;
+    const OffsetsPtr group = loaded.ok() && i < loaded->size() ? (*loaded)[i] : nullptr;
+    if (group != nullptr && bytes_ + CachedBytes(*group) <= kMaxCachedOffsetBytes) {
+      bytes_ += CachedBytes(*group);
+      entry->second.offsets = group;
+    } else {
+      entries_.erase(entry);
+    }
   }
   co_return loaded;
 }
 
 Task<Status> OffsetsCache::Visit(OpContext context, const Visitor& visit) {
   LS_CO_ASSIGN(const KeysPtr keys, co_await Keys(context));
-  for (const GroupKey& key : *keys) {
-    LS_CO_ASSIGN(const OffsetsPtr group, co_await Get(context, key));
-    if (group != nullptr) LS_CO_TRY(co_await visit(*group));
-    co_await Yield(context_.runtime);
+  for (std::span<const GroupKey> left = *keys; !left.empty();) {
+    const std::span<const GroupKey> next = left.first(std::min(left.size(), kGroupsPerRead));
+    LS_CO_ASSIGN(const std::vector<OffsetsPtr> groups, co_await Get(context, next));
+    left = left.subspan(groups.size());
+    for (const OffsetsPtr& group : groups) {
+      if (group != nullptr) LS_CO_TRY(co_await visit(*group));
+      co_await Yield(context_.runtime);
+    }
   }
   co_return OkStatus();
 }

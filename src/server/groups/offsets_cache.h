@@ -3,6 +3,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -39,9 +40,9 @@ class OffsetsCache {
   };
 
   Task<Result<KeysPtr>> Keys(OpContext context);
-  /// Null for a group that is left out.
-  Task<Result<OffsetsPtr>> Get(OpContext context, GroupKey key);
-  Task<Result<OffsetsPtr>> Load(OpContext context, GroupKey key);
+  /// The offsets of one or more of the first keys. Null stands for a group that is left out.
+  Task<Result<std::vector<OffsetsPtr>>> Get(OpContext context, std::span<const GroupKey> keys);
+  Task<Result<std::vector<OffsetsPtr>>> Load(OpContext context, std::span<const GroupKey> keys);
 
   SlotContext& context_;
   const int slot_;
