@@ -79,7 +79,7 @@ class UpsertExport(UpsertTestCase):
         self.put(*((key, 1) for key in "abcde"))
         self.upsert()
         self.put(("a", None), ("b", "{}"), ("c", "not json"), ("d", 2), ("d", None), ("d", 3), ("never", None))
-        self.export()
+        self.assertGreaterEqual(self.export()["removed_rows"], 4)
         table = load(self.table)
         self.assert_current(table)
         self.assertEqual((table.snapshots()[1].summary.operation.value, table.spec().fields), ("overwrite", ()))

@@ -219,7 +219,8 @@ class ExportCommand {
         .Add("parse_errors", JsonValue::Int(totals.counts.parse_errors))
         .Add("header_lines", JsonValue::Int(totals.counts.header_lines))
         .Add("trimmed", JsonValue::Int(totals.trimmed))
-        .Add("superseded", JsonValue::Int(totals.superseded));
+        .Add("superseded", JsonValue::Int(totals.superseded))
+        .Add("removed_rows", JsonValue::Int(totals.removed_rows));
     return DumpJson(json);
   }
 

@@ -278,8 +278,7 @@ Status DescribeGroup(Environment& environment, const GroupOptions& options) {
   LS_ASSIGN(Deployment * deployment, environment.OpenToRead());
   GroupReader reader(environment, *deployment);
   LS_ASSIGN(const groups::Group group, reader.Load(options.id));
-  if (!group.exists())
-    return NotFound("no such consumer group; see \"lakestream group list\"").With("group", options.id);
+  if (!group.exists()) return NotFound("no such group; see \"lakestream group list\"").With("group", options.id);
   LS_TRY(reader.LoadTopicNames());
   LS_ASSIGN(const GroupPartitions partitions, reader.Partitions(options.id, group));
 
