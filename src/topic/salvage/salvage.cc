@@ -101,6 +101,7 @@ class Salvager {
       if (!hold.salvage) continue;
       report_.holds.push_back(hold.name);
       unstarted += SalvagedThrough(hold).empty() ? 1 : 0;
+      restored_ = std::max(restored_, WallTimeFromMillis(hold.created_ms - (hold.created_ms % 1000)));
       if (!window) window = hold.salvage;
       window->from_ms = std::min(window->from_ms, hold.salvage->from_ms);
       window->until_ms = std::max(window->until_ms, hold.salvage->until_ms);
@@ -183,6 +184,8 @@ class Salvager {
       co_return OkStatus();
     }
     for (const WalSection& section : header->index.sections) {
+      // The window ends a little after the restore, so it can have what an interrupted salvage left unreferenced.
+      if (written >= restored_ && targets_.IsTarget(section.log)) continue;
       LS_CO_ASSIGN(KeptEntries* const kept, co_await loader.Of(context_, section.log));
       const bool referenced = kept->HasSection(member.location);
       for (const WalEntry& entry : section.entries) {
@@ -267,6 +270,7 @@ class Salvager {
   Deployment& deployment_;
   const OpContext context_;
   SalvageTargets targets_;
+  WallTime restored_;  ///< the second of the last restore
   RecentBatches recent_;
   const std::shared_ptr<FirstFailure> failure_ = std::make_shared<FirstFailure>();
   std::set<LogId> written_logs_;

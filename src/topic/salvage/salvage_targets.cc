@@ -36,7 +36,9 @@ Task<Status> SalvageTargets::Load(OpContext context) {
       if (stream.status().code() == StatusCode::kNotFound) continue;
       LS_CO_TRY(stream.status());
       LS_CO_ASSIGN(const Binding binding, BindingOf(*stream));
-      const auto source = std::make_shared<const Source>(Source{LogicalIdOf(*stream), binding, listing.partitions});
+      const bool is_target = stream->properties.contains(kSalvagedFromProperty);
+      const auto source =
+          std::make_shared<const Source>(Source{LogicalIdOf(*stream), binding, listing.partitions, is_target});
       for (std::size_t i = 0; i < stream->logs.size(); ++i) sources_[stream->logs[i]] = {source, i};
     }
   }
@@ -48,6 +50,11 @@ std::vector<LogId> SalvageTargets::KafkaLogs() const {
     if (source.first->binding == Binding::kKafka) logs.push_back(log);
   }
   return logs;
+}
+
+bool SalvageTargets::IsTarget(LogId log) const {
+  const auto found = sources_.find(log);
+  return found != sources_.end() && found->second.first->is_target;
 }
 
 std::optional<Binding> SalvageTargets::BindingOfLog(LogId log) const {

@@ -34,6 +34,8 @@ class SalvageTargets {
   /// Empty if no stream has the log.
   std::optional<Binding> BindingOfLog(LogId log) const;
   std::vector<LogId> KafkaLogs() const;
+  /// Whether an earlier salvage created the log.
+  bool IsTarget(LogId log) const;
   Task<Result<SalvageTarget>> TargetOf(OpContext context, LogId log, SalvagedKind kind);
 
  private:
@@ -41,6 +43,7 @@ class SalvageTargets {
     StreamIdentifier id;  ///< its logical name
     Binding binding = Binding::kRaw;
     int partitions = 0;
+    bool is_target = false;
   };
   /// Errors: invalid_argument, already_exists or fenced if the name cannot be used.
   Task<Result<std::vector<LogId>>> Provide(OpContext context, StreamIdentifier id, std::string source, int partitions,
