@@ -139,7 +139,8 @@ class Company:
         for pid in self.postgres.pids():
             with contextlib.suppress(OSError):
                 database += harness.cpu_seconds(pid)
-        gateway = harness.cpu_seconds(self.gateway.process.pid)
+        stopped = self.gateway.process.poll() is not None
+        gateway = 0.0 if stopped else harness.cpu_seconds(self.gateway.process.pid)
         return {"statements": statements, "pages": pages, "PostgreSQL CPU s": database, "gateway CPU s": gateway}
 
     @contextlib.contextmanager

@@ -1,0 +1,73 @@
+#!/usr/bin/env python3
+"""Measures what a start of the gateway costs for idle partitions, groups and deleted topics.
+
+The deployment is that of company.py, and grows with each step. Each start lasts 20 seconds, with a scraper and without
+clients. $LAKESTREAM names the command.
+"""
+
+import argparse
+import contextlib
+import time
+
+import company
+
+# isort: split
+import group_members
+import kafka_calls
+
+SECONDS = 20
+
+
+def measure(lake: company.Company, name: str) -> None:
+    lake.gateway.stop()
+    with lake.phase(name, recurring=False):
+        lake.gateway.start()
+        for _ in range(SECONDS):
+            lake.gateway.get("/metrics")
+            time.sleep(1)
+
+
+def repack(lake: company.Company) -> None:
+    """Each partition then begins with a Parquet file of two entries, which expire in a week."""
+    with kafka_calls.Client(lake.gateway.address, timeout=300) as client:
+        week = [{"name": "retention.ms", "value": "604800000"}]
+        for topic in lake.topics:
+            client.call("AlterConfigs", 2, resources=[{"resource_type": 2, "resource_name": topic, "configs": week}])
+        for topic in lake.topics * 2:
+            client.produce(topic, [b"later"], range(10))
+    lake.sweep(0)
+    time.sleep(SECONDS)
+
+
+def add_groups(lake: company.Company, count: int) -> None:
+    with kafka_calls.Client(lake.gateway.address, timeout=300) as client:
+        for number in range(count):
+            offsets = {(lake.topics[number % len(lake.topics)], index): 1 for index in range(10)}
+            while any(group_members.commit(client, f"group-{number}", offsets)):
+                time.sleep(0.1)
+
+
+def add_deleted_topics(lake: company.Company, count: int) -> None:
+    with kafka_calls.Client(lake.gateway.address, timeout=300) as client:
+        for number in range(count):
+            client.create(f"deleted-{number}")
+            client.delete(f"deleted-{number}")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("partitions", nargs="*", type=int, default=[1000, 10_000])
+    for partitions in parser.parse_args().partitions:
+        with contextlib.ExitStack() as stack:
+            lake = company.Company(stack, partitions)
+            measure(lake, "a start with records that await repacking")
+            repack(lake)
+            measure(lake, "a start with Parquet files that expire")
+            add_groups(lake, partitions // 2)
+            measure(lake, f"the same with {partitions // 2} idle groups")
+            add_deleted_topics(lake, partitions // 10)
+            measure(lake, f"the same with {partitions // 10} deleted topics")
+
+
+if __name__ == "__main__":
+    main()
