@@ -4,22 +4,19 @@ import os
 import re
 import secrets
 import subprocess
-import sys
 import time
 import unittest
 
 import recovery_test as recovery
 from bucket_case import store
 
+import earlier_release  # isort: skip
 import group_members as gm  # isort: skip
 import producing as p  # isort: skip
 import wire  # isort: skip
-from harness import ROOT, Gateway, wait_until  # isort: skip
+from harness import Gateway, wait_until  # isort: skip
 from kafka_calls import Client  # isort: skip
 from postgres_server import Postgres  # isort: skip
-
-sys.path.append(str(ROOT / "tests/failover"))
-import earlier_release  # noqa: E402
 
 
 class ChangesTestCase(recovery.RecoveryTestCase):

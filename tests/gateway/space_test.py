@@ -7,9 +7,9 @@ import random
 import subprocess
 import time
 import unittest
-from pathlib import Path
 from unittest import mock
 
+import earlier_release
 import harness
 import producing as p
 import wire
@@ -38,20 +38,7 @@ def stored_bytes(data):
 
 
 def released_command():
-    """The command of release 4a495f1: $LAKESTREAM_4A495F1, or built once from this repository's history."""
-    if named := os.environ.get("LAKESTREAM_4A495F1"):
-        return named
-    tree = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "lakestream/release-4a495f1"
-    command = tree / "build/release/bin/lakestream"
-    if not command.exists():
-        sources = subprocess.run(["git", "-C", harness.ROOT, "archive", "4a495f1"], capture_output=True, check=False)
-        if sources.returncode != 0:
-            raise unittest.SkipTest("the history of this repository lacks release 4a495f1")
-        tree.mkdir(parents=True, exist_ok=True)
-        subprocess.run(["tar", "-x", "-C", tree], input=sources.stdout, check=True)
-        subprocess.run(["cmake", "--preset", "release", "-DLAKESTREAM_TESTS=OFF"], cwd=tree, check=True)
-        subprocess.run(["cmake", "--build", "--preset", "release", "--target", "bin/lakestream"], cwd=tree, check=True)
-    return str(command)
+    return earlier_release.program("4a495f1")
 
 
 def create_with_release(folder, configuration=None):

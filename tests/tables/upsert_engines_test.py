@@ -13,12 +13,12 @@ from tables import harness
 from upserts_test import live
 
 # isort: split
+import earlier_release
 from apache_kafka import free_ports, java_command
 from harness import ROOT, wait_until
 from postgres_server import Postgres
 
-sys.path += [str(ROOT / "tests/failover"), str(ROOT / "tests/compat")]
-import earlier_release  # noqa: E402
+sys.path.append(str(ROOT / "tests/compat"))
 from suites import package  # noqa: E402
 
 
