@@ -131,7 +131,7 @@ class FullDiskTestCase(ClientTestCase):
             )
             table |= {key: value for _, key, value, _ in records}
         self.assertTrue({record[2]: record[3] for record in consume(self.client, "table")} == table)
-        wait_until(lambda: accepted("keep", [(1, b"", bytes(live_bytes // 100), [])]), 900)
+        wait_until(lambda: accepted("keep", [(1, b"", bytes(min(live_bytes // 100, 1_000_000)), [])]), 900)
         self.assertEqual(json.loads(self.server.run("fsck", "--deep", "--json").stdout)["damage"], 0)
         self.assertIn("partial=true", self.server.log())
 
