@@ -7,7 +7,8 @@ lakestream_library(log_upkeep
 lakestream_test(log_upkeep
   SOURCES failing_logs_test.cc job_loop_test.cc log_groups_test.cc maintenance_test.cc
     short_grace_test.cc company_test.cc idle_scans_test.cc
-  DEPS log_upkeep meta_memory objstore_memory runtime_sim)
+  DEPS log_upkeep meta_memory objstore_memory runtime_sim
+  TIMEOUT 360)  # the company tests are slow under sanitizers
 
 if(LAKESTREAM_TESTS)
   add_executable(company_virtual_time EXCLUDE_FROM_ALL testing/company_virtual_time.cc)
