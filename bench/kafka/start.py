@@ -13,6 +13,7 @@ import company
 
 # isort: split
 import group_members
+import harness
 import kafka_calls
 
 SECONDS = 20
@@ -36,7 +37,8 @@ def repack(lake: company.Company) -> None:
         for topic in lake.topics * 2:
             client.produce(topic, [b"later"], range(10))
     lake.sweep(0)
-    time.sleep(SECONDS)
+    files = 2 * 10 * len(lake.topics)  # the last entry gets a file of its own
+    harness.wait_until(company.slowly(lambda: lake.total("lakestream_compaction_files_total") >= files), 1800)
 
 
 def add_groups(lake: company.Company, count: int) -> None:
