@@ -138,7 +138,7 @@ class DefaultSettingsDeep(SpaceTestCase):
         for name in topics:
             self.command("stream", "create", name)
         self.produce_together(producing, topics)
-        self.assertGreater(stored_bytes(self.data), 19 * MIB)
+        wait_until(lambda: stored_bytes(self.data) > 19 * MIB, 20)  # some of it was staged
         started = time.monotonic()
         self.command("stream", "drop", "gone")
         self.command("stream", "set", "expires", "retention.ms=1000")

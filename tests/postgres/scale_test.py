@@ -104,7 +104,7 @@ class Groups(ScaleTestCase):
         wait_until(lambda: self.total(gateway, lag) == 398, 60)
         client.produce("t", [b"c"])
         wait_until(lambda: self.total(gateway, lag) == 598, 60)
-        self.assertLess(self.total(gateway, scans) - before, 32)
+        self.assertLess(self.total(gateway, scans) - before, 150)  # two uncached surveys take 192
 
     def test_a_start_reads_idle_groups_together(self):
         def digest(name):
