@@ -7,6 +7,7 @@ clients. $LAKESTREAM names the command.
 
 import argparse
 import contextlib
+import functools
 import time
 
 import company
@@ -33,7 +34,9 @@ def repack(lake: company.Company) -> None:
     with kafka_calls.Client(lake.gateway.address, timeout=300) as client:
         week = [{"name": "retention.ms", "value": "604800000"}]
         for topic in lake.topics:
-            client.call("AlterConfigs", 2, resources=[{"resource_type": 2, "resource_name": topic, "configs": week}])
+            resource = {"resource_type": kafka_calls.TOPIC, "resource_name": topic, "configs": week}
+            if error := client.call("AlterConfigs", 2, resources=[resource]).responses[0].error_code:
+                raise RuntimeError(f"AlterConfigs failed with the error code {error}")
         for topic in lake.topics * 2:
             client.produce(topic, [b"later"], range(10))
     lake.sweep(0)
@@ -45,15 +48,15 @@ def add_groups(lake: company.Company, count: int) -> None:
     with kafka_calls.Client(lake.gateway.address, timeout=300) as client:
         for number in range(count):
             offsets = {(lake.topics[number % len(lake.topics)], index): 1 for index in range(10)}
-            while any(group_members.commit(client, f"group-{number}", offsets)):
-                time.sleep(0.1)
+            commit = functools.partial(group_members.commit, client, f"group-{number}", offsets)
+            harness.wait_until(lambda commit=commit: not any(commit()))
 
 
 def add_deleted_topics(lake: company.Company, count: int) -> None:
     with kafka_calls.Client(lake.gateway.address, timeout=300) as client:
         for number in range(count):
-            client.create(f"deleted-{number}")
-            client.delete(f"deleted-{number}")
+            if client.create(f"deleted-{number}").error_code or client.delete(f"deleted-{number}"):
+                raise RuntimeError("a topic could not be created and deleted")
 
 
 def main() -> None:
