@@ -43,7 +43,7 @@ class LogCleaner {
   /// pass is discarded.
   virtual Task<Result<CleaningOutcome>> Visit(OpContext context, LogId log, model::CleaningRules rules,
                                               CleaningConsent consent) = 0;
-  /// Ends the sessions. Call it before the deployment stops.
+  /// Ends the sessions, and with them all claims. A later visit opens new ones. Call it before the deployment stops.
   virtual Task<Status> Stop(OpContext context) = 0;
 };
 

@@ -244,7 +244,8 @@ class CompactedLifecycle(KeyCompactionTestCase):
         def reads():
             return self.server.metrics()['lakestream_metadata_calls_total{op="read",code="ok"}']
 
-        self.start()
+        # The periodic measurement of topic sizes would add its reads.
+        self.start(settings={"metrics.usage.interval.ms": 3_600_000})
         self.client.create("t", count, configs=COMPACT)
         lasts = [keyed_batch([(2, b"last", bytes(100 * (i % 3)), [])], 0) for i in range(count)]
         for batches in [[keyed_batch([(1, b"key", bytes(1000), [])], 0)] * count] * 3 + [lasts]:

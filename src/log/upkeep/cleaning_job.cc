@@ -66,26 +66,22 @@ Task<Status> CleaningJob::Visit(OpContext context, NamedLog log) {
                co_await meta_.Get(brief, Partition::OfLog(log.log()), WriteFenceKey(log.log())));
   // The cached config could remove what the topic has since been told to keep.
   const Result<StreamCache::StreamPtr> stream = co_await streams_.Current(brief, log.stream);
-  if (fence || stream.status().code() == StatusCode::kNotFound) {
-    failed_.erase(log.log());
-    co_return OkStatus();
-  }
+  if (fence || stream.status().code() == StatusCode::kNotFound) co_return OkStatus();
   LS_CO_TRY(stream.status());
   LS_CO_ASSIGN(const std::optional<model::CleaningRules> rules, co_await ReadCleaningRules(meta_, brief, *stream));
   if (!rules || !rules->enabled) co_return OkStatus();
 
-  failed_.erase(log.log());
   const CleaningConsent consent = ConsentOfStream(meta_, streams_, *stream, *rules);
   const Result<CleaningOutcome> outcome = co_await cleaner_->Visit(context, log.log(), *rules, consent);
   const Duration took = runtime_.Now() - started;
   if (!outcome.ok()) {
+    may_hold_claims_ = true;
     LS_CO_TRY(context.Check(runtime_.Now()));
     const bool damaged = outcome.status().code() == StatusCode::kCorrupt;
     const Duration pause = damaged ? std::max<Duration>(due_.every(), std::chrono::minutes(10)) : due_.every();
     const Duration backoff = std::min<Duration>(took * kPausePerFailedCleaning, kMaxCleaningBackoff);
     retry_at_[log.log()] = runtime_.Now() + std::max(pause, backoff);
     if (outcome.status().code() == StatusCode::kFenced) co_return OkStatus();
-    failed_.emplace(log.log(), log);
     LogMessage(LogLevel::kWarning, "the compaction by key of a log failed",
                outcome.status().With("stream", log.stream_name()).With("partition", log.partition));
     co_return OkStatus();
@@ -116,14 +112,15 @@ Task<Status> CleaningJob::NoticeNewDefaults(OpContext context, const std::vector
 }
 
 Task<Result<model::PassEnd>> CleaningJob::Pass(OpContext context, LogShare share) {
+  if (may_hold_claims_) {
+    const Status ended = co_await cleaner_->Stop(context.WithDeadline(runtime_.Now() + kCleaningLookupTimeout));
+    may_hold_claims_ = !ended.ok();
+  }
   std::vector<StreamCache::StreamPtr> streams = streams_.streams();
   std::erase_if(streams, CleaningIsOff);
   if (!streams.empty()) LS_CO_TRY(co_await NoticeNewDefaults(context, &streams));
   std::erase_if(retry_at_, [this](const auto& entry) { return entry.second <= runtime_.Now(); });
-  DueLogs::Chosen chosen = due_.Choose(streams, share);
-  for (const auto& [id, log] : failed_) {
-    if (!share.Contains(id)) chosen.logs.push_back(log);
-  }
+  const DueLogs::Chosen chosen = due_.Choose(streams, share);
   std::set<ShardId> failed_shards;
   Status failure;
   for (const NamedLog& log : chosen.logs) {

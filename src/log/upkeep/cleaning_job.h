@@ -44,9 +44,8 @@ class CleaningJob {
   DueLogs due_;
   model::CleaningDefaults defaults_;         ///< as of the last pass
   std::map<LogId, MonotonicTime> retry_at_;  ///< of logs whose last pass failed
-  /// Such a log may still have this process's claim, which stops the passes of others. So it is visited again even if
-  /// it has left the share.
-  std::map<LogId, NamedLog> failed_;
+  /// A failed pass may have left its claim, which keeps other processes from the log until the session ends.
+  bool may_hold_claims_ = false;
   bool warned_of_old_gateway_ = false;
 };
 

@@ -505,7 +505,7 @@ TEST_F(CleanerTest, APassIsDiscardedIfTheTopicNowKeepsMore) {
   EXPECT_EQ(Replay(), table_);
 }
 
-TEST_F(CleanerTest, AFailedPassDoesNotBlockTheLogAfterItLeavesTheShare) {
+TEST_F(CleanerTest, AFailedPassDoesNotKeepOthersFromTheLogUntilItIsRepeated) {
   StreamCache streams(runtime_, deployment_->metadata(), deployment_->catalog());
   const Offset end = FillDueTopic(streams);
   CleaningJob job(runtime_, deployment_->metadata(), streams, MakeKeyCleaner(runtime_, *deployment_), minutes(1));
@@ -517,11 +517,8 @@ TEST_F(CleanerTest, AFailedPassDoesNotBlockTheLogAfterItLeavesTheShare) {
   dying_->keeps_claims = false;
   EXPECT_EQ(Clean().kind, CleaningOutcome::Kind::kBusy);
 
-  std::uint64_t peer = 2;
-  while (LogShare(1, {peer}).Contains(log_)) ++peer;
-  EXPECT_TRUE(sim_.RunFor(minutes(2)).ok());
-  Must(job.Pass(OpContext(), LogShare(1, {peer})));
-  EXPECT_NE(Clean().kind, CleaningOutcome::Kind::kBusy);
+  Must(job.Pass(OpContext(), LogShare(1, {})));
+  EXPECT_EQ(Clean().kind, CleaningOutcome::Kind::kCleaned);
   EXPECT_EQ(State().record.end, end);
   EXPECT_TRUE(sim_.Run(job.Stop(OpContext())).ok());
 }
