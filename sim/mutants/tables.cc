@@ -57,7 +57,7 @@ const MutantRegistration kRegistered[] = {
                         Rule::kEveryFileIsScanned,
                         "gateway_table_upserts",
                         {"table_has_last_records"},
-                        40}),
+                        200}),
     MutantRegistration({"upsert_ignores_gap",
                         "an upsert table continues after a gap",
                         Rule::kUpsertsStopAtAGap,
