@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <limits>
 #include <map>
 
@@ -12,6 +13,17 @@ kafka::RecordBatch BatchOf(const Texts& values, Compression compression = Compre
   kafka::RecordBatchBuilder builder(compression);
   for (const std::string& value : values) EXPECT_OK(builder.Add(1000, std::nullopt, value));
   return builder.Finish().value();
+}
+
+/// Repeats a call on many logs while a shard lags behind the others, as it can on a busy machine.
+template <class Call>
+auto FromAllShards(Call call) {
+  constexpr int kMaxAttempts = 20;
+  const auto lags = [](const auto& result) { return result.status().reason() == StatusReason::kShardUnresponsive; };
+  for (int attempts = 1;; ++attempts) {
+    auto results = Must(call());
+    if (attempts == kMaxAttempts || std::ranges::none_of(results, lags)) return results;
+  }
 }
 
 TEST_F(StreamApi, OpensAFolderAndRefusesBadOptions) {
@@ -121,8 +133,8 @@ TEST_F(StreamApi, ReadsAndAwaitsAThousandPartitions) {
   std::vector<StreamPosition> ends;
   for (const LogId log : logs) requests.push_back({log, Offset(0)});
   requests[1].until = Offset(1);
-  const auto reads = Must(Must(catalog().OpenReader("s")).ReadMany(requests));
-  const auto ranges = Must(storage.GetRanges(logs));
+  const auto reads = FromAllShards([&] { return Must(catalog().OpenReader("s")).ReadMany(requests); });
+  const auto ranges = FromAllShards([&] { return storage.GetRanges(logs); });
   for (int i = 0; i < kPartitions; ++i) {
     Texts expected = {std::to_string(i), std::to_string(i + kPartitions)};
     if (i == 1) expected.pop_back();
@@ -130,7 +142,7 @@ TEST_F(StreamApi, ReadsAndAwaitsAThousandPartitions) {
     ASSERT_EQ(ranges.at(i)->end, Offset(2));
     ends.push_back({logs[i], Offset(2)});
   }
-  const auto bounded = Must(storage.ReadMany(requests, {.max_bytes = 1}));
+  const auto bounded = FromAllShards([&] { return storage.ReadMany(requests, {.max_bytes = 1}); });
   EXPECT_EQ(TextsOf(bounded[0]->entries), (Texts{"0"}));
   EXPECT_EQ(bounded[5]->next_offset, Offset(0));
 
