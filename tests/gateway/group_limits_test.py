@@ -85,7 +85,9 @@ class GroupMemory(SharedGroupsTestCase):
     def test_subscriptions_are_refused_at_the_limit_and_others_get_their_share(self):
         early = ClassicMember(self.team, "early")
         self.assertEqual((early.join().error_code, early.sync().error_code, early.commit({("t", 0): 1})), (0, 0, [0]))
-        self.assertEqual([self.join(self.team, f"g{n}", MIB) for n in range(15)], [0] * 13 + [gm.LOADING] * 2)
+        # A write or a scan counts for a moment too, so the last place can go to a later group.
+        errors = [self.join(self.team, f"g{n}", MIB) for n in range(15)]
+        self.assertEqual(errors[:12] + sorted(errors[12:]), [0] * 13 + [gm.LOADING] * 2)
         self.assertEqual((early.heartbeat(), early.commit({("t", 0): 2})), (0, [0]))
         self.assertEqual((self.hits("memory"), self.g.log().count("group_memory user=")), (2, 1))
         self.assertEqual([self.join(self.other, f"o{n}", MIB) for n in range(6)], [0] * 6)
