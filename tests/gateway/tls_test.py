@@ -111,6 +111,15 @@ class Tls(TlsTestCase):
         gateway.stop()
         self.assertRegex(gateway.start().log(), "cannot connect.*has expired")
 
+    def test_a_missing_file_is_named(self):
+        (self.tmp / "server.key").unlink()
+        with self.assertRaisesRegex(AssertionError, "exited with 2(.|\n)*ssl.key.location.*No such file"):
+            self.secure_gateway()
+
+
+class DocumentedMetrics(TlsTestCase):
+    """Joins a share group, which the tests of tests/short.txt cannot."""
+
     def test_every_metric_is_documented(self):
         # With mutual TLS, because some metrics exist only with TLS or authorization.
         gateway = self.secure_gateway(
@@ -126,11 +135,6 @@ class Tls(TlsTestCase):
             sorted(re.findall(r"^# TYPE (lakestream_gateway_\w+) (\w+)$", served, re.MULTILINE)),
             sorted(re.findall(r"^\| `(lakestream_gateway_\w+)` \| (\w+) \|", page, re.MULTILINE)),
         )
-
-    def test_a_missing_file_is_named(self):
-        (self.tmp / "server.key").unlink()
-        with self.assertRaisesRegex(AssertionError, "exited with 2(.|\n)*ssl.key.location.*No such file"):
-            self.secure_gateway()
 
 
 class KeyStores(TlsTestCase):
