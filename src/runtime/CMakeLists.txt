@@ -1,5 +1,6 @@
 lakestream_library(runtime
-  SOURCES background.cc event.cc frame_cache.cc gate.cc random.cc root.cc runtime.cc scratch.cc semaphore.cc task.cc thread_runtime.cc
+  SOURCES background.cc event.cc frame_cache.cc gate.cc random.cc root.cc runtime.cc scratch.cc semaphore.cc signal.cc task.cc
+    thread_runtime.cc
   DEPS base Threads::Threads
   PRIVATE_DEPS fmt::fmt)
 
