@@ -39,7 +39,8 @@ FlushDecision DecideFlush(const FlushRules& rules, const FlushSituation& s) {
   // Empty entries make an object too.
   const std::int64_t object_bytes = std::max<std::int64_t>(s.queued_bytes, 1);
   if (rules.free_object_bytes > 0 && object_bytes >= rules.free_object_bytes && !s.stopping) {
-    if (s.puts_in_flight == 0 && !s.index_behind && indexable <= s.now) return FlushDecision{Kind::kStart, s.now, false};
+    const bool has_room = s.puts_in_flight == 0 && !s.index_behind && indexable <= s.now;
+    if (has_room && !s.gathering) return FlushDecision{Kind::kStart, s.now, false};
     start = std::max(start, s.oldest_queued + Seconds(1 / rules.put_budget_per_second));
   }
   if (s.puts_in_flight > 0 && !s.stopping) {

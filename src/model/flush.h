@@ -48,6 +48,7 @@ struct FlushSituation {
   MonotonicTime index_ready;    ///< when the index budget covers the logs of the next object
   bool memory_short = false;    ///< a full object must not wait for the index budget
   bool index_behind = false;    ///< the oldest queued log has a section that waits for an earlier index put
+  bool gathering = false;       ///< callers that were just acknowledged are about to append again
   bool stopping = false;        ///< write out what there is, without lingering
 };
 
@@ -68,6 +69,7 @@ struct FlushDecision {
 /// While the index budget is short, even a full object waits, so that each log's section grows. No linger
 /// overrides the PUT budget. A queue of `free_object_bytes` needs no token while no PUT is in flight and the index
 /// keeps up: a log commits one section at a time, so more objects would only split its appends over more commits.
+/// While appends are being gathered, it waits for one interval of the PUT budget, and for a token.
 FlushDecision DecideFlush(const FlushRules& rules, const FlushSituation& situation);
 
 }  // namespace lakestream::model

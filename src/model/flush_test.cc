@@ -86,6 +86,23 @@ TEST(Flush, AFreeObjectNeedsNoTokenWhileThePipelineHasRoom) {
   EXPECT_EQ(DecideFlush(rules, s).at, kNow + 1s);
 }
 
+TEST(Flush, GatheringHoldsOnlyAFreeObjectAndForOneIntervalOfTheBudget) {
+  FlushRules rules = Rules();
+  rules.free_object_bytes = 500;
+  rules.put_budget_per_second = 4;
+  FlushSituation s = OneEntry();
+  s.gathering = true;
+  s.queued_bytes = 499;
+  EXPECT_EQ(DecideFlush(rules, s).kind, Kind::kStart);
+  s.queued_bytes = rules.target_object_bytes;
+  EXPECT_EQ(DecideFlush(rules, s).kind, Kind::kStart);
+  s.queued_bytes = 500;
+  EXPECT_EQ(DecideFlush(rules, s).kind, Kind::kAwaitTime);
+  EXPECT_EQ(DecideFlush(rules, s).at, s.oldest_queued + 250ms);
+  s.stopping = true;
+  EXPECT_EQ(DecideFlush(rules, s).kind, Kind::kStart);
+}
+
 TEST(TokenBucket, DebtCanBeBounded) {
   TokenBucket bucket(10, 5, kNow, 9);
   bucket.Take(1000, kNow);

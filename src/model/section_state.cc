@@ -25,6 +25,7 @@ constexpr std::array<std::array<SectionCell, kSectionEvents>, kSectionStates> kT
         kNever(S::kWaiting),            // kSessionRefused
         {S::kFailed, A::kFail},         // kObjectFailed
         {S::kFailed, A::kFail},         // kProcessStopped: nothing was sent
+        kNever(S::kWaiting),            // kStoreFull
     }},
     // kIssued
     {{
@@ -41,6 +42,7 @@ constexpr std::array<std::array<SectionCell, kSectionEvents>, kSectionStates> kT
         {S::kWaiting, A::kMoveObject},      // kSessionRefused: dropped, definitely
         kNever(S::kIssued),                 // kObjectFailed: its object is durable
         {S::kUnknown, A::kGiveUp},          // kProcessStopped
+        {S::kWaiting, A::kMoveObject},      // kStoreFull: an ordinary object needs no room there
     }},
     // kCommitted
     {{
@@ -50,6 +52,7 @@ constexpr std::array<std::array<SectionCell, kSectionEvents>, kSectionStates> kT
         kIgnore(S::kCommitted),  // kSessionLost
         kNever(S::kCommitted), kNever(S::kCommitted),
         kIgnore(S::kCommitted),  // kProcessStopped
+        kNever(S::kCommitted),
     }},
     // kFailed
     {{
@@ -58,6 +61,7 @@ constexpr std::array<std::array<SectionCell, kSectionEvents>, kSectionStates> kT
         kIgnore(S::kFailed),  // kSessionLost
         kNever(S::kFailed), kNever(S::kFailed),
         kIgnore(S::kFailed),  // kProcessStopped
+        kNever(S::kFailed),
     }},
     // kUnknown
     {{
@@ -74,6 +78,7 @@ constexpr std::array<std::array<SectionCell, kSectionEvents>, kSectionStates> kT
         kNever(S::kUnknown),               // kSessionRefused
         kNever(S::kUnknown),               // kObjectFailed
         {S::kUnknown, A::kGiveUp},         // kProcessStopped
+        kNever(S::kUnknown),               // kStoreFull
     }},
 }};
 
@@ -92,7 +97,8 @@ std::string_view SectionStateName(SectionState state) {
 std::string_view SectionEventName(SectionEvent event) {
   constexpr std::array<std::string_view, kSectionEvents> kNames = {
       "issue",       "answer",   "late answer",    "log deleted",  "refused",       "rejected",
-      "lost answer", "deadline", "object too old", "session lost", "session refused", "object failed", "process stopped"};
+      "lost answer", "deadline", "object too old", "session lost", "session refused", "object failed", "process stopped",
+      "store full"};
   return kNames[static_cast<std::size_t>(event)];
 }
 

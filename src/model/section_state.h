@@ -30,8 +30,9 @@ enum class SectionEvent : std::uint8_t {
   kSessionRefused,  ///< the last check dropped the put because its session has ended
   kObjectFailed,    ///< the object could not be written, or no lease could be had
   kProcessStopped,  ///< the writer stops and has no more time
+  kStoreFull,       ///< the put was not done because the store has no room for its staged object
 };
-inline constexpr int kSectionEvents = 13;
+inline constexpr int kSectionEvents = 14;
 
 enum class SectionAction : std::uint8_t {
   kNone,

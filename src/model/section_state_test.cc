@@ -42,7 +42,7 @@ TEST(SectionState, OnlyWhatIsDefinitelyNotDoneMovesRetriesOrFails) {
     if (state == S::kIssued) {
       // An issued put is given up only on the store's, or the last check's, word that it was not done.
       EXPECT_TRUE(event == E::kRefused || event == E::kRejected || event == E::kObjectTooOld ||
-                  event == E::kSessionRefused);
+                  event == E::kSessionRefused || event == E::kStoreFull);
     }
   });
 }

@@ -13,12 +13,13 @@ namespace lakestream::server {
 struct KafkaError {
   kafka::protocol::ErrorCode code = kafka::protocol::ErrorCode::kNone;
   const char* message = nullptr;  ///< a literal, or null
+  bool other_leader = false;      ///< tells kOtherLeader from other refusals with its code
 };
 
 inline constexpr KafkaError kTopicDeleted{kafka::protocol::ErrorCode::kUnknownTopicOrPartition,
                                           "the topic was deleted"};
 inline constexpr KafkaError kOtherLeader{kafka::protocol::ErrorCode::kNotLeaderOrFollower,
-                                         "another gateway leads the partition"};
+                                         "another gateway leads the partition", true};
 
 /// Always retriable.
 KafkaError ProduceError(const Status& failure);
