@@ -1,3 +1,4 @@
+add_subdirectory(fields)
 add_subdirectory(isolation)
 add_subdirectory(lease)
 add_subdirectory(staging)

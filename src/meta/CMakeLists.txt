@@ -1,6 +1,6 @@
 lakestream_library(meta
   SOURCES checks.cc first_keys.cc follow_changes.cc forwarding.cc page_cursor.cc record_update.cc sequence.cc shard_sessions.cc
-    change_file.cc record_ranges.cc
+    change_file.cc iterators.cc record_ranges.cc
   DEPS base runtime
   PRIVATE_DEPS codec fmt::fmt)
 

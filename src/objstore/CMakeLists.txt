@@ -1,5 +1,5 @@
 lakestream_library(objstore
-  SOURCES forwarding.cc get_tail.cc object_key.cc throttle.cc
+  SOURCES forwarding.cc get_tail.cc iterator.cc object_key.cc throttle.cc
   DEPS base codec runtime)
 
 add_subdirectory(local)

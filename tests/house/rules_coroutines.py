@@ -2,6 +2,7 @@
 
 import re
 
+_AWAITS = ('co_await', 'LS_CO_FOR_EACH')
 _LOCKS = ('MutexLock', 'ReaderMutexLock', 'WriterMutexLock',
           'lock_guard', 'unique_lock', 'scoped_lock', 'shared_lock')
 
@@ -9,7 +10,7 @@ _LOCKS = ('MutexLock', 'ReaderMutexLock', 'WriterMutexLock',
 def check(files):
     for path in sorted(files):
         source = files[path]
-        if 'co_await' not in source.code:
+        if not any(word in source.code for word in _AWAITS):
             continue
         for structure in source.structures():
             for i, token in enumerate(structure.tokens):
@@ -119,7 +120,7 @@ def _check_locks(s):
         for k in range(name_at, block.closed):
             if s.tokens[k] == name and s.tokens[k + 1:k + 2] == ['.'] and s.tokens[k + 2:k + 3] in (['unlock'], ['lock']):
                 held = s.tokens[k + 2] == 'lock'
-            if held and s.tokens[k] == 'co_await' and _same_function(s, k, block):
+            if held and s.tokens[k] in _AWAITS and _same_function(s, k, block):
                 yield s.positions[k], f'co_await while {name} ({token}) is held: end its block first, or use AsyncMutex'
                 break
 

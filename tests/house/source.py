@@ -84,7 +84,7 @@ class Frame:
         return self.kind in Frame.BLOCKS
 
 
-_CONTROL = ('if', 'while', 'for', 'switch')
+_CONTROL = ('if', 'while', 'for', 'switch', 'LS_CO_FOR_EACH')
 _SPECIFIERS = ('const', 'noexcept', 'override', 'final', 'mutable', 'constexpr', 'consteval', 'volatile', '&', '&&')
 _TYPE_WORDS = ('namespace', 'class', 'struct', 'union', 'enum', 'extern')
 

@@ -11,6 +11,8 @@
 #include "log/catalog/namespaces.h"
 #include "log/catalog/stream_drop.h"
 #include "log/catalog/stream_lister.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -80,27 +82,22 @@ Task<Status> CatalogSweep::SweepAll(OpContext context) {
 Task<Status> CatalogSweep::SweepNamespace(OpContext context, std::string ns, std::optional<std::string> only) {
   const std::string prefix = StreamTombstoneKey(ns, "");
   KeyBounds bounds = StreamTombstoneKeys(ns);
-  RecordPages pages(access_.meta(), std::move(bounds));
-  while (true) {
-    Task<Result<std::optional<std::vector<MetadataRecord>>>> next = pages.Next(context);
-    LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> page, co_await next);
-    if (!page) co_return OkStatus();
-    for (const MetadataRecord& record : *page) {
-      StreamIdentifier id;
-      id.ns = ns;
-      id.name = record.key.substr(prefix.size());
-      if (!CheckStreamName(id.ns, id.name).ok()) continue;
-      const bool topic = only && IsTopicStreamName(id.name) && TopicOfStreamName(id.name) == *only;
-      if (only && id.name != *only && !topic) continue;
-      if (schedule_ != nullptr && !schedule_->IsDue(record)) continue;
-      const SweepReport before = report_;
-      Task<Status> sweep = SweepStream(context, std::move(id), record);
-      const Status swept = co_await sweep;
-      const bool checked = swept.ok() && report_.dropped_streams > before.dropped_streams;
-      if (schedule_ != nullptr && (!checked || RemainsFound(report_) != RemainsFound(before))) schedule_->NoteUnclean(record);
-      if (first_failure_.ok()) first_failure_ = swept;
-    }
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(access_.meta(), context, InAllShards(bounds))) {
+    StreamIdentifier id;
+    id.ns = ns;
+    id.name = record.key.substr(prefix.size());
+    if (!CheckStreamName(id.ns, id.name).ok()) continue;
+    const bool topic = only && IsTopicStreamName(id.name) && TopicOfStreamName(id.name) == *only;
+    if (only && id.name != *only && !topic) continue;
+    if (schedule_ != nullptr && !schedule_->IsDue(record)) continue;
+    const SweepReport before = report_;
+    Task<Status> sweep = SweepStream(context, std::move(id), record);
+    const Status swept = co_await sweep;
+    const bool checked = swept.ok() && report_.dropped_streams > before.dropped_streams;
+    if (schedule_ != nullptr && (!checked || RemainsFound(report_) != RemainsFound(before))) schedule_->NoteUnclean(record);
+    if (first_failure_.ok()) first_failure_ = swept;
   }
+  co_return OkStatus();
 }
 
 Task<Status> CatalogSweep::SweepStream(OpContext context, StreamIdentifier id, MetadataRecord tombstone) {
@@ -129,19 +126,14 @@ Task<Status> CatalogSweep::SweepStream(OpContext context, StreamIdentifier id, M
 /// Drops each partition that a key names, which is the prefix and its number.
 Task<Status> CatalogSweep::SweepPartitions(OpContext context, StreamIdentifier id, std::string first, std::string end,
                                            std::string prefix) {
-  KeyBounds bounds;
-  bounds.first = std::move(first);
-  bounds.end = std::move(end);
-  RecordPages pages(access_.meta(), std::move(bounds));
+  const KeyRange range{std::nullopt, std::move(first), std::move(end)};
   StreamDrop drop(access_, id, NoWaiting());
-  while (true) {
-    Task<Result<std::optional<std::vector<MetadataRecord>>>> next = pages.Next(context);
-    LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> page, co_await next);
-    if (!page) co_return OkStatus();
-    for (std::size_t next = 0; next < page->size();) {
+  for (auto records = IterateRecords(access_.meta(), context, range); !records.done();) {
+    LS_CO_ASSIGN(const std::vector<MetadataRecord> page, co_await records.NextPage());
+    for (std::size_t next = 0; next < page.size();) {
       std::vector<Task<Result<StreamDrop::Found>>> drops;
-      for (; next < page->size() && std::cmp_less(drops.size(), kPartitionsAtOnce); ++next) {
-        const std::optional<std::int32_t> partition = PartitionOfSuffix(std::string_view((*page)[next].key).substr(prefix.size()));
+      for (; next < page.size() && std::cmp_less(drops.size(), kPartitionsAtOnce); ++next) {
+        const std::optional<std::int32_t> partition = PartitionOfSuffix(std::string_view(page[next].key).substr(prefix.size()));
         if (partition) drops.push_back(drop.DropPartition(context, *partition));
       }
       const std::vector<Result<StreamDrop::Found>> results = co_await WhenAll(access_.runtime(), std::move(drops));
@@ -156,6 +148,7 @@ Task<Status> CatalogSweep::SweepPartitions(OpContext context, StreamIdentifier i
       }
     }
   }
+  co_return OkStatus();
 }
 
 }  // namespace lakestream

@@ -6,6 +6,8 @@
 #include "base/half_done.h"
 #include "base/try.h"
 #include "log/catalog/stream_lister.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 
@@ -42,17 +44,11 @@ Task<Result<std::map<std::string, std::string>>> Namespaces::Load(OpContext cont
 }
 
 Task<Result<std::vector<std::string>>> Namespaces::List(OpContext context) {
-  RecordPages pages(access_.meta(), NamespaceKeys());
   std::vector<std::string> names;
   const std::string prefix = NamespaceKey("");
-  while (true) {
-    Task<Result<std::optional<std::vector<MetadataRecord>>>> next = pages.Next(context);
-    LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> page, co_await next);
-    if (!page) break;
-    for (const MetadataRecord& record : *page) {
-      std::string ns = record.key.substr(prefix.size());
-      if (CheckNamespaceName(ns).ok()) names.push_back(std::move(ns));
-    }
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(access_.meta(), context, InAllShards(NamespaceKeys()))) {
+    std::string ns = record.key.substr(prefix.size());
+    if (CheckNamespaceName(ns).ok()) names.push_back(std::move(ns));
   }
   std::sort(names.begin(), names.end());
   co_return names;

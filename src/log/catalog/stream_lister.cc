@@ -6,12 +6,11 @@
 #include "base/try.h"
 #include "format/catalog_records.h"
 #include "log/catalog/binding.h"
+#include "log/key_ranges.h"
 
 namespace lakestream {
 
 namespace {
-
-constexpr int kStreamsPerPage = 1000;
 
 /// Nothing for a record that is no stream of this project, or of a stream that is gone.
 Result<std::optional<StreamListing>> DecodeListing(const MetadataRecord& record, const std::string& ns) {
@@ -37,43 +36,26 @@ StreamListing ListingOf(const StreamIdentifier& id, const StreamConfigRecord& co
   return listing;
 }
 
-RecordPages::RecordPages(MetadataStore& meta, KeyBounds bounds) : meta_(&meta) {
-  range_.from = std::move(bounds.first);
-  range_.to = std::move(bounds.end);
-}
-
-Task<Result<std::optional<std::vector<MetadataRecord>>>> RecordPages::Next(OpContext context) {
-  if (ended_) co_return std::optional<std::vector<MetadataRecord>>();
-  LS_CO_ASSIGN(ScanPage page, co_await meta_->Scan(std::move(context), range_, cursor_, kStreamsPerPage));
-  ended_ = !page.next;
-  if (page.next) cursor_ = *std::move(page.next);
-  co_return std::optional<std::vector<MetadataRecord>>(std::move(page.records));
-}
-
 StreamLister::StreamLister(MetadataStore& meta, std::optional<std::string> ns) : meta_(&meta) {
   if (ns) {
     waiting_.push_back(*std::move(ns));
   } else {
     // By way of the namespaces: what else lies below the same root are not streams.
-    namespaces_.emplace(meta, NamespaceKeys());
+    namespaces_ = IterateRecords(meta, OpContext(), InAllShards(NamespaceKeys()));
   }
 }
 
 Task<Result<std::vector<StreamListing>>> StreamLister::Next(OpContext context) {
   std::vector<StreamListing> listings;
   while (listings.empty()) {
-    if (!streams_) {
+    if (!streams_ || streams_->done()) {
       Task<Result<bool>> next = NextNamespace(context);
       LS_CO_ASSIGN(const bool more, co_await next);
       if (!more) break;
     }
-    Task<Result<std::optional<std::vector<MetadataRecord>>>> scan = streams_->Next(context);
-    LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> records, co_await scan);
-    if (!records) {
-      streams_.reset();
-      continue;
-    }
-    for (const MetadataRecord& record : *records) {
+    streams_->set_context(context);
+    LS_CO_ASSIGN(const std::vector<MetadataRecord> records, co_await streams_->NextPage());
+    for (const MetadataRecord& record : records) {
       Result<std::optional<StreamListing>> decoded = DecodeListing(record, ns_);
       if (!decoded.ok() && damaged_) {
         damaged_(decoded.status());
@@ -89,12 +71,11 @@ Task<Result<std::vector<StreamListing>>> StreamLister::Next(OpContext context) {
 /// False after the last one.
 Task<Result<bool>> StreamLister::NextNamespace(OpContext context) {
   while (waiting_.empty()) {
-    if (!namespaces_) co_return false;
-    Task<Result<std::optional<std::vector<MetadataRecord>>>> scan = namespaces_->Next(context);
-    LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> records, co_await scan);
-    if (!records) co_return false;
+    if (!namespaces_ || namespaces_->done()) co_return false;
+    namespaces_->set_context(context);
+    LS_CO_ASSIGN(const std::vector<MetadataRecord> records, co_await namespaces_->NextPage());
     const std::string prefix = NamespaceKey("");
-    for (const MetadataRecord& record : *records) {
+    for (const MetadataRecord& record : records) {
       if (!record.key.starts_with(prefix)) continue;
       std::string ns = record.key.substr(prefix.size());
       if (CheckNamespaceName(ns).ok()) waiting_.push_back(std::move(ns));
@@ -103,7 +84,7 @@ Task<Result<bool>> StreamLister::NextNamespace(OpContext context) {
   }
   ns_ = std::move(waiting_.back());
   waiting_.pop_back();
-  streams_.emplace(*meta_, StreamConfigKeys(ns_));
+  streams_ = IterateRecords(*meta_, context, InAllShards(StreamConfigKeys(ns_)));
   co_return true;
 }
 

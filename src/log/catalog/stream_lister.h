@@ -10,23 +10,9 @@
 #include "lakestream/status.h"
 #include "lakestream/task.h"
 #include "log/catalog/stream_catalog.h"
-#include "meta/metadata_store.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
-
-/// The records directly below a prefix, from all partitions, page by page. Thread safety: none.
-class RecordPages {
- public:
-  RecordPages(MetadataStore& meta, KeyBounds bounds);
-  /// A page, or none after the last; a page may be empty.
-  Task<Result<std::optional<std::vector<MetadataRecord>>>> Next(OpContext context);
-
- private:
-  MetadataStore* meta_;
-  KeyRange range_;
-  std::string cursor_;
-  bool ended_ = false;
-};
 
 /// Is told why a stream is left out: its records cannot be read, or do not fit together.
 using DamagedStreamSink = std::function<void(const Status&)>;
@@ -47,10 +33,10 @@ class StreamLister {
   Task<Result<bool>> NextNamespace(OpContext context);
 
   MetadataStore* meta_;
-  std::optional<RecordPages> namespaces_;  ///< none: one namespace only
+  std::optional<StoreIterator<MetadataRecord>> namespaces_;  ///< none: one namespace only
   std::vector<std::string> waiting_;       ///< namespaces that come next, the last one first
   std::string ns_;
-  std::optional<RecordPages> streams_;  ///< of ns_
+  std::optional<StoreIterator<MetadataRecord>> streams_;  ///< of ns_
   DamagedStreamSink damaged_;
 };
 

@@ -8,6 +8,8 @@
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_creation.h"
 #include "log/catalog/stream_lister.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 
@@ -97,27 +99,22 @@ Task<Result<std::optional<StreamIdentifier>>> Topics::FindByName(OpContext conte
   KeyBounds bounds = StreamConfigKeys(topic.ns);
   bounds.first = StreamConfigKey(topic.ns, TopicStreamName(topic.name, ""));
   bounds.end = bounds.first + "\x7f";
-  RecordPages pages(access_.meta(), std::move(bounds));
   std::optional<StreamIdentifier> found;
-  while (true) {
-    Task<Result<std::optional<std::vector<MetadataRecord>>>> next = pages.Next(context);
-    LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> page, co_await next);
-    if (!page) co_return found;
-    for (const MetadataRecord& record : *page) {
-      std::string name = record.key.substr(StreamConfigKey(topic.ns, "").size());
-      if (!IsTopicStreamName(name) || TopicOfStreamName(name) != topic.name) continue;
-      LS_CO_ASSIGN(const StreamConfigRecord config, DecodeStreamConfig(record.value.text(), record.key));
-      if (LifecycleOf(config.state) == LifecycleState::kDeleting) continue;
-      if (skip_claimed && WasClaimed(config)) continue;
-      if (found) {
-        co_return PreconditionFailed("several streams have this topic; use the full name of one")
-            .With("stream", found->ToString())
-            .With("another", name);
-      }
-      found = topic;
-      found->name = std::move(name);
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(access_.meta(), context, InAllShards(bounds))) {
+    std::string name = record.key.substr(StreamConfigKey(topic.ns, "").size());
+    if (!IsTopicStreamName(name) || TopicOfStreamName(name) != topic.name) continue;
+    LS_CO_ASSIGN(const StreamConfigRecord config, DecodeStreamConfig(record.value.text(), record.key));
+    if (LifecycleOf(config.state) == LifecycleState::kDeleting) continue;
+    if (skip_claimed && WasClaimed(config)) continue;
+    if (found) {
+      co_return PreconditionFailed("several streams have this topic; use the full name of one")
+          .With("stream", found->ToString())
+          .With("another", name);
     }
+    found = topic;
+    found->name = std::move(name);
   }
+  co_return found;
 }
 
 /// A new id for the topic. ok also where another process was faster: the next look finds its id.

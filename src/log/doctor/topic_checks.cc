@@ -11,6 +11,8 @@
 #include "log/catalog/catalog_changes.h"
 #include "log/catalog/stream_lister.h"
 #include "log/deployment/leader_epochs.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 #include "model/cleaning.h"
 
 namespace lakestream {
@@ -26,18 +28,15 @@ struct UncompactedTopics {
 Task<Result<UncompactedTopics>> FindUncompactedTopics(MetadataStore& meta, OpContext context) {
   UncompactedTopics found;
   const std::size_t prefix = StreamConfigKey(kTopicNamespace, "").size();
-  RecordPages pages(meta, StreamConfigKeys(kTopicNamespace));
-  while (true) {
-    LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> page, co_await pages.Next(context));
-    if (!page) co_return found;
-    for (const MetadataRecord& stored : *page) {
-      const Result<StreamConfigRecord> config = DecodeStreamConfig(stored.value.text(), stored.key);
-      if (!config.ok() || config->state != ProvisioningState::kActive) continue;
-      const std::map<std::string, std::string> properties(config->properties.begin(), config->properties.end());
-      if (!model::IsCleaningTurnedOff(properties)) continue;
-      if (++found.count <= kTopicsNamed) found.first.push_back(LogicalNameOf(stored.key.substr(prefix), properties));
-    }
+  LS_CO_FOR_EACH(const MetadataRecord& stored,
+                 IterateRecords(meta, context, InAllShards(StreamConfigKeys(kTopicNamespace)))) {
+    const Result<StreamConfigRecord> config = DecodeStreamConfig(stored.value.text(), stored.key);
+    if (!config.ok() || config->state != ProvisioningState::kActive) continue;
+    const std::map<std::string, std::string> properties(config->properties.begin(), config->properties.end());
+    if (!model::IsCleaningTurnedOff(properties)) continue;
+    if (++found.count <= kTopicsNamed) found.first.push_back(LogicalNameOf(stored.key.substr(prefix), properties));
   }
+  co_return found;
 }
 
 }  // namespace

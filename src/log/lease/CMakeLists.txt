@@ -1,6 +1,6 @@
 lakestream_library(log_lease
   SOURCES fence_watcher.cc lease_keeper.cc until_closed.cc
-  DEPS base format log_isolation meta runtime)
+  DEPS base format log_fields log_isolation meta runtime)
 
 lakestream_test(log_lease
   SOURCES lease_keeper_test.cc

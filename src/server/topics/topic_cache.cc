@@ -23,7 +23,9 @@
 #include "log/catalog/catalog_changes.h"
 #include "log/catalog/stream_lister.h"
 #include "log/deployment/deployment.h"
+#include "log/key_ranges.h"
 #include "meta/follow_changes.h"
+#include "meta/iterators.h"
 #include "meta/metadata_store.h"
 #include "runtime/background.h"
 #include "runtime/when_all.h"
@@ -249,41 +251,37 @@ Task<Status> TopicCache::Impl::Scan(OpContext context, std::string only, Streams
     bounds.first = StreamConfigKey(kTopicNamespace, TopicStreamName(only, ""));
     bounds.end = bounds.first + "\x7f";
   }
-  RecordPages pages(metadata_, std::move(bounds));
-  while (true) {
-    LS_CO_ASSIGN(const std::optional<std::vector<MetadataRecord>> page, co_await pages.Next(context));
-    if (!page) co_return OkStatus();
-    for (const MetadataRecord& record : *page) {
-      const std::string stored_name = record.key.substr(prefix);
-      if (!IsTopicStreamName(stored_name)) continue;
-      const std::string name = TopicOfStreamName(stored_name);
-      if (only.empty() ? !CheckTopicName(name).ok() : name != only) continue;
-      const auto [at, added] = (*found)[name].try_emplace(stored_name);
-      if (!added) continue;
-      Stream& stream = at->second;
-      if (const auto known = streams_.find(name); known != streams_.end() && known->second.contains(stored_name)) {
-        stream = known->second.at(stored_name);
-      }
-      // Repairing a partition's records does not change the config record.
-      const bool retry = !stream.failure.ok() && (!only.empty() || Now() >= stream.loaded_at + kRescanInterval);
-      if (stream.version == record.version && !retry) continue;
-      stream.loaded_at = Now();
-      stream.version = record.version;
-      stream.created_ms = record.created_ms;
-      const Result<StreamConfigRecord> config = DecodeStreamConfig(record.value.text(), record.key);
-      stream.failure = config.status();
-      if (!config.ok()) {
-        LogMessage(LogLevel::kWarning, "cannot read the definition of a topic", config.status());
-        continue;
-      }
-      stream.unfinished = config->state != ProvisioningState::kActive;
-      if (stream.unfinished) {
-        stream.topic = nullptr;
-      } else {
-        changed->push_back(at);
-      }
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(metadata_, context, InAllShards(bounds))) {
+    const std::string stored_name = record.key.substr(prefix);
+    if (!IsTopicStreamName(stored_name)) continue;
+    const std::string name = TopicOfStreamName(stored_name);
+    if (only.empty() ? !CheckTopicName(name).ok() : name != only) continue;
+    const auto [at, added] = (*found)[name].try_emplace(stored_name);
+    if (!added) continue;
+    Stream& stream = at->second;
+    if (const auto known = streams_.find(name); known != streams_.end() && known->second.contains(stored_name)) {
+      stream = known->second.at(stored_name);
+    }
+    // Repairing a partition's records does not change the config record.
+    const bool retry = !stream.failure.ok() && (!only.empty() || Now() >= stream.loaded_at + kRescanInterval);
+    if (stream.version == record.version && !retry) continue;
+    stream.loaded_at = Now();
+    stream.version = record.version;
+    stream.created_ms = record.created_ms;
+    const Result<StreamConfigRecord> config = DecodeStreamConfig(record.value.text(), record.key);
+    stream.failure = config.status();
+    if (!config.ok()) {
+      LogMessage(LogLevel::kWarning, "cannot read the definition of a topic", config.status());
+      continue;
+    }
+    stream.unfinished = config->state != ProvisioningState::kActive;
+    if (stream.unfinished) {
+      stream.topic = nullptr;
+    } else {
+      changed->push_back(at);
     }
   }
+  co_return OkStatus();
 }
 
 Task<Status> TopicCache::Impl::LoadTopics(OpContext context, const Changed* changed) {

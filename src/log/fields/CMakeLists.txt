@@ -1,0 +1,3 @@
+lakestream_library(log_fields
+  SOURCES log_fields.cc
+  DEPS base format meta runtime)
