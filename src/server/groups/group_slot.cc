@@ -233,13 +233,13 @@ void GroupSlot::Evict(Entry& entry) {
 
 void GroupSlot::Drop(Entry& entry, ErrorCode error) {
   entry.dropped = error;
+  entry.charge.Release();
   for (const auto& [ticket, outcome] : entry.waiting) {
     outcome.Set(error == ErrorCode::kNone ? ErrorCode::kNotCoordinator : error);
   }
   entry.waiting.clear();
   entry.replies.clear();
   entry.group = Group();
-  entry.charge.Release();
   entry.settled.Set();
   if (entry.wake) std::exchange(entry.wake, nullptr)->Set();
   entries_.erase(entry.id);
@@ -379,13 +379,14 @@ bool GroupSlot::FinishRound(Entry& entry, Round& round, const Status& written) {
   }
   entry.writing = false;
   entry.write_bytes = 0;
+  // A client's next request can arrive on another thread, and must find the write's memory free.
+  Account(entry);
   for (auto& [ticket, outcome] : round.replies) {
     if (const auto node = entry.waiting.extract(ticket)) node.mapped().Set(std::move(outcome));
   }
   // The deleted group may have hidden a share group, which the next request loads.
   const bool gone = round.deletes && !entry.dirty() && entry.group.NextDeadline() == kNever;
   if (entry.evicted || gone) Drop(entry, ErrorCode::kNone);
-  Account(entry);
   return true;
 }
 
