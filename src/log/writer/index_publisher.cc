@@ -22,12 +22,14 @@ constexpr Backoff kIndexBackoff{std::chrono::milliseconds(10), std::chrono::seco
 constexpr Duration kFenceReadTime = std::chrono::seconds(5);
 constexpr Backoff kSettleBackoff{std::chrono::milliseconds(10), std::chrono::seconds(1)};
 
-SectionEvent EventOf(const Status& refused, bool unanswered) {
+SectionEvent EventOf(const Section& section, const Status& refused, bool unanswered) {
   switch (refused.code()) {
     case StatusCode::kIndeterminate:
       return unanswered ? SectionEvent::kDeadline : SectionEvent::kLostAnswer;
     case StatusCode::kFenced: return SectionEvent::kSessionRefused;
     case StatusCode::kPreconditionFailed: return SectionEvent::kObjectTooOld;
+    case StatusCode::kResourceExhausted:
+      return section.object->pack_owner != nullptr ? SectionEvent::kStoreFull : SectionEvent::kRejected;
     case StatusCode::kUnavailable:
     case StatusCode::kDeadlineExceeded:
     case StatusCode::kCancelled: return SectionEvent::kRefused;
@@ -173,7 +175,7 @@ void LogWriter::Parts::ContinueLocked(LogId log) {
     spare_log.Erase(logs, state);
   }
   if (options.free_object_bytes > 0 && queue.ready_entries() > 0) KickFlusherLocked();
-  if (staged_in_flight == 0 && queue.staged_entries() > 0) KickFlusherLocked();
+  if (staging.idle() && queue.staged_entries() > 0) KickFlusherLocked();
   AdmitLocked();
 }
 
@@ -324,15 +326,15 @@ Task<void> LogWriter::Parts::TakeAnswer(SectionPtr section, Result<SequencedPutA
     answer = Indeterminate("a sequenced put returned an unexpected key").With("key", answer->key);
     section->may_reissue = false;
   }
-  const std::lock_guard lock(mutex);
-  if (!section->ended) ApplyLocked(section, EventOf(answer.status(), unanswered), answer.status());
+  const MutexLock lock(mutex);
+  if (!section->ended) ApplyLocked(section, EventOf(*section, answer.status(), unanswered), answer.status());
 }
 
 // A4, once the record is known to be committed.
 Task<void> LogWriter::Parts::TakeCommitted(SectionPtr section, CommittedRecord record) {
   bool check_fence = false;
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     if (section->ended) co_return;
     check_fence = !section->lease.Usable();
     if (check_fence) ApplyLocked(section, SectionEvent::kSessionLost, OkStatus());
@@ -347,7 +349,7 @@ Task<void> LogWriter::Parts::TakeCommitted(SectionPtr section, CommittedRecord r
     // The writer stops: AbandonAllLocked answers the entries.
     if (!slept.ok()) co_return;
   }
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   if (section->ended) co_return;
   // Records of this put below an end that was seen before: the log began anew in between.
   const bool deleted = fenced || record.end - section->records < section->end_before;
@@ -363,7 +365,7 @@ Task<void> LogWriter::Parts::TakeCommitted(SectionPtr section, CommittedRecord r
 
 Task<void> LogWriter::Parts::RetryLater(SectionPtr section) {
   const Status slept = co_await kIndexBackoff.Sleep(runtime, UntilStopped(), section->index_tries);
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   section->retry_pending = false;
   if (slept.ok() && !section->ended) IssueReadyLocked(section->log);
 }
@@ -388,7 +390,7 @@ Task<void> LogWriter::Parts::SettleUnknown(SectionPtr section) {
     const Result<PutLookup> lookup = co_await LookUpPut(meta, attempt(), put, settled);
     if (!lookup.ok()) LogMessage(LogLevel::kWarning, "lookup of an in-doubt index put failed", lookup.status());
     if (lookup.ok()) {
-      const std::lock_guard lock(mutex);
+      const MutexLock lock(mutex);
       ShardServedLocked(section->shard);
       AdmitLocked();
     }
@@ -400,7 +402,7 @@ Task<void> LogWriter::Parts::SettleUnknown(SectionPtr section) {
       if (!slept.ok()) co_return;
       if (runtime.Now() < give_up) continue;
     }
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     if (section->ended) co_return;
     if (outcome == Outcome::kAbsent) {
       ++stats.reissued_sections;

@@ -78,14 +78,14 @@ LogWriter::Parts::Parts(Runtime& r, MetadataStore& m, ObjectStore& w, LeaseKeepe
       callbacks(r.executor),
       uploader(r, w, o, gate,
                [this] {
-                 const std::lock_guard lock(mutex);
+                 const MutexLock lock(mutex);
                  pacer.ChargePuts(1, runtime.Now());
                }),
       packer(r, m, hooks.pack_store != nullptr ? *hooks.pack_store : w, o, gate, stop.get_token(),
              PutTurns{std::bind_front(&Parts::BeginPackPut, this), std::bind_front(&Parts::EndPackPut, this)}),
       admission(o.max_queued_bytes, queue),
       pacer(o, r.Now()),
-      staging_budget(o.staging, r.Now()),
+      staging(o.staging, r.Now()),
       flusher_kick(std::in_place, r.executor),
       gate(r) {}
 
@@ -104,7 +104,9 @@ void LogWriter::Parts::UpdateBlockedLocked(LogId log) {
 void LogWriter::Parts::UpdateSuspectsLocked() {
   // With one shard there are no other logs to protect.
   if (health.suspects().empty() || meta.ShardPartitions().size() == 1) return admission.SetSuspects(nullptr);
-  admission.SetSuspects([this](LogId log) { return health.suspects().contains(meta.ShardIdOf(Partition::OfLog(log))); });
+  admission.SetSuspects([this](LogId log) LS_REQUIRES(mutex) {
+    return health.suspects().contains(meta.ShardIdOf(Partition::OfLog(log)));
+  });
 }
 
 void LogWriter::Parts::ShardServedLocked(ShardId shard) {
@@ -139,7 +141,7 @@ void LogWriter::Parts::EnqueueLocked(PendingAppendPtr append) {
   queue.Add(std::move(append), staged);
   if (queue.ready_entries() == entries_before && staged) {
     gatherer.OnQueued(admission.used(), now);
-    if (staged_in_flight == 0 && (!staged_flush_waits || gatherer.Completes(queue.staged_entries()))) KickFlusherLocked();
+    if (staging.idle() && (!staging.delayed() || gatherer.Completes(queue.staged_entries()))) KickFlusherLocked();
     return;
   }
   const bool full = queue.ready_bytes() >= options.target_object_bytes;
@@ -172,7 +174,7 @@ Task<Status> LogWriter::Parts::WaitUntil(OpContext context, std::function<bool()
   while (true) {
     std::shared_ptr<Event> next;
     {
-      const std::lock_guard lock(mutex);
+      const MutexLock lock(mutex);
       if (done()) co_return OkStatus();
       if (progress == nullptr) progress = std::make_shared<Event>(runtime.executor);
       next = progress;
@@ -220,7 +222,7 @@ Task<void> LogWriter::Parts::Flusher() {
     model::FlushDecision decision;
     std::optional<MonotonicTime> staged_at;
     {
-      const std::lock_guard lock(mutex);
+      const MutexLock lock(mutex);
       if (stopped) co_return;
       if (flusher_kick->IsSet()) flusher_kick.emplace(runtime.executor);
       staged_at = StartStagedFlushLocked();
@@ -236,8 +238,7 @@ Task<void> LogWriter::Parts::Flusher() {
         const bool busy = pacer.puts_in_flight() > 0 || oldest != logs.end();
         held = gatherer.HoldUntil(queue.ready_entries(), busy, situation.put_time, situation.now);
       }
-      // Either way the object waits for one interval of the PUT budget at most.
-      situation.index_behind |= held.has_value();
+      situation.gathering = held.has_value();
       decision = pacer.Decide(queue, situation);
       if (held) decision.at = std::min(decision.at, *held);
       if (decision.kind == Kind::kStart) StartFlushLocked(decision);
@@ -273,7 +274,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Open(Runtime& runtime, MetadataSto
   parts->callbacks.OnRelease([weak = std::weak_ptr<Parts>(parts)](std::int64_t cost) {
     const std::shared_ptr<Parts> held = weak.lock();
     if (held == nullptr) return;
-    const std::lock_guard lock(held->mutex);
+    const MutexLock lock(held->mutex);
     held->admission.Release(cost);
     held->AdmitLocked();
   });
@@ -286,7 +287,7 @@ void LogWriter::SetStagingProcesses(std::int64_t count) { parts_->packer.leftove
 
 void LogWriter::Start() {
   {
-    const std::lock_guard lock(parts_->mutex);
+    const MutexLock lock(parts_->mutex);
     if (std::exchange(parts_->started, true)) return;
   }
   parts_->gate.Spawn(parts_->Flusher());
@@ -388,7 +389,7 @@ Status LogWriter::Parts::AcceptLocked(const PendingAppendPtr& append, WhenFull w
 }
 
 bool LogWriter::Parts::GiveUp(const PendingAppendPtr& append, const Status& why) {
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   if (append->answer) return false;
   if (append->backlogged) {
     admission.Remove(*append);
@@ -412,7 +413,7 @@ Result<AppendTicket> LogWriter::Submit(const OpContext& context, AppendRequest r
   LS_INVARIANT(callback != nullptr, "Submit needs a callback");
   LS_ASSIGN(const PendingAppendPtr append, parts_->Prepare(context, std::move(request)));
   append->callback = std::move(callback);
-  const std::lock_guard lock(parts_->mutex);
+  const MutexLock lock(parts_->mutex);
   LS_TRY(parts_->AcceptLocked(append, when_full));
   // Under the mutex, so that the append cannot complete before it has its limit.
   if (Parts::Limit::Applies(context)) append->limit = std::make_shared<Parts::Limit>(parts_, context, append);
@@ -435,7 +436,7 @@ Task<Status> LogWriter::AwaitAdmission(OpContext context, AppendTicket ticket) {
 Task<Status> LogWriter::Drain(OpContext context, LogId log) {
   const std::shared_ptr<Parts> parts = parts_;
   std::optional<std::uint64_t> turn;
-  Task<Status> drained = parts->WaitUntil(context, [&parts, &turn, log] {
+  Task<Status> drained = parts->WaitUntil(context, [&parts, &turn, log]() LS_REQUIRES(parts->mutex) {
     if (!turn) turn = parts->last_turn;
     const auto state = parts->logs.find(log);
     if (state != parts->logs.end() && state->second.order.front()->entries.front()->turn <= *turn) return false;
@@ -450,14 +451,14 @@ Task<Status> LogWriter::Settle(OpContext context, LogId log) {
   LS_CO_TRY(co_await Drain(context, log));
   std::uint64_t given_up = 0;
   {
-    const std::lock_guard lock(parts->mutex);
+    const MutexLock lock(parts->mutex);
     const auto in_doubt = parts->in_doubt_logs.find(log);
     if (in_doubt == parts->in_doubt_logs.end()) co_return OkStatus();
     given_up = in_doubt->second;
   }
   const Status proved = co_await parts->meta.Barrier(context, Partition::OfLog(log));
   if (proved.ok()) {
-    const std::lock_guard lock(parts->mutex);
+    const MutexLock lock(parts->mutex);
     const auto in_doubt = parts->in_doubt_logs.find(log);
     if (in_doubt != parts->in_doubt_logs.end() && in_doubt->second == given_up) parts->in_doubt_logs.erase(in_doubt);
     co_return proved;
@@ -474,19 +475,19 @@ Duration LogWriter::takeover_delay() const {
 Task<Status> LogWriter::Stop(OpContext context) {
   const std::shared_ptr<Parts> parts = parts_;
   {
-    const std::lock_guard lock(parts->mutex);
+    const MutexLock lock(parts->mutex);
     parts->stopping = true;
     parts->RefuseWaitingLocked([](const PendingAppend&) { return true; }, Unavailable("the writer is stopping"));
     parts->AdmitLocked();
     parts->KickFlusherLocked();
   }
-  Task<Status> idle = parts->WaitUntil(context, [&parts] {
+  Task<Status> idle = parts->WaitUntil(context, [&parts]() LS_REQUIRES(parts->mutex) {
     return parts->queue.empty() && parts->logs.empty() && parts->pacer.puts_in_flight() == 0;
   });
   const Status outcome = co_await idle;
   if (parts->stages) co_await parts->packer.Drain(context.WithDeadline(parts->runtime.Now() + kMaxPackDrainTime));
   {
-    const std::lock_guard lock(parts->mutex);
+    const MutexLock lock(parts->mutex);
     // First, so that what is abandoned makes room for nothing.
     parts->stopped = true;
     if (!outcome.ok()) parts->AbandonAllLocked();
@@ -500,7 +501,7 @@ Task<Status> LogWriter::Stop(OpContext context) {
 }
 
 WriterStats LogWriter::stats() const {
-  const std::lock_guard lock(parts_->mutex);
+  const MutexLock lock(parts_->mutex);
   WriterStats stats = parts_->stats;
   const UploadStats uploads = parts_->uploader.stats();
   const PackerStats packs = parts_->packer.stats();
@@ -509,8 +510,7 @@ WriterStats LogWriter::stats() const {
   stats.object_retries = uploads.retries + packs.retries;
   stats.unpacked_bytes = packs.unpacked_bytes;
   stats.unpacked_age = packs.unpacked_age;
-  const std::optional<MonotonicTime> failed = parts_->staging_failed_at;
-  stats.staging_paused = failed && parts_->runtime.Now() - *failed < std::chrono::minutes(1);
+  stats.staging_paused = parts_->staging.PausedRecently(parts_->runtime.Now());
   stats.hedged_puts = uploads.hedges;
   stats.hedge_wins = uploads.hedge_wins;
   stats.put_timeouts = uploads.timeouts + packs.timeouts;

@@ -60,7 +60,7 @@ Result<BufferChain> EncodeObject(const std::vector<SectionPtr>& sections, WalObj
 Task<void> LogWriter::Parts::WriteObjects(std::vector<SectionPtr> sections, FlushTimes times) {
   std::vector<SectionPtr> isolated;
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     std::erase_if(sections, [](const SectionPtr& section) { return section->ended; });
     for (const SectionPtr& section : sections) section->in_put = true;
     isolated = TakeIsolated(sections);
@@ -91,7 +91,7 @@ Task<void> LogWriter::Parts::WriteObject(std::vector<SectionPtr> sections, Flush
       }
     }
   }
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   EndPutLocked(object, sections, outcome);
 }
 

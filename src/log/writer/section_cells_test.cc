@@ -60,6 +60,7 @@ class Place {
 
 class MemoryPlace final : public Place {
  public:
+  explicit MemoryPlace(MemoryMetadataOptions options = {}) : store_(node_.runtime(), options) {}
   Runtime& runtime() override { return node_.runtime(); }
   MetadataStore& store() override { return store_; }
   void MoveWall(Duration by) override { node_.ShiftWall(by); }
@@ -71,7 +72,7 @@ class MemoryPlace final : public Place {
  private:
   SimScheduler scheduler_{11};
   SimNode& node_ = scheduler_.AddNode("writer");
-  MemoryMetadataStore store_{node_.runtime()};
+  MemoryMetadataStore store_;
 };
 
 /// A store that holds no guard, as Oxia: the last check alone stops a put of a lost session.
@@ -145,10 +146,11 @@ class World {
  public:
   using Cells = std::set<std::pair<SectionState, SectionEvent>>;
 
-  World(std::unique_ptr<Place> place, Cells& visited) : place_(std::move(place)), visited_(visited) {
-    leases_ = std::make_unique<LeaseKeeper>(rt(), meta, Options());
+  World(std::unique_ptr<Place> place, Cells& visited, const WriterOptions& options = Options())
+      : place_(std::move(place)), visited_(visited) {
+    leases_ = std::make_unique<LeaseKeeper>(rt(), meta, options);
     leases_->Start();
-    writer_ = *LogWriter::Open(rt(), meta, wal, *leases_, Options());
+    writer_ = *LogWriter::Open(rt(), meta, wal, *leases_, options);
     writer_->Start();
   }
 
@@ -387,6 +389,19 @@ void IssuedRejectedFails(World& w) {
   EXPECT_EQ(w.Records(), "");
 }
 
+/// In a world of its own, because only a store with guards and one shard can stage.
+void IssuedStoreFullMovesToAnObject(World::Cells& visited) {
+  WriterOptions options = Options();
+  options.staging.enabled = true;
+  World w(std::make_unique<MemoryPlace>(MemoryMetadataOptions{1}), visited, options);
+  w.meta_faults.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::Fail(ResourceExhausted("disk full")));
+  EXPECT_TRUE(w.Append("a").ok());
+  EXPECT_EQ(w.Records(), "1:1");
+  EXPECT_EQ(w.stats().rewritten_sections, 1);
+  EXPECT_EQ(w.stats().staged_objects, 0);
+  EXPECT_TRUE(w.stats().staging_paused);
+}
+
 void IssuedLostAnswerIsFound(World& w) {
   w.meta_faults.OnNext(MetadataOp::kSequencedPut, "", MetadataFault::LoseAnswer());
   const auto first = w.Start("a");
@@ -581,6 +596,7 @@ void DriveEveryCell() {
     World world(std::make_unique<P>(), visited);
     scenario.run(world);
   }
+  IssuedStoreFullMovesToAnObject(visited);
   int cells = 0;
   for (int s = 0; s < model::kSectionStates; ++s) {
     for (int e = 0; e < model::kSectionEvents; ++e) {

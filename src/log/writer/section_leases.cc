@@ -39,7 +39,7 @@ Task<Status> LogWriter::Parts::LeaseSection(SectionPtr section) {
   if (hooks.check_log && !lease->known_end()) {
     LS_CO_TRY(co_await hooks.check_log(CallContext(kLeaseTime), section->log));
   }
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   if (!section->ended) section->lease = *std::move(lease);
   co_return OkStatus();
 }
@@ -47,7 +47,7 @@ Task<Status> LogWriter::Parts::LeaseSection(SectionPtr section) {
 Task<void> LogWriter::Parts::LearnLogEnds(std::vector<SectionPtr> sections) {
   std::vector<ReadRequest> requests;
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     std::erase_if(sections, [](const SectionPtr& section) { return section->ended || section->lease.known_end(); });
   }
   if (sections.empty()) co_return;
@@ -56,7 +56,7 @@ Task<void> LogWriter::Parts::LearnLogEnds(std::vector<SectionPtr> sections) {
     requests.push_back(ReadRequest{Partition::OfLog(section->log), LastIndexKey(section->log), KeyComparison::kFloor});
   }
   const Result<std::vector<ReadAnswer>> answers = co_await meta.Read(CallContext(kLeaseTime), std::move(requests));
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   for (std::size_t i = 0; i < sections.size(); ++i) {
     if (sections[i]->ended) continue;
     Result<IndexKey> last = IndexKey();
@@ -79,14 +79,14 @@ Task<Status> LogWriter::Parts::LeaseSections(std::vector<SectionPtr> sections) {
   for (const SectionPtr& section : sections) taking.push_back(LeaseSection(section));
   const std::vector<Status> taken = co_await WhenAll(runtime, std::move(taking));
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     for (std::size_t i = 0; i < sections.size(); ++i) {
       if (!sections[i]->ended && !taken[i].ok()) ApplyLocked(sections[i], model::SectionEvent::kObjectFailed, taken[i]);
     }
   }
   co_await LearnLogEnds(sections);
   if (std::ranges::all_of(taken, IsShardFailure)) co_return taken.front();
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   ShardServedLocked(sections.front()->shard);
   AdmitLocked();
   co_return OkStatus();
@@ -102,7 +102,7 @@ Task<void> LogWriter::Parts::LeaseShard(std::shared_ptr<LeaseGroup> group, Flush
     shard_failure = co_await leasing;
   }
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     for (; next != group->sections.end(); ++next) {
       if (!(*next)->ended) ApplyLocked(*next, model::SectionEvent::kObjectFailed, shard_failure);
     }
@@ -128,7 +128,7 @@ Task<void> LogWriter::Parts::WriteFlush(std::vector<SectionPtr> sections, FlushT
   std::vector<std::shared_ptr<LeaseGroup>> groups;
   std::vector<std::shared_ptr<LeaseGroup>> awaited;
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     std::map<ShardId, std::vector<SectionPtr>> unleased;
     for (SectionPtr& section : leased) {
       if (section->ended) continue;
@@ -147,7 +147,7 @@ Task<void> LogWriter::Parts::WriteFlush(std::vector<SectionPtr> sections, FlushT
   if (!groups.empty()) {
     const OpContext briefly = CallContext(options.lease_wait);
     for (const std::shared_ptr<LeaseGroup>& group : awaited) (void)co_await group->done.WaitFor(briefly);
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     for (const std::shared_ptr<LeaseGroup>& group : groups) {
       if (group->done.IsSet()) {
         leased.insert(leased.end(), group->sections.begin(), group->sections.end());

@@ -12,10 +12,6 @@ namespace lakestream {
 namespace {
 
 constexpr Duration kStagingCallTime = std::chrono::seconds(5);
-/// After the metadata store had no room for a staged record.
-constexpr Duration kStoreFullPause = std::chrono::seconds(10);
-/// After any other refusal.
-constexpr Duration kSpillPause = std::chrono::seconds(1);
 
 Status TooManyStagedBytes() { return ResourceExhausted("too many staged bytes await packing"); }
 
@@ -26,20 +22,20 @@ bool MayBeStored(const Result<SequencedPutAnswer>& answer) {
 }  // namespace
 
 bool LogWriter::Parts::ShouldStageLocked(const PendingAppend& append, MonotonicTime now) {
-  if (!stages || now < staging_paused_until) return false;
+  if (!stages || staging.Paused(now)) return false;
   if (!packer.HasRoom()) {
-    PauseStagingLocked(TooManyStagedBytes(), kSpillPause);
+    staging.Pause(TooManyStagedBytes(), StagingPacer::kSpillPause, now);
     return false;
   }
   const LogId log = append.request.log;
   const std::optional<std::int64_t> group = hooks.staging_group ? hooks.staging_group(log) : log.value();
   const auto bytes = static_cast<std::int64_t>(append.request.payload.size());
-  return group && staging_budget.Admit(*group, bytes, queue.staged_bytes(), now);
+  return group && staging.budget().Admit(*group, bytes, queue.staged_bytes(), now);
 }
 
 std::optional<MonotonicTime> LogWriter::Parts::StartStagedFlushLocked() {
-  staged_flush_waits = false;
-  if (staged_in_flight > 0 || queue.staged_entries() == 0) return std::nullopt;
+  staging.CancelDelay();
+  if (!staging.idle() || queue.staged_entries() == 0) return std::nullopt;
   FlushTimes times;
   times.queued = queue.oldest_staged();
   times.started = runtime.Now();
@@ -47,46 +43,39 @@ std::optional<MonotonicTime> LogWriter::Parts::StartStagedFlushLocked() {
     const MonotonicTime indexable =
         std::min(pacer.IndexReady(queue.staged_logs(), times.started), times.queued + options.linger_max_busy);
     const MonotonicTime gathered =
-        gatherer.HoldUntil(queue.staged_entries(), false, staged_commit_time, times.started).value_or(times.started);
-    const MonotonicTime start = std::max({indexable, gathered, staging_budget.CommitReady(times.started)});
-    staged_flush_waits = start > times.started;
-    if (staged_flush_waits) return start;
+        gatherer.HoldUntil(queue.staged_entries(), false, staging.commit_time(), times.started).value_or(times.started);
+    if (const auto start = staging.Delay(std::max(indexable, gathered), times.started)) return start;
   }
   // A log commits one section at a time, so one that is busy would hold up the others.
-  std::vector<SectionPtr> sections =
-      queue.TakeStaged(options.staging.max_object_bytes, [this](LogId log) { return !logs.contains(log); });
+  std::vector<SectionPtr> sections = queue.TakeStaged(
+      options.staging.max_object_bytes, [this](LogId log) LS_REQUIRES(mutex) { return !logs.contains(log); });
   if (sections.empty()) return std::nullopt;
   const std::size_t busiest = OpenSectionsLocked(sections, times.started);
   pacer.ChargeIndexPuts(busiest, times.started);
-  staging_budget.StartCommit(times.started);
-  ++staged_in_flight;
+  staging.budget().StartCommit(times.started);
+  staging.Begin();
   gate.Spawn(WriteFlush(std::move(sections), times, FlushKind::kStaged));
   return std::nullopt;
 }
 
 void LogWriter::Parts::EndStagedLocked() {
-  if (--staged_in_flight == 0 && queue.staged_entries() > 0) KickFlusherLocked();
-}
-
-void LogWriter::Parts::PauseStagingLocked(const Status& why, Duration pause) {
-  staging_failed_at = runtime.Now();
-  staging_paused_until = *staging_failed_at + pause;
-  staging_failures.Note(why);
+  staging.End();
+  if (staging.idle() && queue.staged_entries() > 0) KickFlusherLocked();
 }
 
 Task<Status> LogWriter::Parts::BeginPackPut(std::int64_t bytes) {
   MonotonicTime token;
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     token = pacer.ReservePack(bytes, runtime.Now());
   }
   LS_CO_TRY(co_await SleepUntil(runtime, UntilStopped(), token));
-  Task<Status> slot = WaitUntil(UntilStopped(), [this] { return pacer.PacksHaveSlots(); });
+  Task<Status> slot = WaitUntil(UntilStopped(), [this]() LS_REQUIRES(mutex) { return pacer.PacksHaveSlots(); });
   co_return co_await slot;
 }
 
 void LogWriter::Parts::EndPackPut() {
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   pacer.EndPack();
   AdmitLocked();
   if (queue.ready_entries() > 0) KickFlusherLocked();
@@ -96,7 +85,7 @@ Task<void> LogWriter::Parts::StageSections(std::vector<SectionPtr> sections, Flu
   std::shared_ptr<MetadataSession> session;
   std::int64_t bytes = 0;
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     for (const SectionPtr& section : sections) {
       if (section->ended) continue;
       session = section->lease.session();
@@ -119,9 +108,9 @@ Task<void> LogWriter::Parts::StageSections(std::vector<SectionPtr> sections, Flu
     if (owner.ok()) pending->pack_owner = *owner;
   }
 
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   if (admitted.ok() && !packer.HasRoom()) admitted = TooManyStagedBytes();
-  if (!admitted.ok()) PauseStagingLocked(admitted, kSpillPause);
+  if (!admitted.ok()) staging.Pause(admitted, StagingPacer::kSpillPause, runtime.Now());
   std::vector<SectionPtr> spilled;
   std::vector<LogId> candidates;
   for (const SectionPtr& section : sections) {
@@ -156,7 +145,7 @@ void LogWriter::Parts::IssueStagedLocked(std::vector<SectionPtr> sections) {
     section->object = object;
     requests.push_back(IndexPutLocked(section));
   }
-  ++staged_in_flight;
+  staging.Begin();
   gate.Spawn(PublishStaged(std::move(sections), std::move(requests), *bytes, std::move(slot)));
 }
 
@@ -178,24 +167,16 @@ Task<void> LogWriter::Parts::PublishStaged(std::vector<SectionPtr> sections, std
   packer.Finish(slot, record->value, std::ranges::any_of(answers, MayBeStored));
   Status store_is_full;
   for (std::size_t i = 0; i < sections.size(); ++i) {
-    if (answers[i].status().code() == StatusCode::kResourceExhausted) {
-      store_is_full = answers[i].status();
-      answers[i] = answers[i].status().As(StatusCode::kPreconditionFailed);  // moves the section to an ordinary object
-    }
+    if (answers[i].status().code() == StatusCode::kResourceExhausted) store_is_full = answers[i].status();
     // All before the next flush starts, so that it finds their logs free.
     co_await TakeAnswer(sections[i], std::move(answers[i]), answered >= context.deadline);
   }
-  const std::lock_guard lock(mutex);
-  if (!store_is_full.ok()) PauseStagingLocked(store_is_full, kStoreFullPause);
+  const MutexLock lock(mutex);
+  if (!store_is_full.ok()) staging.Pause(store_is_full, StagingPacer::kStoreFullPause, runtime.Now());
   if (stored) {
-    // Not at once, so that a limit which is reached again and again is reported once.
-    if (staging_failed_at && answered - *staging_failed_at > 2 * kStoreFullPause) {
-      staging_failed_at.reset();
-      staging_failures.Note(OkStatus());
-    }
+    staging.OnCommitted(started, answered);
     ++stats.staged_objects;
     stats.staged_bytes += static_cast<std::int64_t>(slot.member.length);
-    staged_commit_time += (answered - started - staged_commit_time) / 8;
   }
   EndStagedLocked();
 }

@@ -3,14 +3,13 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <span>
 #include <vector>
 
-#include "base/failure_log.h"
 #include "base/histogram.h"
+#include "base/mutex.h"
 #include "log/writer/admission_queue.h"
 #include "log/writer/append_queue.h"
 #include "log/writer/flush_pacer.h"
@@ -19,7 +18,7 @@
 #include "log/writer/packer.h"
 #include "log/writer/section.h"
 #include "log/writer/shard_health.h"
-#include "log/writer/staging_budget.h"
+#include "log/writer/staging_pacer.h"
 #include "log/writer/wal_uploader.h"
 #include "log/writer/window_gatherer.h"
 #include "runtime/gate.h"
@@ -65,32 +64,25 @@ struct LogWriter::Parts {
   Histogram index_time;
   Histogram total_time;
 
-  std::mutex mutex;  ///< guards the members from here to `stats`
-  std::uint64_t last_turn = 0;
-  AppendQueue queue;
-  AdmissionQueue admission;
-  FlushPacer pacer;
-  WindowGatherer gatherer;  ///< only delays objects of free_object_bytes or more
-  StagingBudget staging_budget;
-  int staged_in_flight = 0;         ///< staged flushes and commits; the next flush waits for them
-  bool staged_flush_waits = false;  ///< the flusher has a timer for one
-  Duration staged_commit_time{};    ///< moving average
-  MonotonicTime staging_paused_until = MonotonicTime::min();
-  std::optional<MonotonicTime> staging_failed_at;
-  FailureLog staging_failures{"staging is paused, so appends wait for the WAL root", LogLevel::kWarning,
-                              "staging has resumed"};
-  std::map<LogId, LogState> logs;
-  SpareNode<std::map<LogId, LogState>> spare_log;
-  ShardHealth health;
-  std::multiset<ShardId> slow_shards;  ///< once for each late LeaseGroup
+  Mutex mutex;
+  std::uint64_t last_turn LS_GUARDED_BY(mutex) = 0;
+  AppendQueue queue LS_GUARDED_BY(mutex);
+  AdmissionQueue admission LS_GUARDED_BY(mutex);
+  FlushPacer pacer LS_GUARDED_BY(mutex);
+  WindowGatherer gatherer LS_GUARDED_BY(mutex);  ///< only delays objects of free_object_bytes or more
+  StagingPacer staging LS_GUARDED_BY(mutex);
+  std::map<LogId, LogState> logs LS_GUARDED_BY(mutex);
+  SpareNode<std::map<LogId, LogState>> spare_log LS_GUARDED_BY(mutex);
+  ShardHealth health LS_GUARDED_BY(mutex);
+  std::multiset<ShardId> slow_shards LS_GUARDED_BY(mutex);  ///< once for each late LeaseGroup
   /// Logs with an index put that was given up and that Settle has not proved since, with the turn of the latest one.
-  std::map<LogId, std::uint64_t> in_doubt_logs;
-  std::optional<Event> flusher_kick;  ///< only the flusher replaces it
-  std::shared_ptr<Event> progress;  ///< made by whoever waits; set and dropped whenever something ends
-  bool started = false;
-  bool stopping = false;
-  bool stopped = false;
-  WriterStats stats;
+  std::map<LogId, std::uint64_t> in_doubt_logs LS_GUARDED_BY(mutex);
+  std::optional<Event> flusher_kick;  ///< only the flusher replaces it, and only it may read it without the mutex
+  std::shared_ptr<Event> progress LS_GUARDED_BY(mutex);  ///< made by a waiter; set and dropped when something ends
+  bool started LS_GUARDED_BY(mutex) = false;
+  bool stopping LS_GUARDED_BY(mutex) = false;
+  bool stopped LS_GUARDED_BY(mutex) = false;
+  WriterStats stats LS_GUARDED_BY(mutex);
 
   Gate gate;  ///< last, so that it goes first: its tasks use everything above
 
@@ -108,32 +100,33 @@ struct LogWriter::Parts {
   Result<PendingAppendPtr> Prepare(const OpContext& context, AppendRequest request) const;
   Status CheckRequest(const OpContext& context, const AppendRequest& request) const;
   /// Into the queue, at once or when there is memory and its turn has come.
-  Status AcceptLocked(const PendingAppendPtr& append, WhenFull when_full);
+  Status AcceptLocked(const PendingAppendPtr& append, WhenFull when_full) LS_REQUIRES(mutex);
   /// Something has ended: admits what fits now, and wakes those who wait for progress.
-  void AdmitLocked();
+  void AdmitLocked() LS_REQUIRES(mutex);
   /// Answers those that wait for memory and are chosen.
-  void RefuseWaitingLocked(const std::function<bool(const PendingAppend&)>& chosen, const Status& why);
+  void RefuseWaitingLocked(const std::function<bool(const PendingAppend&)>& chosen, const Status& why)
+      LS_REQUIRES(mutex);
   /// Fails these callers' appends to the log that are in no section yet, from `first_turn` on.
-  void FailQueuedLocked(LogId log, const std::set<CallerId>& callers, std::uint64_t first_turn);
+  void FailQueuedLocked(LogId log, const std::set<CallerId>& callers, std::uint64_t first_turn) LS_REQUIRES(mutex);
   /// The caller's context has ended before the append was answered. Returns whether the append was withdrawn.
   bool GiveUp(const PendingAppendPtr& append, const Status& why);
-  void EnqueueLocked(PendingAppendPtr append);
-  void KickFlusherLocked();
+  void EnqueueLocked(PendingAppendPtr append) LS_REQUIRES(mutex);
+  void KickFlusherLocked() LS_REQUIRES(mutex);
   /// Keeps the log out of flushes while it is parked or has a stalled section. AdmitLocked must follow.
-  void UpdateBlockedLocked(LogId log);
+  void UpdateBlockedLocked(LogId log) LS_REQUIRES(mutex);
   /// AdmitLocked must follow each of these two.
-  void UpdateSuspectsLocked();
-  void ShardServedLocked(ShardId shard);
+  void UpdateSuspectsLocked() LS_REQUIRES(mutex);
+  void ShardServedLocked(ShardId shard) LS_REQUIRES(mutex);
   /// Gives its memory back, unless it waits for a callback; AdmitLocked must follow.
-  void EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer);
-  void AnswerLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer);
+  void EndLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer) LS_REQUIRES(mutex);
+  void AnswerLocked(const PendingAppendPtr& append, Result<LogEntryHeader> answer) LS_REQUIRES(mutex);
   /// Waits until `done`, which is called under the mutex, returns true.
   Task<Status> WaitUntil(OpContext context, std::function<bool()> done);
   Task<void> Flusher();
-  void StartFlushLocked(const model::FlushDecision& decision);
+  void StartFlushLocked(const model::FlushDecision& decision) LS_REQUIRES(mutex);
   /// Gives the sections of a flush their places in their logs. Returns how many the busiest shard has.
-  std::size_t OpenSectionsLocked(const std::vector<SectionPtr>& sections, MonotonicTime now);
-  void AbandonAllLocked();
+  std::size_t OpenSectionsLocked(const std::vector<SectionPtr>& sections, MonotonicTime now) LS_REQUIRES(mutex);
+  void AbandonAllLocked() LS_REQUIRES(mutex);
 
   // section_leases.cc
   /// Leases, and then WriteObjects or StageSections.
@@ -149,40 +142,39 @@ struct LogWriter::Parts {
   Task<void> WriteObjects(std::vector<SectionPtr> sections, FlushTimes times);
   Task<void> WriteObject(std::vector<SectionPtr> sections, FlushTimes times);
   void EndPutLocked(const std::shared_ptr<WalObject>& object, const std::vector<SectionPtr>& sections,
-                    const Status& outcome);
+                    const Status& outcome) LS_REQUIRES(mutex);
 
   // staged_writer.cc
-  bool ShouldStageLocked(const PendingAppend& append, MonotonicTime now);
+  bool ShouldStageLocked(const PendingAppend& append, MonotonicTime now) LS_REQUIRES(mutex);
   /// Starts one if it can. Returns when to look again, if it only waits for time to pass.
-  std::optional<MonotonicTime> StartStagedFlushLocked();
+  std::optional<MonotonicTime> StartStagedFlushLocked() LS_REQUIRES(mutex);
   /// Sections that cannot be staged after all get an ordinary object.
   Task<void> StageSections(std::vector<SectionPtr> sections, FlushTimes times);
   /// Requires: the sections have just been issued, in log-id order, and have the same pack owner.
-  void IssueStagedLocked(std::vector<SectionPtr> sections);
+  void IssueStagedLocked(std::vector<SectionPtr> sections) LS_REQUIRES(mutex);
   Task<void> PublishStaged(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests, BufferChain bytes,
                            Packer::Slot slot);
-  void EndStagedLocked();
-  void PauseStagingLocked(const Status& why, Duration pause);
+  void EndStagedLocked() LS_REQUIRES(mutex);
   /// The two halves of PutTurns.
   Task<Status> BeginPackPut(std::int64_t bytes);
   void EndPackPut();
 
   // index_publisher.cc
   /// Moves a section by one event and does what the table says. `why` is for those whose append fails.
-  void ApplyLocked(const SectionPtr& section, model::SectionEvent event, const Status& why);
-  void AcknowledgeLocked(const SectionPtr& section, const CommittedRecord& record);
+  void ApplyLocked(const SectionPtr& section, model::SectionEvent event, const Status& why) LS_REQUIRES(mutex);
+  void AcknowledgeLocked(const SectionPtr& section, const CommittedRecord& record) LS_REQUIRES(mutex);
   /// Answers the entries with `why` unless it is ok, which means that they are answered already.
-  void EndSectionLocked(const SectionPtr& section, const Status& why);
+  void EndSectionLocked(const SectionPtr& section, const Status& why) LS_REQUIRES(mutex);
   /// Ends the section, and with it what its callers queued behind it on its log.
-  void FailLocked(const SectionPtr& section, const Status& why);
+  void FailLocked(const SectionPtr& section, const Status& why) LS_REQUIRES(mutex);
   /// A section of the log has ended: what waited for it goes on.
-  void ContinueLocked(LogId log);
-  void UnparkLocked(LogId log);
-  void IssueReadyLocked(std::span<const LogId> candidates);
-  void IssueReadyLocked(LogId log) { IssueReadyLocked(std::span(&log, 1)); }
-  SectionPtr NextToIssueLocked(LogId log);
+  void ContinueLocked(LogId log) LS_REQUIRES(mutex);
+  void UnparkLocked(LogId log) LS_REQUIRES(mutex);
+  void IssueReadyLocked(std::span<const LogId> candidates) LS_REQUIRES(mutex);
+  void IssueReadyLocked(LogId log) LS_REQUIRES(mutex) { IssueReadyLocked(std::span(&log, 1)); }
+  SectionPtr NextToIssueLocked(LogId log) LS_REQUIRES(mutex);
   bool MayPublish(const WalObject& object) const;
-  SequencedPutRequest IndexPutLocked(const SectionPtr& section);
+  SequencedPutRequest IndexPutLocked(const SectionPtr& section) LS_REQUIRES(mutex);
   OpContext IndexPutContext(const std::vector<SectionPtr>& sections) const;
   Task<void> Publish(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests);
   Task<void> TakeAnswer(SectionPtr section, Result<SequencedPutAnswer> answer, bool unanswered);
