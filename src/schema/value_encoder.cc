@@ -21,12 +21,6 @@ constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
 
 Status Expected(std::string_view what) { return InvalidArgument("expected " + std::string(what)); }
 
-/// Errors name the innermost field.
-Status InField(const Status& status, const Field& field) {
-  if (status.ok() || status.message().starts_with("field ")) return status;
-  return InvalidArgument("field " + field.name.substr(0, 200) + ": " + std::string(status.message()));
-}
-
 std::string NumberText(const JsonValue& json) {
   return json.kind == JsonValue::Kind::kInt ? std::to_string(json.integer) : json.text;
 }
@@ -180,16 +174,20 @@ Result<std::vector<JsonValue>> ElementsOf(const JsonValue& json, const Type& typ
   return entries;
 }
 
-/// Calls `visit` with each field and its value, which is null if it is absent.
+/// Calls `visit` with each field and its value, which is null if it is absent. An error names only the innermost
+/// field; `named` records that it has one.
 template <class Visit>
-Status ForEachField(const JsonValue& json, const Type& type, const Visit& visit) {
+Status ForEachField(const JsonValue& json, const Type& type, bool& named, const Visit& visit) {
   if (json.kind != JsonValue::Kind::kObject) return Expected("an object");
   std::map<std::string_view, const JsonValue*> left;
   for (const JsonMember& member : json.members) left.emplace(member.name, &member.value);
   const JsonValue absent;
   for (const Field& field : type.fields) {
     const auto given = left.extract(field.name);
-    LS_TRY(InField(visit(field, given ? *given.mapped() : absent), field));
+    Status visited = visit(field, given ? *given.mapped() : absent);
+    if (visited.ok()) continue;
+    if (std::exchange(named, true)) return visited;
+    return InvalidArgument("field " + field.name.substr(0, 200) + ": " + std::string(visited.message()));
   }
   if (left.empty()) return OkStatus();
   return InvalidArgument("the schema has no field " + std::string(left.begin()->first.substr(0, 200)));
@@ -204,7 +202,7 @@ class ValueEncoder {
       case Kind::kNull: return json.kind == JsonValue::Kind::kNull ? OkStatus() : Expected("null");
       case Kind::kUnion: return AvroUnion(json, type, out);
       case Kind::kRecord:
-        return ForEachField(json, type,
+        return ForEachField(json, type, field_named_,
                             [&](const Field& field, const JsonValue& value) { return Avro(value, *field.type, out); });
       case Kind::kArray:
       case Kind::kMap: {
@@ -242,7 +240,7 @@ class ValueEncoder {
       return ProtobufField(JsonValue::Int(nanos), *type.fields[1].type, 2, out);
     }
     std::set<int> oneofs;
-    return ForEachField(json, type, [&](const Field& field, const JsonValue& value) {
+    return ForEachField(json, type, field_named_, [&](const Field& field, const JsonValue& value) {
       if (value.kind == JsonValue::Kind::kNull) return field.required ? Expected("a value") : Step(out);
       if (field.oneof >= 0 && !oneofs.insert(field.oneof).second) return Expected("only one field of its oneof");
       return ProtobufField(value, *field.type, field.number, out);
@@ -297,6 +295,7 @@ class ValueEncoder {
   }
 
   std::size_t steps_ = 0;
+  bool field_named_ = false;
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -124,14 +125,6 @@ void SetOutcome(const AppendOutcome& outcome, bool log_append_time, std::int16_t
   response.log_start_offset = outcome.log_start_offset;
 }
 
-// Other refusals do not count, because the rule for gaps in a sequence relies on the connection (docs/adr/0020).
-bool OnlyOtherLeaders(const ProduceResponse& response) {
-  const auto refused = [](const PartitionResponse& one) { return one.error_message == kOtherLeader.message; };
-  return !response.responses.empty() && std::ranges::all_of(response.responses, [&refused](const auto& topic) {
-    return std::ranges::all_of(topic.partition_responses, refused);
-  });
-}
-
 bool HasPartitions(const TopicPtr& topic, const ProduceRequest::TopicProduceData& data) {
   return topic != nullptr && std::ranges::all_of(data.partition_data, [&topic](const auto& partition) {
            return partition.index < topic->partitions();
@@ -157,7 +150,20 @@ std::shared_ptr<SharedPool> AddTurns(GatewayContext& gateway) {
 
 }  // namespace
 
-struct ProduceHandler::Call {
+/// One request.
+class ProduceHandler::Call {
+ public:
+  Call(ProduceHandler& handler, RequestContext& request, const ProduceRequest& body);
+
+  /// Hands each batch to its partition, or refuses it. Returns whether any was refused at once.
+  Task<bool> SubmitAll(ProduceRequest& body);
+  /// Completes the response. Returns the zone of an idempotent producer that was told to find another leader.
+  Task<std::optional<ZoneId>> AwaitOutcomes();
+  /// Other refusals do not count, because the rule for gaps in a sequence relies on the connection (docs/adr/0020).
+  bool OnlyOtherLeaders() const { return !response_.responses.empty() && other_leaders_ == batches_; }
+  ProduceResponse TakeResponse() { return std::move(response_); }
+
+ private:
   struct Submitted {
     std::shared_ptr<RequestBatch> batch;
     PartitionResponse* response;
@@ -168,24 +174,43 @@ struct ProduceHandler::Call {
     Buffer bytes = {};
   };
 
-  RequestContext& request;
-  OpContext op;
-  std::shared_ptr<BatchCountdown> countdown;
-  std::int64_t memory;  ///< its share of the write buffer
-  bool wide;            ///< all its batches are paced
-  bool acknowledged;
-  std::vector<Submitted> submitted = {};
-  std::vector<TransactionalBatch> transactional = {};  ///< they are submitted together
-  std::vector<PartitionResponse*> transactional_responses = {};
-  std::optional<Status> refreshed = std::nullopt;
-  std::int64_t free_turns = 0;  ///< left after a wait for a turn has timed out
-  std::size_t messages = 0;
-  std::size_t work = 0;  ///< bytes processed since the last yield
-
-  bool by_id() const { return request.version() >= kFirstProduceWithTopicId; }
+  bool by_id() const { return request_.version() >= kFirstProduceWithTopicId; }
+  /// All its batches are paced.
+  bool wide() const { return batches_ > kMaxUnpacedBatches; }
   bool MayWrite(std::string_view topic) const {
-    return request.Allowed(AclOperation::kWrite, ResourceType::kTopic, topic);
+    return request_.Allowed(AclOperation::kWrite, ResourceType::kTopic, topic);
   }
+  bool YieldIsDue();
+  Task<Result<TopicPtr>> FindTopic(const ProduceRequest::TopicProduceData& data);
+  /// The error of all the topic's batches, if any.
+  KafkaError CheckTopic(const Result<TopicPtr>& topic, const ProduceRequest& body) const;
+  Task<BatchVerdict> Validate(Buffer records, TopicConfig config);
+  /// Empty if the batch goes without a turn.
+  Task<SharedPool::Lease> AwaitTurn();
+  Task<void> Submit(TopicPtr topic, ProduceRequest::PartitionProduceData data, PartitionResponse& response);
+  Task<void> SubmitTransactional(std::optional<std::string> transactional_id);
+  /// For a batch that did not reach its partition.
+  void NoteRefused(const ProduceRequest::TopicProduceData& topic_data,
+                   const ProduceRequest::PartitionProduceData& data);
+  /// For a batch of the older transaction protocol that the sequencer took for a retry of `stored`.
+  Task<KafkaError> ConfirmRetry(const Submitted& retry, AppendOutcome stored);
+
+  ProduceHandler& handler_;
+  ProduceContext& context_ = handler_.context_;
+  RequestContext& request_;
+  const bool acknowledged_;
+  const std::shared_ptr<BatchCountdown> countdown_ = std::make_shared<BatchCountdown>(context_.runtime.executor);
+  OpContext op_;
+  ProduceResponse response_;
+  std::int64_t batches_ = 0;
+  std::int64_t other_leaders_ = 0;  ///< batches that got kOtherLeader
+  std::vector<Submitted> submitted_;
+  std::vector<TransactionalBatch> transactional_;  ///< they are submitted together
+  std::vector<PartitionResponse*> transactional_responses_;
+  std::optional<Status> refreshed_;
+  std::int64_t free_turns_ = 0;  ///< left after a wait for a turn has timed out
+  std::size_t messages_ = 0;
+  std::size_t work_ = 0;  ///< bytes processed since the last yield
 };
 
 ProduceHandler::ProduceHandler(TopicCache& topics, Partitions& partitions)
@@ -200,213 +225,211 @@ ProduceHandler::ProduceHandler(TopicCache& topics, Partitions& partitions)
       turns_(AddTurns(context_.gateway)) {}
 
 Task<ProduceResponse> ProduceHandler::Handle(RequestContext& request_context, ProduceRequest request) {
-  const Duration timeout = std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), kMinProduceTimeout,
-                                                request.acks == 0 ? kMaxUnacknowledgedTimeout : kMaxProduceTimeout);
-  // With acks=0, a client may disconnect right after its last request.
-  const OpContext op = request.acks == 0 ? OpContext() : request_context.op();
-  std::int64_t batches = 0;
-  for (const auto& topic : request.topic_data) batches += std::ssize(topic.partition_data);
-  // Each batch keeps the whole request in memory.
-  const std::int64_t memory =
-      static_cast<std::int64_t>(request_context.request_bytes()) + kBatchOverheadBytes * batches;
-  Call call{request_context,
-            op.WithDeadline(context_.runtime.Now() + timeout),
-            std::make_shared<BatchCountdown>(context_.runtime.executor),
-            std::min(memory, buffer_->limit()),
-            batches > kMaxUnpacedBatches,
-            request.acks != 0};
-  const std::int16_t version = request_context.version();
-  const Membership& membership = context_.gateway.membership;
-
-  ProduceResponse response;
-  response.responses.reserve(request.topic_data.size());
-  bool failed = false;
-  for (ProduceRequest::TopicProduceData& data : request.topic_data) {
-    ProduceResponse::TopicProduceResponse& out = response.responses.emplace_back();
-    out.name = data.name;
-    out.topic_id = data.topic_id;
-    out.partition_responses.reserve(data.partition_data.size());
-    co_await YieldIfDue(call);
-    const Result<TopicPtr> topic = co_await FindTopic(call, data);
-    KafkaError refusal;
-    if (topic.status().code() == StatusCode::kPermissionDenied) {
-      // Kafka checks the transactional ID first.
-      const std::optional<std::string>& id = request.transactional_id;
-      const bool id_denied = id && !request_context.Allowed(AclOperation::kWrite, ResourceType::kTransactionalId, *id);
-      refusal.code = id_denied ? ErrorCode::kTransactionalIdAuthorizationFailed : ErrorCode::kTopicAuthorizationFailed;
-    } else if (!topic.ok()) {
-      refusal = ProduceError(topic.status());
-    } else if (*topic == nullptr) {
-      refusal.code = call.by_id() ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
-    } else if ((*topic)->internal()) {
-      refusal = {ErrorCode::kInvalidTopicException, "clients cannot write to an internal topic"};
-    } else if (request.acks < -1 || request.acks > 1) {
-      refusal.code = ErrorCode::kInvalidRequiredAcks;
-    } else if (membership.withdrawn()) {
-      refusal = kOtherLeader;
-    }
-    for (ProduceRequest::PartitionProduceData& partition : data.partition_data) {
-      PartitionResponse& result = out.partition_responses.emplace_back();
-      result.index = partition.index;
-      SetOutcome({refusal}, false, version, result);
-      if (refusal.code == ErrorCode::kNone) co_await Submit(call, *topic, partition, result);
-      if (result.error_code != ErrorCode::kNone) NoteRefused(call, data, partition);
-      failed = failed || result.error_code != ErrorCode::kNone;
-      co_await YieldIfDue(call);
-    }
-  }
-  request.topic_data.clear();
-  if (!call.transactional.empty()) co_await SubmitTransactional(call, std::move(request.transactional_id));
-  call.countdown->Done();
-
+  Call call(*this, request_context, request);
+  const bool refused = co_await call.SubmitAll(request);
   if (request.acks == 0) {
     request_context.SuppressResponse();
     // The only way to tell such a client that its metadata is out of date.
-    if (failed) request_context.CloseConnection();
-    co_return response;
+    if (refused) request_context.CloseConnection();
+    co_return call.TakeResponse();
   }
   request_context.Proceed();
+  const std::optional<ZoneId> refused_zone = co_await call.AwaitOutcomes();
+  if (refused_zone) co_await zones_.Steer(request_context, *refused_zone);
+  if (misdirection_.Note(request_context.session().connection_id, call.OnlyOtherLeaders(), context_.runtime.Now())) {
+    request_context.CloseConnection();
+  }
+  co_return call.TakeResponse();
+}
+
+ProduceHandler::Call::Call(ProduceHandler& handler, RequestContext& request, const ProduceRequest& body)
+    : handler_(handler), request_(request), acknowledged_(body.acks != 0) {
+  const Duration timeout = std::clamp<Duration>(std::chrono::milliseconds(body.timeout_ms), kMinProduceTimeout,
+                                                acknowledged_ ? kMaxProduceTimeout : kMaxUnacknowledgedTimeout);
+  // With acks=0, a client may disconnect right after its last request.
+  op_ = (acknowledged_ ? request.op() : OpContext()).WithDeadline(context_.runtime.Now() + timeout);
+  for (const auto& topic : body.topic_data) batches_ += std::ssize(topic.partition_data);
+}
+
+Task<bool> ProduceHandler::Call::SubmitAll(ProduceRequest& body) {
+  response_.responses.reserve(body.topic_data.size());
+  bool refused = false;
+  for (ProduceRequest::TopicProduceData& data : body.topic_data) {
+    ProduceResponse::TopicProduceResponse& out = response_.responses.emplace_back();
+    out.name = data.name;
+    out.topic_id = data.topic_id;
+    out.partition_responses.reserve(data.partition_data.size());
+    if (YieldIsDue()) co_await Yield(context_.runtime);
+    const Result<TopicPtr> topic = co_await FindTopic(data);
+    const KafkaError refusal = CheckTopic(topic, body);
+    if (refusal.other_leader) other_leaders_ += std::ssize(data.partition_data);
+    for (ProduceRequest::PartitionProduceData& partition : data.partition_data) {
+      PartitionResponse& result = out.partition_responses.emplace_back();
+      result.index = partition.index;
+      SetOutcome({refusal}, false, request_.version(), result);
+      if (refusal.code == ErrorCode::kNone) co_await Submit(*topic, partition, result);
+      if (result.error_code != ErrorCode::kNone) NoteRefused(data, partition);
+      refused = refused || result.error_code != ErrorCode::kNone;
+      if (YieldIsDue()) co_await Yield(context_.runtime);
+    }
+  }
+  body.topic_data.clear();
+  if (!transactional_.empty()) co_await SubmitTransactional(std::move(body.transactional_id));
+  countdown_->Done();
+  co_return refused;
+}
+
+KafkaError ProduceHandler::Call::CheckTopic(const Result<TopicPtr>& topic, const ProduceRequest& body) const {
+  if (topic.status().code() == StatusCode::kPermissionDenied) {
+    // Kafka checks the transactional ID first.
+    const std::optional<std::string>& id = body.transactional_id;
+    const bool id_denied = id && !request_.Allowed(AclOperation::kWrite, ResourceType::kTransactionalId, *id);
+    return {id_denied ? ErrorCode::kTransactionalIdAuthorizationFailed : ErrorCode::kTopicAuthorizationFailed};
+  }
+  if (!topic.ok()) return ProduceError(topic.status());
+  if (*topic == nullptr) return {by_id() ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition};
+  if ((*topic)->internal()) return {ErrorCode::kInvalidTopicException, "clients cannot write to an internal topic"};
+  if (body.acks < -1 || body.acks > 1) return {ErrorCode::kInvalidRequiredAcks};
+  return context_.gateway.membership.withdrawn() ? kOtherLeader : KafkaError();
+}
+
+Task<std::optional<ZoneId>> ProduceHandler::Call::AwaitOutcomes() {
   Status waited;
   do {
-    const OpContext slice = call.op.WithDeadline(context_.runtime.Now() + kWithdrawalPoll);
-    waited = co_await call.countdown->complete().WaitFor(slice);
-  } while (waited.code() == StatusCode::kDeadlineExceeded && context_.runtime.Now() < call.op.deadline &&
-           !membership.withdrawn());
+    const OpContext slice = op_.WithDeadline(context_.runtime.Now() + kWithdrawalPoll);
+    waited = co_await countdown_->complete().WaitFor(slice);
+  } while (waited.code() == StatusCode::kDeadlineExceeded && context_.runtime.Now() < op_.deadline &&
+           !context_.gateway.membership.withdrawn());
   std::optional<ZoneId> refused_zone;
-  for (std::size_t i = 0; i < call.submitted.size(); ++i) {
-    const Call::Submitted& submitted = call.submitted[i];
+  for (const Submitted& submitted : submitted_) {
     // The client will retry, and nothing detects duplicates of plain batches.
     const bool withdrawn = waited.code() == StatusCode::kDeadlineExceeded && submitted.batch->Cancel();
     AppendOutcome outcome = withdrawn ? AppendOutcome{kProduceTimedOut} : submitted.batch->outcome();
     if (submitted.log && outcome.error.code == ErrorCode::kNone &&
         submitted.batch->repeats != Submission::Repeats::kNothing) {
-      const KafkaError error = co_await ConfirmRetry(call, i, outcome);
+      const KafkaError error = co_await ConfirmRetry(submitted, outcome);
       if (error.code != ErrorCode::kNone) outcome = AppendOutcome{error};
     }
     if (outcome.error.code != ErrorCode::kNone) ++context_.stats.failed;
-    SetOutcome(outcome, submitted.log_append_time, version, *submitted.response);
+    if (outcome.error.other_leader) ++other_leaders_;
+    SetOutcome(outcome, submitted.log_append_time, request_.version(), *submitted.response);
     if (outcome.error.code == ErrorCode::kNotLeaderOrFollower) refused_zone = submitted.zone;
   }
-  if (refused_zone) co_await zones_.Steer(request_context, *refused_zone);
-  if (misdirection_.Note(request_context.session().connection_id, OnlyOtherLeaders(response), context_.runtime.Now())) {
-    request_context.CloseConnection();
-  }
-  co_return response;
+  co_return refused_zone;
 }
 
-Task<KafkaError> ProduceHandler::ConfirmRetry(Call& call, std::size_t index, AppendOutcome stored) {
-  const Call::Submitted& retry = call.submitted[index];
+Task<KafkaError> ProduceHandler::Call::ConfirmRetry(const Submitted& retry, AppendOutcome stored) {
   // Clients that set timestamps anew have one batch in flight. For others, equal records may still be those of an
   // aborted transaction, and the batches after them would be committed too.
   if (retry.batch->repeats == Submission::Repeats::kEarlierBatch && !retry.log_append_time &&
       retry.batch->batch.max_timestamp != stored.max_timestamp) {
     co_return kSequenceReused;
   }
-  SharedPool::Lease validator(validators_, call.request.session().client);
-  const Status turn = co_await validator.Grow(call.op, 1);
+  SharedPool::Lease validator(handler_.validators_, request_.session().client);
+  const Status turn = co_await validator.Grow(op_, 1);
   Result<bool> same = false;
   if (turn.ok()) {
-    same = co_await RepeatsStoredBatch(context_, call.op, *retry.log, Offset(stored.base_offset), retry.bytes);
+    same = co_await RepeatsStoredBatch(context_, op_, *retry.log, Offset(stored.base_offset), retry.bytes);
   } else {
     same = turn;
   }
   if (same.ok()) co_return *same ? KafkaError() : kSequenceReused;
   context_.ReportFailure(same.status().With("log", retry.log->value()));
   // librdkafka would take the success of its next batch as an acknowledgement of this one.
-  call.request.CloseConnection();
+  request_.CloseConnection();
   co_return ProduceError(same.status());
 }
 
 // The sequencer must not take the producer's next batch for its earliest. Without a cached topic there is no sequencer.
-void ProduceHandler::NoteRefused(const Call& call, const ProduceRequest::TopicProduceData& topic_data,
-                                 const ProduceRequest::PartitionProduceData& data) {
-  const TopicPtr topic = call.by_id() ? topics_.Find(topic_data.topic_id) : topics_.Find(topic_data.name);
+void ProduceHandler::Call::NoteRefused(const ProduceRequest::TopicProduceData& topic_data,
+                                       const ProduceRequest::PartitionProduceData& data) {
+  const TopicPtr topic = by_id() ? handler_.topics_.Find(topic_data.topic_id) : handler_.topics_.Find(topic_data.name);
   const std::optional<LogId> log = topic != nullptr ? topic->LogOf(data.index) : std::nullopt;
-  if (!log || topic->internal() || !call.MayWrite(topic->name)) return;
+  if (!log || topic->internal() || !MayWrite(topic->name)) return;
   const Result<kafka::BatchHeader> header = kafka::DecodeBatchHeader(data.records.span(), kafka::BatchSource());
   if (!header.ok() || header->producer_id < 0) return;
-  KafkaPartition partition(partitions_, topic, *log);
+  KafkaPartition partition(handler_.partitions_, topic, *log);
   if (partition.OpenWriter(ZoneOfProducer(header->producer_id))) partition.NoteRefused(header->producer_id);
 }
 
-Task<void> ProduceHandler::YieldIfDue(Call& call) {
-  call.work += kBatchOverheadBytes;
-  if (call.work < kBytesBetweenYields) co_return;
-  call.work = 0;
-  co_await Yield(context_.runtime);
+bool ProduceHandler::Call::YieldIsDue() {
+  work_ += kBatchOverheadBytes;
+  if (work_ < kBytesBetweenYields) return false;
+  work_ = 0;
+  return true;
 }
 
 // permission_denied is the ACL's verdict; null means that there is no such topic.
-Task<Result<TopicPtr>> ProduceHandler::FindTopic(Call& call, const ProduceRequest::TopicProduceData& data) {
-  if (!call.by_id() && !call.MayWrite(data.name)) co_return PermissionDenied("not authorized");
-  TopicPtr topic = call.by_id() ? topics_.Find(data.topic_id) : topics_.Find(data.name);
+Task<Result<TopicPtr>> ProduceHandler::Call::FindTopic(const ProduceRequest::TopicProduceData& data) {
+  if (!by_id() && !MayWrite(data.name)) co_return PermissionDenied("not authorized");
+  TopicPtr topic = by_id() ? handler_.topics_.Find(data.topic_id) : handler_.topics_.Find(data.name);
   if (!HasPartitions(topic, data)) {
-    if (!call.refreshed) call.refreshed = co_await topics_.Refresh(call.op);
-    if (!call.refreshed->ok()) co_return call.refreshed->As(StatusCode::kUnavailable);
-    LS_CO_ASSIGN(topic, call.by_id() ? topics_.Lookup(data.topic_id) : topics_.Lookup(data.name));
+    if (!refreshed_) refreshed_ = co_await handler_.topics_.Refresh(op_);
+    if (!refreshed_->ok()) co_return refreshed_->As(StatusCode::kUnavailable);
+    LS_CO_ASSIGN(topic, by_id() ? handler_.topics_.Lookup(data.topic_id) : handler_.topics_.Lookup(data.name));
   }
-  if (call.by_id() && topic != nullptr && !call.MayWrite(topic->name)) co_return PermissionDenied("not authorized");
+  if (by_id() && topic != nullptr && !MayWrite(topic->name)) co_return PermissionDenied("not authorized");
   co_return topic;
 }
 
-Task<BatchVerdict> ProduceHandler::Validate(Call& call, Buffer records, TopicConfig config) {
+Task<BatchVerdict> ProduceHandler::Call::Validate(Buffer records, TopicConfig config) {
   config.max_message_bytes = static_cast<std::int32_t>(
       std::min<std::int64_t>(config.max_message_bytes, context_.gateway.catalog.max_entry_bytes()));
-  BatchRules rules{config, call.request.version() >= kFirstProduceWithZstd, context_.NowMs(), kInlineUncompressedBytes};
+  BatchRules rules{config, request_.version() >= kFirstProduceWithZstd, context_.NowMs(), kInlineUncompressedBytes};
   const bool compressed = LooksCompressed(records.span());
   if (records.size() <= (compressed ? kInlineCompressedBytes : kInlinePlainBytes)) {
-    call.work += compressed ? kInlineUncompressedBytes : records.size();
+    work_ += compressed ? kInlineUncompressedBytes : records.size();
     BatchVerdict verdict = ValidateBatch(records, rules);
     if (!verdict.over_limit) co_return verdict;
   }
-  SharedPool::Lease validator(validators_, call.request.session().client);
-  const Status turn = co_await validator.Grow(call.op, 1);
+  SharedPool::Lease validator(handler_.validators_, request_.session().client);
+  const Status turn = co_await validator.Grow(op_, 1);
   if (!turn.ok()) {
     BatchVerdict verdict;
     verdict.error = ErrorCode::kRequestTimedOut;
     verdict.message = "the batch was not validated in time";
     co_return verdict;
   }
-  rules.max_uncompressed_bytes = max_uncompressed_bytes_;
+  rules.max_uncompressed_bytes = handler_.max_uncompressed_bytes_;
   Task<BatchVerdict> validation =
       RunBlocking(context_.runtime, [records, rules] { return ValidateBatch(records, rules); });
   BatchVerdict verdict = co_await validation;
   co_return verdict;
 }
 
-Task<SharedPool::Lease> ProduceHandler::AwaitTurn(Call& call) {
-  SharedPool::Lease turn(turns_, call.request.session().client);
-  if (call.free_turns > 0 || context_.draining) {
-    --call.free_turns;
+Task<SharedPool::Lease> ProduceHandler::Call::AwaitTurn() {
+  SharedPool::Lease turn(handler_.turns_, request_.session().client);
+  if (free_turns_ > 0 || context_.draining) {
+    --free_turns_;
     co_return turn;
   }
   const MonotonicTime asked = context_.runtime.Now();
   const Status granted = co_await turn.Grow(OpContext().WithDeadline(asked + kTurnPatience), 1);
   // A client with acks=0 would not learn that pacing has made its last batches miss the deadline.
-  if (!call.acknowledged) call.op.deadline += context_.runtime.Now() - asked;
-  if (!granted.ok()) call.free_turns = turns_->limit();
+  if (!acknowledged_) op_.deadline += context_.runtime.Now() - asked;
+  if (!granted.ok()) free_turns_ = handler_.turns_->limit();
   co_return turn;
 }
 
-Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::PartitionProduceData data,
-                                  PartitionResponse& response) {
+Task<void> ProduceHandler::Call::Submit(TopicPtr topic, ProduceRequest::PartitionProduceData data,
+                                        PartitionResponse& response) {
   const std::optional<LogId> log = topic->LogOf(data.index);
-  KafkaPartition partition(partitions_, topic, log.value_or(LogId()));
+  KafkaPartition partition(handler_.partitions_, topic, log.value_or(LogId()));
   if (!log || !partition.OpenWriter()) {
     response.error_code = ErrorCode::kUnknownTopicOrPartition;
     co_return;
   }
   // Past the deadline, the rest of a request must not cost any more work.
-  if (context_.runtime.Now() >= call.op.deadline) {
+  if (context_.runtime.Now() >= op_.deadline) {
     response.error_code = ErrorCode::kRequestTimedOut;
     co_return;
   }
-  BatchVerdict verdict = co_await Validate(call, std::move(data.records), topic->config);
+  BatchVerdict verdict = co_await Validate(std::move(data.records), topic->config);
   if (verdict.error != ErrorCode::kNone) {
     ++context_.stats.invalid;
     response.error_code = verdict.error;
-    if (call.messages >= kMaxErrorMessages) co_return;
-    call.messages += 1 + verdict.record_errors.size();
+    if (messages_ >= kMaxErrorMessages) co_return;
+    messages_ += 1 + verdict.record_errors.size();
     response.error_message = std::move(verdict.message);
     for (RecordError& error : verdict.record_errors) {
       response.record_errors.push_back({error.index, std::move(error.message)});
@@ -421,69 +444,70 @@ Task<void> ProduceHandler::Submit(Call& call, TopicPtr topic, ProduceRequest::Pa
     co_return;
   }
 
-  if (!call.countdown->has_memory()) {
-    SharedPool::Lease memory(buffer_, call.request.session().client);
-    const Status admitted = co_await memory.Grow(call.op, call.memory);
+  if (!countdown_->has_memory()) {
+    SharedPool::Lease memory(handler_.buffer_, request_.session().client);
+    // Each batch keeps the whole request in memory.
+    const std::int64_t bytes = static_cast<std::int64_t>(request_.request_bytes()) + kBatchOverheadBytes * batches_;
+    const Status admitted = co_await memory.Grow(op_, std::min(bytes, handler_.buffer_->limit()));
     if (!admitted.ok()) {
       ++context_.stats.failed;
       response.error_code = ErrorCode::kRequestTimedOut;
       response.error_message = "the gateway's write buffer is full";
       co_return;
     }
-    call.countdown->HoldMemory(std::move(memory), context_.stats.buffered_bytes);
+    countdown_->HoldMemory(std::move(memory), context_.stats.buffered_bytes);
   }
   if (verdict.batch.transactional) {
-    call.transactional.push_back(TransactionalBatch{std::move(partition), std::move(verdict.batch)});
-    call.transactional_responses.push_back(&response);
+    transactional_.push_back(TransactionalBatch{std::move(partition), std::move(verdict.batch)});
+    transactional_responses_.push_back(&response);
     co_return;
   }
   const bool idle = partition.NoteUse(verdict.batch.info.idempotent());
   SharedPool::Lease turn;
-  if (idle || call.wide) turn = co_await AwaitTurn(call);
-  auto batch = std::make_shared<RequestBatch>(std::move(verdict.batch), call.countdown, std::move(turn));
-  batch->connection = call.request.session().connection_id;
-  call.submitted.push_back(Call::Submitted{batch, &response, topic->config.log_append_time, zone});
-  partition.Append(*call.request.session().client, std::move(batch));
+  if (idle || wide()) turn = co_await AwaitTurn();
+  auto batch = std::make_shared<RequestBatch>(std::move(verdict.batch), countdown_, std::move(turn));
+  batch->connection = request_.session().connection_id;
+  submitted_.push_back(Submitted{batch, &response, topic->config.log_append_time, zone});
+  partition.Append(*request_.session().client, std::move(batch));
 }
 
-Task<void> ProduceHandler::SubmitTransactional(Call& call, std::optional<std::string> transactional_id) {
-  const std::uint64_t connection = call.request.session().connection_id;
+Task<void> ProduceHandler::Call::SubmitTransactional(std::optional<std::string> transactional_id) {
+  const std::uint64_t connection = request_.session().connection_id;
   const auto submitted = std::make_shared<Event>(context_.runtime.executor);
-  const std::vector<SubmissionOrder::EventPtr> earlier = order_.Enter(connection, call.transactional, submitted);
-  if (call.acknowledged) call.request.Proceed();
+  const std::vector<SubmissionOrder::EventPtr> earlier = handler_.order_.Enter(connection, transactional_, submitted);
+  if (acknowledged_) request_.Proceed();
   for (const SubmissionOrder::EventPtr& event : earlier) co_await event->Wait();
-  co_await JoinTransaction(context_, call.request, call.op, std::move(transactional_id), call.transactional);
-  for (std::size_t i = 0; i < call.transactional.size(); ++i) {
-    TransactionalBatch& one = call.transactional[i];
+  co_await JoinTransaction(context_, request_, op_, std::move(transactional_id), transactional_);
+  for (std::size_t i = 0; i < transactional_.size(); ++i) {
+    TransactionalBatch& one = transactional_[i];
     const bool joined = one.error.code == ErrorCode::kNone;
     SharedPool::Lease turn;
-    if (joined && (one.partition.NoteUse(true) || call.wide)) turn = co_await AwaitTurn(call);
+    if (joined && (one.partition.NoteUse(true) || wide())) turn = co_await AwaitTurn();
     Buffer bytes = one.valid.bytes;
-    auto batch = std::make_shared<RequestBatch>(std::move(one.valid), call.countdown, std::move(turn));
+    auto batch = std::make_shared<RequestBatch>(std::move(one.valid), countdown_, std::move(turn));
     batch->transaction = one.entry;
     batch->connection = connection;
-    call.submitted.push_back(Call::Submitted{batch, call.transactional_responses[i],
-                                             one.partition.topic().config.log_append_time,
-                                             ZoneOfProducer(batch->batch.producer_id)});
-    const auto append = [&] { one.partition.Append(*call.request.session().client, batch); };
-    if (joined && call.request.version() >= kFirstProduceThatEnlists) {
+    submitted_.push_back(Submitted{batch, transactional_responses_[i], one.partition.topic().config.log_append_time,
+                                   ZoneOfProducer(batch->batch.producer_id)});
+    const auto append = [&] { one.partition.Append(*request_.session().client, batch); };
+    if (joined && request_.version() >= kFirstProduceThatEnlists) {
       append();
     } else if (joined) {
-      call.submitted.back().log = one.partition.log();
-      call.submitted.back().bytes = std::move(bytes);
-      if (!connections_.IfNewest(batch->batch.producer_id, connection, append)) {
+      submitted_.back().log = one.partition.log();
+      submitted_.back().bytes = std::move(bytes);
+      if (!handler_.connections_.IfNewest(batch->batch.producer_id, connection, append)) {
         one.error = kOlderConnection;
         // A client that is still there gets a newer one.
-        call.request.CloseConnection();
+        request_.CloseConnection();
       }
     }
     if (one.error.code != ErrorCode::kNone) {
       one.partition.NoteRefused(batch->batch.producer_id);
       batch->OnOutcome(AppendOutcome{one.error});
     }
-    co_await YieldIfDue(call);
+    if (YieldIsDue()) co_await Yield(context_.runtime);
   }
-  order_.Leave(connection, call.transactional, submitted);
+  handler_.order_.Leave(connection, transactional_, submitted);
 }
 
 }  // namespace lakestream::server

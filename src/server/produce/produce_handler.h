@@ -1,8 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <string>
 
 #include "kafka/protocol/messages/produce.h"
 #include "server/cluster/client_zones.h"
@@ -27,21 +25,7 @@ class ProduceHandler {
                                                 kafka::protocol::ProduceRequest request);
 
  private:
-  struct Call;
-
-  /// For a batch that did not reach its partition.
-  void NoteRefused(const Call& call, const kafka::protocol::ProduceRequest::TopicProduceData& topic_data,
-                   const kafka::protocol::ProduceRequest::PartitionProduceData& data);
-  Task<void> YieldIfDue(Call& call);
-  Task<Result<TopicPtr>> FindTopic(Call& call, const kafka::protocol::ProduceRequest::TopicProduceData& data);
-  Task<BatchVerdict> Validate(Call& call, Buffer records, TopicConfig config);
-  /// Empty if the batch goes without a turn.
-  Task<SharedPool::Lease> AwaitTurn(Call& call);
-  Task<void> Submit(Call& call, TopicPtr topic, kafka::protocol::ProduceRequest::PartitionProduceData data,
-                    kafka::protocol::ProduceResponse::PartitionProduceResponse& response);
-  Task<void> SubmitTransactional(Call& call, std::optional<std::string> transactional_id);
-  /// For a batch of the older transaction protocol that the sequencer took for a retry of `stored`.
-  Task<KafkaError> ConfirmRetry(Call& call, std::size_t index, AppendOutcome stored);
+  class Call;
 
   ProduceContext& context_;
   TopicCache& topics_;
