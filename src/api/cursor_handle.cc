@@ -66,14 +66,11 @@ Offset CursorHandle::read_offset() const {
 }
 
 void CursorHandle::Seek(Offset offset) {
-  std::stop_source moved;
-  {
-    const MutexLock lock(mutex_);
-    read_offset_ = offset;
-    ++moves_;
-    moved.swap(moved_);
-  }
-  moved.request_stop();
+  MutexLock lock(mutex_);
+  read_offset_ = offset;
+  ++moves_;
+  lock.unlock();
+  moved_.Set();
 }
 
 Task<Result<std::vector<LogEntry>>> CursorHandle::Read(OpContext context, FilteredRead limits, Offset until,
@@ -84,13 +81,12 @@ Task<Result<std::vector<LogEntry>>> CursorHandle::Read(OpContext context, Filter
     FilteredRead read = limits;
     Offset from;
     std::uint64_t moves = 0;
-    std::stop_token moved;
+    const std::stop_token moved = moved_.NextToken();
     {
       const MutexLock lock(mutex_);
       read.cursor = state_;
       from = read_offset_;
       moves = moves_;
-      moved = moved_.get_token();
     }
     const std::stop_source stop;
     const std::stop_callback on_cancel(context.cancel, RequestStop{stop});
@@ -99,7 +95,7 @@ Task<Result<std::vector<LogEntry>>> CursorHandle::Read(OpContext context, Filter
         co_await read.Scan(handle_.core(), context.WithCancel(stop.get_token()), from, until);
     const MutexLock lock(mutex_);
     trimmed_below_ = std::max(trimmed_below_, read.first_offset);
-    if (moves_ != moves) continue;  // another read or a seek came first
+    if (moves_ != moves || moved.stop_requested()) continue;  // another read or a seek came first
     LS_CO_ASSIGN(const Offset next, scanned);
     if (next != from) ++moves_;
     read_offset_ = next;
@@ -191,18 +187,15 @@ Task<Status> CursorHandle::Store(OpContext context, std::shared_ptr<const Cursor
 }
 
 void CursorHandle::Publish(std::shared_ptr<const CursorState> state, bool reset) {
-  std::stop_source moved;
-  {
-    const MutexLock lock(mutex_);
-    const Offset first_unacknowledged = state->mark_delete + 1;
-    if (reset || (state->mark_delete > state_->mark_delete && read_offset_ < first_unacknowledged)) {
-      read_offset_ = first_unacknowledged;
-      ++moves_;
-      moved.swap(moved_);
-    }
-    state_ = std::move(state);
-  }
-  moved.request_stop();
+  MutexLock lock(mutex_);
+  const Offset first_unacknowledged = state->mark_delete + 1;
+  const bool overtaken = state->mark_delete > state_->mark_delete && read_offset_ < first_unacknowledged;
+  state_ = std::move(state);
+  if (!reset && !overtaken) return;
+  read_offset_ = first_unacknowledged;
+  ++moves_;
+  lock.unlock();
+  moved_.Set();
 }
 
 void CursorHandle::Report(const Batch& batch, const Status& outcome) {

@@ -5,7 +5,6 @@
 #include <deque>
 #include <memory>
 #include <optional>
-#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -15,6 +14,7 @@
 #include "base/mutex.h"
 #include "lakestream/cursor.h"
 #include "log/cursor/cursor_store.h"
+#include "runtime/signal.h"
 
 namespace lakestream::api {
 
@@ -76,8 +76,8 @@ class CursorHandle : public std::enable_shared_from_this<CursorHandle> {
   std::shared_ptr<const CursorState> state_ LS_GUARDED_BY(mutex_);
   Offset read_offset_ LS_GUARDED_BY(mutex_);
   std::uint64_t moves_ LS_GUARDED_BY(mutex_) = 0;  ///< of the read offset, so that a read notices when it was overtaken
-  std::stop_source moved_ LS_GUARDED_BY(mutex_);   ///< wakes waiting reads; replaced at each seek or reset
-  Offset trimmed_below_ LS_GUARDED_BY(mutex_);     ///< as last seen by a read or a lookup
+  Signal moved_{handle_.core().runtime().executor};  ///< wakes waiting reads at each seek or reset
+  Offset trimmed_below_ LS_GUARDED_BY(mutex_);       ///< as last seen by a read or a lookup
   std::deque<CursorChange> queue_ LS_GUARDED_BY(mutex_);
   bool committing_ LS_GUARDED_BY(mutex_) = false;
 };

@@ -16,6 +16,8 @@ lakestream_test(runtime OPTIMIZED
 
 lakestream_test(runtime_background SOURCES background_test.cc DEPS runtime runtime_sim)
 
+lakestream_test(runtime_signal SOURCES signal_test.cc DEPS runtime runtime_sim LABELS tsan)
+
 lakestream_test(runtime_hammer
   SOURCES thread_hammer_test.cc
   DEPS runtime runtime_sim

@@ -35,16 +35,14 @@ std::uint64_t ChangeHints::OfPrefix(std::string_view prefix) {
 }
 
 Task<Status> ChangeHints::Await(OpContext context, Partition partition, std::uint64_t seen) {
-  std::shared_ptr<Event> changed;
+  Signal::Ticket changed;
   {
     const MutexLock lock(mutex_);
     if (OfPartition(partition) == seen) {
-      std::shared_ptr<Event>& wait = waits_[SlotOf(partition.name())];
-      if (!wait) wait = std::make_shared<Event>(executor_);
-      changed = wait;
+      changed = waits_.try_emplace(SlotOf(partition.name()), executor_).first->second.Next();
     }
   }
-  if (changed) (void)co_await changed->WaitFor(context);
+  if (changed) (void)co_await changed.WaitFor(context);
   co_return context.cancel.stop_requested() ? Cancelled("the operation was cancelled") : OkStatus();
 }
 
@@ -84,7 +82,7 @@ void ChangeHints::Invalidate() {
 void ChangeHints::Bump(std::string_view partition) {
   const std::uint32_t slot = SlotOf(partition);
   ++counters_[slot];
-  if (const auto wait = waits_.extract(slot)) wait.mapped()->Set();
+  if (const auto wait = waits_.extract(slot)) wait.mapped().Set();
 }
 
 void ChangeHints::BumpPrefixes(std::string_view key) {
@@ -93,7 +91,7 @@ void ChangeHints::BumpPrefixes(std::string_view key) {
 
 void ChangeHints::BumpAll() {
   ++epoch_;
-  for (const auto& [slot, wait] : std::exchange(waits_, {})) wait->Set();
+  for (auto& [slot, wait] : std::exchange(waits_, {})) wait.Set();
 }
 
 }  // namespace lakestream::oxia

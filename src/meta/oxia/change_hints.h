@@ -3,7 +3,6 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -12,7 +11,7 @@
 
 #include "base/mutex.h"
 #include "meta/metadata_store.h"
-#include "runtime/event.h"
+#include "runtime/signal.h"
 
 namespace lakestream::oxia {
 
@@ -49,7 +48,7 @@ class ChangeHints {
 
   Mutex mutex_;
   std::map<std::string, std::uint64_t, std::less<>> prefixes_ LS_GUARDED_BY(mutex_);
-  std::unordered_map<std::uint32_t, std::shared_ptr<Event>> waits_ LS_GUARDED_BY(mutex_);  // by slot
+  std::unordered_map<std::uint32_t, Signal> waits_ LS_GUARDED_BY(mutex_);  // by slot
 };
 
 }  // namespace lakestream::oxia

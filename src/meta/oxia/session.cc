@@ -16,29 +16,27 @@ Session::Session(std::shared_ptr<Client> client, Duration timeout)
     : client_(std::move(client)),
       timeout_(timeout),
       id_(client_->runtime().random.Uuid()),
-      liveness_(std::make_shared<SessionLiveness>(client_->runtime().clock)) {}
+      liveness_(std::make_shared<SessionLiveness>(client_->runtime().clock)),
+      creation_ended_(client_->runtime().executor) {}
 
 Task<Result<std::int64_t>> Session::IdOn(OpContext context, ShardId shard) {
   while (true) {
-    std::shared_ptr<Event> creating;
-    bool creator = false;
+    Signal::Ticket other_creator;
     {
       const MutexLock lock(mutex_);
       if (!liveness_->Alive()) co_return Fenced("the session has ended").With("session", id_);
       Part& part = parts_[shard];
       if (part.id) co_return *part.id;
-      creator = part.creating == nullptr;
-      if (creator) part.creating = std::make_shared<Event>(client_->runtime().executor);
-      creating = part.creating;
+      if (std::exchange(part.creating, true)) other_creator = creation_ended_.Next();
     }
-    if (!creator) {
-      LS_CO_TRY(co_await creating->WaitFor(context));
+    if (other_creator) {
+      LS_CO_TRY(co_await other_creator.WaitFor(context));
       continue;
     }
     const Result<std::int64_t> created = co_await Create(context, shard);
     const MutexLock lock(mutex_);
-    parts_[shard] = Part{created.ok() ? std::optional(*created) : std::nullopt, nullptr};
-    creating->Set();
+    parts_[shard] = Part{created.ok() ? std::optional(*created) : std::nullopt};
+    creation_ended_.Set();
     if (!created.ok()) co_return created;
   }
 }

@@ -7,6 +7,7 @@
 
 #include "base/mutex.h"
 #include "meta/oxia/client.h"
+#include "runtime/signal.h"
 
 namespace lakestream::oxia {
 
@@ -28,7 +29,7 @@ class Session final : public MetadataSession {
  private:
   struct Part {
     std::optional<std::int64_t> id;
-    std::shared_ptr<Event> creating;
+    bool creating = false;
   };
 
   Task<Result<std::int64_t>> Create(OpContext context, ShardId shard);
@@ -41,6 +42,7 @@ class Session final : public MetadataSession {
   const Duration timeout_;
   const std::string id_;
   const std::shared_ptr<SessionLiveness> liveness_;
+  Signal creation_ended_;
 
   Mutex mutex_;
   std::map<ShardId, Part> parts_ LS_GUARDED_BY(mutex_);

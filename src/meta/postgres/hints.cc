@@ -45,15 +45,13 @@ std::uint64_t Hints::OfPrefix(std::string_view prefix) const {
 
 Task<Status> Hints::Await(OpContext context, Partition partition, std::uint64_t seen) {
   if (context.cancel.stop_requested()) co_return Cancelled("the operation was cancelled");
-  std::shared_ptr<Event> changed;
+  Signal::Ticket changed;
   {
     const MutexLock lock(mutex_);
     if (OfPartition(partition) != seen) co_return OkStatus();
-    std::shared_ptr<Event>& wait = waits_[SlotOf(partition.name())];
-    if (!wait) wait = std::make_shared<Event>(executor_);
-    changed = wait;
+    changed = waits_.try_emplace(SlotOf(partition.name()), executor_).first->second.Next();
   }
-  const Status waited = co_await changed->WaitFor(std::move(context));
+  const Status waited = co_await changed.WaitFor(std::move(context));
   co_return waited.code() == StatusCode::kCancelled ? waited : OkStatus();
 }
 
@@ -64,14 +62,14 @@ void Hints::Change(std::string_view slots) {
     std::uint32_t slot = 0;
     for (const char digit : slots.substr(0, 3)) slot = slot << 6 | (static_cast<std::uint32_t>(digit - '0') & 63);
     ++counters_[slot];
-    if (const auto wait = waits_.extract(slot)) wait.mapped()->Set();
+    if (const auto wait = waits_.extract(slot)) wait.mapped().Set();
   }
 }
 
 void Hints::ChangeAll() {
   const MutexLock lock(mutex_);
   ++epoch_;
-  for (const auto& [slot, wait] : waits_) wait->Set();
+  for (auto& [slot, wait] : waits_) wait.Set();
   waits_.clear();
 }
 

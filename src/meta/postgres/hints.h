@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -10,7 +9,7 @@
 
 #include "base/mutex.h"
 #include "meta/metadata_store.h"
-#include "runtime/event.h"
+#include "runtime/signal.h"
 
 namespace lakestream::postgres {
 
@@ -40,7 +39,7 @@ class Hints {
   std::vector<std::atomic<std::uint32_t>> counters_;
 
   Mutex mutex_;
-  std::unordered_map<std::uint32_t, std::shared_ptr<Event>> waits_ LS_GUARDED_BY(mutex_);
+  std::unordered_map<std::uint32_t, Signal> waits_ LS_GUARDED_BY(mutex_);
 };
 
 }  // namespace lakestream::postgres

@@ -26,14 +26,13 @@ bool CredentialCache::UsableLocked(WallTime now) const {
   return now < expiration || (current_->usable_when_expired && last_fetch_ >= expiration);
 }
 
-std::shared_ptr<Event> CredentialCache::StartFetchLocked(WallTime now) {
+Signal::Ticket CredentialCache::StartFetchLocked(WallTime now) {
   const bool just_fetched = last_fetch_ && now >= *last_fetch_ && now < *last_fetch_ + kMinFetchInterval;
-  if (fetching_ == nullptr && !just_fetched) {
-    fetching_ = std::make_shared<Event>(runtime_.executor);
+  if (!just_fetched && !std::exchange(fetching_, true)) {
     // The assignment joins the previous thread, which no longer needs mutex_.
     thread_ = StartQuietThread([this](const std::stop_token& cancel) { RunFetch(cancel); });
   }
-  return fetching_;
+  return fetching_ ? fetch_ended_.Next() : Signal::Ticket();
 }
 
 void CredentialCache::RunFetch(const std::stop_token& cancel) {
@@ -45,30 +44,28 @@ void CredentialCache::RunFetch(const std::stop_token& cancel) {
                   .With("credentials", fetched->source);
   }
   bool warn = false;
-  std::shared_ptr<Event> done;
-  {
-    const MutexLock lock(mutex_);
-    last_error_ = fetched.status();
-    last_fetch_ = now;
-    if (fetched.ok()) {
-      const std::optional<WallTime> expiration = fetched->expiration;
-      refresh_at_ = expiration ? *expiration - std::min(kRefreshMargin, (*expiration - now) / 2) : WallTime::max();
-      if (expired) refresh_at_ = now + kFailedRefreshInterval;
-      current_ = std::make_shared<const Credentials>(*fetched);
-    } else if (current_ != nullptr) {
-      // The source has worked before, so callers should retry.
-      last_error_ = last_error_.As(StatusCode::kUnavailable);
-      refresh_at_ = now + kFailedRefreshInterval;
-      warn = UsableLocked(now) && !cancel.stop_requested();
-    }
-    done = std::exchange(fetching_, nullptr);
+  MutexLock lock(mutex_);
+  last_error_ = fetched.status();
+  last_fetch_ = now;
+  if (fetched.ok()) {
+    const std::optional<WallTime> expiration = fetched->expiration;
+    refresh_at_ = expiration ? *expiration - std::min(kRefreshMargin, (*expiration - now) / 2) : WallTime::max();
+    if (expired) refresh_at_ = now + kFailedRefreshInterval;
+    current_ = std::make_shared<const Credentials>(*fetched);
+  } else if (current_ != nullptr) {
+    // The source has worked before, so callers should retry.
+    last_error_ = last_error_.As(StatusCode::kUnavailable);
+    refresh_at_ = now + kFailedRefreshInterval;
+    warn = UsableLocked(now) && !cancel.stop_requested();
   }
+  fetching_ = false;
+  fetch_ended_.Set();
+  lock.unlock();
   if (warn) LogMessage(LogLevel::kWarning, "cannot refresh " + name_ + "; using the current ones", fetched.status());
-  done->Set();
 }
 
 Task<Result<CredentialsPtr>> CredentialCache::Get(OpContext context) {
-  std::shared_ptr<Event> fetching;
+  Signal::Ticket fetching;
   {
     const MutexLock lock(mutex_);
     const WallTime now = runtime_.clock.Wall();
@@ -76,8 +73,8 @@ Task<Result<CredentialsPtr>> CredentialCache::Get(OpContext context) {
     if (!usable || now >= refresh_at_) fetching = StartFetchLocked(now);
     if (usable) co_return current_;
   }
-  if (fetching != nullptr) {
-    const Status waited = co_await fetching->WaitFor(std::move(context));
+  if (fetching) {
+    const Status waited = co_await fetching.WaitFor(std::move(context));
     LS_CO_TRY(waited.With("waiting_for", name_));
   }
   const MutexLock lock(mutex_);
@@ -86,13 +83,13 @@ Task<Result<CredentialsPtr>> CredentialCache::Get(OpContext context) {
 }
 
 Task<CredentialsPtr> CredentialCache::Replace(OpContext context, CredentialsPtr rejected) {
-  std::shared_ptr<Event> fetching;
+  Signal::Ticket fetching;
   {
     const MutexLock lock(mutex_);
     if (*current_ == *rejected) fetching = StartFetchLocked(runtime_.clock.Wall());
   }
-  if (fetching != nullptr) {
-    const Status waited = co_await fetching->WaitFor(std::move(context));
+  if (fetching) {
+    const Status waited = co_await fetching.WaitFor(std::move(context));
     if (!waited.ok()) co_return CredentialsPtr();
   }
   const MutexLock lock(mutex_);

@@ -9,6 +9,7 @@
 #include "base/mutex.h"
 #include "objstore/s3/sigv4.h"
 #include "runtime/runtime.h"
+#include "runtime/signal.h"
 
 namespace lakestream::s3 {
 
@@ -32,8 +33,8 @@ class CredentialCache {
   Task<CredentialsPtr> Replace(OpContext context, CredentialsPtr rejected);
 
  private:
-  /// Starts a fetch unless one is running or has just ended. Returns the event of the running fetch, or null.
-  std::shared_ptr<Event> StartFetchLocked(WallTime now) LS_REQUIRES(mutex_);
+  /// Starts a fetch unless one is running or has just ended. The ticket is for its end, or empty if none is running.
+  Signal::Ticket StartFetchLocked(WallTime now) LS_REQUIRES(mutex_);
   void RunFetch(const std::stop_token& cancel);
   bool UsableLocked(WallTime now) const LS_REQUIRES(mutex_);
 
@@ -46,7 +47,8 @@ class CredentialCache {
   WallTime refresh_at_ LS_GUARDED_BY(mutex_) = WallTime::max();
   Status last_error_ LS_GUARDED_BY(mutex_);
   std::optional<WallTime> last_fetch_ LS_GUARDED_BY(mutex_);
-  std::shared_ptr<Event> fetching_ LS_GUARDED_BY(mutex_);
+  bool fetching_ LS_GUARDED_BY(mutex_) = false;
+  Signal fetch_ended_{runtime_.executor};
   std::jthread thread_;  // last, so that it is joined before the other members are destroyed
 };
 

@@ -13,6 +13,7 @@
 #include "format/leader_epoch.h"
 #include "meta/shard_sessions.h"
 #include "runtime/gate.h"
+#include "runtime/signal.h"
 #include "runtime/when_all.h"
 #include "server/cluster/leader_epoch.h"
 #include "server/cluster/mismatch.h"
@@ -84,12 +85,7 @@ class Membership::Impl {
     return populated_;
   }
 
-  void RequestRefresh() {
-    MutexLock lock(mutex_);
-    std::stop_source wait = wait_;
-    lock.unlock();
-    wait.request_stop();
-  }
+  void RequestRefresh() { refresh_wanted_.Set(); }
 
   Task<void> NoticeChanges(OpContext context) {
     const OpContext patient = context.WithDeadline(runtime_.Now() + kCrashPatience);
@@ -377,18 +373,12 @@ class Membership::Impl {
     for (const std::function<void()>& callback : callbacks) callback();
   }
 
-  std::stop_token NewWait() {
-    const MutexLock lock(mutex_);
-    wait_ = std::stop_source();
-    return wait_.get_token();
-  }
-
   Task<void> Watch() {
     const OpContext context = OpContext().WithCancel(stop_.get_token());
     FailureLog failures("cannot update the cluster membership", LogLevel::kWarning,
                         "the cluster membership is up to date again");
     while (true) {
-      const OpContext wait = OpContext().WithCancel(NewWait());
+      const OpContext wait = OpContext().WithCancel(refresh_wanted_.NextToken());
       const std::uint64_t seen = metadata_.ChangeHint(NodesPartition());
       const Status status = co_await Refresh(context.WithDeadline(runtime_.Now() + kRefreshTimeout));
       if (stop_.stop_requested()) break;
@@ -415,7 +405,7 @@ class Membership::Impl {
   std::shared_ptr<const ClusterView> view_ LS_GUARDED_BY(mutex_) = std::make_shared<const ClusterView>();
   std::shared_ptr<const ClusterView> populated_ LS_GUARDED_BY(mutex_) = view_;
   MonotonicTime refreshed_ LS_GUARDED_BY(mutex_);
-  std::stop_source wait_ LS_GUARDED_BY(mutex_);
+  Signal refresh_wanted_{runtime_.executor};
 
   Gate gate_;
 };

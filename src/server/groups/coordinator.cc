@@ -30,10 +30,6 @@ Duration RefillInterval(const Topic& topic) {
   return std::chrono::milliseconds((retention_ms < 0 ? kDayMs : std::min(retention_ms, kDayMs)) / 4);
 }
 
-void Notify(std::shared_ptr<Event>& event) {
-  if (event) std::exchange(event, nullptr)->Set();
-}
-
 }  // namespace
 
 std::string UserOf(const RequestContext& context) {
@@ -54,6 +50,7 @@ Coordinator::Coordinator(GatewayContext& gateway, TopicsService& topics, Transac
               OffsetsTopic(gateway, topics.cache()),
               GroupMemory(gateway.limits, config.memory_bytes, config.max_active_groups)},
       work_(gateway.runtime) {
+  for (int slot = 0; slot < kSlots; ++slot) slots_.emplace_back(gateway.runtime.executor);
   gateway.membership.OnChange([this] { ReviewAll(); });
 }
 
@@ -135,7 +132,7 @@ void Coordinator::Review(int index) {
   const std::shared_ptr<const ClusterView> view = gateway_.membership.view();
   const bool placed = view->IsSelf(view->CoordinatorOf(index)) && !requested_.test(static_cast<std::size_t>(index));
   state.wanted = !work_.stopping() && (placed || state.borrowed);
-  if (!state.wanted) Notify(state.changed);
+  if (!state.wanted) state.changed.Set();
   if (!state.in_transition && !Settled(state)) state.in_transition = work_.Spawn(Transition(index));
 }
 
@@ -208,29 +205,28 @@ Task<Status> Coordinator::Reclaim(int index, bool acquire) {
   LS_CO_TRY(created.status());
   state.serving = std::make_shared<GroupSlot>(shared_, index, session, created->version);
   state.serving->Start();
-  Notify(state.changed);
+  state.changed.Set();
   co_return OkStatus();
 }
 
 Task<ErrorCode> Coordinator::FindSlot(OpContext context, int index, std::shared_ptr<GroupSlot>& slot) {
   const OpContext takeover = context.WithDeadline(gateway_.runtime.Now() + kTakeoverWait);
   while (true) {
-    std::shared_ptr<Event> changed;
+    Signal::Ticket changed;
     {
       const MutexLock lock(mutex_);
       SlotState& state = StateOf(index);
       slot = state.serving;
       if (slot) co_return ErrorCode::kNone;
       Review(index);
-      if (state.wanted && !state.changed) state.changed = std::make_shared<Event>(gateway_.runtime.executor);
-      changed = state.changed;
+      if (state.wanted) changed = state.changed.Next();
     }
     if (!changed) {
       // The client may have a newer view than this gateway.
       gateway_.membership.RequestRefresh();
       co_return ErrorCode::kNotCoordinator;
     }
-    const Status waited = co_await changed->WaitFor(takeover);
+    const Status waited = co_await changed.WaitFor(takeover);
     if (!waited.ok()) co_return ErrorCode::kCoordinatorLoadInProgress;
   }
 }

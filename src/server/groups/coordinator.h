@@ -1,12 +1,13 @@
 #pragma once
 
-#include <array>
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "base/mutex.h"
 #include "runtime/background.h"
+#include "runtime/signal.h"
 #include "server/core/request_context.h"
 #include "server/core/service.h"
 #include "server/group_state/group_configs.h"
@@ -55,6 +56,7 @@ class Coordinator {
 
  private:
   struct SlotState {
+    explicit SlotState(Executor& executor) : changed(executor) {}
     std::shared_ptr<GroupSlot> serving;
     bool wanted = false;
     bool borrowed = false;
@@ -62,7 +64,7 @@ class Coordinator {
     bool may_hold_claim = false;
     /// Until then, a claim whose outcome was unknown may still appear.
     MonotonicTime claim_in_doubt_until = MonotonicTime::min();
-    std::shared_ptr<Event> changed;  ///< for requests that wait
+    Signal changed;  ///< for requests that wait
   };
 
   struct Refill {
@@ -94,7 +96,7 @@ class Coordinator {
   std::vector<Refill> refills_ = std::vector<Refill>(kSlots);  ///< by slot; used only by RefillOffsetsTopic
 
   mutable Mutex mutex_;
-  std::array<SlotState, kSlots> slots_ LS_GUARDED_BY(mutex_);
+  std::deque<SlotState> slots_ LS_GUARDED_BY(mutex_);
   SlotSet requested_ LS_GUARDED_BY(mutex_);
 
   BackgroundWork work_;

@@ -9,6 +9,7 @@
 #include "base/invariant.h"
 #include "base/logging.h"
 #include "base/try.h"
+#include "runtime/signal.h"
 #include "server/core/kafka_errors.h"
 #include "server/group_state/group_bytes.h"
 #include "server/group_state/heap_bytes.h"
@@ -55,7 +56,8 @@ struct GroupSlot::Entry {
         id(std::move(group_id)),
         user(first_user),
         charge(context.memory, first_user, GroupMemory::Charge::Kind::kGroup),
-        settled(context.runtime.executor) {}
+        settled(context.runtime.executor),
+        wake(context.runtime.executor) {}
   bool dirty() const { return changed || copy_due || group.offsets().dirty() || !replies.empty(); }
 
   const GroupKey key;
@@ -78,7 +80,7 @@ struct GroupSlot::Entry {
   std::vector<std::pair<Ticket, Outcome>> replies;  // for the next round
   std::map<Ticket, Future<Outcome>> waiting;
 
-  std::shared_ptr<Event> wake;  // set while Run sleeps
+  Signal wake;  // ends Run's sleep
   MonotonicTime wake_at;
   MonotonicTime keep_until;
 };
@@ -86,7 +88,7 @@ struct GroupSlot::Entry {
 // What Run does next: end, sleep, or write and then reply.
 struct GroupSlot::Round {
   bool end = false;
-  std::shared_ptr<Event> wake;
+  Signal::Ticket wake;
   OpContext sleep;
   RecordWrites writes;
   bool deletes = false;
@@ -206,9 +208,7 @@ std::optional<Future<Outcome>> GroupSlot::Apply(Entry& entry, const GroupOperati
     entry.waiting.emplace(step.ticket, outcome.emplace(context_.runtime.executor));
   }
   // A heartbeat only postpones a deadline, which Run finds out when it wakes up.
-  if (entry.wake && (entry.dirty() || entry.group.NextDeadline() < entry.wake_at)) {
-    std::exchange(entry.wake, nullptr)->Set();
-  }
+  if (entry.dirty() || entry.group.NextDeadline() < entry.wake_at) entry.wake.Set();
   Account(entry);
   return outcome;
 }
@@ -241,7 +241,7 @@ void GroupSlot::Drop(Entry& entry, ErrorCode error) {
   entry.replies.clear();
   entry.group = Group();
   entry.settled.Set();
-  if (entry.wake) std::exchange(entry.wake, nullptr)->Set();
+  entry.wake.Set();
   entries_.erase(entry.id);
 }
 
@@ -254,7 +254,7 @@ Task<void> GroupSlot::Run(std::shared_ptr<Entry> entry) {
     if (round.end) co_return;
     context_.memory.Trim();
     if (round.wake) {
-      (void)co_await round.wake->WaitFor(round.sleep);
+      (void)co_await round.wake.WaitFor(round.sleep);
       continue;
     }
     Status written;
@@ -315,7 +315,6 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
   Group& group = entry.group;
   const bool closing = work_.stopping();
   Step step = NewStep();
-  entry.wake = nullptr;
   if (!closing && group.NextDeadline() <= step.now) {
     group.Tick(step);
     entry.membership_bytes = MembershipBytes(group);
@@ -365,8 +364,7 @@ GroupSlot::Round GroupSlot::NextRound(Entry& entry) {
     return round;
   }
   entry.wake_at = deadline == kNever ? entry.keep_until : deadline;
-  entry.wake = std::make_shared<Event>(context_.runtime.executor);
-  round.wake = entry.wake;
+  round.wake = entry.wake.Next();
   round.sleep = work_.context().WithDeadline(entry.wake_at);
   return round;
 }

@@ -67,15 +67,15 @@ bool Readiness::failing() const {
 }
 
 Task<Status> Readiness::Check(OpContext op) {
-  std::shared_ptr<Event> concluded;
+  Signal::Ticket concluded;
   {
     const MutexLock lock(mutex_);
     if (!verdict_.ok() || runtime_.Now() < valid_until_) co_return verdict_;
-    if (concluded_ == nullptr) concluded_ = std::make_shared<Event>(runtime_.executor);
-    concluded = concluded_;
-    if (wake_ != nullptr) wake_->Set();
+    concluded = concluded_.Next();
+    asked_ = true;
+    wake_.Set();
   }
-  LS_CO_TRY(co_await concluded->WaitFor(op));
+  LS_CO_TRY(co_await concluded.WaitFor(op));
   const MutexLock lock(mutex_);
   co_return verdict_;
 }
@@ -86,7 +86,8 @@ void Readiness::Conclude(const Status& verdict) {
     const MutexLock lock(mutex_);
     changed = std::exchange(verdict_, verdict).ok() != verdict.ok();
     valid_until_ = runtime_.Now() + max_age_;
-    if (concluded_ != nullptr) std::exchange(concluded_, nullptr)->Set();
+    asked_ = false;
+    concluded_.Set();
   }
   if (!changed || verdict.code() == StatusCode::kCancelled) return;
   if (verdict.ok()) return LogMessage(LogLevel::kInfo, "records can be stored again");
@@ -96,19 +97,14 @@ void Readiness::Conclude(const Status& verdict) {
 Task<void> Readiness::Run(OpContext op) {
   WriterWatch watch(runtime_.Now());
   while (true) {
-    const auto wake = std::make_shared<Event>(runtime_.executor);
-    {
-      const MutexLock lock(mutex_);
-      wake_ = wake;
-      if (concluded_ != nullptr) wake->Set();
-    }
-    (void)co_await wake->WaitFor(op.WithDeadline(runtime_.Now() + kWriterPoll));
+    const Signal::Ticket woken = wake_.Next();
+    if (!asked_) (void)co_await woken.WaitFor(op.WithDeadline(runtime_.Now() + kWriterPoll));
     if (op.cancel.stop_requested()) break;
     const WriterWatch::News news = watch.Update(deployment_.writer().stats(), runtime_.Now());
     const bool suspect = news.put_failed || news.stalled || failing();
     if (news.put_succeeded) {
       Conclude(OkStatus());
-    } else if (suspect || wake->IsSet()) {
+    } else if (suspect || asked_) {
       Status verdict = co_await ProbeDisk(op, suspect, news.put_failed);
       if (verdict.ok()) verdict = co_await ProbeObjectStore(runtime_, deployment_, op);
       if (!op.cancel.stop_requested()) Conclude(verdict);

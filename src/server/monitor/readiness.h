@@ -1,10 +1,11 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
-#include <memory>
 
 #include "base/mutex.h"
 #include "runtime/runtime.h"
+#include "runtime/signal.h"
 
 namespace lakestream {
 class Deployment;
@@ -44,8 +45,9 @@ class Readiness {
   mutable Mutex mutex_;
   Status verdict_ LS_GUARDED_BY(mutex_);
   MonotonicTime valid_until_ LS_GUARDED_BY(mutex_) = MonotonicTime::min();
-  std::shared_ptr<Event> wake_ LS_GUARDED_BY(mutex_);       ///< ends Run's sleep
-  std::shared_ptr<Event> concluded_ LS_GUARDED_BY(mutex_);  ///< null unless somebody waits
+  std::atomic<bool> asked_ = false;  ///< since the last verdict; changed under the mutex
+  Signal wake_{runtime_.executor};   ///< ends Run's sleep
+  Signal concluded_{runtime_.executor};
 };
 
 }  // namespace lakestream::server

@@ -65,7 +65,8 @@ PartitionWriter::PartitionWriter(ProduceContext& context, LogId log, ZoneId zone
       zone_(zone),
       fence_(context.fence),
       placement_(std::move(placement)),
-      step_{context.config, *this, context.runtime.random} {}
+      step_{context.config, *this, context.runtime.random},
+      wake_(context.runtime.executor) {}
 
 void PartitionWriter::NoteLogStart(Offset start) {
   const MutexLock lock(mutex_);
@@ -192,7 +193,7 @@ void PartitionWriter::Apply() {
   if (step_.replies.capacity() > kMaxKeptReplies) step_.replies.shrink_to_fit();
 
   const SequencerStep::Signals signals = std::exchange(step_.signals, {});
-  if (signals.wake && wake_ != nullptr) std::exchange(wake_, nullptr)->Set();
+  if (signals.wake) wake_.Set();
   if (signals.refresh_view) context_.gateway.membership.RequestRefresh();
   if (signals.table_full) context_.partition_producers.Reached(payer_->user);
   if (signals.duplicates > 0) context_.stats.duplicates += signals.duplicates;
@@ -205,21 +206,20 @@ Task<void> PartitionWriter::Run(std::shared_ptr<PartitionWriter> self) {
   Result<ClaimResult> result = ClaimResult();
   while (true) {
     ClaimAction action;
-    std::shared_ptr<Event> wake;
+    Signal::Ticket wake;
     {
       const MutexLock lock(writer.mutex_);
       action = writer.claim_.Next(writer.BeginStep(), std::move(result));
-      if (action.kind == ClaimAction::Kind::kWait) wake = std::make_shared<Event>(context.runtime.executor);
+      if (action.kind == ClaimAction::Kind::kWait) wake = writer.wake_.Next();
       if (action.kind == ClaimAction::Kind::kExit) writer.entries_.clear();
-      writer.wake_ = wake;
       writer.Apply();
     }
     if (action.kind == ClaimAction::Kind::kExit) break;
-    if (wake == nullptr) {
+    if (!wake) {
       result = co_await writer.Perform(std::move(action));
       continue;
     }
-    const Status waited = co_await wake->WaitFor(context.UntilStopped().WithDeadline(action.until));
+    const Status waited = co_await wake.WaitFor(context.UntilStopped().WithDeadline(action.until));
     result = waited.code() == StatusCode::kCancelled ? Result<ClaimResult>(waited) : ClaimResult();
   }
   --context.stats.sequencers;

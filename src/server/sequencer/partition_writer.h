@@ -8,6 +8,7 @@
 
 #include "base/mutex.h"
 #include "format/ledger.h"
+#include "runtime/signal.h"
 #include "server/cluster/placement.h"
 #include "server/sequencer/claim.h"
 #include "server/sequencer/pending_batch.h"
@@ -81,7 +82,7 @@ class PartitionWriter final : public std::enable_shared_from_this<PartitionWrite
   SequencerStep step_ LS_GUARDED_BY(mutex_);  ///< reused, to spare its allocations
   std::shared_ptr<const SequencerOwner> owner_ LS_GUARDED_BY(mutex_);
   std::shared_ptr<AppendLane> lane_ LS_GUARDED_BY(mutex_);
-  std::shared_ptr<Event> wake_ LS_GUARDED_BY(mutex_);
+  Signal wake_;                                                             ///< ends Run's sleep
   std::map<std::int64_t, TransactionEntry> entries_ LS_GUARDED_BY(mutex_);  ///< a cache, by producer ID
   PoolClientPtr payer_ LS_GUARDED_BY(mutex_);
   SharedPool::Lease memory_ LS_GUARDED_BY(mutex_);

@@ -19,17 +19,6 @@ constexpr Backoff kDeadLetterBackoff{std::chrono::milliseconds(200), std::chrono
 
 }  // namespace
 
-std::stop_token Waker::Arm() {
-  const MutexLock lock(mutex_);
-  if (source_.stop_requested()) source_ = std::stop_source();
-  return source_.get_token();
-}
-
-void Waker::Wake() {
-  const MutexLock lock(mutex_);
-  source_.request_stop();
-}
-
 ErrorCode NoteWriteFailure(ShareContext& context, const ShareName& name, const Status& failure) {
   if (IsConflict(failure) || failure.code() == StatusCode::kCancelled) return ErrorCode::kNotLeaderOrFollower;
   ++context.store_failures;
@@ -46,7 +35,7 @@ struct HeldShare::Round {
   std::optional<ShareRecord> record = std::nullopt;
   std::int64_t version = 0;
   std::vector<DeadLetter> letters = {};
-  std::shared_ptr<Event> wake = nullptr;
+  Signal::Ticket wake = {};
   MonotonicTime until = {};
 };
 
@@ -95,11 +84,11 @@ void HeldShare::DropLocked(ErrorCode error) {
   memory_.Resize(0);
   context_.waiting_dead_letters -= std::exchange(counted_letters_, 0);
   if (next_write_) std::exchange(next_write_, std::nullopt)->Set(error);
-  for (const auto& [owner, waker] : std::exchange(sessions_, {})) waker->Wake();
-  if (wake_) std::exchange(wake_, nullptr)->Set();
+  for (const auto& [owner, waker] : std::exchange(sessions_, {})) waker->Set();
+  wake_.Set();
 }
 
-bool HeldShare::Join(Owner owner, std::shared_ptr<Waker> waker) {
+bool HeldShare::Join(Owner owner, std::shared_ptr<Signal> waker) {
   const MutexLock lock(mutex_);
   if (!dropped_) sessions_[owner] = std::move(waker);
   return !dropped_;
@@ -196,16 +185,15 @@ void HeldShare::Publish() {
 
   if (const std::optional<std::int64_t> next = partition_->Next(); !claimed_ && next && *next < awaited_) {
     awaited_ = 0;
-    for (const auto& [owner, waker] : sessions_) waker->Wake();
+    for (const auto& [owner, waker] : sessions_) waker->Set();
   }
   const bool has_work = partition_->dirty() || (letters > 0 && !burying_) || sessions_.empty();
-  if (wake_ && (has_work || partition_->NextDeadline() < wake_at_)) std::exchange(wake_, nullptr)->Set();
+  if (has_work || partition_->NextDeadline() < wake_at_) wake_.Set();
 }
 
 HeldShare::Round HeldShare::NextRound() {
   const bool leads = Leads();
   const MutexLock lock(mutex_);
-  wake_ = nullptr;
   Round round;
   const bool stopping = context_.work.stopping();
   if (partition_) {
@@ -228,7 +216,7 @@ HeldShare::Round HeldShare::NextRound() {
   if (stopping) DropLocked(ErrorCode::kNotLeaderOrFollower);
   round.end = dropped_;
   round.until = wake_at_ = partition_ ? partition_->NextDeadline() : groups::kNever;
-  round.wake = wake_ = std::make_shared<Event>(context_.runtime.executor);
+  round.wake = wake_.Next();
   return round;
 }
 
@@ -236,7 +224,7 @@ Task<void> HeldShare::Run() {
   Runtime& runtime = context_.runtime;
   for (Round round = NextRound(); !round.end; round = NextRound()) {
     if (round.wake) {
-      (void)co_await round.wake->WaitFor(context_.work.context().WithDeadline(round.until));
+      (void)co_await round.wake.WaitFor(context_.work.context().WithDeadline(round.until));
       continue;
     }
     if (round.record) {
@@ -284,7 +272,7 @@ Task<void> HeldShare::Bury(std::shared_ptr<HeldShare> /*self*/, std::vector<Dead
 }
 
 HeldShares::Joined HeldShares::Join(ShareName name, const PoolClientPtr& payer, Owner owner,
-                                    const std::shared_ptr<Waker>& waker) {
+                                    const std::shared_ptr<Signal>& waker) {
   MutexLock lock(mutex_);
   Key key(name.log, name.digest);
   if (const auto it = shares_.find(key); it != shares_.end() && it->second->Join(owner, waker)) return {it->second};

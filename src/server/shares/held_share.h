@@ -4,28 +4,16 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <stop_token>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "runtime/signal.h"
 #include "server/group_state/share_store.h"
 #include "server/shares/share_context.h"
 
 namespace lakestream::server::shares {
-
-/// Ends the wait of a session's ShareFetch. Thread safety: any thread.
-class Waker {
- public:
-  /// The token is stopped by any later Wake.
-  std::stop_token Arm();
-  void Wake();
-
- private:
-  Mutex mutex_;
-  std::stop_source source_ LS_GUARDED_BY(mutex_);
-};
 
 /// A SharePartition whose record this gateway holds, or is taking.
 ///
@@ -50,7 +38,7 @@ class HeldShare : public std::enable_shared_from_this<HeldShare> {
   void Drop(ErrorCode error = ErrorCode::kNotLeaderOrFollower);
 
   /// False if it is dropped.
-  bool Join(Owner owner, std::shared_ptr<Waker> waker);
+  bool Join(Owner owner, std::shared_ptr<Signal> waker);
   /// Releases the session's records.
   void Leave(Owner owner);
   bool Holds(Owner owner) const;
@@ -90,7 +78,7 @@ class HeldShare : public std::enable_shared_from_this<HeldShare> {
   std::int64_t version_ LS_GUARDED_BY(mutex_) = 0;
   bool dropped_ LS_GUARDED_BY(mutex_) = false;
 
-  std::map<Owner, std::shared_ptr<Waker>> sessions_ LS_GUARDED_BY(mutex_);
+  std::map<Owner, std::shared_ptr<Signal>> sessions_ LS_GUARDED_BY(mutex_);
   bool claimed_ LS_GUARDED_BY(mutex_) = false;
   /// The greatest place that a session may be waiting at; the maximum if one was given none.
   std::int64_t awaited_ LS_GUARDED_BY(mutex_) = 0;
@@ -99,7 +87,7 @@ class HeldShare : public std::enable_shared_from_this<HeldShare> {
   std::optional<Future<ErrorCode>> next_write_ LS_GUARDED_BY(mutex_);
   bool burying_ LS_GUARDED_BY(mutex_) = false;
   std::int64_t counted_letters_ LS_GUARDED_BY(mutex_) = 0;
-  std::shared_ptr<Event> wake_ LS_GUARDED_BY(mutex_);  // set while Run sleeps
+  Signal wake_{context_.runtime.executor};  // ends Run's sleep
   MonotonicTime wake_at_ LS_GUARDED_BY(mutex_);
 };
 using HeldSharePtr = std::shared_ptr<HeldShare>;
@@ -114,7 +102,7 @@ class HeldShares {
 
   explicit HeldShares(ShareContext& context) : context_(context) {}
 
-  Joined Join(ShareName name, const PoolClientPtr& payer, Owner owner, const std::shared_ptr<Waker>& waker);
+  Joined Join(ShareName name, const PoolClientPtr& payer, Owner owner, const std::shared_ptr<Signal>& waker);
   std::size_t size() const;
 
  private:

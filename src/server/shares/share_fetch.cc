@@ -352,10 +352,10 @@ Task<void> ShareCall::Fetch(const wire::ShareFetchRequest& request) {
   }
   const MonotonicTime began = runtime_.Now();
   MonotonicTime until = began + std::chrono::milliseconds(std::max(request.max_wait_ms, 0));
-  const std::stop_callback on_cancel(request_.op().cancel, [waker = session_->waker] { waker->Wake(); });
+  const std::stop_callback on_cancel(request_.op().cancel, [waker = session_->waker] { waker->Set(); });
   const auto failed = [](const Item& item) { return item.error != ErrorCode::kNone; };
-  for (std::stop_token woken = session_->waker->Arm(); !request_.op().cancel.stop_requested();
-       woken = session_->waker->Arm()) {
+  for (std::stop_token woken = session_->waker->NextToken(); !request_.op().cancel.stop_requested();
+       woken = session_->waker->NextToken()) {
     co_await Prepare();
     // A client that does not wait cannot benefit from a hint that is still in flight.
     co_await set_->LookUp(request_.op(), request.max_wait_ms <= 0);

@@ -53,7 +53,8 @@ ShareSessions::EntryPtr ShareSessions::Open(const RequestContext& request, const
   SharedPool::Lease permit(permits_, payer);
   SharedPool::Lease memory(context_.memory, payer);
   if (!permit.TryGrow(1) || !memory.TryGrow(kShareSessionBytes + std::ssize(group))) return nullptr;
-  Entry entry{key, {group, key.first, ++last_owner_, payer, std::move(permit), std::move(memory)}};
+  const auto waker = std::make_shared<Signal>(context_.runtime.executor);
+  Entry entry{key, {group, key.first, ++last_owner_, payer, std::move(permit), std::move(memory), waker}};
   return entries_[key] = std::make_shared<Entry>(std::move(entry));
 }
 

@@ -33,7 +33,7 @@ struct ShareSession {
   const PoolClientPtr payer;
   SharedPool::Lease permit;
   SharedPool::Lease memory;
-  const std::shared_ptr<Waker> waker = std::make_shared<Waker>();
+  const std::shared_ptr<Signal> waker;  ///< ends the wait of its ShareFetch
   std::map<groups::TopicPartition, Slot> slots = {};
   groups::TopicPartition last_served = {};  ///< partitions take turns
   MonotonicTime steer_at = MonotonicTime::min();
