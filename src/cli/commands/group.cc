@@ -73,10 +73,10 @@ class GroupReader {
   Result<std::vector<std::string>> Ids() const {
     std::vector<std::string> ids;
     for (int slot = 0; slot < groups::kSlots; ++slot) {
-      for (std::optional<std::string> cursor = ""; cursor;) {
-        LS_ASSIGN(groups::GroupListPage page, Wait(store_.List(Call(), slot, *cursor, kGroupsPerPage, unlimited_)));
-        for (groups::GroupSummary& group : page.groups) ids.push_back(std::move(group.id));
-        cursor = std::move(page.next);
+      for (auto listing = store_.Iterate(OpContext(), slot, kGroupsPerPage, unlimited_); !listing.done();) {
+        listing.set_context(Call());
+        LS_ASSIGN(std::vector<groups::GroupSummary> page, Wait(listing.NextPage()));
+        for (groups::GroupSummary& group : page) ids.push_back(std::move(group.id));
       }
     }
     std::ranges::sort(ids);

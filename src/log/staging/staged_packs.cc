@@ -7,11 +7,11 @@
 #include "base/try.h"
 #include "log/staging/staged_keys.h"
 #include "meta/first_keys.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 namespace {
 
-constexpr int kStagedKeysPerPage = 1000;
 constexpr int kMaxPackOwners = 10'000;
 
 const StagedPack* FindUnchanged(const StagedPacks* earlier, const StagedPack& pack) {
@@ -25,17 +25,13 @@ const StagedPack* FindUnchanged(const StagedPacks* earlier, const StagedPack& pa
 Task<Result<StagedPacks>> ListStagedPacks(MetadataStore& meta, OpContext context, const StagedPacks* earlier) {
   StagedPacks staged;
   std::vector<StagedPack>& packs = staged.packs;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(KeyPage page, co_await meta.List(context, AllStagedKeys(), *cursor, kStagedKeysPerPage));
-    for (std::string& key : page.keys) {
-      const std::optional<PackMember> member = MemberOfStagedKey(key);
-      if (!member) continue;  // fsck reports it
-      if (packs.empty() || packs.back().name != member->pack) packs.emplace_back().name = member->pack;
-      packs.back().last_key = std::move(key);
-      packs.back().bytes = static_cast<std::int64_t>(member->frame_offset());
-      ++packs.back().records;
-    }
-    cursor = std::move(page.next);
+  LS_CO_FOR_EACH(std::string& key, IterateKeys(meta, context, AllStagedKeys())) {
+    const std::optional<PackMember> member = MemberOfStagedKey(key);
+    if (!member) continue;  // fsck reports it
+    if (packs.empty() || packs.back().name != member->pack) packs.emplace_back().name = member->pack;
+    packs.back().last_key = std::move(key);
+    packs.back().bytes = static_cast<std::int64_t>(member->frame_offset());
+    ++packs.back().records;
   }
   if (packs.empty()) co_return staged;
 

@@ -1,12 +1,14 @@
 #include "log/writer/in_doubt_put.h"
 
 #include <optional>
-#include <utility>
 
 #include "base/try.h"
 #include "format/entry_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/fields/log_fields.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 namespace {
@@ -21,24 +23,20 @@ struct IndexWalk {
 
 /// Ignores the trim marker: a trim does not undo an append.
 Task<Result<IndexWalk>> WalkIndex(MetadataStore& meta, OpContext context, InDoubtPut put) {
-  const KeyRange range{Partition::OfLog(put.log), IndexKeyFloorOf(put.log, put.end_before + 1), LastIndexKey(put.log)};
+  const KeyRange range = IndexRangeOf(put.log, put.end_before + 1);
   IndexWalk walk;
   walk.end = put.end_before;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, kLookupPage));
-    for (const MetadataRecord& record : page.records) {
-      if (!IsIndexKeyOf(record.key, put.log)) continue;
-      LS_CO_ASSIGN(const EntryIndexValue index, DecodeEntryIndex(record.value.span(), record.key));
-      LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(record.key));
-      const bool raw = index.file_type == FileType::kRaw;
-      if (raw && index.location == put.object) {
-        walk.found = CommittedRecord{key.end, key.cumulative_size, record.created_ms};
-        co_return walk;
-      }
-      walk.intact = walk.intact && raw && key.end - index.message_count == walk.end;
-      walk.end = key.end;
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta, context, range, kLookupPage)) {
+    if (!IsIndexKeyOf(record.key, put.log)) continue;
+    LS_CO_ASSIGN(const EntryIndexValue index, DecodeEntryIndex(record.value.span(), record.key));
+    LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(record.key));
+    const bool raw = index.file_type == FileType::kRaw;
+    if (raw && index.location == put.object) {
+      walk.found = CommittedRecord{key.end, key.cumulative_size, record.created_ms};
+      co_return walk;
     }
-    cursor = std::move(page.next);
+    walk.intact = walk.intact && raw && key.end - index.message_count == walk.end;
+    walk.end = key.end;
   }
   co_return walk;
 }
@@ -51,11 +49,8 @@ Task<Result<PutLookup>> LookUpPut(MetadataStore& meta, OpContext context, InDoub
   // Read first, so that a scan that ends early cannot pass for a complete one.
   Offset log_end;
   if (after_barrier) {
-    LS_CO_ASSIGN(const ReadAnswer last, co_await meta.Floor(context, partition, LastIndexKey(put.log)));
-    if (last && IsIndexKeyOf(last->key, put.log)) {
-      LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(last->key));
-      log_end = key.end;
-    }
+    LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta, context, put.log, LogQuery(LastIndexKey)));
+    LS_CO_ASSIGN(log_end, fields.end());
   }
   LS_CO_ASSIGN(const IndexWalk walk, co_await WalkIndex(meta, context, put));
   PutLookup lookup;

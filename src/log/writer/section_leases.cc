@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "format/index_key.h"
+#include "log/fields/log_fields.h"
 #include "log/writer/writer_parts.h"
 #include "runtime/when_all.h"
 
@@ -45,30 +46,24 @@ Task<Status> LogWriter::Parts::LeaseSection(SectionPtr section) {
 }
 
 Task<void> LogWriter::Parts::LearnLogEnds(std::vector<SectionPtr> sections) {
-  std::vector<ReadRequest> requests;
   {
     const MutexLock lock(mutex);
     std::erase_if(sections, [](const SectionPtr& section) { return section->ended || section->lease.known_end(); });
   }
   if (sections.empty()) co_return;
-  requests.reserve(sections.size());
-  for (const SectionPtr& section : sections) {
-    requests.push_back(ReadRequest{Partition::OfLog(section->log), LastIndexKey(section->log), KeyComparison::kFloor});
-  }
-  const Result<std::vector<ReadAnswer>> answers = co_await meta.Read(CallContext(kLeaseTime), std::move(requests));
+  std::vector<LogId> ids(sections.size());
+  std::ranges::transform(sections, ids.begin(), &Section::log);
+  LogQuery query(LastIndexKey);
+  query.logs_per_call = kMaxLeasesAtOnce;
+  const auto fields = co_await ReadLogFields(meta, CallContext(kLeaseTime), std::move(ids), std::move(query));
   const MutexLock lock(mutex);
   for (std::size_t i = 0; i < sections.size(); ++i) {
     if (sections[i]->ended) continue;
-    Result<IndexKey> last = IndexKey();
-    if (!answers.ok()) {
-      last = answers.status();
-    } else if (const ReadAnswer& answer = (*answers)[i]; answer && IsIndexKeyOf(answer->key, sections[i]->log)) {
-      last = IndexKey::Decode(answer->key);
-    }
-    if (last.ok()) {
-      sections[i]->lease.AdvanceKnownEnd(last->end);
+    const Result<Offset> end = fields.ok() ? (*fields)[i].end() : fields.status();
+    if (end.ok()) {
+      sections[i]->lease.AdvanceKnownEnd(*end);
     } else {
-      ApplyLocked(sections[i], model::SectionEvent::kObjectFailed, last.status());
+      ApplyLocked(sections[i], model::SectionEvent::kObjectFailed, end.status());
     }
   }
 }

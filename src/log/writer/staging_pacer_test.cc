@@ -14,7 +14,9 @@ class StagingPacerTest : public testing::Test {
   StagingPacerTest() {
     SetLogSink(LogLevel::kInfo, [this](LogLevel level, std::string_view) { logged_.push_back(level); });
   }
-  ~StagingPacerTest() override { SetLogSink(LogLevel::kError, [](LogLevel, std::string_view) {}); }
+  ~StagingPacerTest() override {
+    SetLogSink(LogLevel::kError, [](LogLevel, std::string_view) {});
+  }
 
   const MonotonicTime now_ = MonotonicTime() + 1h;
   const Status full_ = ResourceExhausted("no room");

@@ -11,6 +11,7 @@
 #include "base/mutex.h"
 #include "base/try.h"
 #include "format/leader_epoch.h"
+#include "meta/iterators.h"
 #include "meta/shard_sessions.h"
 #include "runtime/gate.h"
 #include "runtime/signal.h"
@@ -37,7 +38,6 @@ constexpr Duration kZoneListPatience = 1s;
 constexpr Duration kCrashPatience = 200ms;
 constexpr Duration kCrashPoll = 2ms;
 constexpr Duration kUnhealthyAfter = 10s;
-constexpr int kNodesPerPage = 1000;
 constexpr int kMaxRegistrations = 100;
 constexpr int kMaxEpochRounds = 5;
 /// Clients have left even a frozen predecessor by then.
@@ -181,14 +181,9 @@ class Membership::Impl {
 
   Task<Result<Roster>> ReadRoster(OpContext context) {
     Roster roster;
-    std::optional<std::string> cursor = "";
-    while (cursor) {
-      LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(context, NodesRange(), *cursor, kNodesPerPage));
-      for (const MetadataRecord& stored : page.records) {
-        if (stored.key == kLeaderEpochKey) roster.epoch = stored;
-        if (std::optional<NodeRecord> record = DecodeNodeRecord(stored)) roster.nodes.push_back(std::move(*record));
-      }
-      cursor = std::move(page.next);
+    LS_CO_FOR_EACH(const MetadataRecord& stored, IterateRecords(metadata_, context, NodesRange())) {
+      if (stored.key == kLeaderEpochKey) roster.epoch = stored;
+      if (std::optional<NodeRecord> record = DecodeNodeRecord(stored)) roster.nodes.push_back(std::move(*record));
     }
     std::ranges::sort(roster.nodes, {}, [](const NodeRecord& record) { return record.node.id; });
     co_return roster;

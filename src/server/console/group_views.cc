@@ -149,17 +149,15 @@ Task<Result<std::vector<GroupRow>>> ListSlot(const ConsoleCall& call, int slot, 
   constexpr int kGroupsPerRead = 256;
   const bool all = call.context.AllowedOnCluster(AclOperation::kDescribe);
   std::vector<GroupRow> rows;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(groups::GroupListPage page,
-                 co_await call.state.group_store.List(call.op, slot, *cursor, kGroupsPerRead, budget.account));
-    for (GroupSummary& group : page.groups) {
+  for (auto listing = call.state.group_store.Iterate(call.op, slot, kGroupsPerRead, budget.account); !listing.done();) {
+    LS_CO_ASSIGN(std::vector<GroupSummary> page, co_await listing.NextPage());
+    for (GroupSummary& group : page) {
       if (!call.MatchesSearch(group.id) || !(all || MayDescribeGroup(call, group.id))) continue;
       if (!budget.account.room(std::ssize(group.id) + std::ptrdiff_t{sizeof(GroupRow)})) {
         co_return InvalidArgument("There are too many groups to list. Search for a part of the ID.");
       }
       rows.push_back({std::move(group)});
     }
-    cursor = std::move(page.next);
     co_await Yield(call.runtime());
   }
   co_return rows;

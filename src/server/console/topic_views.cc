@@ -10,6 +10,7 @@
 #include "format/log_records.h"
 #include "iceberg/table_record.h"
 #include "log/deployment/deployment.h"
+#include "log/fields/log_fields.h"
 #include "log/inspect/log_summary.h"
 #include "log/reader/segment_reader.h"
 #include "log/trim/table_offset.h"
@@ -38,20 +39,15 @@ bool HasUpsertTable(const ConsoleCall& call, const Topic& topic) {
 
 /// For each log, the first offset that its table may lack.
 Task<Result<std::vector<Offset>>> ReadTableOffsets(const ConsoleCall& call, const std::vector<TopicLog>& logs) {
-  constexpr std::size_t kKeysPerRead = 500;
+  std::vector<LogId> ids(logs.size());
+  std::ranges::transform(logs, ids.begin(), &TopicLog::log);
+  LS_CO_ASSIGN(const auto read,
+               co_await ReadLogFields(call.state.gateway.metadata, call.op, ids, LogQuery(TableOffsetKey)));
   std::vector<Offset> offsets;
-  while (offsets.size() < logs.size()) {
-    std::vector<ReadRequest> requests;
-    for (std::size_t i = offsets.size(); i < logs.size() && requests.size() < kKeysPerRead; ++i) {
-      requests.push_back(ReadRequest{Partition::OfLog(logs[i].log), TableOffsetKey(logs[i].log)});
-    }
-    LS_CO_ASSIGN(const auto answers, co_await call.state.gateway.metadata.Read(call.op, std::move(requests)));
-    for (const ReadAnswer& answer : answers) {
-      Result<Offset> offset = Offset(0);
-      if (answer) offset = DecodeTrimMarker(answer->value.text(), answer->key);
-      LS_CO_TRY(offset.status());
-      offsets.push_back(*offset);
-    }
+  for (const LogFields& fields : read) {
+    const ReadAnswer& stored = fields.stored(TableOffsetKey);
+    LS_CO_ASSIGN(const Offset offset, stored ? DecodeTrimMarker(stored->value.text(), stored->key) : Offset(0));
+    offsets.push_back(offset);
   }
   co_return offsets;
 }

@@ -8,6 +8,7 @@
 
 #include "base/try.h"
 #include "format/broker_configs.h"
+#include "meta/iterators.h"
 #include "meta/record_update.h"
 #include "server/group_state/group_store.h"
 
@@ -191,15 +192,11 @@ Task<Result<std::vector<std::string>>> GroupConfigs::List(OpContext context,
   const std::string prefix(kGroupConfigsPrefix);
   const KeyRange range{GroupConfigsPartition(), prefix + "0", prefix + "g"};
   std::vector<std::string> ids;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(context, range, *cursor, kConfigsPerPage));
-    for (const MetadataRecord& record : page.records) {
-      const Result<BrokerConfigs> configs = BrokerConfigs::Decode(record.value.text());
-      if (!configs.ok() || configs->resources.empty()) continue;
-      ids.push_back(configs->resources.begin()->first);
-      if (!admit(ids.back().size())) co_return ResourceExhausted("there is no memory for the response");
-    }
-    cursor = std::move(page.next);
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(metadata_, context, range, kConfigsPerPage)) {
+    const Result<BrokerConfigs> configs = BrokerConfigs::Decode(record.value.text());
+    if (!configs.ok() || configs->resources.empty()) continue;
+    ids.push_back(configs->resources.begin()->first);
+    if (!admit(ids.back().size())) co_return ResourceExhausted("there is no memory for the response");
   }
   co_return ids;
 }

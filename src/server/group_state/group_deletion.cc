@@ -1,6 +1,7 @@
 #include "server/group_state/group_deletion.h"
 
 #include "base/try.h"
+#include "meta/iterators.h"
 
 namespace lakestream::server::groups {
 namespace {
@@ -58,14 +59,10 @@ Task<Result<SlotSet>> RequestedSlots(MetadataStore& metadata, OpContext context)
   const std::string prefix(kSlotRequestPrefix);
   const KeyRange range{Partition::Named(prefix), prefix + "0", prefix + ":"};  // ':' follows '9'
   SlotSet requested;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(KeyPage page, co_await metadata.List(context, range, *cursor, kSlots));
-    for (const std::string& key : page.keys) {
-      for (int slot = 0; slot < kSlots; ++slot) {
-        if (key == SlotRequestKey(slot)) requested.set(static_cast<std::size_t>(slot));
-      }
+  LS_CO_FOR_EACH(const std::string& key, IterateKeys(metadata, context, range, kSlots)) {
+    for (int slot = 0; slot < kSlots; ++slot) {
+      if (key == SlotRequestKey(slot)) requested.set(static_cast<std::size_t>(slot));
     }
-    cursor = std::move(page.next);
   }
   co_return requested;
 }

@@ -14,6 +14,8 @@
 #include "base/try.h"
 #include "codec/hex.h"
 #include "format/transaction_records.h"
+#include "meta/first_keys.h"
+#include "meta/iterators.h"
 #include "meta/record_update.h"
 #include "runtime/when_all.h"
 #include "server/group_state/stored_offsets.h"
@@ -231,8 +233,8 @@ Task<Result<std::vector<StoredGroup>>> GroupStore::LoadRun(OpContext context, st
   co_return groups;
 }
 
-Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::string cursor, int limit,
-                                             const GroupReadAccount& account) const {
+Task<Result<GroupStore::GroupPage>> GroupStore::List(OpContext context, int slot, std::string cursor, int limit,
+                                                     const GroupReadAccount& account) const {
   LS_CO_ASSIGN(ScanPage page, co_await ReadPage(context, slot, MembershipRange(slot), cursor, limit, account.user));
   std::vector<ReadRequest> hiding;
   for (const MetadataRecord& record : page.records) {
@@ -248,12 +250,12 @@ Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::s
       std::erase_if(page.records, [&hidden](const MetadataRecord& record) { return record.key == hidden; });
     }
   }
-  GroupListPage listed;
+  GroupPage listed;
   listed.next = std::move(page.next);
   const Decoder add = [&listed](const MetadataRecord& record) {
     Result<GroupSummary> summary = DecodeGroupSummary(record.value);
     if (summary.ok()) {
-      listed.groups.push_back(*std::move(summary));
+      listed.items.push_back(*std::move(summary));
     } else {
       LogMessage(LogLevel::kWarning, "skipping a consumer group", summary.status().With("key", record.key));
     }
@@ -265,14 +267,19 @@ Task<Result<GroupListPage>> GroupStore::List(OpContext context, int slot, std::s
   co_return listed;
 }
 
+StoreIterator<GroupSummary> GroupStore::Iterate(OpContext context, int slot, int limit,
+                                                const GroupReadAccount& account) const {
+  const auto source = [this, slot, limit, &account](OpContext call, std::string cursor) {
+    return List(std::move(call), slot, std::move(cursor), limit, account);
+  };
+  return {std::move(context), source};
+}
+
 Task<Result<std::vector<GroupKey>>> GroupStore::ListKeys(OpContext context, int slot) const {
-  constexpr int kKeysPerPage = 1000;
   const KeyRange range = MembershipRange(slot);
   std::set<std::string> digests;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(KeyPage page, co_await metadata_.List(context, range, *cursor, kKeysPerPage));
-    for (const std::string& key : page.keys) digests.insert(DigestInKey(key));
-    cursor = std::move(page.next);
+  LS_CO_FOR_EACH(const std::string& key, IterateKeys(metadata_, context, range)) {
+    digests.insert(DigestInKey(key));
   }
   std::vector<GroupKey> keys;
   keys.reserve(digests.size());
@@ -290,11 +297,8 @@ Task<Result<std::size_t>> GroupStore::CountMembers(OpContext context, GroupKey k
   }
   const std::array<KeyRange, 2> ranges = {PageRange(key), PendingRange(key)};
   for (const KeyRange& range : ranges) {
-    for (std::optional<std::string> cursor = ""; cursor;) {
-      LS_CO_ASSIGN(KeyPage page, co_await metadata_.List(context, range, *cursor, 1));
-      if (!page.keys.empty()) co_return members;
-      cursor = std::move(page.next);
-    }
+    LS_CO_ASSIGN(const std::vector<std::string> found, co_await FirstKeys(metadata_, context, range, 1));
+    if (!found.empty()) co_return members;
   }
   co_return NotFound("no such group");
 }
@@ -314,10 +318,10 @@ Task<Status> GroupStore::Purge(OpContext context, GroupKey key, std::shared_ptr<
 
 // By version, so that a deletion that arrives late cannot remove a later commit.
 Task<Status> GroupStore::DeleteAll(OpContext context, KeyRange range, const WriteGuard& guard) const {
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(context, range, *cursor, kScanPageRecords));
+  for (auto records = IterateRecords(metadata_, context, range, kScanPageRecords); !records.done();) {
+    LS_CO_ASSIGN(const std::vector<MetadataRecord> page, co_await records.NextPage());
     std::vector<Task<Status>> deletions;
-    for (const MetadataRecord& record : page.records) {
+    for (const MetadataRecord& record : page) {
       WriteGuard conditional = guard;
       conditional.delete_version = record.version;
       deletions.push_back(
@@ -325,7 +329,6 @@ Task<Status> GroupStore::DeleteAll(OpContext context, KeyRange range, const Writ
     }
     const std::vector<Status> results = co_await WhenAll(runtime_, std::move(deletions));
     for (const Status& result : results) LS_CO_TRY(result);
-    cursor = std::move(page.next);
   }
   co_return OkStatus();
 }

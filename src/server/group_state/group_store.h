@@ -13,6 +13,7 @@
 #include "base/mutex.h"
 #include "meta/metadata_store.h"
 #include "runtime/runtime.h"
+#include "runtime/store_iterator.h"
 #include "server/core/fair_queue.h"
 #include "server/group_state/group.h"
 #include "server/group_state/group_records.h"
@@ -56,11 +57,6 @@ struct GroupReadAccount {
   Room room = nullptr;
 };
 
-struct GroupListPage {
-  std::vector<GroupSummary> groups;
-  std::optional<std::string> next;  ///< the cursor of the next page
-};
-
 /// The new body of each record to write, or nothing to delete it.
 using RecordWrites = std::map<std::int32_t, std::optional<std::string>>;
 
@@ -84,10 +80,9 @@ class GroupStore {
   Task<Status> Write(OpContext context, GroupKey key, RecordWrites writes, RecordVersions& versions,
                      std::shared_ptr<MetadataSession> session) const;
 
-  /// Up to `limit` of the slot's groups; start with an empty cursor. Records that cannot be decoded are logged and
-  /// skipped. Errors: resource_exhausted, and the store's.
-  Task<Result<GroupListPage>> List(OpContext context, int slot, std::string cursor, int limit,
-                                   const GroupReadAccount& account) const;
+  /// The slot's groups, `limit` at a time. Records that cannot be decoded are logged and skipped. `account` must
+  /// outlive the iterator. Errors: resource_exhausted, and the store's.
+  StoreIterator<GroupSummary> Iterate(OpContext context, int slot, int limit, const GroupReadAccount& account) const;
 
   /// The keys of all groups of the slot.
   Task<Result<std::vector<GroupKey>>> ListKeys(OpContext context, int slot) const;
@@ -101,7 +96,10 @@ class GroupStore {
  private:
   using RecordValues = std::map<std::int32_t, std::optional<Buffer>>;
   using Decoder = std::function<Status(const MetadataRecord&)>;
+  using GroupPage = StoreIterator<GroupSummary>::Page;
 
+  Task<Result<GroupPage>> List(OpContext context, int slot, std::string cursor, int limit,
+                               const GroupReadAccount& account) const;
   /// Release 0.2.0 can create a consumer group with the ID of a share group. That hides the share group while it
   /// exists.
   Task<Result<ReadAnswer>> ReadMembership(OpContext context, const GroupKey& key) const;

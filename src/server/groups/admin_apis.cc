@@ -70,15 +70,15 @@ using GroupVisitor = std::function<bool(GroupSummary&)>;
 Task<Status> VisitSlot(Coordinator& coordinator, const RequestContext& context, int slot,
                        const GroupReadAccount& account, const GroupVisitor& visit) {
   Runtime& runtime = coordinator.gateway().runtime;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    const OpContext call = context.op().WithDeadline(runtime.Now() + kStoreTimeout);
-    LS_CO_ASSIGN(GroupListPage page,
-                 co_await coordinator.shared().store.List(call, slot, *cursor, kListPageGroups, account));
-    for (GroupSummary& group : page.groups) {
+  const GroupStore& store = coordinator.shared().store;
+  auto listing =
+      store.Iterate(context.op(), slot, kListPageGroups, account).WithPageTimeout(runtime.clock, kStoreTimeout);
+  while (!listing.done()) {
+    LS_CO_ASSIGN(std::vector<GroupSummary> page, co_await listing.NextPage());
+    for (GroupSummary& group : page) {
       if (!visit(group)) co_return ResourceExhausted("there is no memory for the response");
     }
-    cursor = std::move(page.next);
-    if (cursor) co_await Yield(runtime);
+    if (!listing.done()) co_await Yield(runtime);
   }
   co_return OkStatus();
 }

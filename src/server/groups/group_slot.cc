@@ -471,10 +471,11 @@ Task<Status> GroupSlot::Sweep(OpContext context, SweepKind kind) {
   GroupMemory::Charge scan(context_.memory, "", GroupMemory::Charge::Kind::kResponse);
   GroupReadAccount account;
   account.room = [this, &scan](std::ptrdiff_t bytes) { return context_.memory.Add(scan, bytes) == Verdict::kAdded; };
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    const OpContext call = context.WithDeadline(context_.runtime.Now() + kStoreTimeout);
-    LS_CO_ASSIGN(GroupListPage page, co_await context_.store.List(call, index_, *cursor, kSweepPageGroups, account));
-    for (const GroupSummary& group : page.groups) {
+  auto listing = context_.store.Iterate(context, index_, kSweepPageGroups, account)
+                     .WithPageTimeout(context_.runtime.clock, kStoreTimeout);
+  while (!listing.done()) {
+    LS_CO_ASSIGN(std::vector<GroupSummary> page, co_await listing.NextPage());
+    for (const GroupSummary& group : page) {
       if (work_.stopping()) co_return OkStatus();
       if (kind == SweepKind::kResume && group.members == 0) continue;
       const GroupKey key = GroupKey::Of(group.id);
@@ -485,7 +486,6 @@ Task<Status> GroupSlot::Sweep(OpContext context, SweepKind kind) {
       }
       (void)co_await Execute(context, key, group.id, operation);
     }
-    cursor = std::move(page.next);
     co_await Yield(context_.runtime);
   }
   co_return result;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "meta/iterators.h"
 #include "meta/record_update.h"
 #include "runtime/when_all.h"
 #include "server/group_state/group_bytes.h"
@@ -162,11 +163,12 @@ Task<Status> PendingOffsets::Scan(OpContext context, bool settle) {
   }
   if (settle && unseen.empty()) co_return OkStatus();
   const KeyRange range = txn::PendingOffsetsOfSlot(index_);
-  for (std::optional<std::string> cursor = ""; cursor;) {
+  for (auto records = IterateRecords(background_.metadata, context, range, kScanPagePending); !records.done();) {
     const OpContext call = context.WithDeadline(background_.runtime.Now() + kStoreTimeout);
-    LS_CO_ASSIGN(ScanPage page, co_await background_.metadata.Scan(call, range, *cursor, kScanPagePending));
+    records.set_context(call);
+    LS_CO_ASSIGN(const std::vector<MetadataRecord> page, co_await records.NextPage());
     std::vector<Task<Status>> settling;
-    for (const MetadataRecord& stored : page.records) {
+    for (const MetadataRecord& stored : page) {
       const std::string name = stored.key.substr(stored.key.rfind('/') + 1);
       const GroupKey key{index_, name.substr(0, name.find('-'))};
       const std::string transaction = name.substr(name.find('-') + 1);
@@ -185,7 +187,6 @@ Task<Status> PendingOffsets::Scan(OpContext context, bool settle) {
     }
     const std::vector<Status> results = co_await WhenAll(background_.runtime, std::move(settling));
     for (const Status& result : results) background_.Report(result);
-    cursor = std::move(page.next);
   }
   for (const auto& [name, generation] : unseen) NoteAbsent(GroupKey{index_, name.first}, name.second, generation);
   co_return OkStatus();

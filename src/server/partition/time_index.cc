@@ -9,6 +9,7 @@
 #include "base/mutex.h"
 #include "base/try.h"
 #include "format/gateway_keys.h"
+#include "log/fields/log_fields.h"
 #include "log/trim/log_start.h"
 #include "meta/metadata_store.h"
 #include "runtime/background.h"
@@ -82,21 +83,19 @@ std::vector<TimeSpan> TimeIndex::Impl::TakeComplete(LogId log) {
 Task<Status> TimeIndex::Impl::Store(OpContext context, LogId log) {
   const Partition partition = Partition::OfLog(log);
   const std::string key = TimeIndexKey(log);
-  std::vector<ReadRequest> requests;
-  for (const std::string& one : {key, TrimMarkerKey(log)}) requests.push_back(ReadRequest{partition, one});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await metadata.Read(context, std::move(requests)));
+  const LogQuery query(TimeIndexKey, TrimMarkerKey);
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(metadata, context, log, query));
+  const ReadAnswer& stored = fields.stored(TimeIndexKey);
   const std::vector<TimeSpan> complete = TakeComplete(log);
   if (complete.empty()) co_return OkStatus();
-  LS_CO_ASSIGN(std::vector<TimeSpan> spans, StoredSpans(answers[0]));
+  LS_CO_ASSIGN(std::vector<TimeSpan> spans, StoredSpans(stored));
   for (const TimeSpan& span : complete) InsertSpan(spans, span);
-  if (answers[1]) {
-    LS_CO_ASSIGN(const Offset marker, DecodeTrimMarker(answers[1]->value.text(), answers[1]->key));
-    std::erase_if(spans, [marker](const TimeSpan& span) { return span.end <= marker; });
-  }
+  LS_CO_ASSIGN(const Offset marker, fields.trim_marker());
+  std::erase_if(spans, [marker](const TimeSpan& span) { return span.end <= marker; });
   LimitSpans(spans, kMaxStoredSpans);
   const Buffer value(EncodeSpans(spans));
-  if (!answers[0]) co_return co_await CreateLogRecord(metadata, context, log, key, value);
-  const Result<WriteAnswer> set = co_await metadata.CompareAndSet(context, partition, key, value, answers[0]->version);
+  if (!stored) co_return co_await CreateLogRecord(metadata, context, log, key, value);
+  const Result<WriteAnswer> set = co_await metadata.CompareAndSet(context, partition, key, value, stored->version);
   co_return set.status();
 }
 

@@ -8,6 +8,7 @@
 #include "codec/utf8.h"
 #include "format/json.h"
 #include "format/key_bounds.h"
+#include "meta/iterators.h"
 #include "meta/record_update.h"
 
 namespace lakestream::server {
@@ -16,7 +17,6 @@ namespace {
 constexpr std::string_view kUserKeyPrefix = "/lakestream/gateway/users/";
 constexpr int kUserFormat = 1;
 constexpr std::size_t kMaxUserNameBytes = 1024;
-constexpr int kUsersPerPage = 1000;
 
 std::string UserKey(std::string_view name) { return std::string(kUserKeyPrefix) + HexEncode(AsBytes(Sha256(name))); }
 
@@ -107,13 +107,9 @@ Task<Result<std::vector<User>>> UserStore::List(OpContext op) const {
   range.from = kUserKeyPrefix;
   range.to = std::string(kUserKeyPrefix).append(kAfterNames);
   std::vector<User> users;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await metadata_.Scan(op, range, *cursor, kUsersPerPage));
-    for (const MetadataRecord& record : page.records) {
-      LS_CO_ASSIGN(User user, DecodeUser(record.value.text(), record.key));
-      users.push_back(std::move(user));
-    }
-    cursor = std::move(page.next);
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(metadata_, op, range)) {
+    LS_CO_ASSIGN(User user, DecodeUser(record.value.text(), record.key));
+    users.push_back(std::move(user));
   }
   std::ranges::sort(users, std::less<>(), &User::name);
   co_return users;

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/try.h"
-#include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/fields/log_fields.h"
 #include "log/trim/log_start.h"
 #include "meta/record_update.h"
 #include "server/transactions/keys.h"
@@ -34,21 +34,12 @@ HiddenPage NextPage(const Ledger& ledger, Offset end) {
 }  // namespace
 
 Task<Result<Ledgers::Stored>> Ledgers::Load(OpContext context, LogId log) {
-  const Partition partition = Partition::OfLog(log);
-  std::vector<ReadRequest> requests;
-  requests.push_back(ReadRequest{partition, LedgerKey(log), KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, LastIndexKey(log), KeyComparison::kFloor});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers,
-               co_await background_.metadata.Read(std::move(context), std::move(requests)));
+  LogQuery query(LedgerKey, LastIndexKey);
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(background_.metadata, context, log, std::move(query)));
   Stored stored;
-  if (const ReadAnswer& ledger = answers[0]; ledger) {
-    LS_CO_ASSIGN(stored.ledger, DecodeLedger(ledger->value.span(), ledger->key));
-    stored.version = ledger->version;
-  }
-  if (const ReadAnswer& last = answers[1]; last && IsIndexKeyOf(last->key, log)) {
-    LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(last->key));
-    stored.end = key.end;
-  }
+  LS_CO_ASSIGN(stored.ledger, fields.ledger());
+  LS_CO_ASSIGN(stored.end, fields.end());
+  stored.version = fields.version(LedgerKey);
   co_return stored;
 }
 
@@ -194,9 +185,9 @@ Task<Status> Ledgers::DeletePages(LogId log) {
   MetadataStore& metadata = background_.metadata;
   const Partition partition = Partition::OfLog(log);
   LS_CO_ASSIGN(const Stored stored, co_await Load(background_.Step(), log));
-  LS_CO_ASSIGN(const ReadAnswer marker, co_await metadata.Get(background_.Step(), partition, TrimMarkerKey(log)));
-  if (!marker) co_return OkStatus();
-  LS_CO_ASSIGN(const Offset trimmed, DecodeTrimMarker(marker->value.text(), marker->key));
+  LS_CO_ASSIGN(const auto fields, co_await ReadLogFields(metadata, background_.Step(), log, LogQuery(TrimMarkerKey)));
+  if (!fields.stored(TrimMarkerKey)) co_return OkStatus();
+  LS_CO_ASSIGN(const Offset trimmed, fields.trim_marker());
   std::int64_t floor = stored.ledger.floor;
   while (floor < stored.ledger.paged) {
     const Result<HiddenPage> page = co_await ReadPage(background_.Step(), log, floor);

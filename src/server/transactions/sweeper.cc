@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "log/fields/log_fields.h"
 #include "meta/record_update.h"
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
@@ -189,9 +190,7 @@ Task<void> Sweeper::SweepWatchedLedgers() {
       }
     }
   }
-  std::map<ShardId, std::vector<LogId>> by_shard;
-  for (const LogId log : ledgers_.Watched())
-    by_shard[gateway_.metadata.ShardIdOf(Partition::OfLog(log))].push_back(log);
+  auto by_shard = GroupByShard(gateway_.metadata, ledgers_.Watched());
   std::vector<Task<Status>> sweeps;
   sweeps.reserve(by_shard.size());
   for (auto& [shard, logs] : by_shard) sweeps.push_back(SweepLedgers(std::move(logs), all));
@@ -201,19 +200,16 @@ Task<void> Sweeper::SweepWatchedLedgers() {
 
 Task<Status> Sweeper::SweepLedgers(std::vector<LogId> logs, bool tidy) {
   std::map<TransactionRef, std::vector<LogId>> open;
+  LogQuery query(LedgerKey);
+  query.logs_per_call = kLedgersPerRead;
   for (std::size_t first = 0; first < logs.size(); first += kLedgersPerRead) {
-    std::vector<ReadRequest> requests;
-    for (std::size_t i = first; i < std::min(logs.size(), first + kLedgersPerRead); ++i) {
-      requests.push_back(ReadRequest{Partition::OfLog(logs[i]), LedgerKey(logs[i]), KeyComparison::kEqual});
-    }
+    const std::vector<LogId> batch(logs.data() + first, logs.data() + std::min(logs.size(), first + kLedgersPerRead));
     const MonotonicTime read_at = gateway_.runtime.Now();
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers,
-                 co_await gateway_.metadata.Read(background_.Step(), std::move(requests)));
+    LS_CO_ASSIGN(const auto read, co_await ReadLogFields(gateway_.metadata, background_.Step(), batch, query));
     const std::int64_t now_ms = background_.NowMs();
-    for (std::size_t i = 0; i < answers.size(); ++i) {
-      const LogId log = logs[first + i];
-      const ReadAnswer& answer = answers[i];
-      const Result<Ledger> ledger = answer ? DecodeLedger(answer->value.span(), answer->key) : Ledger();
+    for (const LogFields& fields : read) {
+      const LogId log = fields.log();
+      const Result<Ledger> ledger = fields.ledger();
       background_.Report(ledger.status());
       if (!ledger.ok() || ledger->entries.empty()) ledgers_.Unwatch(log, read_at);
       if (!ledger.ok()) continue;

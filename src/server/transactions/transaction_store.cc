@@ -6,6 +6,7 @@
 
 #include "base/invariant.h"
 #include "base/try.h"
+#include "meta/iterators.h"
 #include "meta/record_update.h"
 #include "runtime/when_all.h"
 #include "server/transactions/keys.h"
@@ -35,17 +36,16 @@ Task<Result<StoredTransaction>> TransactionStore::Read(OpContext context, std::s
 }
 
 Task<Status> TransactionStore::Scan(OpContext context, int slot, const Visitor& visit) {
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    const OpContext call = context.WithDeadline(background_.runtime.Now() + kStepTimeout);
-    LS_CO_ASSIGN(ScanPage page,
-                 co_await background_.metadata.Scan(call, TransactionsOfSlot(slot), *cursor, kScanPageTransactions));
-    for (const MetadataRecord& record : page.records) {
+  auto records = IterateRecords(background_.metadata, context, TransactionsOfSlot(slot), kScanPageTransactions)
+                     .WithPageTimeout(background_.runtime.clock, kStepTimeout);
+  while (!records.done()) {
+    LS_CO_ASSIGN(const std::vector<MetadataRecord> page, co_await records.NextPage());
+    for (const MetadataRecord& record : page) {
       Result<StoredTransaction> stored = DecodeStoredTransaction(record);
       background_.Report(stored.status());
       if (stored.ok()) visit(*std::move(stored));
     }
-    cursor = std::move(page.next);
-    if (cursor) co_await Yield(background_.runtime);
+    if (!records.done()) co_await Yield(background_.runtime);
   }
   co_return OkStatus();
 }
