@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
-#include <optional>
-#include <tuple>
+#include <string>
 #include <utility>
 
 #include "base/try.h"
@@ -17,41 +16,29 @@ namespace lakestream::iceberg {
 namespace {
 
 constexpr std::size_t kPositionsPerBlock = 8192;
+/// Whenever the manifests of deletes are written again, a data file with this many delete files gets one instead.
+constexpr std::size_t kDeleteFilesPerMerge = 4;
 
-/// The files of one partition that have deleted rows, and its delete files.
-struct PartitionDeletes {
-  std::vector<ManifestEntry> data;
-  std::vector<ManifestEntry> deletes;
-  std::int64_t surplus = 0;  ///< deletes that are repeated, or whose file is gone
-};
-
-Status RewriteDeletes(const Table& table, const LiveRows& live, PartitionDeletes& partition,
-                      std::vector<ManifestEntry>& added) {
-  for (ManifestEntry& file : partition.deletes) file.status = ManifestEntry::State::kDeleted;
-  // Apart, or the files that have just been purged would be overdue again with their next delete.
-  for (const bool overdue : {true, false}) {
-    std::vector<DeletedRows> rows;
-    std::int64_t since_ms = INT64_MAX;
-    for (const ManifestEntry& file : partition.data) {
-      if (live.IsOverdue(file) != overdue) continue;
-      rows.push_back({&file, &live.DeletedIn(file)});
-      since_ms = std::min(since_ms, live.DeletedSinceMs(file));
-    }
-    LS_ASSIGN(std::vector<ManifestEntry> written, WriteDeleteFiles(table, std::move(rows), since_ms));
-    std::ranges::move(written, std::back_inserter(added));
-  }
-  return OkStatus();
+/// The path of the only data file that a delete file is for. Empty if its bounds allow several.
+std::string DataFileOf(const ManifestEntry& deletes) {
+  const std::vector<ColumnStats>& columns = deletes.stats.columns;
+  const auto paths = std::ranges::find(columns, kDeletePathFieldId, &ColumnStats::id);
+  return paths != columns.end() && paths->lower == paths->upper ? paths->lower.value_or("") : "";
 }
+
+struct FileDeletes {
+  ManifestEntry data;
+  std::int64_t deleted = 0;  ///< rows of `data`; 0 if it is gone
+  std::vector<ManifestEntry> files;
+  std::int64_t listed = 0;  ///< rows of `files`
+};
 
 }  // namespace
 
-Result<std::vector<ManifestEntry>> WriteDeleteFiles(const Table& table, std::vector<DeletedRows> rows,
-                                                    std::int64_t since_ms) {
-  std::ranges::sort(rows, {}, [](const DeletedRows& each) {
-    return std::tie(each.file->spec_id, each.file->partition, each.file->path);
-  });
-  DataWriter writer(table, DeleteFileSuffix(since_ms), kDefaultExportFileBytes);
-  for (const auto& [file, positions] : rows) {
+Result<std::vector<ManifestEntry>> WriteDeleteFiles(const Table& table, const std::vector<DeletedRows>& rows) {
+  std::vector<ManifestEntry> written;
+  for (const auto& [file, positions, since_ms] : rows) {
+    DataWriter writer(table, DeleteFileSuffix(since_ms), kDefaultExportFileBytes);
     std::vector<std::int64_t> block;
     for (std::int64_t row = 0; row < file->stats.rows; ++row) {
       if (positions->Contains(Offset(row))) block.push_back(row);
@@ -59,10 +46,16 @@ Result<std::vector<ManifestEntry>> WriteDeleteFiles(const Table& table, std::vec
       LS_ASSIGN(RowBlock deletes, MakePositionDeletes(file->path, std::exchange(block, {})));
       LS_TRY(writer.Write(TablePartition{file->spec_id, file->partition}, std::move(deletes)));
     }
+    LS_TRY(writer.Close());
+    for (ManifestEntry& deletes : writer.files()) {
+      deletes.deletes = true;
+      // Some readers apply all positions to every data file within the bounds, so these must not be shortened.
+      ColumnStats& paths = deletes.stats.columns.front();
+      paths.lower = paths.upper = file->path;
+      written.push_back(std::move(deletes));
+    }
   }
-  LS_TRY(writer.Close());
-  for (ManifestEntry& file : writer.files()) file.deletes = true;
-  return std::move(writer.files());
+  return written;
 }
 
 Status AlignDeletes(const Table& table, SnapshotDraft& draft, const LiveRows* loaded) {
@@ -75,29 +68,40 @@ Status AlignDeletes(const Table& table, SnapshotDraft& draft, const LiveRows* lo
 
   std::erase_if(manifests, [&draft](const ManifestFile& each) { return draft.removed.contains(each.path); });
   manifests.insert(manifests.end(), draft.added.begin(), draft.added.end());
-  std::map<TablePartition, PartitionDeletes> partitions;
+  std::map<std::string, FileDeletes> by_path;
   std::vector<std::string> delete_manifests;
   for (const ManifestFile& manifest : manifests) {
     if (manifest.content != 0) delete_manifests.push_back(manifest.path);
     LS_ASSIGN(std::vector<ManifestEntry> files, live.Files(manifest));
     for (ManifestEntry& file : files) {
-      const std::int64_t deleted = file.deletes ? 0 : live.DeletedIn(file).Count();
-      if (!file.deletes && deleted == 0) continue;
-      PartitionDeletes& partition = partitions[{file.spec_id, file.partition}];
-      partition.surplus += file.deletes ? file.stats.rows : -deleted;
-      (file.deletes ? partition.deletes : partition.data).push_back(std::move(file));
+      if (file.deletes) {
+        FileDeletes& own = by_path[DataFileOf(file)];
+        own.listed += file.stats.rows;
+        own.files.push_back(std::move(file));
+      } else if (const std::int64_t deleted = live.DeletedIn(file).Count(); deleted > 0) {
+        FileDeletes& own = by_path[file.path];
+        own.deleted = deleted;
+        own.data = std::move(file);
+      }
     }
+  }
+  // Release 0.3.0 and other engines write delete files that are for several data files.
+  const bool rewrite_all = table.moved() || by_path.contains("");
+  const auto aligned = [](const auto& each) { return each.second.listed == each.second.deleted; };
+  if (!rewrite_all && delete_manifests.size() < kDeleteManifestsPerMerge && std::ranges::all_of(by_path, aligned)) {
+    return OkStatus();
   }
   std::vector<ManifestEntry> entries;
-  bool changed = delete_manifests.size() >= kDeleteFilesPerMerge;
-  for (auto& [key, partition] : partitions) {
-    if (table.moved() || partition.surplus != 0 || partition.deletes.size() >= kDeleteFilesPerMerge) {
-      changed = true;
-      LS_TRY(RewriteDeletes(table, live, partition, entries));
+  std::vector<DeletedRows> rows;
+  for (auto& [path, own] : by_path) {
+    if (rewrite_all || own.listed != own.deleted || own.files.size() >= kDeleteFilesPerMerge) {
+      for (ManifestEntry& file : own.files) file.status = ManifestEntry::State::kDeleted;
+      if (own.deleted > 0) rows.push_back({&own.data, &live.DeletedIn(own.data), live.DeletedSinceMs(own.data)});
     }
-    std::ranges::move(partition.deletes, std::back_inserter(entries));
+    std::ranges::move(own.files, std::back_inserter(entries));
   }
-  if (!changed && !table.moved()) return OkStatus();
+  LS_ASSIGN(std::vector<ManifestEntry> written, WriteDeleteFiles(table, rows));
+  std::ranges::move(written, std::back_inserter(entries));
   draft.removed.insert(delete_manifests.begin(), delete_manifests.end());
   return table.WriteManifests(std::move(entries), /*settled=*/false, draft);
 }

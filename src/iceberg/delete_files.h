@@ -9,22 +9,22 @@
 
 namespace lakestream::iceberg {
 
-/// A table's delete files are merged once a partition has this many.
-inline constexpr std::size_t kDeleteFilesPerMerge = 10;
+/// A table's delete files are merged once they have this many manifests.
+inline constexpr std::size_t kDeleteManifestsPerMerge = 10;
 
 struct DeletedRows {
   const ManifestEntry* file = nullptr;
   const OffsetSet* positions = nullptr;
+  std::int64_t since_ms = 0;  ///< None was deleted earlier.
 };
 
-/// Writes them for the table's next commit, in the partitions of their data files. `since_ms`: none was deleted
-/// earlier.
-Result<std::vector<ManifestEntry>> WriteDeleteFiles(const Table& table, std::vector<DeletedRows> rows,
-                                                    std::int64_t since_ms);
+/// Writes them for the table's next commit. Each delete file is for one data file, and is in its partition.
+Result<std::vector<ManifestEntry>> WriteDeleteFiles(const Table& table, const std::vector<DeletedRows>& rows);
 
 /// Completes a draft of an upsert table that removes or renames data files, so that each position delete belongs to a
-/// row, once. Engines count rows on that assumption. It also merges delete files. Does nothing to other tables, or
-/// beside equality deletes. `loaded`: the deletes of the current snapshot, or null.
+/// row, once. Engines count rows on that assumption. It also merges delete files, and splits those that are for
+/// several data files. Does nothing to other tables, or beside equality deletes.
+/// `loaded`: the deletes of the current snapshot, or null.
 Status AlignDeletes(const Table& table, SnapshotDraft& draft, const LiveRows* loaded = nullptr);
 
 }  // namespace lakestream::iceberg

@@ -174,7 +174,9 @@ Result<bool> MergeManifests(Table& table, std::int64_t file_bytes, bool thorough
     }));
   };
   const bool upsert = table.checkpoint().upsert.has_value();
-  if (!thorough && count(false) < kManifestsPerMerge && (!upsert || count(true) < kDeleteFilesPerMerge)) return false;
+  if (!thorough && count(false) < kManifestsPerMerge && (!upsert || count(true) < kDeleteManifestsPerMerge)) {
+    return false;
+  }
   LiveRows rows(table);
   if (upsert) LS_TRY(rows.LoadDeletes(all));
   // Equality deletes apply by sequence numbers, which a merge would mix.

@@ -124,8 +124,9 @@ Result<std::vector<ManifestEntry>> UpsertBatch::DeleteReplacedRows(const Table& 
   for (const ManifestEntry& file : added) LS_TRY(search(file));
   std::vector<DeletedRows> rows;
   rows.reserve(replaced.size());
-  for (const auto& [file, positions] : replaced) rows.push_back({&file, &positions});
-  return WriteDeleteFiles(table, std::move(rows), ToMillis(table.runtime().clock.Wall()));
+  const std::int64_t now_ms = ToMillis(table.runtime().clock.Wall());
+  for (const auto& [file, positions] : replaced) rows.push_back({&file, &positions, now_ms});
+  return WriteDeleteFiles(table, rows);
 }
 
 Result<std::int64_t> CountRepeatedKeys(const Table& table) {

@@ -12,10 +12,6 @@
 namespace lakestream {
 namespace {
 
-// From Iceberg's specification.
-constexpr int kDeletePathFieldId = 2'147'483'546;
-constexpr int kDeletePositionFieldId = 2'147'483'545;
-
 template <class Array>
 void FillKeys(const arrow::Array& column, std::vector<RowKey>& keys) {
   const auto& typed = static_cast<const Array&>(column);

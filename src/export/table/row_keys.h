@@ -24,6 +24,10 @@ inline constexpr int kRowKeyColumns[] = {0, 1, 3};
 /// The block has all columns of a record, or only those three. Errors: corrupt, if they have other types.
 Result<std::vector<RowKey>> ReadRowKeys(const RowBlock& block);
 
+// From Iceberg's specification.
+inline constexpr int kDeletePathFieldId = 2'147'483'546;
+inline constexpr int kDeletePositionFieldId = 2'147'483'545;
+
 /// Rows for a file of position deletes. Errors: resource_exhausted.
 Result<RowBlock> MakePositionDeletes(std::string_view file, std::span<const std::int64_t> rows);
 
