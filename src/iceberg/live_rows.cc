@@ -26,13 +26,14 @@ std::int64_t TimeOfDeleteFile(std::string_view path) {
   return since_ms;
 }
 
-}  // namespace
-
+/// For an upsert table without a topic that says otherwise.
 std::int64_t DefaultPurgeMs() {
   static const std::int64_t kMs =
       model::ConfigInteger(model::FindTopicConfig("lakestream.table.purge.ms")->default_value);
   return kMs;
 }
+
+}  // namespace
 
 Status LiveRows::LoadDeletes(const std::vector<ManifestFile>& manifests) {
   for (const ManifestFile& manifest : manifests) {

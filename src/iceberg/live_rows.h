@@ -14,9 +14,6 @@
 
 namespace lakestream::iceberg {
 
-/// For an upsert table without a topic that says otherwise.
-std::int64_t DefaultPurgeMs();
-
 /// The end of the name of a delete file, none of whose rows was deleted before this time.
 inline std::string DeleteFileSuffix(std::int64_t since_ms) { return "-d" + std::to_string(since_ms) + ".parquet"; }
 

@@ -278,6 +278,8 @@ Status Table::WriteManifests(std::vector<ManifestEntry> entries, bool settled, S
     if (entry.status != ManifestEntry::State::kExisting) entry.snapshot_id = draft.id;
     if (entry.status == ManifestEntry::State::kAdded) draft.added_bytes += entry.stats.bytes;
     if (entry.status == ManifestEntry::State::kDeleted) draft.removed_bytes += entry.stats.bytes;
+    // Bounds are values of rows, which may be the reason for the removal.
+    if (entry.status == ManifestEntry::State::kDeleted && !entry.deletes) entry.stats.columns.clear();
     by_kind[{entry.spec_id, entry.deletes}].push_back(std::move(entry));
   }
   for (const auto& [kind, own] : by_kind) {

@@ -85,6 +85,29 @@ Status Sweep(const Table& table) {
   return Wait(table.files().Delete(std::move(garbage)));
 }
 
+/// The entry of a removed file has its partition values, and from release 0.3.0 also its bounds. Only the snapshot that
+/// removes the file needs the entry, but an idle table or a sealed manifest would keep it.
+Status ForgetRemovedFiles(Table& table) {
+  LS_ASSIGN(const std::vector<ManifestFile> manifests, Wait(table.CurrentManifests()));
+  SnapshotDraft draft = table.NewSnapshot(/*replaces=*/true);
+  for (const ManifestFile& manifest : manifests) {
+    if (manifest.deleted_files == 0 || !CommitOfFile(manifest.path)) continue;
+    std::vector<ManifestEntry> kept;
+    bool has_values = false;
+    LS_TRY(table.ReadManifest(manifest, [&](ManifestEntry entry) {
+      if (std::exchange(entry.status, EntryState::kExisting) != EntryState::kDeleted) {
+        kept.push_back(std::move(entry));
+      } else if (!entry.partition.empty() || (!entry.deletes && !entry.stats.columns.empty())) {
+        has_values = true;
+      }
+    }));
+    if (!has_values) continue;
+    LS_TRY(table.WriteManifests(std::move(kept), !IsOpenManifest(manifest), draft));
+    draft.removed.insert(manifest.path);
+  }
+  return draft.removed.empty() ? OkStatus() : Wait(table.Commit(draft, table.checkpoint()));
+}
+
 std::int64_t OldestSnapshot(const Table& table) {
   const std::vector<JsonValue>& snapshots = table.metadata().snapshots();
   const auto sequence = [](const JsonValue& snapshot) { return Member(snapshot, "sequence-number").integer; };
@@ -183,7 +206,9 @@ Result<bool> TableUpkeep::Run(Table& table, bool thorough) {
       LS_ASSIGN(const bool more, Expire(table));
       more_ |= more;
     }
-    return merged.status();
+    LS_TRY(merged.status());
+    const bool purges = (thorough || expires) && table.exists() && table.checkpoint().upsert;
+    return purges ? ForgetRemovedFiles(table) : OkStatus();
   };
   const Status status = run();
   if (status.ok()) return more_;

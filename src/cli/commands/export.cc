@@ -27,10 +27,11 @@
 #include "export/exporter.h"
 #include "format/json.h"
 #include "iceberg/file_catalog.h"
-#include "iceberg/live_rows.h"
 #include "iceberg/rest_catalog.h"
 #include "iceberg/table_target.h"
 #include "iceberg/upkeep.h"
+#include "model/table_config.h"
+#include "runtime/wait.h"
 #include "schema/store/registry_reader.h"
 
 namespace lakestream {
@@ -66,7 +67,7 @@ class ExportCommand {
     options.accept_outdated_rows = options_.accept_outdated_rows;
     Exporter exporter(environment_.runtime(), environment_.catalog(), *target_, std::move(options));
     for (bool first = true;; first = false) {
-      const Status status = exporter.ExportAvailable();
+      const Status status = ExportRound(exporter);
       const ExportTotals totals = exporter.TakeTotals();
       Report(totals, first && status.ok());
       if (totals.late_header_ms) {
@@ -133,11 +134,31 @@ class ExportCommand {
                                     files);
   }
 
+  /// Gives an upsert table the stream's present configs for purging deleted rows.
+  Status ExportRound(Exporter& exporter) {
+    if (table_ == nullptr) return exporter.ExportAvailable();
+    Result<StreamMetadata> stream = environment_.catalog().LoadStream(options_.stream).Get();
+    // The exporter reports a dropped stream.
+    if (stream.status().code() == StatusCode::kNotFound) return exporter.ExportAvailable();
+    LS_TRY(stream.status());
+    // The configs also count while the stream asks gateways for no table.
+    stream->properties["lakestream.table"] = "binary";
+    stream->properties["lakestream.table.write"] = "upsert";
+    const model::TableConfig config = *model::ParseTableConfig(stream->properties);
+    const auto configure = [&] {
+      if (!table_->exists() || !table_->checkpoint().upsert) return;
+      table_->set_retention({std::nullopt, config.snapshot_age_ms, config.purge_ms});
+    };
+    // Commits expire snapshots too.
+    if (config.snapshot_age_ms && !table_->exists()) LS_TRY(Wait(table_->Refresh()));
+    configure();
+    LS_TRY(exporter.ExportAvailable());
+    configure();
+    return OkStatus();
+  }
+
   /// The rows are committed whatever happens here, so a failure is only a warning.
   void MaintainTable(bool thorough) {
-    if (table_->exists() && table_->checkpoint().upsert) {
-      table_->set_retention({std::nullopt, std::nullopt, iceberg::DefaultPurgeMs()});
-    }
     for (bool more = true; more && signals_.received() == 0; thorough = false) {
       const Result<bool> done = upkeep_.Run(*table_, thorough);
       if (!done.ok()) environment_.Warn("cannot tidy the table: " + done.status().ToString());
