@@ -111,6 +111,8 @@ def holds_text(kind, cell, text):
     said, held = decimal.Decimal(text), decimal.Decimal(str(cell))
     if said.is_nan():
         return math.isnan(cell)
+    if said != held and isinstance(cell, float):
+        held = decimal.Decimal(f"{cell:.17g}")
     same_integer = not re.fullmatch(r"\s*-?[0-9]+\s*", text) or said == decimal.Decimal(cell)
     return said == held and said.is_signed() == held.is_signed() and same_integer
 

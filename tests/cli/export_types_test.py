@@ -75,7 +75,7 @@ class ExportNumbers(ExportCellsTestCase):
     def test_numbers_that_no_double_holds_make_a_decimal(self):
         self.create(b'{"n":1.5,"x":0.1}\n{"n":10000000001922601,"x":-0}\n')
         self.export("--value", "json")
-        self.append(b'{"x":10000000001922601}\n{"x":0.10000000000000001}\n{"x":1,"x":2}\n{"n":1e-12}\n')
+        self.append(b'{"x":10000000001922601}\n{"x":0.100000000000000001}\n{"x":1,"x":2}\n{"n":1e-12}\n')
         self.export()
         columns, rows = self.parsed()
         self.assertEqual(columns, [("n", "decimal128(38, 11)"), ("x", "double")])

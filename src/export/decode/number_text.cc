@@ -104,6 +104,18 @@ bool IsShortestDouble(std::uint64_t digits, std::size_t scale, double* out) {
   return 2 * shorter < -step && 2 * (shorter + 10 * last_digit) > step;
 }
 
+/// Whether a positive `value` has these significant digits in its shortest text, or in that with `precision`.
+template <class... Precision>
+bool HasDigits(double value, std::string_view digits, Precision... precision) {
+  std::array<char, 32> text;  // d.ddde+dd
+  char* first = text.data();
+  char* last = std::to_chars(first, first + text.size(), value, std::chars_format::scientific, precision...).ptr;
+  if (first[1] == '.') *++first = text[0];
+  last = std::find(first, last, 'e');
+  while (last[-1] == '0') --last;
+  return std::string_view(first, last) == digits;
+}
+
 /// The general case of NumberToDouble, without the sign.
 Fit DigitsToDouble(const SignificantDigits& digits, double* out) {
   *out = 0;
@@ -118,14 +130,9 @@ Fit DigitsToDouble(const SignificantDigits& digits, double* out) {
   const char* const end = std::to_chars(text.data() + size + 1, text.data() + text.size(), exponent).ptr;
   if (std::from_chars(text.data(), end, *out).ec != std::errc() || *out == 0) return Fit::kNone;
   if (digits.size() <= kSafeDoubleDigits && std::isnormal(*out)) return Fit::kExact;
-
-  std::array<char, 32> shortest;  // d.ddde+dd
-  char* const last =
-      std::to_chars(shortest.data(), shortest.data() + shortest.size(), *out, std::chars_format::scientific).ptr;
-  char* first = shortest.data();
-  if (first[1] == '.') *++first = shortest[0];
-  const std::string_view printed(first, static_cast<std::size_t>(last - first));
-  return printed.starts_with(std::string_view(text.data(), size + 1)) ? Fit::kExact : Fit::kApproximate;
+  const std::string_view written(text.data(), size);
+  const bool printed = HasDigits(*out, written) || HasDigits(*out, written, int{kMaxDoubleDigits} - 1);
+  return printed ? Fit::kExact : Fit::kApproximate;
 }
 
 }  // namespace

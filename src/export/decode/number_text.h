@@ -28,8 +28,8 @@ struct NumberText {
 /// Returns false unless all of `text` is one number. `mark` is the decimal point or comma.
 bool ParseNumberText(std::string_view text, char mark, NumberText* number);
 
-/// Exact if the shortest text that identifies the double has the number's value, as for 0.1. An integer beyond 2^53
-/// does not fit at all, since it is probably an ID.
+/// Exact if the number is the double's shortest text, as 0.1 is, or its text with 17 digits, as 0.10000000000000001 is.
+/// An integer beyond 2^53 does not fit at all, since it is probably an ID.
 Fit NumberToDouble(const NumberText& number, double* out);
 
 /// The number times 10^scale, rounded toward zero. Nothing fits that needs more than `max_digits` (at most 38), and

@@ -27,7 +27,7 @@ std::string WithoutTrailingZeros(std::string text) {
 }
 
 // The arithmetic shortcuts against the C library's reading and the C++ library's printing.
-TEST(NumberToDouble, IsExactOnlyForTheShortestTextOfADouble) {
+TEST(NumberToDouble, IsExactOnlyForTheShortestTextOfADoubleOrThatWith17Digits) {
   std::uint64_t state = 1;
   const auto next = [&state] { return (state = state * 6364136223846793005U + 1442695040888963407U) >> 12; };
   int exact = 0;
@@ -39,13 +39,14 @@ TEST(NumberToDouble, IsExactOnlyForTheShortestTextOfADouble) {
     std::string text = Print(near, 14 + static_cast<int>((next() >> 20) % 4));
     if (round % 3 == 0) text[text.find('e') - 1] = static_cast<char>('0' + (next() >> 20) % 10);
     const double expected = std::strtod(text.c_str(), nullptr);
-    const bool shortest = Print(expected) == WithoutTrailingZeros(text);
+    const std::string digits = WithoutTrailingZeros(text);
+    const bool printed = digits == Print(expected) || digits == WithoutTrailingZeros(Print(expected, 16));
     NumberText number;
     double value = 0;
     ASSERT_TRUE(ParseNumberText(text, '.', &number)) << text;
-    ASSERT_TRUE(NumberToDouble(number, &value) == (shortest ? Fit::kExact : Fit::kApproximate)) << text;
+    ASSERT_TRUE(NumberToDouble(number, &value) == (printed ? Fit::kExact : Fit::kApproximate)) << text;
     ASSERT_EQ(value, expected) << text;
-    exact += shortest ? 1 : 0;
+    exact += printed ? 1 : 0;
   }
   EXPECT_GT(exact, kRounds / 4);
   EXPECT_LT(exact, 3 * kRounds / 4);
