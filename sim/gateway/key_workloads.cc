@@ -122,7 +122,10 @@ class Writer {
       const std::string text = client_.world().plan().table_widens ? WideningValue(std::ssize(written_)) : "v";
       const std::optional<std::string_view> value =
           record.tombstone ? std::nullopt : std::optional<std::string_view>(text);
-      LS_INVARIANT(builder.Append(std::ssize(written_), std::to_string(record.key), value).ok(), "it fits");
+      // An upsert table stops at a key that is in several partitions.
+      const std::string key = client_.world().plan().table_upserts ? fmt::format("{}/{}", partition_, record.key)
+                                                                   : std::to_string(record.key);
+      LS_INVARIANT(builder.Append(std::ssize(written_), key, value).ok(), "it fits");
       pending_.push_back(written_.size());
       written_.emplace_back(record).open = id_.has_value();
     }

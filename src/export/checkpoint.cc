@@ -219,6 +219,8 @@ std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint) {
   if (checkpoint.upsert) {
     json.Add("upsert_complete_ms", JsonValue::Int(checkpoint.upsert->complete_ms));
     AddStrings("key_schemas", checkpoint.upsert->key_schemas, json);
+    AddStrings("key_forms", checkpoint.upsert->key_forms, json);
+    if (checkpoint.upsert->moved_keys) json.Add("moved_keys", JsonValue::Bool(true));
   }
   if (checkpoint.restore) json.Add("restore", JsonValue::String(*checkpoint.restore));
   JsonValue partitions = JsonValue::Array();
@@ -251,6 +253,8 @@ Result<ExportCheckpoint> DecodeExportCheckpoint(std::string_view text, std::stri
   if (complete_ms) {
     checkpoint.upsert = UpsertState{{}, *complete_ms};
     LS_TRY(TakeStrings(fields, "key_schemas", checkpoint.upsert->key_schemas));
+    LS_TRY(TakeStrings(fields, "key_forms", checkpoint.upsert->key_forms));
+    LS_ASSIGN(checkpoint.upsert->moved_keys, fields.TakeOptionalBool("moved_keys", false));
   }
   LS_ASSIGN(const std::vector<JsonValue> partitions, fields.TakeArray("partitions"));
   if (partitions.empty()) return fields.Fail("the checkpoint has no partitions", "partitions");

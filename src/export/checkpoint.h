@@ -32,6 +32,9 @@ struct UpsertState {
   std::vector<std::string> key_schemas;
   /// Every record that was stable at this time is in the table, unless it is older than the table.
   std::int64_t complete_ms = 0;
+  /// As KeyFindings::forms. Empty before the first key, and after a commit of release 0.3.0.
+  std::vector<std::string> key_forms = {};
+  bool moved_keys = false;  ///< A key may have a row in several partitions, which no longer stops the table.
 };
 
 /// The state of an export after one of its files. ADR 0009 gives the encoding.

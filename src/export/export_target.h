@@ -1,8 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 
 #include "export/checkpoint.h"
 #include "export/table/table_writer.h"
@@ -17,6 +20,17 @@ struct ExportState {
   std::int64_t commits = 0;
   std::optional<ExportCheckpoint> checkpoint;  ///< None if the destination is empty.
 };
+
+/// What could give one of an upsert table's keys a second row.
+struct KeyFindings {
+  static constexpr std::size_t kMaxForms = 32;
+
+  bool moved = false;           ///< A key is in several partitions.
+  std::set<std::string> forms;  ///< A hash of each schema that is embedded in a key, and "plain" for other keys.
+};
+
+/// `earlier` is what the table had without its checkpoint saying so, and `added` is what a batch brings.
+using KeyCheck = std::function<Status(const KeyFindings& earlier, const KeyFindings& added)>;
 
 /// The rows of one commit while they are written. Nothing is visible before Commit, and destroying a batch abandons it.
 class ExportBatch {
@@ -34,6 +48,8 @@ class ExportBatch {
   virtual bool full() const = 0;
   /// False if such a block belongs in a new batch.
   virtual bool Accepts(bool oversized) const = 0;
+  /// An upsert table requires it between the last Append and Commit. Errors: as Append; those of `check`.
+  virtual Status CheckKeys(const KeyCheck& /*check*/) { return OkStatus(); }
   /// Publishes the rows and the checkpoint after them in one atomic step. `missing` counts the offsets of its gap.
   /// Errors: already_exists, if the export is no longer where the batch started; indeterminate; those of the store.
   /// Requires: Append was called, if only with an empty block.

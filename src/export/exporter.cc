@@ -95,7 +95,8 @@ Status Exporter::TryExport() {
     restore_ = std::move(restore);
   }
   checkpoint.restore = restore_;
-  if (state_->checkpoint) LS_TRY(totals_.stopped = guard_.CheckPartitions(*state_->checkpoint));
+  if (state_->checkpoint) LS_TRY(totals_.stopped = guard_.CheckPartitions(*state_->checkpoint, checkpoint));
+  if (state_->commits == key_check_commits_) LS_TRY(totals_.stopped = key_check_);
   if (!state_->checkpoint) {
     if (options_.upsert.value_or(false)) checkpoint.upsert = UpsertState{{}, began_ms};
     if (target_.evolves()) LS_TRY(NoteWhereLogsBegin(stream.logs, checkpoint));
@@ -320,6 +321,7 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
     if (target_.evolves()) checkpoint.parse_errors += counts.parse_errors;
     const std::int64_t lost = guard_.MayMissTombstones(checkpoint, NowMs()) ? overtaken - overtaken_before : 0;
     guard_.NoteProgress(ranges, checkpoint);
+    if (checkpoint.upsert) LS_TRY(CheckKeys(*batch, *checkpoint.upsert));
     LS_TRY(Commit(*batch, checkpoint, counts, trimmed - trimmed_before, lost));
     totals_.superseded += superseded - superseded_before;
   }
@@ -334,6 +336,14 @@ Result<bool> Exporter::WriteWithSchema(Binding binding, HeaderScreen& screen, Ex
   return true;
 }
 
+Status Exporter::CheckKeys(ExportBatch& batch, UpsertState& upsert) {
+  return batch.CheckKeys([&](const KeyFindings& earlier, const KeyFindings& added) {
+    key_check_commits_ = state_->commits;
+    key_check_ = guard_.CheckKeys(earlier, added, upsert);
+    return totals_.stopped = key_check_;
+  });
+}
+
 Status Exporter::Commit(ExportBatch& batch, ExportCheckpoint checkpoint, const RowCounts& counts, std::int64_t trimmed,
                         std::int64_t overtaken) {
   LS_TRY(CompleteAppendTimes(catalog_, this->checkpoint(), checkpoint.partitions));
@@ -343,6 +353,9 @@ Status Exporter::Commit(ExportBatch& batch, ExportCheckpoint checkpoint, const R
   const std::int64_t missing = trimmed + (target_.evolves() ? overtaken : 0);
   LS_ASSIGN(const ExportBatch::Written written, batch.Commit(checkpoint, missing));
   if (!state_->checkpoint) totals_.created_schema = checkpoint.schema;
+  if (!state_->checkpoint || RepeatedKeysWarning(*state_->checkpoint).ok()) {
+    totals_.warning = RepeatedKeysWarning(checkpoint);
+  }
   state_ = ExportState{state_->commits + 1, std::move(checkpoint)};
   state_->checkpoint->schema.writers = nullptr;
   state_->checkpoint->schema.key_writers = nullptr;

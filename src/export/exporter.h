@@ -62,6 +62,7 @@ struct ExportTotals {
   std::int64_t missing = 0;
   std::int64_t removed_rows = 0;  ///< Rows of an upsert table that were replaced or deleted.
   Status stopped;                 ///< The error of UpsertGuard.
+  Status warning;                 ///< RepeatedKeysWarning, if a commit has brought it about.
   /// The timestamp of a CSV header line with other columns that was found only after later rows had been committed.
   std::optional<std::int64_t> late_header_ms;
   bool awaits_data = false;  ///< Nothing was written, because the stream's records give no columns yet.
@@ -106,6 +107,7 @@ class Exporter {
   /// Returns true if it stopped before a record that needs other columns, and gave them to the checkpoint.
   Result<bool> WriteWithSchema(Binding binding, HeaderScreen& screen, ExportCheckpoint& checkpoint,
                                const std::vector<LogRange>& ranges);
+  Status CheckKeys(ExportBatch& batch, UpsertState& upsert);
   Status Commit(ExportBatch& batch, ExportCheckpoint checkpoint, const RowCounts& counts, std::int64_t trimmed,
                 std::int64_t overtaken);
   std::int64_t NowMs() const { return ToMillis(runtime_.clock.Wall()); }
@@ -120,6 +122,9 @@ class Exporter {
   std::optional<ExportState> state_;    // empty if it must be loaded
   std::optional<std::string> restore_;  // the last restore's ID, once `state_` was checked against the logs
   UpsertGuard guard_;
+  // The result of the last check of keys, and the commit before it. Repeating it takes a batch and a scan of the table.
+  Status key_check_;
+  std::int64_t key_check_commits_ = 0;
   ExportTotals totals_;
 };
 

@@ -8,6 +8,20 @@
 #include "model/cleaning.h"
 
 namespace lakestream {
+namespace {
+
+constexpr std::string_view kRemedyForGaps = "create it again";
+// A new table of the same topic would meet the same keys.
+constexpr std::string_view kRemedyForKeys = "write the current rows to a new topic";
+
+}  // namespace
+
+Status RepeatedKeysWarning(const ExportCheckpoint& checkpoint) {
+  const std::optional<UpsertState>& state = checkpoint.upsert;
+  if (!state || (!state->moved_keys && state->key_forms.size() < 2 && state->key_schemas.size() < 2)) return OkStatus();
+  return PreconditionFailed(std::string("the upsert table may have several rows for a key, one for each ") +
+                            (state->moved_keys ? "partition" : "schema of the key"));
+}
 
 Status ConfirmTableKind(std::optional<bool> upsert, const ExportCheckpoint& checkpoint) {
   if (upsert.value_or(checkpoint.upsert.has_value()) == checkpoint.upsert.has_value()) return OkStatus();
@@ -23,16 +37,35 @@ UpsertGuard::UpsertGuard(const StreamMetadata& stream, std::int64_t began_ms, bo
       began_ms_(began_ms),
       accepts_(accepts) {}
 
-Status UpsertGuard::Stop(std::string_view reason) const {
+Status UpsertGuard::Stop(std::string_view reason, std::string_view remedy) const {
   if (accepts_) return OkStatus();
-  return PreconditionFailed("the upsert table has stopped, because " + std::string(reason) +
-                            "; create it again, or accept outdated rows with \"lakestream table resume\" or an "
+  return PreconditionFailed("the upsert table has stopped, because " + std::string(reason) + "; " +
+                            std::string(remedy) +
+                            ", or accept outdated rows with \"lakestream table resume\" or an "
                             "export's --accept-outdated-rows");
 }
 
-Status UpsertGuard::CheckPartitions(const ExportCheckpoint& checkpoint) const {
-  if (!checkpoint.upsert || checkpoint.partitions.size() >= partitions_) return OkStatus();
-  return Stop("the topic has gained partitions, to which keys may have moved");
+Status UpsertGuard::CheckPartitions(const ExportCheckpoint& last, ExportCheckpoint& next) const {
+  if (!next.upsert || last.partitions.size() >= partitions_) return OkStatus();
+  LS_TRY(Stop("the topic has gained partitions, to which keys may have moved", kRemedyForKeys));
+  next.upsert->moved_keys = true;
+  return OkStatus();
+}
+
+Status UpsertGuard::CheckKeys(const KeyFindings& earlier, const KeyFindings& added, UpsertState& state) const {
+  state.moved_keys |= earlier.moved;
+  if (added.moved && !state.moved_keys) {
+    LS_TRY(Stop("a key has records in several partitions, which have no common order", kRemedyForKeys));
+    state.moved_keys = true;
+  }
+  std::vector<std::string>& known = state.key_forms;
+  if (known.empty()) known.assign(earlier.forms.begin(), earlier.forms.end());
+  for (const std::string& form : added.forms) {
+    if (known.size() >= KeyFindings::kMaxForms || std::ranges::count(known, form) > 0) continue;
+    if (!known.empty()) LS_TRY(Stop("keys have another embedded schema, which changes their bytes", kRemedyForKeys));
+    known.push_back(form);
+  }
+  return OkStatus();
 }
 
 bool UpsertGuard::MayMissTombstones(const ExportCheckpoint& checkpoint, std::int64_t now_ms) const {
@@ -42,15 +75,15 @@ bool UpsertGuard::MayMissTombstones(const ExportCheckpoint& checkpoint, std::int
 Status UpsertGuard::CheckBlock(const BlockReader::Block& block, std::int64_t now_ms,
                                ExportCheckpoint& checkpoint) const {
   if (!checkpoint.upsert) return OkStatus();
-  if (block.trimmed > 0) LS_TRY(Stop("records were deleted before it had read them"));
+  if (block.trimmed > 0) LS_TRY(Stop("records were deleted before it had read them", kRemedyForGaps));
   if (block.overtaken > 0 && MayMissTombstones(checkpoint, now_ms)) {
-    LS_TRY(Stop("compaction by key may have removed tombstones before it had read them"));
+    LS_TRY(Stop("compaction by key may have removed tombstones before it had read them", kRemedyForGaps));
   }
   std::vector<std::string>& known = checkpoint.upsert->key_schemas;
   for (const std::string& prefix : block.key_schemas) {
     std::string name = Base64Encode(AsBytes(prefix));
     if (std::ranges::count(known, name) > 0) continue;
-    if (!known.empty()) LS_TRY(Stop("keys have another schema, which changes their bytes"));
+    if (!known.empty()) LS_TRY(Stop("keys have another schema, which changes their bytes", kRemedyForKeys));
     known.push_back(std::move(name));
   }
   return OkStatus();

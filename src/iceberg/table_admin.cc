@@ -109,8 +109,13 @@ bool HasUncountedColumn(const std::vector<TableColumn>& columns) {
 }  // namespace
 
 Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& catalog, const TableRecord& record) {
-  LS_ASSIGN(const std::unique_ptr<Table> table, LoadTable(tables, record));
+  Result<std::unique_ptr<Table>> loaded = LoadTable(tables, record);
+  if (!loaded.ok() && IsExpectedOf(record, loaded.status()) && !record.stopped.empty()) {
+    return PreconditionFailed(record.stopped);
+  }
+  LS_ASSIGN(const std::unique_ptr<Table> table, std::move(loaded));
   TableSummary summary;
+  summary.warning = RepeatedKeysWarning(table->checkpoint());
   summary.location = table->files().location();
   summary.missing_records = NumberIn(table->metadata().properties(), kMissingProperty).value_or(0);
   summary.upsert = table->checkpoint().upsert.has_value();

@@ -26,10 +26,12 @@ struct TableSummary {
   std::optional<std::int64_t> lag;   ///< In offsets. None if the topic was deleted, or the table has diverged.
   Status divergence;                 ///< Why the table no longer is a copy of its topic, with the remedy.
   Status conflict;                   ///< Why the topic's configs or records stop the table, with the remedy.
+  Status warning;                    ///< Why a key of an upsert table may have several rows.
   bool rebuild_may_help = false;     ///< It has many parse errors, and columns that only a rebuild makes text.
 };
 
-/// Errors: not_found, if the table is missing; those of loading it, and of reading its topic.
+/// Errors: not_found, if the table is missing; precondition_failed, if it stopped before it was created;
+/// those of loading it, and of reading its topic.
 Result<TableSummary> SummarizeTable(TopicTables& tables, const StreamCatalog& catalog, const TableRecord& record);
 
 /// Whether an error of SummarizeTable is normal, because the table is not created yet or is being dropped.

@@ -55,36 +55,70 @@ class TableBatch final : public ExportBatch {
   bool full() const override { return (writer_ && writer_->full()) || (upserts_ && upserts_->full()); }
   bool Accepts(bool /*oversized*/) const override { return true; }
 
-  Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t missing) override {
-    LS_INVARIANT(!fields_.empty(), "a batch has its columns from a block before it is committed");
-    LS_TRY(Prepare());
-    LS_ASSIGN(std::vector<ManifestEntry> written, writer_->Finish());
-    SnapshotDraft draft = table_.NewSnapshot(/*replaces=*/false);
-    draft.missing_records = missing;
-    const std::int64_t files = std::ssize(written);
-    LS_ASSIGN(const std::int64_t removed_rows, upserts_ ? DeleteReplacedRows(written, draft) : std::int64_t{0});
-    LS_TRY(table_.WriteManifests(std::move(written), /*settled=*/false, draft));
-    LS_TRY(CheckUnchanged());
-    LS_TRY(Wait(table_.Commit(draft, checkpoint)));
-    return Written{files, draft.added_bytes, removed_rows};
-  }
-
- private:
-  /// Returns their number.
-  Result<std::int64_t> DeleteReplacedRows(const std::vector<ManifestEntry>& written, SnapshotDraft& draft) {
-    draft.upserts = true;
-    Result<std::vector<ManifestEntry>> deletes = upserts_->DeleteReplacedRows(table_, written);
-    if (deletes.status().code() == StatusCode::kNotFound) {
+  Status CheckKeys(const KeyCheck& check) override {
+    LS_INVARIANT(upserts_.has_value(), "only an upsert table compares keys");
+    LS_TRY(FinishFiles());
+    const Result<KeyFindings> earlier = ScanKeys();
+    if (earlier.status().code() == StatusCode::kNotFound) {
       // Another writer may have replaced the file, and expired its snapshots.
       const std::string version = table_.metadata().file;
       LS_TRY(Wait(table_.Refresh()));
       if (!table_.exists() || table_.metadata().file != version)
         return AlreadyExists("another writer has committed to the table");
     }
-    LS_TRY(deletes.status());
+    LS_TRY(earlier.status());
+    LS_TRY(CheckUnchanged());
+    Status checked = check(*earlier, upserts_->findings());
+    keys_checked_ = checked.ok();
+    if (!checked.ok()) (void)DiscardFiles();
+    return checked;
+  }
+
+  Result<Written> Commit(const ExportCheckpoint& checkpoint, std::int64_t missing) override {
+    LS_INVARIANT(!upserts_ || keys_checked_, "the check of keys finds the rows to delete");
+    if (!upserts_) LS_TRY(FinishFiles());
+    SnapshotDraft draft = table_.NewSnapshot(/*replaces=*/false);
+    draft.missing_records = missing;
+    const std::int64_t files = std::ssize(written_);
+    LS_ASSIGN(const std::int64_t removed_rows, upserts_ ? DeleteReplacedRows(draft) : std::int64_t{0});
+    LS_TRY(table_.WriteManifests(std::move(written_), /*settled=*/false, draft));
+    LS_TRY(CheckUnchanged());
+    LS_TRY(Wait(table_.Commit(draft, checkpoint)));
+    return Written{files, draft.added_bytes, removed_rows};
+  }
+
+ private:
+  Status FinishFiles() {
+    LS_INVARIANT(!fields_.empty(), "a batch has its columns from a block before it is committed");
+    LS_TRY(Prepare());
+    LS_ASSIGN(written_, writer_->Finish());
+    return OkStatus();
+  }
+
+  /// The sweep would take them only after another commit, which a stopped table does not make.
+  Status DiscardFiles() const {
+    if (!MayDeleteFiles(table_.files(), table_.metadata().properties())) return OkStatus();
+    std::vector<std::string> names;
+    for (const ManifestEntry& file : written_) {
+      LS_ASSIGN(names.emplace_back(), table_.NameOf(file.path));
+    }
+    return Wait(table_.files().Delete(std::move(names)));
+  }
+
+  /// Returns what the checkpoint does not say about the table's earlier keys.
+  Result<KeyFindings> ScanKeys() {
+    LS_TRY(upserts_->FindReplacedRows(table_, written_));
+    if (!start_.upsert->key_forms.empty() || upserts_->findings().forms.empty()) return KeyFindings();
+    return SurveyKeys(table_);
+  }
+
+  /// Returns their number.
+  Result<std::int64_t> DeleteReplacedRows(SnapshotDraft& draft) {
+    draft.upserts = true;
+    LS_ASSIGN(std::vector<ManifestEntry> deletes, upserts_->DeleteReplacedRows(table_));
     std::int64_t rows = 0;
-    for (const ManifestEntry& file : *deletes) rows += file.stats.rows;
-    LS_TRY(table_.WriteManifests(*std::move(deletes), /*settled=*/false, draft));
+    for (const ManifestEntry& file : deletes) rows += file.stats.rows;
+    LS_TRY(table_.WriteManifests(std::move(deletes), /*settled=*/false, draft));
     return rows;
   }
 
@@ -137,7 +171,9 @@ class TableBatch final : public ExportBatch {
   const ExportCheckpoint start_;
   std::vector<TableField> fields_;
   std::unique_ptr<PartitionWriter> writer_;
+  std::vector<ManifestEntry> written_;
   std::optional<UpsertBatch> upserts_;
+  bool keys_checked_ = false;
 };
 
 void AdoptFieldTypes(const JsonValue& parent, const std::vector<TableColumn>& known, std::vector<TableColumn>& columns);

@@ -186,6 +186,7 @@ class ExportCommand {
       environment_.Warn(fmt::format("{} did not parse; see the columns raw_value and parse_error. The first is at {}",
                                     Counted(totals.counts.parse_errors, "record"), totals.counts.first_error));
     }
+    if (!totals.warning.ok()) environment_.Warn(std::string(totals.warning.message()));
     if (totals.awaits_data) {
       environment_.Warn(
           "nothing is exported yet: the records have no fields, or are only a CSV header line (see --columns)");

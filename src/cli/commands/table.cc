@@ -31,6 +31,7 @@ JsonValue DescribeTable(const iceberg::TableRecord& record, const Result<iceberg
     return summary.ok() ? JsonValue::Int((*summary).*number) : JsonValue::Null();
   };
   std::string_view state = iceberg::TableStateName(record.state);
+  if (record.state == iceberg::TableRecord::State::kNew && !record.stopped.empty()) state = "stopped";
   if (summary.ok() && record.state != iceberg::TableRecord::State::kDropping) {
     if (!summary->conflict.ok()) state = "stopped";
     if (!summary->divergence.ok()) state = "diverged";
@@ -56,6 +57,7 @@ Status PrintTables(Environment& environment, const TableListOptions& options) {
     const Result<iceberg::TableSummary> summary = iceberg::SummarizeTable(tables, environment.catalog(), record);
     Status problem = summary.status();
     if (summary.ok()) problem = summary->divergence.ok() ? summary->conflict : summary->divergence;
+    if (problem.ok()) problem = summary->warning;
     if (!problem.ok() && !iceberg::IsExpectedOf(record, problem)) {
       environment.Warn(std::string(problem.With("table", record.name).message()));
     }
@@ -152,8 +154,8 @@ void DefineTable(Command& root) {
 
   Command& resume = table.Subcommand("resume", "Let a stopped upsert table continue, with outdated rows");
   resume.Details(
-      "A key whose update or tombstone the table has missed keeps its old row until its next record. To avoid that, "
-      "drop the table and create it again.");
+      "A key whose update or tombstone the table has missed keeps its old row until its next record. A key that has "
+      "changed its partition or its schema keeps a row for each. \"table list\" says how to avoid that.");
   resume.Examples("  lakestream table resume customers\n");
   resume.Text("NAME", &resume.Runs(RunTableResume).name, "The name shown by \"table list\"").Required();
   resume.CommonFlags();
