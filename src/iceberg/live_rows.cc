@@ -36,6 +36,13 @@ std::int64_t DefaultPurgeMs() {
 }  // namespace
 
 Status LiveRows::LoadDeletes(const std::vector<ManifestFile>& manifests) {
+  // An upsert table needs its deletes for every commit, and also to get rid of them, so it may have one for each row.
+  // Bitmaps then take about a bit for each row.
+  max_position_bytes_ = kMaxPositionBytes;
+  for (const ManifestFile& manifest : manifests) {
+    if (manifest.content != 0 || !table_.checkpoint().upsert) continue;
+    max_position_bytes_ += kBytesPerPosition * static_cast<std::size_t>(manifest.added_rows + manifest.existing_rows);
+  }
   for (const ManifestFile& manifest : manifests) {
     if (manifest.content == 0) continue;
     LS_ASSIGN(const std::vector<ManifestEntry> files, Files(manifest));
@@ -63,7 +70,7 @@ Status LiveRows::LoadPositions(const ManifestEntry& file) {
   LS_ASSIGN(const std::unique_ptr<TableFileStream> stream, Open(file));
   return stream->Read([&](const RowBlock& block) -> Status {
     LS_TRY(ReadPositionDeletes(block, add));
-    if (position_bytes_ <= kMaxPositionBytes) return OkStatus();
+    if (position_bytes_ <= max_position_bytes_) return OkStatus();
     return Unimplemented("the table has more than 130 million position deletes; compact it with your engine");
   });
 }

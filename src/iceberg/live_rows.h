@@ -55,6 +55,7 @@ class LiveRows {
   std::set<int> compared_fields_;
   std::map<std::string, Deletes, std::less<>> positions_;  // by data file
   std::size_t position_bytes_ = 0;
+  std::size_t max_position_bytes_ = 0;
 };
 
 }  // namespace lakestream::iceberg
