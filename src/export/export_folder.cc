@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "export/export_file.h"
+#include "objstore/iterator.h"
 #include "parquet/thrift_reader.h"
 #include "runtime/wait.h"
 
@@ -40,32 +41,24 @@ struct NumberedFile {
 /// The file with the highest number whose name sorts after `start_after`; number -1 if there is none.
 Task<Result<NumberedFile>> FindLastFile(OpContext context, ObjectStore& store, std::string start_after) {
   NumberedFile last;
-  for (;;) {
-    LS_CO_ASSIGN(ListPage page, co_await store.List(context, std::string(kFilePrefix), start_after, kListPageSize));
-    for (const ObjectInfo& object : page.objects) {
-      const std::optional<std::int64_t> number = ParseExportFileName(object.key);
-      if (number && *number > last.number) last = NumberedFile{*number, object.size};
-    }
-    if (!page.next) co_return last;
-    start_after = *std::move(page.next);
+  const std::string prefix(kFilePrefix);
+  LS_CO_FOR_EACH(const ObjectInfo& object, IterateObjects(store, context, prefix, start_after, kListPageSize)) {
+    const std::optional<std::int64_t> number = ParseExportFileName(object.key);
+    if (number && *number > last.number) last = NumberedFile{*number, object.size};
   }
+  co_return last;
 }
 
 /// Query engines would read other files as part of the table. They skip names that start with "." or "_".
 Task<Status> CheckNoOtherFiles(OpContext context, ObjectStore& store) {
-  std::string start_after;
-  for (;;) {
-    LS_CO_ASSIGN(ListPage page, co_await store.List(context, std::string(), start_after, 100));
-    for (const ObjectInfo& object : page.objects) {
-      if (object.key.starts_with('.') || object.key.starts_with('_') || ParseExportFileName(object.key)) continue;
-      co_return InvalidArgument(
-          "the destination is not empty and holds no export; choose a new or empty folder, or pass --iceberg for a "
-          "table")
-          .With("found", object.key);
-    }
-    if (!page.next) co_return OkStatus();
-    start_after = *std::move(page.next);
+  LS_CO_FOR_EACH(const ObjectInfo& object, IterateObjects(store, context)) {
+    if (object.key.starts_with('.') || object.key.starts_with('_') || ParseExportFileName(object.key)) continue;
+    co_return InvalidArgument(
+        "the destination is not empty and holds no export; choose a new or empty folder, or pass --iceberg for a "
+        "table")
+        .With("found", object.key);
   }
+  co_return OkStatus();
 }
 
 Result<ExportCheckpoint> FindCheckpointInFooter(ByteSpan footer, const std::string& key, std::uint64_t base) {

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "base/try.h"
+#include "objstore/iterator.h"
 
 namespace lakestream::iceberg {
 namespace {
 
 constexpr std::uint64_t kMaxWholeFileBytes = std::uint64_t{64} << 20;
-constexpr int kFilesPerPage = 1000;
 constexpr std::string_view kOwnFilePrefix = "lakestream-";
 
 std::string_view WithoutScheme(std::string_view uri) {
@@ -75,15 +75,11 @@ Task<Status> TableFiles::Delete(std::vector<std::string> names) const {
 
 Task<Status> TableFiles::List(std::string prefix, std::function<void(const ObjectInfo&)> take) const {
   const std::size_t skipped = KeyOf("").size();
-  for (std::string after;;) {
-    LS_CO_ASSIGN(ListPage page, co_await store->objects().List(context, KeyOf(prefix), after, kFilesPerPage));
-    for (ObjectInfo& object : page.objects) {
-      object.key.erase(0, skipped);
-      take(object);
-    }
-    if (!page.next) co_return OkStatus();
-    after = *std::move(page.next);
+  LS_CO_FOR_EACH(ObjectInfo& object, IterateObjects(store->objects(), context, KeyOf(prefix))) {
+    object.key.erase(0, skipped);
+    take(object);
   }
+  co_return OkStatus();
 }
 
 std::optional<std::string> NameWithin(std::string_view location, std::string_view uri) {

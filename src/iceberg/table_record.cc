@@ -8,6 +8,7 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "meta/iterators.h"
 #include "meta/record_update.h"
 
 namespace lakestream::iceberg {
@@ -16,7 +17,6 @@ namespace {
 constexpr std::string_view kTableKeyPrefix = "/lakestream/gateway/tables/";
 constexpr std::array<std::string_view, 3> kTableStateNames = {"new", "active", "dropping"};
 constexpr std::size_t kMaxTopicNameBytes = 249;
-constexpr int kTableRecordsPerPage = 1000;
 
 std::string TableKey(std::string_view topic, std::string_view id) {
   return std::string(kTableKeyPrefix).append(topic).append("~").append(id);
@@ -109,18 +109,14 @@ Task<Result<std::vector<TableRecord>>> ListTableRecords(MetadataStore& meta, OpC
   std::vector<TableRecord> records;
   Status unreadable;
   std::int64_t skipped = 0;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, kTableRecordsPerPage));
-    for (const MetadataRecord& stored : page.records) {
-      Result<TableRecord> record = DecodeStored(stored);
-      if (!record.ok() && !skip_unreadable) co_return record.status();
-      if (record.ok()) {
-        records.push_back(*std::move(record));
-      } else if (skipped++ == 0) {
-        unreadable = record.status();
-      }
+  LS_CO_FOR_EACH(const MetadataRecord& stored, IterateRecords(meta, context, range)) {
+    Result<TableRecord> record = DecodeStored(stored);
+    if (!record.ok() && !skip_unreadable) co_return record.status();
+    if (record.ok()) {
+      records.push_back(*std::move(record));
+    } else if (skipped++ == 0) {
+      unreadable = record.status();
     }
-    cursor = std::move(page.next);
   }
   if (skipped > 0) {
     LogMessage(LogLevel::kWarning, "ignoring unreadable table records", unreadable.With("records", skipped));

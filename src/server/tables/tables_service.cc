@@ -15,6 +15,7 @@
 #include "log/catalog/binding.h"
 #include "log/deployment/deployment.h"
 #include "runtime/gate.h"
+#include "runtime/signal.h"
 #include "runtime/thread_pool.h"
 #include "server/cluster/membership.h"
 #include "server/core/metric_sink.h"
@@ -77,7 +78,6 @@ class TablesService::Impl {
                  {runtime_.executor, runtime_.clock, runtime_.random, backends ? backends->threads : *threads_},
                  OpContext().WithCancel(stop_.get_token())},
         schedule_(context_.settings.threads),
-        wake_(std::make_shared<Event>(runtime_.executor)),
         gate_(runtime_) {
     gateway.membership.OnChange([this] { Reassign(); });
     topics.OnChange([this](const TopicPtr& before, const TopicPtr& after) {
@@ -154,7 +154,7 @@ class TablesService::Impl {
   void Reassign() {
     const MutexLock lock(mutex_);
     outdated_ = true;
-    wake_->Set();
+    wake_.Set();
   }
 
   /// Copies the records since the table's last commit, also if it falls to another gateway.
@@ -178,13 +178,13 @@ class TablesService::Impl {
       deleting_.erase(deleting_.find(id));
     }
     outdated_ = true;
-    wake_->Set();
+    wake_.Set();
   }
 
   /// As TableSchedule::Hurry, but also false if no round can run.
   bool HurryRound(const std::string& id, MonotonicTime since) {
     const MutexLock lock(mutex_);
-    wake_->Set();
+    wake_.Set();
     return active_ && !stop_.stop_requested() && schedule_.Hurry(id, since);
   }
 
@@ -220,21 +220,20 @@ class TablesService::Impl {
       if (Owns(record.first_log)) schedule_.AssignRetired(runtime_.Now(), record.topic_id, record.topic);
     }
     outdated_ = true;
-    wake_->Set();
+    wake_.Set();
   }
 
   Task<void> Dispatch() {
     while (!stop_.stop_requested()) {
-      const auto wake = std::make_shared<Event>(runtime_.executor);
-      const MonotonicTime next = StartDueWork(wake);
-      (void)co_await wake->WaitFor(context_.op.WithDeadline(next));
+      const Signal::Ticket woken = wake_.Next();
+      const MonotonicTime next = StartDueWork();
+      (void)co_await woken.WaitFor(context_.op.WithDeadline(next));
     }
   }
 
-  /// Returns when to call it again, unless `wake` is set earlier.
-  MonotonicTime StartDueWork(std::shared_ptr<Event> wake) {
+  /// Returns when to call it again, unless `wake_` is set earlier.
+  MonotonicTime StartDueWork() {
     const MutexLock lock(mutex_);
-    wake_ = std::move(wake);
     const MonotonicTime now = runtime_.Now();
     if (std::exchange(outdated_, false)) AssignTopics(now);
     if (now >= retired_due_ && gateway_.membership.view()->self_id >= 0) {
@@ -258,7 +257,7 @@ class TablesService::Impl {
       LogMessage(LogLevel::kWarning, "cannot maintain a table; will retry", status.With("topic", table.name));
     }
     if (!schedule_.Has(table.id)) jobs_.erase(table.id);
-    wake_->Set();
+    wake_.Set();
   }
 
   GatewayContext& gateway_;
@@ -275,10 +274,10 @@ class TablesService::Impl {
   TableSchedule schedule_ LS_GUARDED_BY(mutex_);
   std::map<std::string, std::unique_ptr<TableJob>> jobs_ LS_GUARDED_BY(mutex_);  // by topic ID, while it is scheduled
   std::multiset<std::string> deleting_ LS_GUARDED_BY(mutex_);  // IDs of topics that wait for a last round
-  std::shared_ptr<Event> wake_ LS_GUARDED_BY(mutex_);
   bool active_ LS_GUARDED_BY(mutex_) = false;
   bool outdated_ LS_GUARDED_BY(mutex_) = true;
   MonotonicTime retired_due_ LS_GUARDED_BY(mutex_) = MonotonicTime::min();
+  Signal wake_{runtime_.executor};
   Gate gate_;
 };
 
