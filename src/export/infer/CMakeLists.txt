@@ -2,3 +2,7 @@
 lakestream_library(export_infer
   SOURCES csv_inference.cc csv_layout.cc json_growth.cc json_inference.cc schema_inference.cc type_votes.cc
   DEPS base codec export_decode export_schema)
+
+lakestream_test(export_infer
+  SOURCES schema_inference_test.cc
+  DEPS export_infer)
