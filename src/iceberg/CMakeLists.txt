@@ -19,9 +19,12 @@ lakestream_library(iceberg_admin
   DEPS api iceberg log_backup log_catalog log_deployment log_space log_trim model topic)
 
 lakestream_test(iceberg
-  SOURCES snapshot_expiry_test.cc table_commit_test.cc table_history_test.cc table_record_test.cc
-  DEPS iceberg_admin meta_memory objstore_memory runtime_sim)
+  SOURCES delete_files_test.cc snapshot_expiry_test.cc table_commit_test.cc table_history_test.cc table_record_test.cc
+  DEPS iceberg_admin meta_memory objstore_memory runtime_sim
+  EXCEPT DeleteFilesDeep.*)
 if(LAKESTREAM_TESTS)
+  add_test(NAME iceberg.many_position_deletes COMMAND iceberg_test --gtest_filter=DeleteFilesDeep.*)
+  set_tests_properties(iceberg.many_position_deletes PROPERTIES LABELS deep TIMEOUT 3600)
   add_test(NAME iceberg.three_days_of_commits_each_minute COMMAND iceberg_test --gtest_filter=*LevelOffAfterADay)
   set_tests_properties(iceberg.three_days_of_commits_each_minute PROPERTIES LABELS deep TIMEOUT 3600
     ENVIRONMENT LAKESTREAM_TEST_COMMIT_MINUTES=1)
