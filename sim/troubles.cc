@@ -146,7 +146,8 @@ Task<void> DeleteLog(World& world, LogId log) {
   const std::size_t index = world.evidence().deletions.size();
   world.evidence().deletions.push_back(Deletion{log, world.NextPlace(), 0, 0, world.scheduler().Now()});
   LogDeletion deletion(CatalogAccess(runtime, world.far().meta), log);
-  (void)co_await deletion.Fence(OpContext());
+  const Status fenced = co_await deletion.Fence(OpContext());
+  if (!fenced.ok()) co_return;
   DrainOptions patient;
   patient.timeout = std::chrono::hours(24);
   patient.poll = milliseconds(100);

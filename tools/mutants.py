@@ -45,7 +45,7 @@ def patch_sources() -> tuple[dict[str, str], list[str]]:
             text, limit = text[:start] + replacement + text[start + length :], start
         if name in patched:
             problems.append(f"{where}: another file already patches {name}")
-        patched[name] = '#include "../sim/mutants/rule.h"\n' + text
+        patched[name] = '#include "../sim/mutants/patched.h"\n' + text
     declared = {rule for path in MUTANTS.glob("*.cc") for rule in RULE.findall(path.read_text())} - {"kNone"}
     used = {rule for text in patched.values() for rule in RULE.findall(text)}
     if not problems:

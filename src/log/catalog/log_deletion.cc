@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "format/cursor_keys.h"
 #include "format/gateway_keys.h"
@@ -15,7 +16,9 @@ namespace lakestream {
 Task<Status> LogDeletion::Fence(OpContext context) {
   Task<Result<std::string>> fence = access_.CreateOrRead(std::move(context), Partition::OfLog(log_),
                                                          WriteFenceKey(log_), std::string(kWriteFenceValue));
-  co_return (co_await fence).status();
+  LS_CO_TRY((co_await fence).status());
+  fenced_ = true;
+  co_return OkStatus();
 }
 
 Task<Status> LogDeletion::Drain(OpContext context, DrainOptions options) {
@@ -24,6 +27,7 @@ Task<Status> LogDeletion::Drain(OpContext context, DrainOptions options) {
   while (true) {
     Task<Result<bool>> look = Leased(context);
     LS_CO_ASSIGN(const bool leased, co_await look);
+    drained_ = fenced_ && !leased;
     if (!leased) co_return OkStatus();
     if (runtime.Now() >= last) break;
     Task<Status> sleep = SleepFor(runtime, context, options.poll);
@@ -33,6 +37,7 @@ Task<Status> LogDeletion::Drain(OpContext context, DrainOptions options) {
 }
 
 Task<Status> LogDeletion::DeleteIndex(OpContext context) {
+  LS_INVARIANT(drained_, "a log is deleted only after it was fenced and then found without a lease");
   const std::array<KeyBounds, 2> dependents = {CursorKeys(log_), GatewayLogKeys(log_)};
   for (const KeyBounds& keys : dependents) {
     const std::function<Task<Status>()> remove_keys = [&] {

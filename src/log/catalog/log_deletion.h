@@ -36,6 +36,8 @@ class LogDeletion {
 
   CatalogAccess access_;
   const LogId log_;
+  bool fenced_ = false;
+  bool drained_ = false;
 };
 
 }  // namespace lakestream

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/half_done.h"
+#include "base/invariant.h"
 #include "base/try.h"
 #include "log/isolation/isolation.h"
 #include "runtime/when_all.h"
@@ -104,6 +105,7 @@ Task<Result<StreamDropped>> StreamDrop::Finish(OpContext context) {
       LS_CO_ASSIGN(const SwapOutcome marked, co_await mark);
       if (marked != SwapOutcome::kDone) continue;
     }
+    LS_INVARIANT(IsTakenOver(config->record), "a stream is marked as dropped before its logs are deleted");
     dropped.partitions = config->record.partitions;
     const std::string key = StreamConfigKey(id_.ns, id_.name);
     Task<Status> deletion = DeleteLogs(context, config->record.partitions);

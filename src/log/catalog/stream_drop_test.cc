@@ -135,6 +135,9 @@ TEST(StreamDrop, ALostAnswerAndNoTimeLeftIsNoFailure) {
   const OpContext context = OpContext().WithDeadline(world.sim.Now() + std::chrono::milliseconds(5));
   EXPECT_EQ(world.sim.Run(slow.Remove(context, Partition::OfKey("k"), "k")).code(), StatusCode::kIndeterminate);
   LogDeletion deletion(slow, LogId(7));
+  ASSERT_TRUE(world.sim.Run(deletion.Fence(OpContext())).ok());
+  EXPECT_DEATH((void)world.sim.Run(deletion.DeleteIndex(OpContext())), "found without a lease");
+  ASSERT_TRUE(world.sim.Run(deletion.Drain(OpContext(), DrainOptions())).ok());
   const OpContext later = OpContext().WithDeadline(world.sim.Now() + std::chrono::milliseconds(5));
   EXPECT_EQ(world.sim.Run(deletion.DeleteIndex(later)).code(), StatusCode::kIndeterminate);
   EXPECT_TRUE(world.sim.Run(faulty.Stop()).ok());

@@ -4,6 +4,7 @@
 #include <map>
 #include <tuple>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "format/collection_records.h"
 #include "format/pack.h"
@@ -324,6 +325,7 @@ Task<void> SectionSort::Discard(OpContext context) {
   while (!stored_objects_.empty()) {
     std::vector<std::string> keys;
     for (; !stored_objects_.empty() && keys.size() < kRunDeletesAtOnce; stored_objects_.pop_back()) {
+      LS_INVARIANT(IsCollectionProbeName(stored_objects_.back()), "a sort deletes only its runs");
       keys.push_back(std::move(stored_objects_.back()));
     }
     (void)co_await stores_.compacted.Delete(context, std::move(keys));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/invariant.h"
 #include "base/logging.h"
 #include "base/try.h"
 #include "log/catalog/catalog_sweep.h"
@@ -401,6 +402,8 @@ Task<Status> CollectionPass::Weigh(ObjectRoot root, const ObjectInfo& info, std:
   if (verdict == model::ObjectVerdict::kNamed) Count(found.named, BytesOf(info));
   const bool garbage = verdict == model::ObjectVerdict::kGarbage;
   if (!garbage && verdict != model::ObjectVerdict::kCandidate) co_return OkStatus();
+  LS_INVARIANT(!facts.named, "a candidate is unreferenced");
+  LS_INVARIANT(facts.age > options_.grace, "a candidate is older than the grace period");
   CollectionCandidate candidate;
   RootedName name;
   name.root = root;
@@ -484,6 +487,7 @@ Task<Status> CollectionPass::DeleteBatch(ObjectRoot root, std::vector<Collection
     if (pin == nullptr) batch.push_back(std::move(candidate));
   }
   if (batch.empty()) co_return OkStatus();
+  for (const CollectionCandidate& candidate : batch) LS_CO_TRY(CheckDeletion(root, candidate));
   std::vector<std::string> keys;
   for (const CollectionCandidate& candidate : batch) {
     Tell(candidate, CollectedOutcome::kDeleting);
@@ -497,6 +501,21 @@ Task<Status> CollectionPass::DeleteBatch(ObjectRoot root, std::vector<Collection
     if (removed.ok()) Count(Found(root).deleted, candidate.bytes);
   }
   co_return removed;
+}
+
+Status CollectionPass::CheckDeletion(ObjectRoot root, const CollectionCandidate& candidate) {
+  LS_INVARIANT(!dry_run_ && !report_.overtaken, "only a pass that has published its result deletes");
+  LS_INVARIANT(facts_.listed && facts_.work_read && facts_.index_scanned && facts_.clocks_agree,
+               "only a complete pass deletes");
+  LS_INVARIANT(report_.holds.empty(), "nothing is deleted under a hold");
+  LS_INVARIANT(candidate.since_ms && report_.started - WallTimeFromMillis(*candidate.since_ms) > options_.grace,
+               "an object is deleted a grace period after it became a candidate");
+  const std::optional<RootedName> name = RootedName::Parse(candidate.object);
+  LS_INVARIANT(name && name->root == root, "an object is deleted from its own root");
+  // The candidate was read back from the store, so a mismatch is damage.
+  const std::optional<std::uint64_t> reference = ReferenceOf(root, name->key);
+  if (!reference || !Table(root).IsNamed(*reference)) return OkStatus();
+  return Corrupt("a stored candidate for deletion is still referenced").With("object", candidate.object);
 }
 
 void CollectionPass::Tell(const CollectionCandidate& candidate, CollectedOutcome outcome) const {

@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "format/catalog_records.h"
 #include "format/collection_records.h"
@@ -88,6 +89,7 @@ class DroppedLogs {
     Task<Result<bool>> indexed = deletion.Indexed(context_);
     LS_CO_ASSIGN(facts.indexed, co_await indexed);
     if (!model::MayMarkDropped(facts)) co_return OkStatus();
+    LS_INVARIANT(!facts.indexed && !facts.leased, "the files of a compaction are released only once its log is gone");
     work.record.state = CompactionDropped{};
     LS_CO_ASSIGN(std::string value, EncodeCompactionRecord(work.record, work.log));
     const std::string key = CompactionRecordKey(work.log);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/checked.h"
+#include "base/invariant.h"
 #include "base/try.h"
 #include "log/cursor/cursor_store.h"
 #include "log/trim/log_start.h"
@@ -113,6 +114,8 @@ Task<Status> CleanedLog::Trim(OpContext context) {
       // A pass may have replaced it.
       LS_CO_TRY(intact.code() == StatusCode::kNotFound ? intact.As(StatusCode::kUnavailable) : intact);
     }
+    LS_INVARIANT(until <= state_.start.covered, "the log's copy is trimmed only where readers use the segments");
+    LS_INVARIANT(until <= extent_.last_start, "the trim marker does not enter the last index record");
     LS_CO_ASSIGN(const SoftTrimOutcome trimmed,
                  co_await SoftTrim(parts_.runtime, parts_.meta, parts_.leases, context, log_, until - 1));
     state_.marker = trimmed.after;
@@ -139,6 +142,7 @@ Task<Status> CleanedLog::Run(OpContext context) {
     if (store_ms < now_ms) LS_CO_TRY(co_await MakePlan(context, store_ms));
   }
   if (plan_.start > start_before_) {
+    LS_INVARIANT(rules_.any() && plan_.reason != model::RetentionReason::kNone, "only a limit expires segments");
     LS_CO_ASSIGN(plan_.start, co_await RaiseLogStart(parts_.runtime, parts_.meta, context, log_, plan_.start));
   }
   if (plan_.marker > state_.marker) LS_CO_TRY(co_await Trim(context));

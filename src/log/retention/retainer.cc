@@ -8,6 +8,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "log/engine_options.h"
 #include "log/reader/log_index.h"
@@ -166,6 +167,8 @@ Task<Result<RetentionLook>> Retainer::Impl::FollowLogStart(OpContext context, Re
 
 Task<Status> Retainer::Impl::Trim(OpContext context, const RetentionLook& look, bool topic, RetentionOutcome* outcome) {
   if (look.keep_from <= look.marker) co_return OkStatus();
+  LS_INVARIANT(!options.dry_run, "a dry run trims nothing");
+  LS_INVARIANT(look.reason != model::RetentionReason::kNone, "retention trims only what a limit has expired");
   // Up to `covered` the marker only drops the log's copy; CleanedLog decides on the segments.
   if (look.start_record.cleaned && look.keep_from > look.start_record.covered) {
     const Result<Offset> raised = co_await RaiseLogStart(parts.runtime, parts.meta, context, outcome->log, look.keep_from);
@@ -256,6 +259,8 @@ Task<Status> Retainer::Impl::One(OpContext context, RetainedLog log, RetentionOu
   outcome->kept_records = look.kept_records;
   outcome->kept_bytes = look.kept_bytes;
   if (!options.dry_run) {
+    LS_INVARIANT(log.rules.any() || (look.keep_from == look.marker && !look.log_start),
+                 "a log without limits keeps every record");
     Task<Status> trim = Trim(context, look, log.rules.kafka_topic, outcome);
     LS_CO_TRY(co_await trim);
     if (look.log_start) {

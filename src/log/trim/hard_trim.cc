@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/half_done.h"
+#include "base/invariant.h"
 #include "base/logging.h"
 #include "base/try.h"
 #include "format/entry_index.h"
@@ -93,6 +94,8 @@ class Trimmer {
       LS_CO_ASSIGN(const model::IndexSpan span, model::SpanOf(key, index));
       last_start = span.start;
     }
+    marker_ = marker;
+    last_start_ = last_start.value_or(Offset(0));
     co_return model::HardTrimLimit(through, marker, last_start);
   }
 
@@ -115,12 +118,14 @@ class Trimmer {
   /// While there is a hold the trim ends before the first record with files. Holds and pins are read after the marker: in a
   /// copy that is made under a later one, all that goes here is trimmed.
   Task<Status> LeaveWhatIsHeld(OpContext context, std::vector<MetadataRecord>* records) {
+    found_no_hold_ = false;
     const auto first = std::find_if(records->begin(), records->end(), NamesFiles);
     if (first == records->end()) co_return OkStatus();
     LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await pins_.Refresh(std::move(context)));
+    found_no_hold_ = holds.empty();
     if (holds.empty()) co_return OkStatus();
     LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(first->key));
-    outcome_.limit = key.end - 1;
+    outcome_.limit = std::min(outcome_.limit, key.end - 1);
     outcome_.held = true;
     records->erase(first, records->end());
     co_return OkStatus();
@@ -131,6 +136,9 @@ class Trimmer {
     Offset end;
     for (const MetadataRecord& record : records) {
       LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(record.key));
+      if (key.log != log_ || key.end > outcome_.limit) {
+        co_return Corrupt("a scan returned an index record outside the trimmed range").With("object", record.key);
+      }
       end = key.end;
       const Result<FileIndex> files = FilesOf(record);
       if (!files.ok()) {
@@ -145,6 +153,8 @@ class Trimmer {
         if (pin == nullptr) names.push_back(file.name);
       }
     }
+    LS_INVARIANT(end <= marker_, "a hard trim ends at or below the trim marker");
+    LS_INVARIANT(end <= last_start_, "a hard trim spares the last index record");
     Task<Status> files = DeleteFiles(context, names);
     LS_CO_TRY(co_await files);
     Task<Status> index = DeleteRecords(context, lease, end);
@@ -157,6 +167,7 @@ class Trimmer {
 
   Task<Status> DeleteFiles(OpContext context, std::vector<std::string> names) {
     if (names.empty()) co_return OkStatus();
+    LS_INVARIANT(found_no_hold_, "files are deleted only after a read has found no hold");
     Task<Result<LogHome>> find = homes_.Find(context, log_);
     LS_CO_ASSIGN(const LogHome home, co_await find);
     std::vector<std::string> keys;
@@ -200,6 +211,9 @@ class Trimmer {
   const LogId log_;
   PinChecker pins_;
   HardTrimOutcome outcome_;
+  Offset marker_;
+  Offset last_start_;
+  bool found_no_hold_ = false;  ///< for the current page of records
   bool begun_ = false;    ///< something was removed, or may have been
   bool unknown_ = false;  ///< a DeleteRange may still happen
 };

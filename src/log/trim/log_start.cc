@@ -1,7 +1,9 @@
 #include "log/trim/log_start.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "format/gateway_keys.h"
 #include "meta/record_update.h"
@@ -36,6 +38,8 @@ Task<Result<LogStart>> UpdateLogStart(Runtime& runtime, MetadataStore& meta, OpC
     LS_CO_ASSIGN(const LogStart current, DecodeLogStart(stored));
     next = current.Merged(at_least);
     if (next == current) co_return RecordChange();
+    LS_INVARIANT(next.start >= current.start && next.covered >= current.covered, "the log start never moves back");
+    LS_INVARIANT(next.start <= std::max(current.start, at_least.start), "the log start rises no further than asked");
     co_return RecordChange::Write(VersionRead(stored), Buffer(EncodeLogStart(next)));
   };
   const RecordUpdate update{

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/half_done.h"
+#include "base/invariant.h"
 #include "base/try.h"
 #include "format/entry_index.h"
 #include "format/gateway_keys.h"
@@ -126,6 +127,10 @@ Task<Result<SoftTrimOutcome>> MoveMarker(Runtime& runtime, MetadataStore& meta, 
     if (!decision.write) co_return outcome;
     if (!lease.Usable()) continue;
 
+    LS_INVARIANT(decision.marker > state.marker.marker, "the trim marker only moves forward");
+    LS_INVARIANT(decision.marker - 1 <= through, "a trim takes no more than it was asked to");
+    LS_INVARIANT(state.last_record_start && decision.marker <= *state.last_record_start,
+                 "the trim marker does not enter the last index record");
     Task<Status> write = WriteMarker(meta, context, log, decision.marker, state.marker.version, lease.session());
     const Status written = co_await write;
     switch (written.code()) {

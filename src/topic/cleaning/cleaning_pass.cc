@@ -4,6 +4,7 @@
 #include <cmath>
 #include <utility>
 
+#include "base/invariant.h"
 #include "base/try.h"
 #include "log/trim/cleaning_store.h"
 #include "runtime/when_all.h"
@@ -190,7 +191,9 @@ Task<Status> CleaningPass::SweepAll(OpContext context) {
 }
 
 Task<Result<std::vector<SegmentInfo>>> CleaningPass::Sweep(OpContext context) {
+  LS_INVARIANT(outcome_.kind == CleaningOutcome::Kind::kCleaned, "records are removed only after all were marked");
   const Status swept = co_await SweepAll(std::move(context));
+  LS_INVARIANT(!swept.ok() || (upload_ == nullptr && !sieve_->filling()), "every survivor is in a complete segment");
   if (swept.ok()) co_return std::move(segments_);
   // What cannot be aborted or deleted is left to the collector.
   const OpContext cleanup = OpContext().WithDeadline(parts_.runtime.Now() + kAbortTimeout);
@@ -204,7 +207,11 @@ Task<void> CleaningPass::DeleteOwnSegments(OpContext context) {
   const Result<LogHome> home = co_await parts_.homes.Find(context, plan_.log);
   if (!home.ok()) co_return;
   std::vector<std::string> keys;
-  for (const std::string& name : created_) keys.push_back(home->directory + "/" + name);
+  for (const std::string& name : created_) {
+    LS_INVARIANT(std::ranges::count(plan_.record.segments, name, &SegmentInfo::name) == 0,
+                 "a pass deletes no installed segment");
+    keys.push_back(home->directory + "/" + name);
+  }
   (void)co_await parts_.compacted.Delete(std::move(context), std::move(keys));
 }
 

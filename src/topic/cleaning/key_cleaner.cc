@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bucket_service.h"
+#include "base/invariant.h"
 #include "base/try.h"
 #include "format/compaction_record.h"
 #include "log/compactor/claim_keeper.h"
@@ -275,6 +276,7 @@ class KeyCleaner final : public LogCleaner {
       }
     }
 
+    LS_INVARIANT(!options_.dry_run, "a dry run replaces no segment");
     const CleaningEdit install = [&](CleaningRecord& record) {
       LS_TRY(CheckOwnPass(record, id));
       // Retention may have released a segment meanwhile, and the collector deleted it.
