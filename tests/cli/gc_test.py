@@ -54,6 +54,20 @@ class Gc(harness.TestCase):
         self.assertLess(time.monotonic() - began, LONGEST)
         time.sleep(0.4)
 
+    def test_a_locked_object_keeps_no_other(self):
+        [named] = self.objects()
+        locked = self.orphan()
+        path = os.path.join(self.folder, "wal", locked)
+        with open(path[:-1] + "1", "wb") as file:
+            file.write(b"the next in the same batch")
+        for name in (path, path[:-1] + "1"):
+            os.utime(name, (0, time.time() - 3600))
+        began = time.monotonic()
+        while (done := self.without_unlink("gc", only=[os.path.basename(locked)])).returncode == 0:
+            self.pause_before_a_pass(began)
+        self.assertIn(locked.encode(), done.stderr)
+        self.assertEqual(self.objects(), sorted([named, locked]))
+
     def test_garbage_goes_and_entries_stay(self):
         [named] = self.objects()
         orphan = self.orphan()

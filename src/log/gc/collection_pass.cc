@@ -25,6 +25,13 @@ void Count(CollectedRoot::Count& count, std::int64_t bytes) {
   count.bytes += bytes;
 }
 
+/// Whether a store would answer the same deletion in the same way, as for an object under a lock.
+bool IsRefusal(const Status& status) {
+  const StatusCode code = status.code();
+  return code == StatusCode::kPermissionDenied || code == StatusCode::kInvalidArgument ||
+         code == StatusCode::kAlreadyExists;
+}
+
 std::int64_t BytesOf(const ObjectInfo& info) { return static_cast<std::int64_t>(info.size); }
 
 }  // namespace
@@ -59,8 +66,10 @@ Task<Status> CollectionPass::Reclaim() {
   const Status tidied = co_await tidy;
   LS_CO_TRY(removed);
   LS_CO_TRY(tidied);
-  Task<Status> leftovers = RemoveLeftovers();
-  co_return co_await leftovers;
+  if (!failed_deletion_.ok() && !IsRefusal(failed_deletion_)) co_return failed_deletion_;
+  LS_CO_TRY(co_await RemoveLeftovers());
+  report_.objects_refused = !failed_deletion_.ok() && deleted_probes_;
+  co_return failed_deletion_;
 }
 
 Status CollectionPass::Take(const Status& step, bool model::PassFacts::*fact) {
@@ -155,7 +164,7 @@ Task<Result<WallTime>> CollectionPass::AskClock(ObjectRoot root) {
   std::vector<std::string> keys(1, key);
   Task<Status> remove = Store(root).Delete(context_, std::move(keys));
   const Status removed = co_await remove;
-  (void)removed;  // one that stays is garbage like any other
+  deleted_probes_ = deleted_probes_ && removed.ok();  // one that stays is garbage like any other
   co_return info.modified;
 }
 
@@ -410,7 +419,7 @@ Task<Status> CollectionPass::Weigh(ObjectRoot root, const ObjectInfo& info, std:
   name.key = info.key;
   candidate.object = name.ToString();
   // A pinned object is reported as referenced. It stays a candidate, so that it need not wait again after the pin.
-  LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.Find(context_, candidate.object));
+  LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.FindCompleted(context_, candidate.object));
   Count(pin != nullptr ? found.named : garbage ? found.garbage : found.waiting, BytesOf(info));
   if (!garbage && pin == nullptr) {
     const WallTime due = since.value_or(report_.started) + options_.grace;
@@ -448,6 +457,11 @@ Task<Status> CollectionPass::DeleteGarbage() {
     const std::optional<RootedName> name = candidate != nullptr ? RootedName::Parse(candidate->object) : std::nullopt;
     const bool full = batch.size() >= static_cast<std::size_t>(options_.deletes_at_once);
     if (!batch.empty() && (!name || name->root != root || full)) {
+      if (!awaited_backups_) {
+        LS_CO_ASSIGN(awaited_backups_,
+                     co_await pins_.AwaitRunning(parts_.runtime, context_, options_.boot_id, options_.grace / 4));
+        if (!awaited_backups_) co_return OkStatus();
+      }
       Task<Status> remove = DeleteBatch(root, std::exchange(batch, {}));
       LS_CO_TRY(co_await remove);
     }
@@ -458,7 +472,7 @@ Task<Status> CollectionPass::DeleteGarbage() {
     facts.age = Duration::max();  // or it would be no candidate
     if (candidate->since_ms) facts.waited = WaitedSince(WallTimeFromMillis(*candidate->since_ms));
     if (model::JudgeObject(facts, options_.grace) != model::ObjectVerdict::kGarbage) continue;
-    LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.Find(context_, candidate->object));
+    LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.FindCompleted(context_, candidate->object));
     if (pin == nullptr) batch.push_back(*candidate);
   }
   co_return OkStatus();
@@ -481,9 +495,9 @@ Task<Status> CollectionPass::DeleteBatch(ObjectRoot root, std::vector<Collection
   LS_CO_TRY(co_await holds);
   stopped_by_hold_ = !report_.holds.empty();
   if (stopped_by_hold_) co_return OkStatus();
-  // A backup may have begun after the pins were last read, and before an object lost its last reference.
+  // The first batch was filled before the awaited backups had completed their pins.
   for (CollectionCandidate& candidate : std::exchange(batch, {})) {
-    LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.Find(context_, candidate.object));
+    LS_CO_ASSIGN(const BackupPin* const pin, co_await pins_.FindCompleted(context_, candidate.object));
     if (pin == nullptr) batch.push_back(std::move(candidate));
   }
   if (batch.empty()) co_return OkStatus();
@@ -500,7 +514,10 @@ Task<Status> CollectionPass::DeleteBatch(ObjectRoot root, std::vector<Collection
     Tell(candidate, removed.ok() ? CollectedOutcome::kDeleted : CollectedOutcome::kUnknown);
     if (removed.ok()) Count(Found(root).deleted, candidate.bytes);
   }
-  co_return removed;
+  if (removed.ok() || removed.code() == StatusCode::kFenced) co_return removed;
+  // The same batch would come first in every pass, so it must not keep the others.
+  if (failed_deletion_.ok() || !IsRefusal(removed)) failed_deletion_ = removed;
+  co_return OkStatus();
 }
 
 Status CollectionPass::CheckDeletion(ObjectRoot root, const CollectionCandidate& candidate) {
@@ -508,6 +525,7 @@ Status CollectionPass::CheckDeletion(ObjectRoot root, const CollectionCandidate&
   LS_INVARIANT(facts_.listed && facts_.work_read && facts_.index_scanned && facts_.clocks_agree,
                "only a complete pass deletes");
   LS_INVARIANT(report_.holds.empty(), "nothing is deleted under a hold");
+  LS_INVARIANT(awaited_backups_, "backups that may have seen a reference have completed their pins");
   LS_INVARIANT(candidate.since_ms && report_.started - WallTimeFromMillis(*candidate.since_ms) > options_.grace,
                "an object is deleted a grace period after it became a candidate");
   const std::optional<RootedName> name = RootedName::Parse(candidate.object);

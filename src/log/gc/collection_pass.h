@@ -121,6 +121,9 @@ class CollectionPass {
 
   MonotonicTime next_delete_{};
   bool stopped_by_hold_ = false;
+  bool awaited_backups_ = false;
+  bool deleted_probes_ = true;  ///< this process can delete from both roots
+  Status failed_deletion_;
 };
 
 }  // namespace lakestream

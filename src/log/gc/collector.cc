@@ -89,7 +89,7 @@ Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext con
   }
   Result<CollectionReport> ran = co_await pass.Run();
   if (pass.lost_claim()) co_return report;
-  if (const Status status = ran.ok() ? ran->deletion_status : ran.status(); status.ok()) {
+  if (const Status status = ran.ok() ? ran->deletion_status : ran.status(); status.ok() || (ran.ok() && ran->objects_refused)) {
     failing_since_.reset();
   } else if (pass.number() > 0) {
     failed_pass_ = pass.number();

@@ -94,6 +94,7 @@ struct CollectionReport {
   SweepReport sweep;              ///< what drops had left
   Status sweep_status;            ///< of the sweep, whose failure stops nothing else
   Status deletion_status;         ///< not ok: the pass counts, but garbage is left, and more may be gone than `deleted`
+  bool objects_refused = false;   ///< `deletion_status` concerns only certain objects, so a retry would not help
   std::vector<std::string> holds; ///< while there is one nothing is deleted
   bool overtaken = false;         ///< another collector ended a pass meanwhile: nothing was deleted here
   bool wal_only = false;          ///< the compacted root was not listed

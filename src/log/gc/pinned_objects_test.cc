@@ -75,5 +75,91 @@ TEST(PinnedObjects, AreDeletedByTheFirstPassAfterThePinHasExpired) {
   EXPECT_FALSE(world.HasWal(1));
 }
 
+/// Has 100 objects of garbage, whose deletion takes ten seconds. Each backup pins one of them.
+class BusyCollection : public GcWorld {
+ public:
+  BusyCollection() {
+    options.deletes_at_once = options.deletes_per_second = 10;
+    for (int i = 1; i <= 100; ++i) Orphan(i);
+    Age(kGrace + kTick);
+    EXPECT_EQ(PassText(), "waiting 100, garbage 0, deleted 0");
+    Age(kGrace + kTick);
+  }
+  ~BusyCollection() { node_.Kill(); }
+
+  void StartBackup(Duration delay, Duration takes, bool dies = false) {
+    node_.Spawn(Backup(delay, takes, dies));
+    Age(kTick);
+  }
+
+ private:
+  Task<void> Backup(Duration delay, Duration takes, bool dies) {
+    (void)co_await SleepFor(node_.runtime(), OpContext(), delay);
+    const BackupPin pin = NewPin(sim.runtime(), "", "backup", kMinPinLifetime);
+    const auto session = co_await memory_meta.OpenSession(OpContext(), std::chrono::seconds(30));
+    Status status = co_await BeginPin(memory_meta, OpContext(), *session, pin);
+    (void)co_await SleepFor(node_.runtime(), OpContext(), takes);
+    const std::vector<std::uint64_t> hashes(1, PinHashOf("wal/" + Wal(1)));
+    if (status.ok() && !dies) status = co_await CompletePin(memory_meta, OpContext(), pin, hashes);
+    if (status.ok()) status = co_await (*session)->Close(OpContext());
+    EXPECT_TRUE(status.ok()) << status.ToString();
+  }
+
+  SimNode& node_ = sim.AddNode("backups");
+};
+
+TEST(RunningBackups, ThatBeginDuringTheDeletionsDoNotEndThem) {
+  BusyCollection world;
+  world.StartBackup(std::chrono::seconds(3), std::chrono::hours(5));
+  EXPECT_EQ(world.PassText(), "waiting 0, garbage 100, deleted 100");
+}
+
+TEST(RunningBackups, ThatOverlapWithoutAPauseKeepOnlyTheirObjects) {
+  BusyCollection world;
+  for (int i = 0; i < 10; ++i) world.StartBackup(std::chrono::minutes(2 * i), std::chrono::minutes(3));
+  EXPECT_EQ(world.PassText(), "waiting 0, garbage 100, deleted 99");
+  EXPECT_TRUE(world.HasWal(1));
+}
+
+TEST(RunningBackups, ThatDieAreNoLongerAwaited) {
+  BusyCollection world;
+  world.StartBackup(Duration::zero(), std::chrono::minutes(1), /*dies=*/true);
+  EXPECT_EQ(world.PassText(), "waiting 0, garbage 100, deleted 100");
+}
+
+TEST(RunningBackups, ThatHangKeepEverythingAndTheGarbageIsReported) {
+  BusyCollection world;
+  world.StartBackup(Duration::zero(), std::chrono::hours(5));
+  EXPECT_EQ(world.PassText(), "waiting 0, garbage 100, deleted 0");
+}
+
+/// Refuses to delete one object, or all.
+class LockingStore final : public ForwardingObjectStore {
+ public:
+  LockingStore(ObjectStore& inner, bool all) : ForwardingObjectStore(inner), all_(all) {}
+
+  Task<Status> Delete(OpContext context, std::vector<std::string> keys) override {
+    const auto locked = std::erase_if(keys, [this](const std::string& key) { return all_ || key == GcWorld::Wal(1); });
+    LS_CO_TRY(co_await inner().Delete(std::move(context), std::move(keys)));
+    co_return locked > 0 ? PermissionDenied("locked") : OkStatus();
+  }
+
+ private:
+  const bool all_;
+};
+
+TEST(LockedObjects, KeepNoOthersAndCauseNoEarlyPassUnlessNothingCanBeDeleted) {
+  for (const bool all : {false, true}) {
+    BusyCollection w;
+    w.options.shared_interval = GcWorld::kGrace / 4;
+    LockingStore wal(w.memory_objects, all);
+    Collector collector(CollectorParts{w.sim.runtime(), w.memory_meta, wal, w.memory_compacted, w.catalog}, w.options);
+    const auto pass = [&] { return *w.sim.Run(collector.PassIfDue(OpContext(), [](const CollectedObject&) {})); };
+    EXPECT_EQ(pass().value_or(CollectionReport()).deletion_status.code(), StatusCode::kPermissionDenied);
+    for (int i = 1; i <= 100; ++i) EXPECT_EQ(w.HasWal(i), all || i == 1) << i;
+    EXPECT_EQ(pass().has_value(), all);
+  }
+}
+
 }  // namespace
 }  // namespace lakestream

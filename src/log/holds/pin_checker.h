@@ -10,6 +10,7 @@
 #include "lakestream/status.h"
 #include "lakestream/task.h"
 #include "meta/metadata_store.h"
+#include "runtime/runtime.h"
 
 namespace lakestream {
 
@@ -26,6 +27,12 @@ class PinChecker {
   /// The longest-lasting pin on "wal/KEY" or "compacted/KEY", or null. Valid until the next Refresh. A bucket that is
   /// missing or corrupt pins all objects that belong in it.
   Task<Result<const BackupPin*>> Find(OpContext context, std::string object);
+  /// The same without running pins, for an object that was unreferenced before AwaitRunning succeeded.
+  Task<Result<const BackupPin*>> FindCompleted(OpContext context, std::string object);
+
+  /// Waits until each backup that is running now has completed its pin or died. It does not wait for later ones, whose
+  /// snapshots cannot reference what is unreferenced now. Returns false, with a warning, if `limit` passes first.
+  Task<Result<bool>> AwaitRunning(Runtime& runtime, OpContext context, std::string boot_id, Duration limit);
 
   /// The latest expiry first.
   const std::vector<BackupPin>& pins() const { return pins_; }

@@ -40,14 +40,19 @@ CloudClient::CloudClient(Runtime& runtime, s3::BucketOptions options, std::uniqu
 
 Task<Status> CloudClient::DeleteShare(OpContext context, const std::vector<std::string>& keys, std::size_t first,
                                       bool each) {
+  Status refused;
   for (std::size_t i = first; i < keys.size(); i += kConcurrentDeletes) {
     s3::BucketRequest request = DeleteRequest(keys[i]);
     request.mutates = true;
     const s3::BucketResponse response = co_await Send(context, std::move(request));
     if (each && response.http_status / 100 == 4) continue;
-    if (response.status.code() != StatusCode::kNotFound) LS_CO_TRY(response.status);
+    if (response.status.ok() || response.status.code() == StatusCode::kNotFound) continue;
+    // These can concern a single object, such as one under a retention policy or a lease.
+    const int code = response.http_status;
+    if (code != 403 && code != 409 && code != 412) co_return response.status;
+    refused = response.status;
   }
-  co_return OkStatus();
+  co_return refused;
 }
 
 Task<Status> CloudClient::Delete(OpContext context, std::vector<std::string> keys) {

@@ -273,8 +273,8 @@ Status LocalFiles::Delete(const std::vector<std::string>& keys) {
       UniqueFd fd = OpenAt(directories_.root(), folder.empty() ? "." : folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
       if (!fd.valid()) {
         if (MeansMissing(errno) || errno == ENAMETOOLONG) continue;
-        failed = ErrnoStatus(errno, "the directory could not be opened", folder);
-        break;
+        failed = WriteError(errno, "the directory could not be opened", folder);
+        continue;
       }
       found = folders.emplace(folder, std::move(fd)).first;
     }
@@ -287,7 +287,7 @@ Status LocalFiles::Delete(const std::vector<std::string>& keys) {
           ::fstatat(directory, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(about.st_mode);
       if (folder_of_others) continue;
       failed = WriteError(error, "the object could not be deleted", key);
-      break;
+      continue;
     }
     ::unlinkat(directory, (name + std::string(kSideFileSuffix)).c_str(), 0);
   }
