@@ -29,7 +29,7 @@ Status FailureSoFar(const FileUploads::File& file) {
 
 Task<Status> FileUploads::Reserve(OpContext context, std::int64_t bytes, int files) {
   while (true) {
-    std::shared_ptr<Event> released;
+    Signal::Ticket released;
     {
       const MutexLock lock(mutex_);
       // With no task running, waiting would free nothing.
@@ -39,10 +39,9 @@ Task<Status> FileUploads::Reserve(OpContext context, std::int64_t bytes, int fil
         ++tasks_;
         co_return OkStatus();
       }
-      if (released_ == nullptr) released_ = std::make_shared<Event>(runtime_.executor);
-      released = released_;
+      released = released_.Next();
     }
-    LS_CO_TRY(co_await released->WaitFor(context));
+    LS_CO_TRY(co_await released.WaitFor(context));
   }
 }
 
@@ -51,7 +50,7 @@ void FileUploads::Release(std::int64_t bytes, int files, int tasks) {
   bytes_ -= bytes;
   files_ -= files;
   tasks_ -= tasks;
-  if (released_ != nullptr) std::exchange(released_, nullptr)->Set();
+  released_.Set();
   if (closing_ && tasks_ <= kHedgedLastFiles) last_few_.Set();
 }
 

@@ -10,6 +10,7 @@
 #include "objstore/object_store.h"
 #include "runtime/gate.h"
 #include "runtime/runtime.h"
+#include "runtime/signal.h"
 
 namespace lakestream {
 
@@ -67,8 +68,8 @@ class FileUploads {
   int files_ LS_GUARDED_BY(mutex_) = 0;
   int tasks_ LS_GUARDED_BY(mutex_) = 0;
   bool closing_ LS_GUARDED_BY(mutex_) = false;
-  std::shared_ptr<Event> released_ LS_GUARDED_BY(mutex_);
 
+  Signal released_{runtime_.executor};
   Event last_few_;  ///< set once Close waits for only a few files
 
   Gate gate_;  ///< last: its tasks use everything above

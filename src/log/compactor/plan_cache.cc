@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "log/fields/log_fields.h"
 
 namespace lakestream {
 namespace {
@@ -15,9 +16,9 @@ constexpr std::size_t kMaxCachedPlans = 200'000;
 constexpr std::int64_t kGrowthDivisor = 4;
 
 Task<std::optional<IndexKey>> ReadLastKey(MetadataStore& meta, OpContext context, LogId log) {
-  const Result<ReadAnswer> last = co_await meta.Floor(std::move(context), Partition::OfLog(log), LastIndexKey(log));
-  if (!last.ok() || !last->has_value() || !IsIndexKeyOf((*last)->key, log)) co_return std::nullopt;
-  const Result<IndexKey> key = IndexKey::Decode((*last)->key);
+  const Result<LogFields> fields = co_await ReadLogFields(meta, std::move(context), log, LogQuery(LastIndexKey));
+  if (!fields.ok() || !fields->stored(LastIndexKey)) co_return std::nullopt;
+  const Result<IndexKey> key = fields->last_key();
   if (!key.ok()) co_return std::nullopt;
   co_return *key;
 }

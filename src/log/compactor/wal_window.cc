@@ -10,6 +10,8 @@
 #include "format/index_key.h"
 #include "format/pack.h"
 #include "log/compactor/compaction_look.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -18,7 +20,6 @@ namespace {
 /// Bounds the memory of a window, at about 200 bytes each.
 constexpr std::size_t kMaxWindowObjects = 600'000;
 constexpr std::size_t kWindowLogsAtOnce = 16;
-constexpr int kWindowPageRecords = 1000;
 constexpr Duration kWindowCallTimeout = std::chrono::seconds(10);
 
 class WindowScan {
@@ -50,19 +51,16 @@ class WindowScan {
   }
 
  private:
-  OpContext Briefly(const OpContext& context) const {
-    return context.WithDeadline(runtime_.Now() + kWindowCallTimeout);
-  }
-
   Task<Status> ScanLog(OpContext context, LogId log) {
-    Task<Result<CompactionLook>> lookup = LookAtCompaction(meta_, Briefly(context), log, std::string());
-    LS_CO_ASSIGN(const CompactionLook look, co_await lookup);
+    const OpContext call = context.WithDeadline(runtime_.Now() + kWindowCallTimeout);
+    LS_CO_ASSIGN(const CompactionLook look, co_await LookAtCompaction(meta_, call, log, std::string()));
     if (look.fenced || look.state() == model::CompactionState::kDropped) co_return OkStatus();
     const Offset from = std::max(FirstUncompacted(look.record), look.trim_marker);
-    const KeyRange range{Partition::OfLog(log), IndexKeyFloorOf(log, from + 1), LastIndexKey(log)};
-    for (std::optional<std::string> cursor = ""; cursor;) {
-      LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(Briefly(context), range, *cursor, kWindowPageRecords));
-      cursor = AddPage(log, page.records) ? std::move(page.next) : std::nullopt;
+    auto records =
+        IterateRecords(meta_, context, IndexRangeOf(log, from + 1)).WithPageTimeout(runtime_.clock, kWindowCallTimeout);
+    while (!records.done()) {
+      LS_CO_ASSIGN(const std::vector<MetadataRecord> page, co_await records.NextPage());
+      if (!AddPage(log, page)) break;
     }
     co_return OkStatus();
   }

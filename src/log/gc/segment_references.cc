@@ -8,23 +8,17 @@
 
 #include "base/try.h"
 #include "format/cleaning_record.h"
-#include "format/log_records.h"
-#include "format/log_start_record.h"
+#include "log/fields/log_fields.h"
 #include "log/gc/object_names.h"
 
 namespace lakestream {
 namespace {
 
-constexpr std::size_t kCleaningRecordsPerRead = 250;
-
-constexpr std::size_t kReadsPerCleanedLog = 3;
-
 /// A log is marked as cleaned before it gets a segment. One that is not has been deleted, or restored to an earlier
 /// state.
-bool MayHaveSegments(const ReadAnswer& start, const ReadAnswer& fence) {
-  if (fence || !start) return false;
-  const Result<LogStart> record = DecodeLogStart(start->value.text(), start->key);
-  return !record.ok() || record->cleaned;
+bool MayHaveSegments(const LogFields& log) {
+  const Result<LogStart> start = log.start();
+  return !log.fenced() && (!start.ok() || start->cleaned);
 }
 
 void KeepReferencedSegments(const ReadAnswer& stored, const std::vector<std::string_view>& keys,
@@ -49,21 +43,14 @@ Task<Result<std::vector<std::uint64_t>>> FindReferencedSegments(MetadataStore& m
   for (const ObjectInfo& object : objects) {
     if (const std::optional<LogId> log = LogOfSegment(object.key)) logs[*log].push_back(object.key);
   }
+  std::vector<LogId> ids;
+  for (const auto& entry : logs) ids.push_back(entry.first);
+  const LogQuery query(CleaningKey, LogStartKey, WriteFenceKey);
+  LS_CO_ASSIGN(const std::vector<LogFields> read, co_await ReadLogFields(meta, context, ids, query));
   std::vector<std::uint64_t> kept;
-  for (auto next = logs.begin(); next != logs.end();) {
-    auto log = next;
-    std::vector<ReadRequest> requests;
-    for (; next != logs.end() && requests.size() < kReadsPerCleanedLog * kCleaningRecordsPerRead; ++next) {
-      const Partition partition = Partition::OfLog(next->first);
-      requests.push_back(ReadRequest{partition, CleaningKey(next->first), KeyComparison::kEqual});
-      requests.push_back(ReadRequest{partition, LogStartKey(next->first), KeyComparison::kEqual});
-      requests.push_back(ReadRequest{partition, WriteFenceKey(next->first), KeyComparison::kEqual});
-    }
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(context, std::move(requests)));
-    for (std::size_t i = 0; log != next; ++log, i += kReadsPerCleanedLog) {
-      if (answers[i] || MayHaveSegments(answers[i + 1], answers[i + 2]))
-        KeepReferencedSegments(answers[i], log->second, &kept);
-    }
+  for (const LogFields& log : read) {
+    const ReadAnswer& cleaning = log.stored(CleaningKey);
+    if (cleaning || MayHaveSegments(log)) KeepReferencedSegments(cleaning, logs.at(log.log()), &kept);
   }
   std::ranges::sort(kept);
   co_return kept;

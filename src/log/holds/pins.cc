@@ -10,6 +10,7 @@
 #include "codec/utf8.h"
 #include "format/key_bounds.h"
 #include "log/holds/holds.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 namespace {
@@ -38,18 +39,14 @@ bool AgePin(BackupPin& pin, const Clock& clock, const std::string& boot_id) {
 Task<Result<std::set<std::string>>> PinsWithRecords(MetadataStore& meta, OpContext context) {
   std::set<std::string> names;
   KeyRange range{PinHome(), std::string(kPinPartition), std::string(kPinPartition).append(kAfterNames)};
-  for (std::string cursor;;) {
-    LS_CO_ASSIGN(const KeyPage page, co_await meta.List(context, range, cursor, 1));
-    if (page.keys.empty() && !page.next) co_return names;
-    if (page.keys.empty()) {
-      cursor = *page.next;
-      continue;
-    }
-    const std::string name(PinOfKey(page.keys.front()));
-    names.insert(name);
-    range.from = std::max(PinLivenessKey(name), page.keys.front()) + "!";
-    cursor.clear();
+  for (auto keys = IterateKeys(meta, context, range, 1); !keys.done();) {
+    LS_CO_ASSIGN(const std::vector<std::string> page, co_await keys.NextPage());
+    if (page.empty()) continue;
+    const std::string& name = *names.emplace(PinOfKey(page.front())).first;
+    range.from = std::max(PinLivenessKey(name), page.front()) + "!";
+    keys = IterateKeys(meta, context, range, 1);
   }
+  co_return names;
 }
 
 }  // namespace

@@ -1,30 +1,23 @@
 #include "log/trim/cleaning_store.h"
 
 #include <utility>
-#include <vector>
 
 #include "base/try.h"
-#include "format/log_records.h"
+#include "log/fields/log_fields.h"
 #include "log/trim/log_start.h"
 #include "meta/record_update.h"
 
 namespace lakestream {
 
 Task<Result<CleaningState>> ReadCleaningState(MetadataStore& meta, OpContext context, LogId log) {
-  const Partition partition = Partition::OfLog(log);
   // In the reverse order of their writes.
-  std::vector<ReadRequest> requests;
-  for (const std::string& key : {TrimMarkerKey(log), LogStartKey(log), CleaningKey(log), WriteFenceKey(log)}) {
-    requests.push_back(ReadRequest{partition, key, KeyComparison::kEqual});
-  }
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(std::move(context), std::move(requests)));
-  if (answers[3]) co_return Fenced("the log has been deleted").With("log", log.value());
+  const LogQuery query(TrimMarkerKey, LogStartKey, CleaningKey, WriteFenceKey);
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta, std::move(context), log, query));
+  if (fields.fenced()) co_return Fenced("the log has been deleted").With("log", log.value());
   CleaningState state;
-  if (const ReadAnswer& marker = answers[0]) {
-    LS_CO_ASSIGN(state.marker, DecodeTrimMarker(marker->value.text(), marker->key));
-  }
-  LS_CO_ASSIGN(state.start, DecodeLogStart(answers[1]));
-  if (const ReadAnswer& record = answers[2]) {
+  LS_CO_ASSIGN(state.marker, fields.trim_marker());
+  LS_CO_ASSIGN(state.start, fields.start());
+  if (const ReadAnswer& record = fields.stored(CleaningKey)) {
     LS_CO_ASSIGN(state.record, DecodeCleaningRecord(record->value.text(), record->key));
     state.version = record->version;
   }

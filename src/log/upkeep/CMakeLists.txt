@@ -1,7 +1,7 @@
 lakestream_library(log_upkeep
   SOURCES due_logs.cc failing_logs.cc job_loop.cc log_groups.cc maintenance.cc membership.cc rounds.cc stream_cache.cc upkeep.cc
     wal_survey.cc stored_default.cc cleaning_job.cc census.cc sweeper.cc idle_logs.cc job_pass.cc retention_job.cc
-  DEPS base format log_catalog log_compactor log_deployment log_gc log_retention log_space meta model runtime
+  DEPS base format log_catalog log_compactor log_deployment log_fields log_gc log_retention log_space meta model runtime
   PRIVATE_DEPS fmt::fmt log_fsck log_holds log_staging log_trim log_writer)
 
 lakestream_test(log_upkeep

@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "log/fields/log_fields.h"
 #include "log/upkeep/due_logs.h"
 #include "model/sweep_plan.h"
 
@@ -39,8 +40,8 @@ class Census {
     std::uint16_t writer = 0;
   };
 
-  Task<Status> LookUp(OpContext context, std::vector<NamedLog> logs);
-  void Note(const NamedLog& log, Offset trim_marker, const ReadAnswer& first, const ReadAnswer& last);
+  Task<void> LookUp(OpContext context, const std::vector<NamedLog>* logs);
+  void Note(const NamedLog& log, Offset trim_marker, const LogFields& ends);
 
   Runtime& runtime_;
   MetadataStore& meta_;

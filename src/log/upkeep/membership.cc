@@ -12,6 +12,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "format/log_records.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 namespace {
@@ -26,7 +27,6 @@ constexpr Duration kRenewMemberEvery = std::chrono::minutes(1);
 constexpr Duration kMemberExpiry = std::chrono::minutes(3);
 /// After this long without a list of members, a process assumes that it is alone.
 constexpr Duration kMemberListExpiry = std::chrono::minutes(1);
-constexpr int kMembersPerPage = 1000;
 /// In place of a job's interval. It equals no other member's, so they leave this one out.
 constexpr std::int64_t kWithdrawn = 0;
 
@@ -142,18 +142,13 @@ Task<Status> Membership::ReadMembers(OpContext context) {
   range.to = range.from + "~";
   std::vector<Member> members;
   std::int64_t newest_ms = 0;
-  std::optional<std::string> cursor = "";
-  while (cursor) {
-    LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, kMembersPerPage));
-    for (const MetadataRecord& record : page.records) {
-      const std::vector<std::int64_t> fields = MemberFields(record.value.text());
-      if (fields.size() < 3 || !record.ephemeral) continue;
-      const bool sweeps = fields.size() >= 5;
-      members.push_back(Member{static_cast<std::uint64_t>(fields[0]), fields[1], fields[2], record.created_ms,
-                               sweeps ? fields[3] : -1, sweeps && fields[4] == 1});
-      newest_ms = std::max(newest_ms, record.created_ms);
-    }
-    cursor = std::move(page.next);
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta_, context, range)) {
+    const std::vector<std::int64_t> fields = MemberFields(record.value.text());
+    if (fields.size() < 3 || !record.ephemeral) continue;
+    const bool sweeps = fields.size() >= 5;
+    members.push_back(Member{static_cast<std::uint64_t>(fields[0]), fields[1], fields[2], record.created_ms,
+                             sweeps ? fields[3] : -1, sweeps && fields[4] == 1});
+    newest_ms = std::max(newest_ms, record.created_ms);
   }
   std::erase_if(members, [&](const Member& member) {
     return member.id == self_.id || newest_ms - member.renewed_ms > ToMillis(kMemberExpiry);

@@ -5,6 +5,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "log/compactor/shard_watch.h"
+#include "log/fields/log_fields.h"
 #include "log/upkeep/idle_logs.h"
 #include "runtime/when_all.h"
 
@@ -95,13 +96,10 @@ Task<Status> RetentionJob::Pass(OpContext context, LogShare share, RetentionRoun
   std::map<ShardId, Shard> shards;
   DueLogs::Chosen due = due_.Choose(streams_.streams(), share);
   co_await SkipIdle(context, &due.logs);
-  for (NamedLog& log : due.logs) {
-    Shard& shard = shards[meta_.ShardIdOf(Partition::OfLog(log.log()))];
-    shard.logs.push_back(std::move(log));
-  }
   std::vector<Task<Status>> tasks;
-  for (auto& entry : shards) {
-    Shard* shard = &entry.second;
+  for (auto& [id, logs] : GroupByShard(meta_, std::move(due.logs), &NamedLog::log)) {
+    Shard* shard = &shards[id];
+    shard->logs = std::move(logs);
     ShardWork work = [this, shard](OpContext watched) {
       return RetainShard(std::move(watched), shard->logs, &shard->round, &shard->tally);
     };

@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "format/catalog_records.h"
+#include "meta/iterators.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -14,7 +15,6 @@ namespace {
 /// A catalog of up to this many records is listed in every pass, and a larger one proportionally less often.
 constexpr std::int64_t kListedRecordsPerPass = 200;
 constexpr Duration kMaxListingInterval = std::chrono::minutes(10);
-constexpr int kConfigsPerPage = 1000;
 constexpr std::size_t kConcurrentStreamLoads = 256;
 constexpr Duration kCatalogPageTimeout = std::chrono::seconds(5);
 constexpr Duration kStreamLoadTimeout = std::chrono::seconds(60);
@@ -24,15 +24,8 @@ constexpr Duration kStreamLoadTimeout = std::chrono::seconds(60);
 Task<Result<std::vector<MetadataRecord>>> StreamCache::Scan(OpContext context, KeyBounds bounds,
                                                             std::optional<Partition> shard) {
   const KeyRange range{std::move(shard), std::move(bounds.first), std::move(bounds.end)};
-  std::vector<MetadataRecord> records;
-  std::optional<std::string> cursor = "";
-  while (cursor) {
-    const OpContext call = context.WithDeadline(runtime_.Now() + kCatalogPageTimeout);
-    LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(call, range, *cursor, kConfigsPerPage));
-    std::move(page.records.begin(), page.records.end(), std::back_inserter(records));
-    cursor = std::move(page.next);
-  }
-  co_return records;
+  auto records = IterateRecords(meta_, context, range).WithPageTimeout(runtime_.clock, kCatalogPageTimeout);
+  co_return co_await records.Collect();
 }
 
 /// A scan of all shards stops at the first failed one, so after a failure each shard is scanned separately.

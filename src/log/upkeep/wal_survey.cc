@@ -13,11 +13,12 @@
 #include "format/pack.h"
 #include "format/wal_object.h"
 #include "log/fsck/object_check.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 namespace {
 
-constexpr int kSurveyPageSize = 1000;
 /// Busy logs are compacted sooner than this anyway, so their objects need not be read.
 constexpr std::int64_t kMinSurveyedAgeMs = 30'000;
 /// The index records of one object are not all created in the same millisecond.
@@ -119,18 +120,6 @@ struct WalSurvey::Scan {
   std::map<std::string, SharedObject> shared;
 };
 
-Task<Status> WalSurvey::ScanIndex(OpContext context, Scan* scan) {
-  const KeyBounds bounds = MarkedIndexKeys();
-  const KeyRange range{std::nullopt, bounds.first, bounds.end};
-  std::optional<std::string> cursor = "";
-  while (cursor) {
-    LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, kSurveyPageSize));
-    for (const MetadataRecord& record : page.records) scan->Add(record);
-    cursor = std::move(page.next);
-  }
-  co_return OkStatus();
-}
-
 Task<Result<std::vector<LogId>>> WalSurvey::ReadLogsOf(OpContext context, std::string object,
                                                        std::int64_t payload_bytes) {
   if (object.ends_with(kPackSuffix)) {
@@ -160,7 +149,9 @@ Task<Result<std::vector<LogId>>> WalSurvey::ReadLogsOf(OpContext context, std::s
 
 Task<Result<std::map<LogId, std::int64_t>>> WalSurvey::Run(OpContext context, std::int64_t now_ms, bool disk_is_tight) {
   Scan scan;
-  LS_CO_TRY(co_await ScanIndex(context, &scan));
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta_, context, InAllShards(MarkedIndexKeys()))) {
+    scan.Add(record);
+  }
   std::map<LogId, std::int64_t> due = scan.Crowded(max_objects_, now_ms);
   for (const auto& [id, log] : scan.logs) {
     if (disk_is_tight && log.objects > 0) due[id] = now_ms;

@@ -31,7 +31,6 @@ class WalSurvey {
  private:
   struct Scan;
 
-  Task<Status> ScanIndex(OpContext context, Scan* scan);
   Task<Result<std::vector<LogId>>> ReadLogsOf(OpContext context, std::string object, std::int64_t payload_bytes);
 
   MetadataStore& meta_;

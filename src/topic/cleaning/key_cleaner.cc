@@ -14,6 +14,7 @@
 #include "log/trim/cleaning_store.h"
 #include "log/trim/log_start.h"
 #include "log/trim/soft_trim.h"
+#include "meta/iterators.h"
 #include "topic/cleaning/pass_planner.h"
 #include "topic/cleaning/stable_fence.h"
 
@@ -41,12 +42,8 @@ void ClearPass(CleaningRecord& record) {
 Task<Result<bool>> AllGatewaysClean(MetadataStore& meta, OpContext context) {
   const std::string prefix = "/lakestream/gateway/nodes/";
   const KeyRange range{Partition::Named(prefix), prefix + "0", prefix + ":"};
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await meta.Scan(context, range, *cursor, 1000));
-    for (const MetadataRecord& node : page.records) {
-      if (node.value.text().find("\nfeature=cleaning\n") == std::string_view::npos) co_return false;
-    }
-    cursor = std::move(page.next);
+  LS_CO_FOR_EACH(const MetadataRecord& node, IterateRecords(meta, context, range)) {
+    if (node.value.text().find("\nfeature=cleaning\n") == std::string_view::npos) co_return false;
   }
   co_return true;
 }
