@@ -7,8 +7,7 @@ namespace lakestream::model {
 namespace {
 
 constexpr double kSweepHourSeconds = 3600;
-/// With the time that a sweep takes, no WAL object waits for more than a day.
-constexpr double kLongestWaitSeconds = 20 * kSweepHourSeconds;
+constexpr double kLongestWaitSeconds = std::chrono::duration<double>(kLongestSweepWait).count();
 /// Fewer index records than this are no burden on the metadata store, however few logs have them.
 constexpr double kHarmlessRecords = 200'000;
 /// The mean number of index records per log at which all are swept after an hour, and at once.
@@ -32,6 +31,19 @@ double FillOf(const WaitingLog& log, const CompactionOptions& options) {
   return std::max(Real(log.bytes) / Real(options.target_bytes), Real(log.records) / max_records);
 }
 
+/// The part that a sweep could take now, if the log was written at an even rate. Nothing if no record has settled.
+std::optional<WaitingLog> SettledPart(WaitingLog log, const CompactionOptions& options, std::int64_t now_ms) {
+  const double settled_ms = Real(now_ms) - Real(ToMillis(options.settle_time));
+  const bool clocks_differ = Real(log.first_ms) - Real(now_ms) > Real(ToMillis(kClocksDiffer));
+  if (options.settle_time == Duration::zero() || Real(log.last_ms) <= settled_ms || clocks_differ) return log;
+  if (Real(log.first_ms) > settled_ms) return std::nullopt;
+  const double share = (settled_ms - Real(log.first_ms)) / (Real(log.last_ms) - Real(log.first_ms));
+  for (std::int64_t* amount : {&log.bytes, &log.records, &log.other_bytes}) {
+    *amount = std::llround(std::ceil(Real(*amount) * share));
+  }
+  return log;
+}
+
 /// Whether CompactionPlan would close the range if it did not leave it to a sweep.
 bool WouldClose(const WaitingLog& log, const CompactionOptions& options, std::int64_t now_ms) {
   const double age = SecondsSince(log.first_ms, now_ms);
@@ -45,12 +57,12 @@ bool WouldClose(const WaitingLog& log, const CompactionOptions& options, std::in
 
 /// A log with objects of its own is compacted by itself, unless the estimate was wrong.
 bool NeedsSweep(const WaitingLog& log, const CompactionOptions& options, std::int64_t now_ms) {
-  if (now_ms < log.not_before_ms) return false;
+  if (now_ms < log.not_before_ms) return SecondsSince(log.first_ms, now_ms) >= kLongestWaitSeconds;
   return IsSmallShare(log.bytes, log.records, log.other_bytes) || FillOf(log, options) >= kOverdueFill ||
          SecondsSince(log.first_ms, now_ms) >= kSweepHourSeconds;
 }
 
-/// The sums over the logs that need a sweep.
+/// The sums over logs that need a sweep.
 struct Cohort {
   double logs = 0;
   double closing = 0;
@@ -59,39 +71,28 @@ struct Cohort {
   double record_seconds = 0;  ///< each log's records, times the age of its first
   double oldest = 0;
   double rate = 0;
-  double busy_rate = 0;
-  bool any_full = false;
-  std::vector<LogId> busy;
 
-  bool IsDue(const CompactionOptions& options) const {
+  void Add(const WaitingLog& settled, double log_rate, const CompactionOptions& options, std::int64_t now_ms) {
+    const double age = SecondsSince(settled.first_ms, now_ms);
+    logs += 1;
+    closing += WouldClose(settled, options, now_ms) ? 1 : 0;
+    bytes += Real(settled.bytes);
+    records += Real(settled.records);
+    record_seconds += Real(settled.records) * age;
+    oldest = std::max(oldest, age);
+    rate += log_rate;
+  }
+
+  bool IsDue(const CompactionOptions& options, const SweepSituation& situation) const {
+    if (logs > 0 && bytes >= Real(situation.max_bytes)) return true;
+    if (logs == 0 || situation.just_swept) return false;
     if (oldest >= kLongestWaitSeconds || 2 * closing >= logs) return true;
-    const double age = record_seconds / records;
+    const double age = record_seconds / std::max(1.0, records);
     if (age >= kSweepHourSeconds && records >= std::max(kHarmlessRecords, logs * kHourlyRecordsPerLog)) return true;
     return age >= SecondsOf(options.old_after) && (bytes >= logs * Real(options.decent_bytes) ||
                                                    records >= std::max(kHarmlessRecords, logs * kMaxRecordsPerLog));
   }
 };
-
-Cohort CohortOf(std::span<const WaitingLog> logs, const CompactionOptions& options, std::int64_t now_ms) {
-  Cohort cohort;
-  for (const WaitingLog& log : logs) {
-    if (!NeedsSweep(log, options, now_ms)) continue;
-    const double age = SecondsSince(log.first_ms, now_ms);
-    cohort.logs += 1;
-    cohort.closing += WouldClose(log, options, now_ms) ? 1 : 0;
-    cohort.bytes += Real(log.bytes);
-    cohort.records += Real(log.records);
-    cohort.record_seconds += Real(log.records) * age;
-    cohort.oldest = std::max(cohort.oldest, age);
-    cohort.rate += RateOf(log, now_ms);
-    const double fill = FillOf(log, options);
-    if (fill < kBusyFill) continue;
-    cohort.any_full = cohort.any_full || fill >= 1;
-    cohort.busy_rate += RateOf(log, now_ms);
-    cohort.busy.push_back(log.log);
-  }
-  return cohort;
-}
 
 }  // namespace
 
@@ -118,11 +119,30 @@ WaitingLog WaitingLog::Between(LogId log, const PlanRecord& first, const PlanRec
 
 SweepChoice ChooseSweep(std::span<const WaitingLog> logs, const CompactionOptions& options,
                         const SweepSituation& situation) {
-  Cohort cohort = CohortOf(logs, options, situation.now_ms);
+  Cohort all;
+  Cohort quiet;
+  std::vector<LogId> busy;
+  bool any_full = false;
+  for (const WaitingLog& log : logs) {
+    const std::optional<WaitingLog> settled = SettledPart(log, options, situation.now_ms);
+    if (!settled || !NeedsSweep(*settled, options, situation.now_ms)) continue;
+    const double rate = RateOf(log, situation.now_ms);
+    const double fill = FillOf(*settled, options);
+    all.Add(*settled, rate, options, situation.now_ms);
+    any_full = any_full || fill >= 1;
+    if (fill < kBusyFill) {
+      quiet.Add(*settled, rate, options, situation.now_ms);
+    } else {
+      busy.push_back(log.log);
+    }
+  }
+  const bool due = all.IsDue(options, situation);
+  // Busy logs may always have a full range, so they do not go ahead of others that are due.
+  const bool others_wait = due && quiet.IsDue(options, situation);
+  if (any_full && 2 * quiet.rate <= all.rate && !others_wait) return SweepChoice{std::move(busy), true};
   SweepChoice choice;
-  if (cohort.logs == 0) return choice;
-  if (cohort.any_full && 2 * cohort.busy_rate >= cohort.rate) return SweepChoice{std::move(cohort.busy), true};
-  if (cohort.bytes < Real(situation.max_bytes) && (situation.just_swept || !cohort.IsDue(options))) return choice;
+  if (!due) return choice;
+  choice.overdue = all.oldest >= kLongestWaitSeconds;
   choice.logs.reserve(logs.size());
   for (const WaitingLog& log : logs) choice.logs.push_back(log.log);
   return choice;

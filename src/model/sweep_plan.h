@@ -10,6 +10,9 @@
 
 namespace lakestream::model {
 
+/// With the time that a sweep takes, no WAL object waits for more than a day.
+inline constexpr Duration kLongestSweepWait = std::chrono::hours(20);
+
 /// A log's records that await compaction, estimated from the first and the last of them.
 struct WaitingLog {
   LogId log;
@@ -19,7 +22,7 @@ struct WaitingLog {
   std::int64_t first_ms = 0;
   std::int64_t last_ms = 0;
   bool packed = false;
-  /// A sweep has left these records, so they cause no other before this time.
+  /// A sweep has left these records, so they cause no other before this time, unless they are overdue.
   std::int64_t not_before_ms = 0;
 
   /// Requires: both records are RAW; they may be the same one.
@@ -29,6 +32,7 @@ struct WaitingLog {
 struct SweepChoice {
   std::vector<LogId> logs;  ///< empty: no sweep is due
   bool busy_only = false;   ///< the logs fill most of their objects, and each gets one range
+  bool overdue = false;     ///< a record has waited for kLongestSweepWait
 };
 
 struct SweepSituation {

@@ -24,8 +24,8 @@ SweepChoice Choose(const std::vector<WaitingLog>& logs, std::int64_t now_ms, boo
 TEST(SweepPlanTest, ManyIndexRecordsMakeASweepDueSooner) {
   EXPECT_TRUE(Choose(Alike(5000, kMib, 500, 50 * kMinute), 50 * kMinute).logs.empty());
   EXPECT_EQ(Choose(Alike(5000, kMib, 500, 60 * kMinute), 60 * kMinute).logs.size(), 5000U);
-  EXPECT_EQ(Choose(Alike(5000, kMib, 2048, 30 * kMinute), 30 * kMinute).logs.size(), 5000U);
-  EXPECT_TRUE(Choose(Alike(5000, kMib, 2048, 30 * kMinute), 30 * kMinute, true).logs.empty());
+  EXPECT_EQ(Choose(Alike(5000, kMib, 2048, 29 * kMinute), 30 * kMinute).logs.size(), 5000U);
+  EXPECT_TRUE(Choose(Alike(5000, kMib, 2048, 29 * kMinute), 30 * kMinute, true).logs.empty());
   EXPECT_TRUE(Choose(Alike(10, kMib, 2048, 90 * kMinute), 90 * kMinute).logs.empty());
 }
 
@@ -48,10 +48,27 @@ TEST(SweepPlanTest, BusyLogsGoAheadOnlyIfTheyFillHalfOfTheirObjects) {
   for (const int quiet : {100, 2000}) {
     std::vector<WaitingLog> logs = Alike(4 + quiet, kMib, 10, kMinute);
     for (std::size_t i = 0; i < 4; ++i) logs[i] = {logs[i].log, 256 * kMib, 100, 1024 * kMib, 0, kMinute};
-    const SweepChoice choice = Choose(logs, kMinute);
+    const SweepChoice choice = Choose(logs, 2 * kMinute);
     EXPECT_EQ(choice.logs.size(), quiet == 100 ? 4U : 0U);
     EXPECT_EQ(choice.busy_only, quiet == 100);
   }
+}
+
+TEST(SweepPlanTest, OnlySettledRecordsMakeAFullRange) {
+  for (const std::int64_t seconds : {30, 61, 85, 86}) {
+    const SweepChoice choice = Choose(Alike(5, 10 * kMib * seconds, seconds, seconds * 1000), seconds * 1000);
+    EXPECT_EQ(choice.logs.size(), seconds == 86 ? 5U : 0U) << seconds;
+  }
+}
+
+TEST(SweepPlanTest, NeitherBusyLogsNorAPostponementDelayAnOverdueRecord) {
+  constexpr std::int64_t kNow = 1200 * kMinute;
+  std::vector<WaitingLog> logs = Alike(5, 1000 * kMib, 1000, kNow);
+  for (WaitingLog& log : logs) log.first_ms = kNow - 3 * kMinute;
+  logs.push_back({LogId(9), 1000, 1, kMib, 0, 0, false, 2 * kNow});
+  EXPECT_TRUE(Choose(logs, kNow - 1).busy_only);
+  EXPECT_EQ(Choose(logs, kNow).logs.size(), 6U);
+  EXPECT_TRUE(Choose(logs, kNow).overdue);
 }
 
 TEST(SweepPlanTest, ThePlannerLeavesASmallShareToASweepWhichEndsAtItsWindow) {

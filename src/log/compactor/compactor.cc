@@ -233,7 +233,7 @@ Task<Status> Compactor::Impl::PassOver(OpContext context, std::vector<LogId> log
         continue;
       }
       jobs.push_back(std::make_unique<LogJob>(shared, logs[i]));
-      if (run->sweep != nullptr) jobs.back()->SweepThrough(run->sweep->through_ms);
+      if (run->sweep != nullptr) jobs.back()->JoinSweep(*run->sweep);
       pointers.push_back(jobs.back().get());
     }
     Task<Status> advance = AdvanceAll(context, std::move(pointers), run);

@@ -40,6 +40,7 @@ struct SortOptions {
 struct SweepPass {
   std::int64_t through_ms = 0;        ///< as model::CompactionOptions::sweep_through_ms
   const SectionSort* sort = nullptr;  ///< is asked for sections before the WAL root; may be null
+  std::optional<std::int64_t> due_through_ms;  ///< as in model::CompactionOptions
 };
 
 struct CompactorOptions {

@@ -90,7 +90,10 @@ class LogJob {
   }
 
   /// Makes the job part of a sweep. Call it first.
-  void SweepThrough(std::int64_t ms) { plan_options_.sweep_through_ms = ms; }
+  void JoinSweep(const SweepPass& sweep) {
+    plan_options_.sweep_through_ms = sweep.through_ms;
+    plan_options_.due_through_ms = sweep.due_through_ms;
+  }
 
   /// Turns until the job is over or needs files. Call it again once it has them.
   Task<void> Advance(OpContext context);

@@ -78,7 +78,7 @@ Task<Result<LogPlan>> PlanCache::Plan(MetadataStore& meta, OpContext context, Lo
       co_return plan;
     }
   }
-  options.due_through_ms = DueThrough(log);
+  options.due_through_ms = std::max(options.due_through_ms, DueThrough(log));
   Entry entry;
   entry.record_version = look.version;
   entry.trim_marker = look.trim_marker;

@@ -141,11 +141,13 @@ Task<Status> Sweep::Write(OpContext context, CompactionObserver observer, Compac
   if (passes_.empty() && next_part_ < coarse_parts_.size()) LS_CO_TRY(co_await BeginPart(context, totals));
   if (passes_.empty()) co_return OkStatus();
   std::vector<LogId> more;
+  skipped_.insert(passes_.front().begin(), passes_.front().end());
   const CompactionObserver note = [&](const CompactionOutcome& outcome) {
     if (outcome.has_more() && !request_.one_range) more.push_back(outcome.log);
+    skipped_.erase(outcome.log);
     observer(outcome);
   };
-  const SweepPass sweep{request_.through_ms, fine_ != nullptr ? fine_.get() : coarse_.get()};
+  const SweepPass sweep{request_.through_ms, fine_ != nullptr ? fine_.get() : coarse_.get(), request_.due_through_ms};
   LS_CO_ASSIGN(const CompactionTotals pass, co_await compactor_.Pass(context, passes_.front(), note, &sweep));
   totals->Add(pass);
   passes_.pop_front();

@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include "log/compactor/compactor.h"
@@ -16,6 +18,8 @@ struct SweepRequest {
   std::int64_t through_ms = INT64_MAX;  ///< records that were created later are left
   bool one_range = false;               ///< of each log, unless the logs are so many that they are sorted
   int halvings = 0;                     ///< of the amount that one sweep takes; for a retry
+  /// Records that were created by this time are taken even if they are their log's last, or share no objects.
+  std::optional<std::int64_t> due_through_ms = std::nullopt;
 };
 
 /// The most payload that one sweep of so many logs takes.
@@ -38,6 +42,8 @@ class Sweep {
   bool done() const { return phase_ == Phase::kDone; }
   /// It has left records that the request includes, because they were too many.
   bool truncated() const { return window_.truncated; }
+  /// The logs that a pass left without an outcome, because they had failed before or their shard did not respond.
+  const std::set<LogId>& skipped() const { return skipped_; }
 
  private:
   enum class Phase : std::uint8_t { kScan, kSort, kWrite, kDone };
@@ -63,6 +69,7 @@ class Sweep {
   /// Its parts fit memory, or have one log.
   std::unique_ptr<SectionSort> fine_;
   std::deque<std::vector<LogId>> passes_;
+  std::set<LogId> skipped_;
 };
 
 }  // namespace lakestream

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/logging.h"
 #include "base/try.h"
+#include "log/upkeep/job_pass.h"
 
 namespace lakestream {
 namespace {
@@ -15,21 +17,94 @@ constexpr double kMaxSweptBytesPerSecond = 128 << 20;
 constexpr double kMinJudgedSweepSeconds = 30;
 constexpr int kMaxSweepHalvings = 8;
 constexpr std::int64_t kMaxPostponementMs = std::int64_t{24} * 3600 * 1000;
+constexpr Duration kLateAfter = model::kLongestSweepWait + std::chrono::hours(1);
+constexpr Duration kLateWarningInterval = std::chrono::hours(1);
 
 }  // namespace
 
 Sweeper::Sweeper(Compactor& compactor, Duration every)
     : compactor_(compactor), runtime_(compactor.parts().runtime), census_(runtime_, compactor.parts().meta, every) {}
 
-/// The logs that failed in a sweep are retried together, once all of them may be.
-std::vector<LogId> Sweeper::TakeRetries(const std::vector<model::WaitingLog>& waiting) {
-  std::vector<LogId> logs;
-  if (std::ranges::any_of(retry_at_, [this](const auto& entry) { return entry.second > runtime_.Now(); })) return logs;
+MonotonicTime Sweeper::AfterBackoff(int failures) const {
+  const CompactorOptions& options = compactor_.options();
+  return runtime_.Now() + std::min(options.retry_first * (1 << std::min(failures, 16)), options.retry_most);
+}
+
+void Sweeper::SetAside(LogId log) {
+  retrying_.erase(log);
+  retry_at_.try_emplace(log, AfterBackoff(fruitless_retries_));
+}
+
+/// The logs that were set aside are retried together, once all of them may be.
+std::vector<LogId> Sweeper::TakeRetries(const std::vector<model::WaitingLog>& waiting, std::int64_t now_ms) {
+  if (swept_through_ms_ > now_ms) swept_through_ms_.reset();
   for (const model::WaitingLog& log : waiting) {
-    if (retry_at_.contains(log.log)) logs.push_back(log.log);
+    // Whatever made the last sweep leave such a record, it must not cause sweeps of all logs.
+    if (log.first_ms <= swept_through_ms_ && !retrying_.contains(log.log)) SetAside(log.log);
   }
-  retry_at_.clear();
+  if (retry_at_.empty()) fruitless_retries_ = 0;
+  const auto may_retry = [this](const auto& entry) { return entry.second <= runtime_.Now(); };
+  if (retrying_.empty() && std::ranges::all_of(retry_at_, may_retry)) {
+    for (const auto& entry : std::exchange(retry_at_, {})) retrying_.insert(entry.first);
+  }
+  std::vector<LogId> logs;
+  for (const model::WaitingLog& log : waiting) {
+    if (retrying_.contains(log.log)) logs.push_back(log.log);
+  }
+  retrying_ = std::set<LogId>(logs.begin(), logs.end());
   return logs;
+}
+
+void Sweeper::WarnIfLate(const std::vector<model::WaitingLog>& waiting, std::int64_t now_ms) {
+  if (runtime_.Now() < next_warning_) return;
+  for (const bool held : {true, false}) {
+    const auto is_late = [&](const model::WaitingLog& log) {
+      return log.first_ms < now_ms - ToMillis(kLateAfter) &&
+             (held ? census_.IsHeld(log.log) : retry_at_.contains(log.log));
+    };
+    const auto late = std::ranges::find_if(waiting, is_late);
+    if (late == waiting.end()) continue;
+    const Status reason =
+        held ? PreconditionFailed("a hold keeps its trimmed files; see \"lakestream hold list\"")
+             : Unavailable("sweeps have not been able to take it; see \"lakestream compact --dry-run\"");
+    LogMessage(LogLevel::kWarning, "the repacking of a log is overdue",
+               WithLog(reason, census_.Named(late->log)).With("such_logs", std::ranges::count_if(waiting, is_late)));
+    next_warning_ = runtime_.Now() + kLateWarningInterval;
+  }
+}
+
+/// Sets `kind_`. The request has no logs if nothing is due.
+SweepRequest Sweeper::Choose(std::vector<model::WaitingLog> waiting, std::int64_t now_ms) {
+  const CompactorOptions& options = compactor_.options();
+  // If only the overdue records were taken, the next oldest would cause another sweep of all logs within minutes.
+  const std::int64_t old_through_ms = now_ms - ToMillis(std::min(options.plan.idle_close, model::kLongestSweepWait));
+  std::erase_if(waiting, [this](const model::WaitingLog& log) { return census_.IsHeld(log.log); });
+  SweepRequest request;
+  request.logs = TakeRetries(waiting, now_ms);
+  request.halvings = std::min(failures_ + (request.logs.empty() ? 0 : fruitless_retries_), kMaxSweepHalvings);
+  if (!request.logs.empty()) {
+    kind_ = Kind::kFailed;
+    request.due_through_ms = old_through_ms;
+    return request;
+  }
+  std::erase_if(waiting, [this](const model::WaitingLog& log) { return retry_at_.contains(log.log); });
+  model::SweepSituation situation;
+  situation.now_ms = now_ms;
+  situation.just_swept = runtime_.Now() < swept_all_until_;
+  situation.max_bytes =
+      std::exchange(continues_, false) ? 0 : std::max(options.sort.root_bytes, options.sort.scratch_bytes);
+  model::SweepChoice choice = model::ChooseSweep(waiting, options.plan, situation);
+  if (std::exchange(urged_, false)) {
+    kind_ = Kind::kUrged;
+    for (const model::WaitingLog& log : waiting) request.logs.push_back(log.log);
+  } else {
+    kind_ = choice.busy_only ? Kind::kBusy : Kind::kAll;
+    request.logs = std::move(choice.logs);
+  }
+  if (choice.overdue) due_through_ms_ = old_through_ms;
+  request.due_through_ms = due_through_ms_;
+  request.one_range = kind_ == Kind::kBusy;
+  return request;
 }
 
 Task<void> Sweeper::BeginIfDue(OpContext context, std::vector<StreamCache::StreamPtr> streams, SweepShare share) {
@@ -46,25 +121,8 @@ Task<void> Sweeper::BeginIfDue(OpContext context, std::vector<StreamCache::Strea
   overloaded_ = too_slow_ || model::WaitingBytesPerSecond(waiting, now_ms) > kMaxSweptBytesPerSecond;
   if (!urged_) waiting = census_.Waiting([&share](std::uint16_t writer) { return share.Takes(writer); });
 
-  model::SweepSituation situation;
-  situation.now_ms = now_ms;
-  situation.just_swept = runtime_.Now() < swept_all_until_;
-  situation.max_bytes =
-      std::exchange(continues_, false) ? 0 : std::max(options.sort.root_bytes, options.sort.scratch_bytes);
-  model::SweepChoice choice = model::ChooseSweep(waiting, options.plan, situation);
-  kind_ = choice.busy_only && !urged_ ? Kind::kBusy : Kind::kAll;
-  if (urged_) {
-    choice.logs.clear();
-    for (const model::WaitingLog& log : waiting) choice.logs.push_back(log.log);
-  } else if (choice.logs.empty()) {
-    choice.logs = TakeRetries(waiting);
-    kind_ = Kind::kFailed;
-  }
-  SweepRequest request;
-  request.logs = std::move(choice.logs);
-  request.one_range = kind_ == Kind::kBusy;
-  request.halvings = std::min(failures_, kMaxSweepHalvings);
-  if (std::exchange(urged_, false)) kind_ = Kind::kUrged;
+  WarnIfLate(waiting, now_ms);
+  SweepRequest request = Choose(waiting, now_ms);
   if (request.logs.empty()) co_return;
 
   double bytes = 0;
@@ -83,6 +141,7 @@ Task<void> Sweeper::BeginIfDue(OpContext context, std::vector<StreamCache::Strea
   }
   began_ = runtime_.Now();
   compacted_ = 0;
+  set_aside_before_ = retry_at_.size();
   sweep_ = std::make_unique<Sweep>(compactor_, std::move(request));
 }
 
@@ -91,11 +150,13 @@ void Sweeper::Note(const CompactionOutcome& outcome) {
   const std::int64_t now_ms = ToMillis(runtime_.clock.Wall());
   census_.MakeDue(outcome.log);
   retry_at_.erase(outcome.log);
+  retrying_.erase(outcome.log);
   left_until_ms_.erase(outcome.log);
   compacted_ += outcome.kind == Outcome::kCompacted ? 1 : 0;
   if (outcome.kind == Outcome::kStuck) {
     retry_at_[outcome.log] = outcome.retry_at;
-    left_until_ms_[outcome.log] = now_ms + kMaxPostponementMs;
+  } else if (outcome.kind == Outcome::kWaiting) {
+    SetAside(outcome.log);
   } else if (outcome.kind == Outcome::kNothing) {
     left_until_ms_[outcome.log] =
         std::min(outcome.decision.look_again_ms.value_or(INT64_MAX), now_ms + kMaxPostponementMs);
@@ -104,14 +165,24 @@ void Sweeper::Note(const CompactionOutcome& outcome) {
 
 bool Sweeper::End(const Status& status, std::size_t sweepers) {
   const CompactorOptions& options = compactor_.options();
-  const bool truncated = sweep_->truncated() && compacted_ > 0;
+  const bool complete = !sweep_->truncated();
+  if (status.ok()) {
+    for (const LogId log : sweep_->skipped()) SetAside(log);
+  }
+  if (status.ok() && !complete && compacted_ == 0) {
+    for (const auto& entry : left_until_ms_) SetAside(entry.first);
+  }
+  // The next window differs only if something was compacted or set aside.
+  const bool truncated = status.ok() && !complete && (compacted_ > 0 || retry_at_.size() > set_aside_before_);
+  if (!truncated) retrying_.clear();
+  if (kind_ == Kind::kFailed)
+    fruitless_retries_ = compacted_ > 0 ? 0 : std::min(fruitless_retries_ + 1, kMaxSweepHalvings);
   sweep_.reset();
   named_.clear();
   next_census_ = MonotonicTime::min();
   failures_ = status.ok() ? 0 : failures_ + 1;
   if (!status.ok()) {
-    next_census_ =
-        runtime_.Now() + std::min(options.retry_first * (1 << std::min(failures_ - 1, 16)), options.retry_most);
+    next_census_ = AfterBackoff(failures_ - 1);
     return false;
   }
   const double seconds = std::chrono::duration<double>(runtime_.Now() - began_).count();
@@ -121,8 +192,9 @@ bool Sweeper::End(const Status& status, std::size_t sweepers) {
     continues_ = truncated;
     urged_ = urged_ || (truncated && kind_ == Kind::kUrged);
     swept_all_until_ = began_ + options.plan.old_after;
+    if (complete && due_through_ms_) swept_through_ms_ = std::exchange(due_through_ms_, std::nullopt);
   }
-  return truncated || (kind_ == Kind::kBusy && compacted_ > 0);
+  return truncated || continues_ || urged_ || (kind_ == Kind::kBusy && compacted_ > 0);
 }
 
 Task<Status> Sweeper::Pass(OpContext context, std::vector<StreamCache::StreamPtr> streams, SweepShare share,

@@ -2,6 +2,8 @@
 
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -30,7 +32,7 @@ class Sweeper {
 
   bool running() const { return sweep_ != nullptr; }
   /// A sweep is running, or logs that failed in one await their retry.
-  bool has_work() const { return running() || !retry_at_.empty(); }
+  bool has_work() const { return running() || !retry_at_.empty() || !retrying_.empty(); }
   /// One process cannot keep up with all logs.
   bool overloaded() const { return overloaded_; }
   /// As Census::changes.
@@ -41,7 +43,11 @@ class Sweeper {
   enum class Kind : std::uint8_t { kAll, kUrged, kBusy, kFailed };
 
   Task<void> BeginIfDue(OpContext context, std::vector<StreamCache::StreamPtr> streams, SweepShare share);
-  std::vector<LogId> TakeRetries(const std::vector<model::WaitingLog>& waiting);
+  void WarnIfLate(const std::vector<model::WaitingLog>& waiting, std::int64_t now_ms);
+  SweepRequest Choose(std::vector<model::WaitingLog> waiting, std::int64_t now_ms);
+  std::vector<LogId> TakeRetries(const std::vector<model::WaitingLog>& waiting, std::int64_t now_ms);
+  void SetAside(LogId log);
+  MonotonicTime AfterBackoff(int failures) const;
   void Note(const CompactionOutcome& outcome);
   /// Returns whether another sweep should follow at once.
   bool End(const Status& status, std::size_t sweepers);
@@ -56,7 +62,13 @@ class Sweeper {
   bool too_slow_ = false;
   bool overloaded_ = false;
   int failures_ = 0;
+  /// Logs that a sweep could not compact. They get sweeps of their own, so that they fill no window of the others.
   std::map<LogId, MonotonicTime> retry_at_;
+  std::set<LogId> retrying_;  ///< those whose retry has begun, and has not reached them yet
+  int fruitless_retries_ = 0;
+  std::optional<std::int64_t> due_through_ms_;    ///< of the sweeps that an overdue record has caused, until they end
+  std::optional<std::int64_t> swept_through_ms_;  ///< the same afterwards
+  MonotonicTime next_warning_ = MonotonicTime::min();
   std::unordered_map<LogId, std::int64_t> left_until_ms_;  ///< logs in which the last sweep has left records
 
   std::unique_ptr<Sweep> sweep_;
@@ -65,6 +77,7 @@ class Sweeper {
   MonotonicTime began_;
   double covered_seconds_ = 0;  ///< in which the running sweep's bytes were written
   std::int64_t compacted_ = 0;
+  std::size_t set_aside_before_ = 0;
 };
 
 }  // namespace lakestream

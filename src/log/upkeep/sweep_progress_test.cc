@@ -1,0 +1,134 @@
+// Every healthy log is repacked in time and into few files, whatever happens to the others.
+
+#include "log/fields/log_fields.h"
+#include "log/holds/holds.h"
+#include "log/key_ranges.h"
+#include "log/trim/soft_trim.h"
+#include "log/upkeep/testing/maintenance_world.h"
+#include "meta/iterators.h"
+
+namespace lakestream::maintenance_test {
+namespace {
+
+class SweepProgress : public MaintenanceTest {
+ protected:
+  static constexpr std::int64_t kWindowBytes = 1 << 20;
+
+  SweepProgress() {
+    SetLogSink(LogLevel::kWarning, [this](LogLevel, std::string_view line) { warnings.append(line).append("\n"); });
+  }
+  ~SweepProgress() override {
+    SetLogSink(LogLevel::kError, [](LogLevel, std::string_view) {});
+  }
+
+  void RepackNow() {
+    Wait(2min);
+    Process& process = Start();
+    Wait(1min);
+    process.stop.request_stop();
+    Wait(1min);
+  }
+  /// Passes are rare, so that days take little CPU time.
+  Process& StartSweeping() {
+    compaction = CompactorOptions();
+    compaction.plan.defer_shared = true;
+    compaction.sort.scratch_bytes = kWindowBytes;
+    return Start(UpkeepOptions{10min, 6h, 6h});
+  }
+
+  std::vector<MetadataRecord> Index(LogId log) {
+    auto records = IterateRecords(meta, OpContext(), IndexRangeOf(log));
+    return *sim.Run(records.Collect());
+  }
+  void ExpectPromisesKept(const std::vector<LogId>& logs, int max_ranges) {
+    const std::int64_t oldest_allowed_ms = ToMillis(sim.runtime().clock.Wall() - 20h - 30min);
+    for (const LogId log : logs) {
+      int ranges = 0;
+      for (const MetadataRecord& record : Index(log)) {
+        const bool repacked = StoredIndex::Decode(record)->index.file_type == FileType::kParquet;
+        ASSERT_TRUE(repacked || record.created_ms > oldest_allowed_ms) << record.key << " is overdue";
+        ranges += repacked ? 1 : 0;
+      }
+      ASSERT_LE(ranges, max_ranges) << "log " << log.value();
+    }
+  }
+  void WriteSteadily(int hours, int max_ranges) {
+    for (int i = 0; i < 2 * hours && !HasFailure(); ++i) {
+      Append(steady, payload);
+      Wait(30min);
+      if (i % 2 == 1) ExpectPromisesKept(steady, max_ranges);
+    }
+  }
+  /// Has a file, and three windows of waiting records.
+  LogId LargeLog() {
+    const std::vector<LogId> large = Create("large", 1);
+    Append(large);
+    RepackNow();
+    for (int i = 0; i < 12; ++i) {
+      Append(large, std::string(kWindowBytes / 4, 'x'));
+      Wait(1s);
+    }
+    return large.front();
+  }
+
+  const std::vector<LogId> steady = Create("steady", 20);
+  const std::string payload = std::string(200, 'x');
+  std::string warnings;
+};
+
+TEST_F(SweepProgress, DailyPartitionsCauseOneSweepADay) {
+  const std::vector<LogId> daily = Create("daily", 12);
+  StartSweeping();
+  for (std::size_t i = 0; i < 36 && !HasFailure(); ++i) {
+    std::vector<LogId> logs = steady;
+    logs.push_back(daily[i % daily.size()]);
+    Append(logs, payload);
+    WriteSteadily(2, 3);
+    ExpectPromisesKept(daily, 3);
+  }
+  EXPECT_EQ(warnings, "");
+}
+
+TEST_F(SweepProgress, ALastRecordAfterALongPauseDoesNotWaitForTenMore) {
+  Append(steady, payload);
+  Wait(30h);
+  Append(steady, payload);
+  StartSweeping();
+  Wait(21h);
+  ExpectPromisesKept(steady, 2);
+}
+
+TEST_F(SweepProgress, AHeldLogDelaysNoOtherAndIsReportedUntilItsRelease) {
+  const LogId held = LargeLog();
+  ASSERT_TRUE(sim.Run(AddHold(sim.runtime(), meta, OpContext(), "audit", "an audit")).ok());
+  ASSERT_TRUE(sim.Run(SoftTrim(writer_node.runtime(), meta, leases, OpContext(), held, Offset(2))).ok());
+  StartSweeping();
+  WriteSteadily(24, 1);
+  EXPECT_NE(warnings.find("a hold keeps"), std::string::npos) << warnings;
+  EXPECT_NE(warnings.find("large"), std::string::npos);
+  ASSERT_TRUE(sim.Run(ReleaseHold(meta, OpContext(), "audit")).ok());
+  WriteSteadily(1, 1);
+  ExpectPromisesKept({held}, 2);
+}
+
+TEST_F(SweepProgress, ADamagedLogDelaysNoOtherAndCausesFewSweeps) {
+  const LogId damaged = LargeLog();
+  const std::string key = Index(damaged)[2].key;
+  ASSERT_TRUE(sim.Run(meta.Put(OpContext(), Partition::OfLog(damaged), key, Buffer::CopyOf("?"), WriteGuard())).ok());
+  StartSweeping();
+  WriteSteadily(30, 2);
+  EXPECT_NE(warnings.find("the repacking of a log is overdue"), std::string::npos);
+}
+
+TEST_F(SweepProgress, LogsWithTheFilesOfAnotherProgramAreSwept) {
+  for (int i = 0; i < 3; ++i) Append(steady, payload);
+  RepackNow();
+  for (const LogId log : steady) {
+    ASSERT_TRUE(sim.Run(meta.Delete(OpContext(), Partition::OfLog(log), CompactionRecordKey(log), WriteGuard())).ok());
+  }
+  StartSweeping();
+  WriteSteadily(22, 3);
+}
+
+}  // namespace
+}  // namespace lakestream::maintenance_test
