@@ -9,7 +9,9 @@ add_subdirectory(copy)
 add_subdirectory(protobuf)
 add_subdirectory(store)
 
-lakestream_test(schema SOURCES compatibility_test.cc decoding_test.cc DEPS schema_compatibility schema_store)
+lakestream_test(schema
+  SOURCES compatibility_test.cc decoding_test.cc protobuf_schema_test.cc
+  DEPS schema_compatibility schema_store)
 
 lakestream_fuzz(schema_text DEPS schema_compatibility schema_store)
 lakestream_fuzz(framed_record DEPS schema_store)

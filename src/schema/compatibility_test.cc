@@ -69,6 +69,64 @@ TEST(Compatibility, Protobuf) {
       });
 }
 
+// "Schema Resolution" in Avro's specification, and "Updating a Message Type" in Protobuf's language guide.
+TEST(Compatibility, EveryPairOfScalarTypes) {
+  using Readers = std::vector<std::pair<std::string, std::string>>;  // each type, with those that it reads
+  const auto expect = [](Language language, const std::string& before, const std::string& after, const Readers& table) {
+    for (const auto& [reader, expected] : table) {
+      const auto schema = ParseSchema(language, before + reader + after, {}).value();
+      std::string readable;
+      for (const auto& writer : table) {
+        if (!FindIncompatibility(*schema, *ParseSchema(language, before + writer.first + after, {}).value()).empty())
+          continue;
+        readable += (readable.empty() ? "" : " ") + writer.first;
+      }
+      EXPECT_EQ(readable, expected) << reader;
+    }
+  };
+  expect(Language::kAvro, "\"", "\"",
+         {{"null", "null"},
+          {"boolean", "boolean"},
+          {"int", "int"},
+          {"long", "int long"},
+          {"float", "int long float"},
+          {"double", "int long float double"},
+          {"string", "string bytes"},
+          {"bytes", "string bytes"}});
+  const std::string varints = "int32 uint32 int64 uint64 bool";
+  expect(Language::kProtobuf, "syntax = \"proto3\"; message M { ", " a = 1; }",
+         {{"int32", varints},
+          {"uint32", varints},
+          {"int64", varints},
+          {"uint64", varints},
+          {"bool", varints},
+          {"sint32", "sint32 sint64"},
+          {"sint64", "sint32 sint64"},
+          {"fixed32", "fixed32 sfixed32"},
+          {"sfixed32", "fixed32 sfixed32"},
+          {"fixed64", "fixed64 sfixed64"},
+          {"sfixed64", "fixed64 sfixed64"},
+          {"float", "float"},
+          {"double", "double"},
+          {"string", "string bytes"},
+          {"bytes", "string bytes"}});
+}
+
+TEST(Compatibility, AvroNamesAndContainers) {
+  ExpectVerdicts(
+      Language::kAvro, R"({"type":)",
+      {
+          {R"("array","items":"int"})", R"("array","items":"long"})", "B"},
+          {R"("map","values":"long"})", R"("map","values":"int"})", "F"},
+          {R"("array","items":"int"})", R"("map","values":"int"})", ""},
+          {R"("fixed","name":"F","size":4})", R"("fixed","name":"F","size":8})", ""},
+          {R"("fixed","name":"F","size":4})", R"("fixed","name":"G","size":4})", ""},
+          {R"("fixed","name":"F","size":4})", R"("fixed","name":"G","aliases":["F"],"size":4})", "B"},
+          {R"("record","name":"a.R","fields":[]})", R"("record","name":"b.R","fields":[]})", "BF"},
+          {R"("enum","name":"E","symbols":["A","B"]})", R"("enum","name":"E","symbols":["A"],"default":"A"})", "BF"},
+      });
+}
+
 TEST(Compatibility, JsonSchema) {
   const std::string closed = R"({"type":"object","additionalProperties":false,"properties":{)";
   const auto event = [](const std::string& kind) {
