@@ -12,19 +12,14 @@ add_library(lakestream_sim OBJECT ${registered} gateway/key_workloads.cc
   judge_history.cc log_change.cc near_metadata_store.cc object_entries.cc object_watch.cc packing_clients.cc payload.cc plan.cc process.cc
   run.cc shard_outage.cc space.cc trace_text.cc troubles.cc world.cc
   gateway/broker.cc gateway/cluster.cc gateway/kafka_client.cc gateway/offset_workloads.cc gateway/record_workloads.cc
-  gateway/share_workloads.cc gateway/transfer_workloads.cc gateway/table_workloads.cc lockstep_threads.cc)
+  gateway/share_workloads.cc gateway/transfer_workloads.cc gateway/table_workloads.cc)
 target_include_directories(lakestream_sim PUBLIC ${CMAKE_SOURCE_DIR})
 lakestream_link(lakestream_sim PUBLIC base format model log_catalog log_compactor log_fsck log_gc log_holds log_isolation
   log_lease log_reader log_retention log_staging log_trim log_writer
-  meta_fault meta_memory objstore_fault objstore_memory parquet runtime runtime_sim server fmt::fmt)
+  meta_fault meta_memory objstore_fault objstore_memory parquet runtime runtime_sim server_simulated fmt::fmt)
 # Its many small files take their time for these.
 lakestream_precompile(lakestream_sim <sim/evidence.h> <sim/plan.h>)
 lakestream_unity(lakestream_sim)
-
-# lockstep_threads.h says why: wait, notify_one and notify_all of std::condition_variable.
-foreach(member 4waitERSt11unique_lockISt5mutexE 10notify_oneEv 10notify_allEv)
-  target_link_options(lakestream_sim PUBLIC LINKER:--wrap=_ZNSt18condition_variable${member})
-endforeach()
 
 # Apart, for Arrow's headers.
 find_package(ArrowParquet 18 REQUIRED)

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "base/invariant.h"
 #include "kafka/protocol/messages/find_coordinator.h"
 #include "kafka/protocol/messages/metadata.h"
 #include "sim/gateway/broker.h"
@@ -39,65 +38,42 @@ Task<void> KafkaClient::Pause() {
   (void)co_await SleepFor(runtime_, OpContext(), pause);
 }
 
-wire::Encoder KafkaClient::Header(wire::ApiKey api, std::int16_t version, bool flexible) const {
-  wire::Encoder frame;
-  frame.Int16(static_cast<std::int16_t>(api));
-  frame.Int16(version);
-  frame.Int32(0);  // the correlation ID
-  frame.Int16(static_cast<std::int16_t>(client_id_.size()));
-  frame.Raw(AsBytes(client_id_));
-  if (flexible) frame.UnsignedVarint(0);
-  return frame;
-}
-
-KafkaClient::Exchange KafkaClient::SendFrame(const std::string& host, wire::Encoder& frame, std::int16_t version,
-                                             bool flexible) {
-  Exchange exchange{host, version, flexible, OpContext(), std::nullopt};
+KafkaClient::Exchange KafkaClient::SendRequest(const std::string& host, ApiVersion api, const void* request) {
+  Exchange exchange{host, api, OpContext(), std::nullopt};
   Connection& connection = connections_[host];
   if (connection.remote == nullptr) {
-    connection = {world_.cluster()->Find(host), std::make_shared<BrokerConnection>()};
-    server::ClientSession& session = connection.remote->session;
-    session.connection_id = world_.cluster()->NextConnectionId();
-    session.listener = "PLAINTEXT";
-    session.host = "127.0.0.1";
-    session.authenticated = true;
-    session.client = std::make_shared<const server::PoolClient>(server::PoolClient{name_, session.connection_id});
+    connection = {world_.cluster()->Find(host),
+                  std::make_shared<SimulatedConnection>(world_.cluster()->NextConnectionId(), name_)};
   }
   if (connection.broker == nullptr || !connection.broker->serving()) {
     // The rest of a pipeline must not overtake this request on a new connection.
     connection.broker = nullptr;
     return exchange;
   }
-  BufferChain bytes;
-  for (Buffer& part : frame.Finish()) bytes.Append(std::move(part));
   exchange.until = OpContext().WithDeadline(runtime_.Now() + timeout_).WithCancel(connection.broker->gone());
   exchange.response.emplace(runtime_.executor);
   const bool slow = random_.Below(50) == 0 || slow_network_;
   const Duration longest = slow ? std::chrono::milliseconds(4000) : std::chrono::milliseconds(5);
-  connection.broker->Deliver(connection.remote, bytes.Flatten(), UpTo(random_, longest), *exchange.response);
+  connection.broker->Deliver(connection.remote, api.EncodeRequest(client_id_, request), UpTo(random_, longest),
+                             *exchange.response);
   return exchange;
 }
 
-Task<bool> KafkaClient::ReceiveFrame(Exchange exchange, const wire::MessageLayout& layout, void* response) {
+Task<bool> KafkaClient::ReceiveFrame(Exchange exchange, void* response) {
   Status received = Unavailable("the connection was refused");
   if (exchange.response) received = co_await exchange.response->Ready(exchange.until);
   if (!received.ok()) {
     Disconnect(exchange.host);
     co_return false;
   }
-  const Buffer& frame = exchange.response->value();
-  const std::size_t header = exchange.flexible ? 9 : 8;  // size, correlation ID, tagged fields
-  const Status decoded =
-      wire::internal::DecodeMessage(layout, frame.Slice(header, frame.size() - header), exchange.version, response);
-  LS_INVARIANT(decoded.ok(), "a gateway's response can be decoded");
+  exchange.api.DecodeResponse(exchange.response->value(), response);
   co_return true;
 }
 
 void KafkaClient::Disconnect(const std::string& host) {
   const auto node = connections_.extract(host);
   if (!node || node.mapped().broker == nullptr) return;
-  Executor& theirs = node.mapped().broker->process().node().runtime().executor;
-  theirs.Post([remote = node.mapped().remote] { remote->closed.request_stop(); });
+  node.mapped().broker->Disconnect(node.mapped().remote);
 }
 
 void KafkaClient::MoveToAnyZone() {

@@ -12,6 +12,7 @@
 #include "kafka/protocol/codec.h"
 #include "kafka/protocol/error_code.h"
 #include "runtime/runtime.h"
+#include "server/testing/simulated_connection.h"
 #include "sim/gateway/kafka_history.h"
 
 namespace lakestream::sim {
@@ -19,7 +20,6 @@ namespace lakestream::sim {
 namespace wire = kafka::protocol;
 
 class Broker;
-struct BrokerConnection;
 class World;
 
 /// The topic of every client.
@@ -32,8 +32,7 @@ class KafkaClient {
   /// A request that awaits its response.
   struct Exchange {
     std::string host;
-    std::int16_t version = 0;
-    bool flexible = false;
+    ApiVersion api;
     OpContext until;
     std::optional<Future<Buffer>> response;  ///< nothing if the connection was refused
   };
@@ -51,10 +50,7 @@ class KafkaClient {
   /// Requests to one host are handled in order. Only those of one API may be in flight together.
   template <class Request>
   Exchange Send(const std::string& host, const Request& request, std::int16_t version) {
-    const bool flexible = version >= Request::kFirstFlexibleVersion;
-    wire::Encoder frame = Header(Request::kApiKey, version, flexible);
-    wire::Encode(request, version, frame);
-    return SendFrame(host, frame, version, flexible);
+    return SendRequest(host, ApiVersion::Of<Request>(version), &request);
   }
   /// Sends a request that the network holds for seconds, and ignores its response.
   template <class Request>
@@ -72,7 +68,7 @@ class KafkaClient {
   /// False after a timeout or a lost connection; the next request then opens a new one.
   template <class Response>
   Task<bool> Receive(Exchange exchange, Response& response) {
-    return ReceiveFrame(std::move(exchange), Response::kLayout, &response);
+    return ReceiveFrame(std::move(exchange), &response);
   }
   template <class Request>
   Task<bool> Call(const std::string& host, const Request& request, std::int16_t version,
@@ -92,12 +88,11 @@ class KafkaClient {
  private:
   struct Connection {
     Broker* broker = nullptr;
-    std::shared_ptr<BrokerConnection> remote;
+    std::shared_ptr<SimulatedConnection> remote;
   };
 
-  wire::Encoder Header(wire::ApiKey api, std::int16_t version, bool flexible) const;
-  Exchange SendFrame(const std::string& host, wire::Encoder& frame, std::int16_t version, bool flexible);
-  Task<bool> ReceiveFrame(Exchange exchange, const wire::MessageLayout& layout, void* response);
+  Exchange SendRequest(const std::string& host, ApiVersion api, const void* request);
+  Task<bool> ReceiveFrame(Exchange exchange, void* response);
 
   World& world_;
   Runtime& runtime_;

@@ -156,7 +156,6 @@ Task<bool> Teller::Introduce(std::string host) {
   request.client_software_name = "teller";
   request.client_software_version = "1";
   KafkaClient::Exchange exchange = client_.Send(host, request, 3);
-  exchange.flexible = false;  // the header of this response never is
   wire::ApiVersionsResponse response;
   const bool answered = co_await client_.Receive(exchange, response);
   if (!answered) co_await client_.Pause();

@@ -6,3 +6,5 @@ endforeach()
 
 list(TRANSFORM parts PREPEND server_)
 lakestream_library(server SOURCES gateway.cc DEPS api codec log_deployment ${parts})
+
+add_subdirectory(testing)

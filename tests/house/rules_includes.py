@@ -165,9 +165,9 @@ def _server_folder(path: str) -> str | None:
 
 
 def _check_server_layers(path: str, includes: list[tuple[str, int]]) -> Iterator[tuple[str, int, str, str]]:
-    """The files directly in src/server assemble the gateway, so they are above every folder."""
+    """The files directly in src/server assemble the gateway, so they are above every folder but testing."""
     own = _server_folder(path)
-    if own is None:
+    if own in (None, 'testing'):
         return
     row = next((i for i, folders in enumerate(SERVER_LAYERS) if own in folders), None)
     if row is None:

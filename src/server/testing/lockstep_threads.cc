@@ -1,4 +1,4 @@
-#include "sim/lockstep_threads.h"
+#include "server/testing/lockstep_threads.h"
 
 #include <semaphore.h>
 

@@ -1,0 +1,108 @@
+// What fetches cost the stores, and how users share their memory.
+
+#include "server/testing/gateway_fixture.h"
+
+namespace lakestream::server::fixture {
+namespace {
+
+class GatewayFetch : public GatewayTest {
+ protected:
+  /// The users "team" and "other" may each use the topic of their name.
+  TestGateway& StartWithUsers(const Configs& settings) {
+    TestGateway& gateway = Start(WithAcls(settings));
+    for (const char* user : {"team", "other"}) {
+      gateway.Connect().Allow(user, user);
+      gateway.Connect().CreateTopic(user);
+    }
+    return gateway;
+  }
+};
+
+TEST_F(GatewayFetch, IdlePollsMakeNoStoreCalls) {
+  TestGateway& gateway = Start();
+  Client client = gateway.Connect();
+  client.CreateTopic("t");
+  client.Fetch("t", 0, 1);
+  const double lookups = gateway.Metric("fetch_lookups_total");
+  const std::int64_t start_ms = NowMs();
+  for (int i = 0; i < 100; ++i) client.Fetch("t", 0, 1);
+  EXPECT_EQ(NowMs() - start_ms, 100);
+  EXPECT_EQ(gateway.Metric("fetch_lookups_total"), lookups);
+}
+
+TEST_F(GatewayFetch, ANewBatchTakesOneMetadataReadAndACachedOneNone) {
+  TestGateway& gateway = Start();
+  TestGateway& other = Add();
+  other.writer.staging.enabled = false;  // a staged batch takes a second read, in place of the GET
+  Client consumer = gateway.Connect();
+  consumer.CreateTopic("t");
+  Client producer = other.Start().Connect();
+  const auto reads_of_a_fetch = [&](int offset) {
+    const std::int64_t before = gateway.Calls(MetadataOp::kRead);
+    EXPECT_EQ(consumer.Fetch("t", offset, kForeverMs), Strings{std::to_string(offset)});
+    return gateway.Calls(MetadataOp::kRead) - before;
+  };
+  producer.Produce("t", Batch({"0"}));
+  reads_of_a_fetch(0);
+  for (int offset = 1; offset < 5; ++offset) {
+    producer.Produce("t", Batch({std::to_string(offset)}));
+    EXPECT_EQ(reads_of_a_fetch(offset), 1);
+    EXPECT_EQ(reads_of_a_fetch(offset), 0);
+  }
+}
+
+TEST_F(GatewayFetch, LongPollsAreChargedForTheirPartitions) {
+  TestGateway& gateway = StartWithUsers({{"handler.memory.bytes", std::to_string(kMiB)}});
+  wire::FetchRequest request = FetchFrom("team", 0, kForeverMs);
+  request.topics[0].partitions.assign(3000, {.partition_max_bytes = 1000});
+  std::vector<Client> clients;
+  std::vector<Pending<wire::FetchResponse>> polls;
+  for (int i = 0; i < 3; ++i) polls.push_back(clients.emplace_back(gateway.Connect("team")).Send(request, 12));
+  Advance(100ms);
+  EXPECT_EQ(gateway.LimitHits("handlers"), 2);
+  EXPECT_EQ(gateway.Metric("fetch_waiting"), 1);
+  const std::int64_t start_ms = NowMs();
+  gateway.Connect("other").Produce("other", Batch({"x"}));
+  gateway.Connect("team").Produce("team", Batch({"x"}));
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(ValuesOf(clients[i].Receive(polls[i])), Strings{"x"});
+  EXPECT_LT(NowMs() - start_ms, 1000);
+  EXPECT_TRUE(Reported(gateway, "handlers"));
+}
+
+TEST_F(GatewayFetch, LargeBatchesAreChargedBeforeTheyAreRead) {
+  TestGateway& gateway = StartWithUsers(
+      {{"fetch.large.batch.memory.bytes", std::to_string(kMiB)}, {"message.max.bytes", std::to_string(8 * kMiB)}});
+  gateway.Connect("team").Produce("team", BatchOfSize(3 * kMiB));
+  gateway.Stop();  // to empty its cache
+  gateway.Start().object_faults().Always(ObjectOp::kGet, "", Fault::Delay(10ms));
+  std::vector<Client> clients;
+  std::vector<Pending<wire::FetchResponse>> reads;
+  for (int i = 0; i < 8; ++i) {
+    reads.push_back(clients.emplace_back(gateway.Connect("team")).Send(FetchFrom("team", 0, kForeverMs), 12));
+  }
+  for (int i = 0; i < 8; ++i) EXPECT_EQ(std::ssize(ValuesOf(clients[i].Receive(reads[i])).at(0)), 3 * kMiB);
+  EXPECT_TRUE(Reported(gateway, "fetch_large_batches"));
+  EXPECT_EQ(gateway.Metric("pool_usage_ratio", "fetch_large_batches"), 0);
+}
+
+TEST_F(GatewayFetch, UsersShareTheSessions) {
+  TestGateway& gateway = StartWithUsers({{"max.incremental.fetch.session.cache.slots", "4"}});
+  const auto open = [](Client client, const std::string& topic, int count) {
+    wire::FetchRequest request = FetchFrom(topic);
+    request.session_epoch = 0;
+    std::string opened;
+    for (int i = 0; i < count; ++i) opened += client.Call(request, 12).session_id != 0 ? '+' : '-';
+    return opened;
+  };
+  const Client team = gateway.Connect("team");
+  const Client other = gateway.Connect("other");
+  EXPECT_EQ(open(gateway.Connect("nobody"), "team", 1), "-");
+  EXPECT_EQ(open(other, "team", 1), "-");
+  EXPECT_EQ(gateway.Metric("fetch_sessions"), 0);
+  EXPECT_EQ(open(team, "team", 5), "++++-");
+  EXPECT_EQ(open(other, "other", 3), "++-");
+  EXPECT_TRUE(Reported(gateway, "fetch_sessions"));
+}
+
+}  // namespace
+}  // namespace lakestream::server::fixture

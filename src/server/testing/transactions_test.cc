@@ -1,0 +1,108 @@
+// The timeouts of transactions, and the bounds on their IDs.
+
+#include "codec/byte_writer.h"
+#include "codec/crc32c.h"
+#include "kafka/records/batch_header.h"
+#include "server/testing/gateway_fixture.h"
+
+namespace lakestream::server::fixture {
+namespace {
+
+struct TransactionalProducer {
+  ErrorCode Init(std::int32_t timeout_ms = kForeverMs) {
+    const auto response = client.Call(wire::InitProducerIdRequest{name, timeout_ms}, 4);
+    id = response.producer_id;
+    epoch = response.producer_epoch;
+    return response.error_code;
+  }
+
+  /// Begins a transaction with one record in the topic "t".
+  void Begin(const std::string& value) {
+    std::string batch(Batch({value}, {id, epoch, 0}).text());
+    batch[kafka::kAttributesAt + 1] |= 0x10;  // transactional
+    std::string crc;
+    AppendInt32(crc, static_cast<std::int32_t>(Crc32c(AsBytes(batch).subspan(kafka::kAttributesAt))));
+    batch.replace(kafka::kAttributesAt - crc.size(), crc.size(), crc);
+    wire::ProduceRequest request = ProduceTo("t", Buffer(std::move(batch)));
+    request.transactional_id = name;
+    Require(FirstOf(client.Call(request, 12)).error_code);
+  }
+
+  ErrorCode Commit(std::int16_t version = 5) {
+    return client.Call(wire::EndTxnRequest{name, id, epoch, true}, version).error_code;
+  }
+
+  std::string State() {
+    return client.Call(wire::DescribeTransactionsRequest{{name}}, 0).transaction_states.at(0).transaction_state;
+  }
+
+  Client client;
+  std::string name;
+  std::int64_t id = -1;
+  std::int16_t epoch = -1;
+};
+
+using GatewayTransactions = GatewayTest;
+
+TEST_F(GatewayTransactions, ATimeoutHasAMaximum) {
+  TransactionalProducer producer{Start({{"transaction.max.timeout.ms", "20000"}}).Connect(), "p"};
+  EXPECT_EQ(producer.Init(20'001), kInvalidTransactionTimeout);
+  EXPECT_EQ(producer.Init(20'000), kNone);
+}
+
+TEST_F(GatewayTransactions, AnOverdueTransactionIsAborted) {
+  TestGateway& gateway = Start({{"transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"}});
+  Client client = gateway.Connect();
+  client.CreateTopic("t", 2);
+  TransactionalProducer lasting{client, "lasting"};
+  Require(lasting.Init());
+  lasting.Begin("open");
+  TransactionalProducer overdue{client, "overdue"};
+  Require(overdue.Init(31'000));
+  client.Call(wire::AddPartitionsToTxnRequest{overdue.name, overdue.id, overdue.epoch, {{"t", {1}}}}, 3);
+  Advance(30'999ms);
+  EXPECT_EQ(overdue.State(), "Ongoing");
+  Advance(2s);
+  EXPECT_EQ(overdue.State(), "CompleteAbort");
+  EXPECT_EQ(overdue.Commit(3), kProducerFenced);
+  EXPECT_EQ(gateway.Metric("transaction_timeouts_total"), 1);
+  Advance(2s);
+  EXPECT_EQ(gateway.Metric("transactions_open"), 1);
+  EXPECT_NEAR(gateway.Metric("transaction_oldest_age_seconds"), 35, 1.5);
+  EXPECT_EQ(lasting.Commit(), kNone);
+  Advance(2s);
+  EXPECT_EQ(gateway.Metric("transaction_oldest_age_seconds"), 0);
+}
+
+TEST_F(GatewayTransactions, IdsAreBoundedAndExpire) {
+  TestGateway& gateway = Start({{"max.transactional.ids.per.user", "32"}, {"transactional.id.expiration.ms", "60000"}});
+  Client client = gateway.Connect();
+  client.CreateTopic("t");
+  int accepted = 0;
+  for (int i = 0; i < 40; ++i) {
+    const ErrorCode error = TransactionalProducer{client, std::to_string(i)}.Init();
+    if (error == kPolicyViolation) continue;
+    EXPECT_EQ(error, kNone);
+    ++accepted;
+  }
+  EXPECT_LE(accepted, 32);
+  TransactionalProducer busy{client, "0"};
+  Require(busy.Init());
+  busy.Begin("x");
+  gateway.Kill();
+  busy.client = gateway.Start().Connect();
+  Advance(50s);
+  EXPECT_EQ(StoredKeys("/transactions/"), accepted);
+  Advance(5min);
+  EXPECT_EQ(StoredKeys("/transactions/"), 1);
+  EXPECT_EQ(busy.Commit(), kNone);
+  wire::FetchRequest committed = FetchFrom("t", 0, 1000);
+  committed.isolation_level = 1;
+  const wire::FetchResponse fetched = busy.client.Call(committed, 12);
+  EXPECT_EQ(ValuesOf(fetched), Strings{"x"});
+  const auto& aborted = fetched.responses[0].partitions[0].aborted_transactions;
+  EXPECT_TRUE(!aborted || aborted->empty());
+}
+
+}  // namespace
+}  // namespace lakestream::server::fixture
