@@ -14,7 +14,6 @@ import random
 import resource
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -22,13 +21,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parents[1]
-sys.path[1:1] = [str(ROOT / "tests" / folder) for folder in ("cloud", "gateway", "servers")]
-
-import harness
-from compare_sdks import SDKS, deployment
-from s3_proxy import S3Proxy
-from s3_server import Minio
+from testlib import launcher
+from testlib.cloud_sdks import SDKS, deployment
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
 
 SDK_THREADS = 4
 
@@ -43,7 +39,7 @@ class Stream:
 
     def run(self, *arguments: str) -> None:
         with self.input.open("rb") as stdin, self.output.open("wb") as stdout:
-            command = [harness.LAKESTREAM, *arguments]
+            command = [launcher.LAKESTREAM, *arguments]
             result = subprocess.run(command, stdin=stdin, stdout=stdout, stderr=subprocess.PIPE, env=self.env)
         assert result.returncode == 0, result.stderr
 

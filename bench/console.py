@@ -5,19 +5,14 @@ the cost of an open overview. $LAKESTREAM names the command."""
 import argparse
 import json
 import subprocess
-import sys
 import time
-from pathlib import Path
 from typing import Any
 
-sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / "tests" / name) for name in ("console", "gateway")]
-
-import group_members
-import harness
-import kafka_calls
-import wire
-from browser import Browser
-from console_case import create_topics
+from testlib import launcher
+from testlib.browser import Browser
+from testlib.cases.console_case import create_topics
+from testlib.common import cpu_seconds, wait_until
+from testlib.kafka import group_members, kafka_calls, wire
 
 LONG_TASKS = """window.longest = 0; new PerformanceObserver((list) => {
     for (const task of list.getEntries()) window.longest = Math.max(window.longest, task.duration);
@@ -27,12 +22,12 @@ ASSET_BYTES = """performance.getEntries().filter((entry) => entry.initiatorType 
     .reduce((total, entry) => total + (entry.decodedBodySize ?? 0), 0)"""
 
 
-def cpu_seconds(pid: int, with_children: bool = False) -> float:
-    own = float(harness.cpu_seconds(pid))
+def cpu_used(pid: int, with_children: bool = False) -> float:
+    own = float(cpu_seconds(pid))
     if not with_children:
         return own
     children = subprocess.run(["ps", "-o", "pid=", "--ppid", str(pid)], capture_output=True, text=True, check=False)
-    return own + sum(cpu_seconds(int(child), True) for child in children.stdout.split())
+    return own + sum(cpu_used(int(child), True) for child in children.stdout.split())
 
 
 def first_view(browser: Any, gateway: Any, page: str, text: str) -> None:
@@ -47,8 +42,8 @@ def first_view(browser: Any, gateway: Any, page: str, text: str) -> None:
 
 def measure_overview(browser: Any, gateway: Any, seconds: int) -> None:
     def share(pid: int, with_children: bool) -> Any:
-        before = cpu_seconds(pid, with_children)
-        return lambda: 100 * (cpu_seconds(pid, with_children) - before) / seconds
+        before = cpu_used(pid, with_children)
+        return lambda: 100 * (cpu_used(pid, with_children) - before) / seconds
 
     for page in ("about:blank", f"{gateway.http_url}/ui/"):
         browser.open(page)
@@ -82,14 +77,14 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=20, help="of the tail and of the overview")
     arguments = parser.parse_args()
     size = arguments.size
-    with harness.Gateway() as gateway, kafka_calls.Client(gateway.address, timeout=600) as client:
+    with launcher.Gateway() as gateway, kafka_calls.Client(gateway.address, timeout=600) as client:
         for first in range(0, size, 1000):
             create_topics(client, [f"topic-{i:05}" for i in range(first, min(first + 1000, size))])
         create_topics(client, ["wide"], size)
         client.produce("wide", [b"record"], range(size))
         for i in range(size // 10):
             offsets = {("wide", partition): 0 for partition in range(size if i == 0 else 8)}
-            harness.wait_until(lambda i=i, offsets=offsets: not any(group_members.commit(client, f"g{i}", offsets)))
+            wait_until(lambda i=i, offsets=offsets: not any(group_members.commit(client, f"g{i}", offsets)))
         client.create("large", 1, {"max.message.bytes": str(20 << 20)})
         client.produce("large", [json.dumps([1] * (8 << 20), separators=(",", ":")).encode()])
         browser = Browser()

@@ -27,12 +27,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "tests/tables"))
-from tables import RestCatalog, harness, load
-
-# isort: split
-import wire
-from producing import create_topic, metric, produce
+from testlib import launcher
+from testlib.common import cpu_seconds, wait_until
+from testlib.kafka import wire
+from testlib.kafka.producing import create_topic, metric, produce
+from testlib.tables import RestCatalog, load
 
 MIB = 1 << 20
 WORDS = [f"word-{n}".encode() for n in range(1000)]
@@ -44,7 +43,7 @@ def verdict(met: bool) -> str:
 
 def lakestream(folder: Path, *arguments: object, stdin: bytes = b"") -> tuple[float, float]:
     """Returns the elapsed and the CPU seconds."""
-    command = [harness.LAKESTREAM, *map(str, arguments), "--quiet", "--deployment", str(folder / "data")]
+    command = [launcher.LAKESTREAM, *map(str, arguments), "--quiet", "--deployment", str(folder / "data")]
     before, began = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic()
     subprocess.run(command, input=stdin, stdout=subprocess.DEVNULL, check=True)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -112,7 +111,7 @@ def measure_schemas(folder: Path, scale: float) -> None:
     chance, batches = random.Random(1), max(int(300 * scale), 1)
     for topic in ("avro", "protobuf"):
         size = 0
-        with harness.Gateway(deployment=folder / "data") as gateway, wire.Connection(gateway.address) as connection:
+        with launcher.Gateway(deployment=folder / "data") as gateway, wire.Connection(gateway.address) as connection:
             create_topic(connection, topic)
             prefix = register(gateway, topic, topic == "protobuf")
             for _ in range(batches):
@@ -134,10 +133,10 @@ def table_configs(interval: float) -> dict[str, str]:
 
 def measure_latency(folder: Path, scale: float) -> None:
     interval, chance, delays = 60 * scale, random.Random(1), []
-    with harness.Gateway(deployment=folder / "data") as gateway, wire.Connection(gateway.address) as connection:
+    with launcher.Gateway(deployment=folder / "data") as gateway, wire.Connection(gateway.address) as connection:
         create_topic(connection, "t", configs=table_configs(interval))
         catalog = RestCatalog("c", uri=gateway.http_url + "/iceberg")
-        harness.wait_until(lambda: catalog.table_exists("default.t"))
+        wait_until(lambda: catalog.table_exists("default.t"))
         # Each record follows a commit at once, which is the worst case.
         for count in range(1, 4):
             produce(connection, "t", wire.batch([json_record(chance)]))
@@ -155,7 +154,7 @@ def measure_memory(folder: Path, scale: float) -> None:
     none: dict[str, str] = {}
     for configs in (none, table_configs(2)):
         deployment = folder / f"data-{len(configs)}"
-        with harness.Gateway(deployment=deployment) as gateway, wire.Connection(gateway.address) as connection:
+        with launcher.Gateway(deployment=deployment) as gateway, wire.Connection(gateway.address) as connection:
             for n in range(100):
                 create_topic(connection, f"t{n}", 10, configs)
             # One table also has a backlog.
@@ -166,7 +165,7 @@ def measure_memory(folder: Path, scale: float) -> None:
                 connection.call("Produce", 12, acks=-1, timeout_ms=60000, topic_data=data)
             if configs:
                 total = 200 * (1000 * rounds + int(5000 * scale))
-                harness.wait_until(lambda: metric(gateway, "table_records_total") == total, 900)  # noqa: B023
+                wait_until(lambda: metric(gateway, "table_records_total") == total, 900)  # noqa: B023
                 check_rows(RestCatalog("c", uri=gateway.http_url + "/iceberg").load_table("default.t99"), 2000 * rounds)
             peaks.append(gateway.memory_mib("VmHWM"))
     extra = peaks[1] - peaks[0]
@@ -180,21 +179,21 @@ def measure_commits(folder: Path, scale: float) -> None:
     follow = [str(folder / "table"), "--iceberg", "--value=binary", "--follow", "--interval=10ms"]
     with (
         subprocess.Popen(
-            [harness.LAKESTREAM, "append", *common], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL
+            [launcher.LAKESTREAM, "append", *common], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL
         ) as appender,
-        subprocess.Popen([harness.LAKESTREAM, "export", *common, *follow], stdout=subprocess.PIPE) as exporter,
+        subprocess.Popen([launcher.LAKESTREAM, "export", *common, *follow], stdout=subprocess.PIPE) as exporter,
     ):
         assert appender.stdin
         assert exporter.stdout
         exporter.stdout.readline()
         for done in range(step, 10 * step + 1, step):
-            began, cpu_before = time.monotonic(), harness.cpu_seconds(exporter.pid)
+            began, cpu_before = time.monotonic(), cpu_seconds(exporter.pid)
             for _ in range(step):
                 appender.stdin.write(json_record(chance) + b"\n")
                 appender.stdin.flush()
                 if not exporter.stdout.readline():
                     sys.exit("the exporter failed")
-            elapsed, cpu = time.monotonic() - began, harness.cpu_seconds(exporter.pid) - cpu_before
+            elapsed, cpu = time.monotonic() - began, cpu_seconds(exporter.pid) - cpu_before
             files = [path.name for path in folder.glob("table/*/*")]
             newest = max(int(name[1:].split(".")[0]) for name in files if name.endswith(".json"))
             size = (folder / f"table/metadata/v{newest}.metadata.json").stat().st_size
@@ -222,7 +221,7 @@ def measure_widening(folder: Path, scale: float) -> None:
     lakestream(folder, "append", "s", stdin=b'{"n":0.5}')
     began, peak_kib = time.monotonic(), 0
     # The usage of a child would include this process's memory before the exec.
-    with subprocess.Popen([harness.LAKESTREAM, *export, "--quiet", "--deployment", folder / "data"]) as process:
+    with subprocess.Popen([launcher.LAKESTREAM, *export, "--quiet", "--deployment", folder / "data"]) as process:
         while process.poll() is None:
             found = re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{process.pid}/status").read_text())
             peak_kib = int(found[1]) if found else peak_kib

@@ -22,10 +22,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT / "tests/servers"))
-from oxia_server import Oxia, OxiaCluster
-from s3_server import Minio
+from testlib.common import ROOT
+from testlib.servers.oxia_server import Oxia, OxiaCluster
+from testlib.servers.s3_server import Minio
 
 ROUNDS = 5
 

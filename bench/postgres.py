@@ -23,13 +23,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parent.parent
-sys.path[1:1] = [str(ROOT / "tests/gateway"), str(ROOT / "tests/servers")]
-import harness
-import producing
-import wire
-from postgres_server import Postgres
-from s3_server import Minio
+from testlib import launcher
+from testlib.common import ROOT, wait_until
+from testlib.kafka import producing, wire
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_server import Minio
 
 
 def verdict(met: bool) -> str:
@@ -51,7 +49,7 @@ class Cluster:
         os.environ.clear()
         os.environ.update(environment)
         self.gateways: list[Any] = [
-            stack.enter_context(harness.Gateway(deployment=self.config)) for _ in range(gateways)
+            stack.enter_context(launcher.Gateway(deployment=self.config)) for _ in range(gateways)
         ]
         producing.await_cluster(self.gateways)
 
@@ -153,7 +151,7 @@ def produce_everywhere(cluster: Cluster, topic: str, partitions: list[int], sequ
                     waiting.remove(result.index)
         return not waiting
 
-    harness.wait_until(stored, 120)
+    wait_until(stored, 120)
 
 
 def measure_failover(_: Path, short: bool) -> None:
@@ -226,7 +224,7 @@ def main() -> None:
     parser.add_argument("--programs", type=Path, default=ROOT / "build/release/bin")
     parser.add_argument("--short", action="store_true", help="a smaller run of at most a minute")
     options = parser.parse_args()
-    harness.LAKESTREAM = str(options.programs.resolve() / "lakestream")
+    launcher.LAKESTREAM = str(options.programs.resolve() / "lakestream")
     benchmarks[options.benchmark](options.programs, options.short)
 
 

@@ -14,8 +14,9 @@ import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "lakestream"
+from testlib import wheels
+from testlib.common import ROOT
+
 VALUE_BYTES = 1024
 # Python's work, the kind of stream, the work of C++ that it is compared with, and the target.
 MEASURES = [
@@ -52,8 +53,8 @@ def measure(folder: str, work: str, kind: str, count: int) -> None:
 
 
 def compare(build: Path, records: int, rounds: int) -> None:
-    paths = [str(build / "python"), *map(str, sorted(CACHE.glob("pyarrow-*[0-9]/lib/*/site-packages"), reverse=True))]
-    sys.path[1:1] = paths
+    paths = [str(build / "python"), *wheels.site_packages("pyarrow")]
+    wheels.use_folders(*paths)
     import lakestream
 
     def seconds(side: str, folder: str, work: str, kind: str) -> list[float]:

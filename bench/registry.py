@@ -8,17 +8,14 @@ import json
 import os
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from typing import Any
 
-sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / "tests" / "gateway")]
-
-import harness
-from registry_client import Registry, body, record, reference
+from testlib import launcher
+from testlib.common import cpu_seconds
+from testlib.kafka.registry_client import Registry, body, record, reference
 
 P3 = 'syntax = "proto3"; '
 
@@ -103,7 +100,7 @@ def serve(versions: int = 0) -> Iterator[tuple[Any, Any]]:
         deployment = f"{folder}/data"
         if versions:
             subprocess.run([os.environ["REGISTRY_FILL"], deployment, str(versions)], check=True)
-        with harness.Gateway(deployment=deployment, arguments=["--no-maintenance"]) as gateway:
+        with launcher.Gateway(deployment=deployment, arguments=["--no-maintenance"]) as gateway:
             registry = Registry(gateway)
             with contextlib.closing(registry.connection):
                 yield gateway, registry
@@ -114,9 +111,9 @@ def measure(name: str, gateway: Any, registry: Any, method: str, path: str, cont
     costs: list[float] = []
     answer: Any = "error 50001"
     while answer == "error 50001" and len(costs) < 100:
-        before = harness.cpu_seconds(gateway.process.pid)
+        before = cpu_seconds(gateway.process.pid)
         answer = registry.call(method, path, content)
-        costs.append(harness.cpu_seconds(gateway.process.pid) - before)
+        costs.append(cpu_seconds(gateway.process.pid) - before)
     outcome = f"{answer}: {registry.message[-45:]}" if isinstance(answer, str) else "ok"
     print(f"{name:48} {max(costs):5.2f} s at most, {len(costs):2} requests, {outcome}", flush=True)
     return max(costs)

@@ -11,14 +11,11 @@ import os
 import random
 import statistics
 import subprocess
-import sys
 import tempfile
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "tests/gateway"))
-import harness
-import wheels
+from testlib import launcher, wheels
 
 UPDATES = 10_000
 SCAN = """
@@ -40,7 +37,7 @@ print(f"DuckDB's scan: {updated:.3f} s, freshly written {fresh:.3f} s, ratio {up
 
 
 class Lab:
-    def __init__(self, folder: Path, keys: int, program: str = harness.LAKESTREAM, upsert: bool = True) -> None:
+    def __init__(self, folder: Path, keys: int, program: str = launcher.LAKESTREAM, upsert: bool = True) -> None:
         self.folder, self.keys, self.chance = folder, keys, random.Random(1)
         self.program, self.options = program, ["--write", "upsert"] if upsert else []
         self.run("stream", "create", "s", "--partitions", "4")
@@ -107,7 +104,7 @@ def scan(folder: Path, scale: float) -> None:
 
 
 def append(folder: Path, scale: float, baseline: str) -> None:
-    programs = {"new": harness.LAKESTREAM, "old": baseline}
+    programs = {"new": launcher.LAKESTREAM, "old": baseline}
     labs = [Lab(folder / name, int(2_000_000 * scale), program, upsert=False) for name, program in programs.items()]
 
     def report(what: str, rounds: list[list[float]]) -> None:
@@ -127,7 +124,7 @@ def append(folder: Path, scale: float, baseline: str) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("part", choices=("commit", "scan", "append"))
-    parser.add_argument("--baseline", default=harness.LAKESTREAM, help="for `append`: the earlier command")
+    parser.add_argument("--baseline", default=launcher.LAKESTREAM, help="for `append`: the earlier command")
     parser.add_argument("--scale", type=float, default=1, help="of the keys, or of the commits of `scan`")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:

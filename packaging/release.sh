@@ -74,6 +74,7 @@ step 'listing the licenses'
 } >"$out/LICENSES-$architecture.txt"
 
 step 'installing and using the packages'
+export PYTHONPATH=$PWD/tests
 # CI turns a skipped test into a failure.
 export CI=true LAKESTREAM_DEB=$deb LAKESTREAM_IMAGE=$image LAKESTREAM_WHEEL=$wheel
 /usr/bin/python3 -B tests/packaging/release_test.py -v DebianPackageDeep

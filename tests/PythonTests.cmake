@@ -1,4 +1,12 @@
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+
+# Every test of a folder that includes this file can import the package tests/testlib.
+function(lakestream_provide_testlib)
+  get_directory_property(tests TESTS)
+  set_property(TEST ${tests} APPEND PROPERTY
+    ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_prepend:${PROJECT_SOURCE_DIR}/tests)
+endfunction()
+cmake_language(DEFER CALL lakestream_provide_testlib)
 
 # Registers each class "Name(SomeTestCase)" of each *_test.py in this folder as the test PREFIX.Name, which runs
 # "FILE ARGUMENTS... Name". A name that ends in "TestCase" is a shared base, and one that ends in "Deep" belongs to the

@@ -15,9 +15,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "tests/servers"))
-from oxia_server import OxiaCluster
-from s3_server import Minio
+from testlib.servers.oxia_server import OxiaCluster
+from testlib.servers.s3_server import Minio
 
 APPENDERS = 3
 SETTLE_SECONDS = 5

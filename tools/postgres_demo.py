@@ -16,11 +16,10 @@ import time
 from pathlib import Path
 from typing import Any
 
-TESTS = Path(__file__).resolve().parent.parent / "tests"
-sys.path[1:1] = [str(TESTS / "servers"), str(TESTS / "gateway")]
-import harness
-from postgres_server import Postgres
-from s3_server import Minio
+from testlib import launcher
+from testlib.common import wait_until
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_server import Minio
 
 GATEWAYS, PARTITIONS = 3, 12
 SETTLE_SECONDS = 5
@@ -71,7 +70,7 @@ class Clients:
     def await_progress(self) -> None:
         """Until every partition has delivered a line that is not yet sent."""
         beyond, seen = len(self.sent) + 500, len(self.received)
-        harness.wait_until(
+        wait_until(
             lambda: len({record[0] for record in self.received[seen:] if record[1] > beyond}) == PARTITIONS,
             TIMEOUT_SECONDS,
         )
@@ -81,7 +80,7 @@ class Clients:
         self._finishing.set()
         if self._producer.wait(TIMEOUT_SECONDS) != 0:
             sys.exit("run.sh: the producer failed")
-        harness.wait_until(lambda: len(self.received) >= len(self.sent), TIMEOUT_SECONDS)
+        wait_until(lambda: len(self.received) >= len(self.sent), TIMEOUT_SECONDS)
         partitions = collections.defaultdict(list)
         for partition, number, _, arrival in self.received:
             partitions[partition].append((number, arrival))
@@ -96,7 +95,7 @@ def fail_over(config: Path, file: str) -> None:
     with open(file, "rb") as source:
         lines = [line.rstrip(b"\n")[:1000] for line in itertools.islice(source, 5000)]
     with contextlib.ExitStack() as stack:
-        gateways: list[Any] = [stack.enter_context(harness.Gateway(deployment=config)) for _ in range(GATEWAYS)]
+        gateways: list[Any] = [stack.enter_context(launcher.Gateway(deployment=config)) for _ in range(GATEWAYS)]
         brokers = ",".join(gateway.address for gateway in gateways)
         print(f"   gateways {brokers}", flush=True)
         gateways[0].run("stream", "create", TOPIC, "--partitions", PARTITIONS)
@@ -111,7 +110,7 @@ def fail_over(config: Path, file: str) -> None:
 
 def main(binary: str, file: str, *main_job: str) -> int:
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
-    harness.LAKESTREAM = binary
+    launcher.LAKESTREAM = binary
     with Postgres() as server, Minio() as minio, tempfile.TemporaryDirectory() as directory:
         print(f"PostgreSQL  {server.url}\nMinIO       {minio.endpoint}")
         config = Path(directory) / "cluster.toml"

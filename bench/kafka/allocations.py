@@ -16,10 +16,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests/gateway"))
-import harness
-import producing
-import wire
+from testlib import launcher
+from testlib.kafka import producing, wire
 
 WARM_UP = 20
 
@@ -64,17 +62,17 @@ def measure(connection: Any, counter: mmap.mmap, requests: int) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("command", nargs="?", default=harness.LAKESTREAM, help="the lakestream binary to measure")
+    parser.add_argument("command", nargs="?", default=launcher.LAKESTREAM, help="the lakestream binary to measure")
     parser.add_argument("--requests", type=int, default=200, help="of each kind")
     arguments = parser.parse_args()
-    harness.LAKESTREAM = arguments.command
+    launcher.LAKESTREAM = arguments.command
     with tempfile.TemporaryDirectory() as folder, tempfile.NamedTemporaryFile() as shared:
         library = f"{folder}/count_allocations.so"
         source = Path(__file__).with_name("count_allocations.c")
         subprocess.check_call(["cc", "-O2", "-shared", "-fPIC", "-o", library, source])
         shared.truncate(8)
         environment = {**os.environ, "LD_PRELOAD": library, "ALLOCATION_COUNTER": shared.name}
-        with harness.Gateway(env=environment) as gateway, wire.Connection(gateway.address) as connection:
+        with launcher.Gateway(env=environment) as gateway, wire.Connection(gateway.address) as connection:
             measure(connection, mmap.mmap(shared.fileno(), 8), arguments.requests)
 
 

@@ -14,15 +14,10 @@ import load
 from compare import GATEWAY_SETTINGS, RECORDS_PER_MIB, ROOTS
 from load import Broker, Driver
 from staging import PAYLOAD, produce_at
-
-# isort: split
-import group_members
-import harness
-import producing
-import s3_proxy
-import s3_requests
-import s3_server
-import wire
+from testlib import launcher
+from testlib.common import wait_until
+from testlib.kafka import group_members, producing, wire
+from testlib.servers import s3_proxy, s3_requests, s3_server
 
 PARTS = ("latency", "busy", "bulk", "crash", "idle")
 Figures = dict[str, float]
@@ -42,7 +37,7 @@ class Lab:
     def gateway(self, deployment: object, settings: dict[str, Any] | None = None, **variables: str) -> Any:
         """Not yet started, on a machine of its own."""
         variables = self.minio.environment() | {"TMPDIR": tempfile.mkdtemp(dir=self.folder)} | variables
-        return harness.Gateway(GATEWAY_SETTINGS | (settings or {}), deployment=deployment, env=variables)
+        return launcher.Gateway(GATEWAY_SETTINGS | (settings or {}), deployment=deployment, env=variables)
 
     @contextlib.contextmanager
     def alone(self, prefix: str) -> Iterator[tuple[Broker, Any]]:
@@ -72,7 +67,7 @@ def count_puts(proxy: Any) -> Callable[[], float]:
 def latency(lab: Lab, _: argparse.Namespace) -> Figures:
     with lab.alone("latency") as (broker, proxy), wire.Connection(broker.address) as c:
         topic = broker.new_topic(1)
-        harness.wait_until(lambda: group_members.commit(c, "g", {(topic, 0): 0}) == [0])
+        wait_until(lambda: group_members.commit(c, "g", {(topic, 0): 0}) == [0])
 
         def put(index: int) -> bool:
             path = f"/{lab.minio.bucket}/bare/{index}"

@@ -19,15 +19,10 @@ from pathlib import Path
 from typing import Any
 
 import load
-
-# isort: split
-import group_members
-import harness
-import kafka_calls
-import postgres_server
-import s3_proxy
-import s3_server
-import wire
+from testlib import launcher
+from testlib.common import cpu_seconds, wait_until
+from testlib.kafka import group_members, kafka_calls, wire
+from testlib.servers import postgres_server, s3_proxy, s3_server
 
 BATCH_BYTES = 2000
 BATCHES_PER_PARTITION_SECOND = 0.075
@@ -64,7 +59,7 @@ class Company:
         environment = minio.environment()
         environment.pop("LAKESTREAM_BACKUP_ENABLE", None)
         options = {"deployment": folder / "lake.toml", "env": environment}
-        self.gateway = stack.enter_context(harness.Gateway({"num.network.threads": None}, **options))
+        self.gateway = stack.enter_context(launcher.Gateway({"num.network.threads": None}, **options))
         self.topics = [f"events-{number:05}" for number in range(partitions // 10)]
         self.running = True
         self.consumed = 0
@@ -138,9 +133,9 @@ class Company:
         database = 0.0
         for pid in self.postgres.pids():
             with contextlib.suppress(OSError):
-                database += harness.cpu_seconds(pid)
+                database += cpu_seconds(pid)
         stopped = self.gateway.process.poll() is not None
-        gateway = 0.0 if stopped else harness.cpu_seconds(self.gateway.process.pid)
+        gateway = 0.0 if stopped else cpu_seconds(self.gateway.process.pid)
         return {"statements": statements, "pages": pages, "PostgreSQL CPU s": database, "gateway CPU s": gateway}
 
     @contextlib.contextmanager
@@ -173,7 +168,7 @@ class Company:
         self.proxy.reset()
         self.gateway.start()
         with self.phase("one sweep", recurring=False):
-            harness.wait_until(
+            wait_until(
                 slowly(lambda: self.total("lakestream_compaction_files_total") >= len(self.topics) * 10), 1800
             )
         repacked = self.total("lakestream_compaction_payload_bytes_total")
@@ -204,7 +199,7 @@ def run(partitions: int, seconds: float) -> None:
                 with company.phase("busy"):
                     batches = company.produce(seconds)
                 print(f"  MB/s: {batches * BATCH_BYTES / seconds / 1e6:.2f}")
-                harness.wait_until(lambda: company.consumed == batches or any(task.done() for task in tasks), 120)
+                wait_until(lambda: company.consumed == batches or any(task.done() for task in tasks), 120)
             finally:
                 company.running = False
         for task in tasks:

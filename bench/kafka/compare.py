@@ -26,12 +26,9 @@ from unittest import mock
 import footprint
 import load
 from load import DEFAULT_CLIENT, S3_CLIENT, TUNED_CLIENT, Broker, Driver
-
-# isort: split
-import apache_kafka
-import harness
-import s3_proxy
-import s3_server
+from testlib import launcher
+from testlib.common import cpu_seconds
+from testlib.servers import apache_kafka, s3_proxy, s3_server
 
 # Those of kafka-server-start.sh.
 BROKER_JVM = ("-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35")
@@ -110,11 +107,13 @@ class Comparison:
     def local_brokers(self, fsync: bool = True) -> list[Broker]:
         if not self.brokers:
             arguments = ["--no-sync"] if self.options.no_sync else []
-            gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, self.options.deployment, arguments=arguments)
+            gateway = launcher.Gateway(
+                GATEWAY_SETTINGS | self.options.set, self.options.deployment, arguments=arguments
+            )
             self.brokers = [Broker("gateway", self.stack.enter_context(gateway))]
             if self.options.baseline:
-                baseline = harness.Gateway(GATEWAY_SETTINGS | self.options.set)
-                with mock.patch.object(harness, "LAKESTREAM", self.options.baseline):
+                baseline = launcher.Gateway(GATEWAY_SETTINGS | self.options.set)
+                with mock.patch.object(launcher, "LAKESTREAM", self.options.baseline):
                     self.brokers.append(Broker("baseline", self.stack.enter_context(baseline)))
             elif not self.options.gateway_only:
                 kafka = self.stack.enter_context(apache_kafka.ApacheKafka(KAFKA_SETTINGS, jvm=BROKER_JVM))
@@ -131,7 +130,7 @@ class Comparison:
         config = self.folder / "lake.toml"
         roots = "".join(f'{root} = "{server.url(root, proxy.endpoint)}"\n' for root in ROOTS)
         config.write_text(f'metadata = "lmdb://{self.folder}/metadata"\n{roots}')
-        gateway = harness.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=config, env=server.environment())
+        gateway = launcher.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=config, env=server.environment())
         return Broker("gateway", self.stack.enter_context(gateway)), proxy
 
     def produce_to(self, brokers: list[Broker], label: str, client: str, mib: int) -> None:
@@ -177,7 +176,7 @@ class Comparison:
         self.waiting("16 waiting producers", 16)
 
     def blocking_appends(self) -> None:
-        program = Path(harness.LAKESTREAM).with_name("lakestream-bench")
+        program = Path(launcher.LAKESTREAM).with_name("lakestream-bench")
         command = [str(program), "blocking-appends", "--json", "--dir", str(self.folder)]
         command += ["--rounds", str(self.options.rounds), "--scale", str(min(self.options.scale, 1))]
         (report,) = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["benchmarks"]
@@ -199,7 +198,7 @@ class Comparison:
     def disk_use(self) -> None:
         rate, retention_mib = 20 * RECORDS_PER_MIB, int(1024 * self.options.scale)
         records = int(rate * self.options.duration)
-        with harness.Gateway(GATEWAY_SETTINGS | self.options.set) as gateway:
+        with launcher.Gateway(GATEWAY_SETTINGS | self.options.set) as gateway:
             broker = Broker("gateway", gateway, {"retention.bytes": str(retention_mib << 20)})
             topic = broker.new_topic(1)  # retention.bytes applies to each partition
             with self.footprint_of("disk use", broker, "MiB"):
@@ -214,7 +213,7 @@ class Comparison:
             raise RuntimeError(f"retention has left only {retained:.0f} records")
 
     def file_count(self) -> None:
-        with harness.Gateway(GATEWAY_SETTINGS | self.options.set) as gateway:
+        with launcher.Gateway(GATEWAY_SETTINGS | self.options.set) as gateway:
             broker = Broker("gateway", gateway)
             topic = broker.new_topic(1)
             with self.footprint_of("file count", broker, "wal files", "compacted files", "compacted MiB"):
@@ -228,8 +227,8 @@ class Comparison:
 
     def compact(self, label: str, broker: Broker, records: int) -> None:
         before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + broker.cpu_seconds()
-        command = self.options.baseline if broker.name == "baseline" else harness.LAKESTREAM
-        with mock.patch.object(harness, "LAKESTREAM", command):
+        command = self.options.baseline if broker.name == "baseline" else launcher.LAKESTREAM
+        with mock.patch.object(launcher, "LAKESTREAM", command):
             broker.server.run("compact", "--now")
         cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + broker.cpu_seconds() - before
         self.record(f"CPU s/GiB, {label}", broker, cpu * RECORDS_PER_GIB / records)
@@ -305,10 +304,10 @@ class Comparison:
                 _, topic, stored = self.lasting_topics[store, count]
                 with self.measured(label, broker, records):
                     puts, began = wal_puts(broker), time.monotonic()
-                    cpu = harness.cpu_seconds(self.driver.process.pid)
+                    cpu = cpu_seconds(self.driver.process.pid)
                     output = self.driver.run(self.driver.produce(broker, topic, records, client))
                     self.record(f"PUT/s, {label}", broker, (wal_puts(broker) - puts) / (time.monotonic() - began))
-                    cpu = harness.cpu_seconds(self.driver.process.pid) - cpu
+                    cpu = cpu_seconds(self.driver.process.pid) - cpu
                 self.record(f"produce MiB/s, {label}", broker, load.produced_mib_per_second(output))
                 self.record(f"client CPU s/GiB, {label}", broker, cpu * RECORDS_PER_GIB / records)
                 if store == "disk":

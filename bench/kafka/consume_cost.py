@@ -14,11 +14,8 @@ import threading
 import time
 
 import load
-
-# isort: split
-import harness
-import producing
-import wire
+from testlib import launcher
+from testlib.kafka import producing, wire
 
 PARTITIONS = 4
 BATCH_RECORDS = 250
@@ -66,14 +63,14 @@ def consume(broker: load.Broker, topic: str, batches: int) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("command", nargs="?", default=harness.LAKESTREAM, help="the lakestream binary to measure")
+    parser.add_argument("command", nargs="?", default=launcher.LAKESTREAM, help="the lakestream binary to measure")
     parser.add_argument("--mib", type=int, default=512, help="of records")
     parser.add_argument("--preload", metavar="LIBRARY", help="for the gateway's LD_PRELOAD")
     options = parser.parse_args()
-    harness.LAKESTREAM = options.command
+    launcher.LAKESTREAM = options.command
     batches = (options.mib << 20) // (PARTITIONS * BATCH_RECORDS * load.RECORD_BYTES)
     environment = {**os.environ, "LD_PRELOAD": options.preload} if options.preload else None
-    with harness.Gateway({"num.network.threads": None}, env=environment) as gateway:
+    with launcher.Gateway({"num.network.threads": None}, env=environment) as gateway:
         broker = load.Broker("gateway", gateway)
         topic = broker.new_topic(PARTITIONS)
         print(f"{'idle':22} {'':37}peak {broker.memory_mib('VmHWM'):4.0f} MiB")

@@ -10,15 +10,12 @@ import contextlib
 import signal
 import statistics
 import string
-import sys
 import time
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests/gateway"))
-import harness
-import producing
-import wire
+from testlib import launcher
+from testlib.common import wait_until
+from testlib.kafka import producing, wire
 
 PRODUCER, TOPIC_PARTITIONS = 7, 10_000
 # The layout of a version 8 response without errors, for one topic whose name has one letter.
@@ -48,15 +45,15 @@ def produce(gateway: Any, bodies: list[bytes], counts: list[int], sequence: int)
                 for index in range(count)
             )
 
-        harness.wait_until(stored, 60)
+        wait_until(stored, 60)
 
 
 def measure(partitions: int, fault: signal.Signals, gateways: int) -> tuple[int, float, float]:
     """Returns how many partitions the victim led, and the seconds to produce to them without and with the fault."""
     with contextlib.ExitStack() as stack:
-        victim = successor = stack.enter_context(harness.Gateway())
+        victim = successor = stack.enter_context(launcher.Gateway())
         if gateways > 1:
-            successor = stack.enter_context(harness.Gateway(deployment=victim.deployment))
+            successor = stack.enter_context(launcher.Gateway(deployment=victim.deployment))
             producing.await_cluster([victim, successor])
         led: dict[str, list[int]] = {}
         for first in range(0, partitions * gateways, TOPIC_PARTITIONS):

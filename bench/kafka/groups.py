@@ -6,16 +6,14 @@ $LAKESTREAM names the command; $TMPDIR is the disk under test.
 
 import contextlib
 import statistics
-import sys
 import time
 from collections.abc import Iterable
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests/gateway"))
-import group_members as gm
-import harness
-import wire
+from testlib import launcher
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka import wire
 
 TOPICS, PARTITIONS = 10, 1000
 
@@ -63,7 +61,7 @@ def churn(gateway: Any) -> None:
     for batch in range(3):
         bodies = [template.replace(b"G" * 8, b"%d%07d" % (batch, n)) for n in range(10_000)]
         commit_all(gateway.address, bodies, 100)
-        harness.wait_until(lambda: gateway.metrics()["lakestream_gateway_groups_active"] == 0, 60)
+        wait_until(lambda: gateway.metrics()["lakestream_gateway_groups_active"] == 0, 60)
         resident.append(f"{gateway.memory_mib('RssAnon'):.0f}")
     print("heap after each 10,000 new groups:", ", ".join(resident), "MiB", flush=True)
 
@@ -82,12 +80,12 @@ def failover(gateways: list[Any]) -> None:
     for name in ("kill", "terminate"):
         seconds = []
         for _ in range(5):
-            harness.wait_until(lambda: all(g.metrics()["lakestream_gateway_group_slots"] > 0 for g in gateways))
-            port = harness.wait_until(lambda: commit_through(gateways[0].address))
+            wait_until(lambda: all(g.metrics()["lakestream_gateway_group_slots"] > 0 for g in gateways))
+            port = wait_until(lambda: commit_through(gateways[0].address))
             old, new = gateways if gateways[0].port == port else reversed(gateways)
             start = time.monotonic()
             getattr(old.process, name)()
-            harness.wait_until(lambda new=new: commit_through(new.address) == new.port)
+            wait_until(lambda new=new: commit_through(new.address) == new.port)
             seconds.append(time.monotonic() - start)
             old.process.wait()
             old.start()
@@ -95,13 +93,13 @@ def failover(gateways: list[Any]) -> None:
 
 
 def main() -> None:
-    with harness.Gateway() as first:
+    with launcher.Gateway() as first:
         with wire.Connection(first.address) as connection:
             topics = [{"name": f"t{n}", "num_partitions": PARTITIONS, "replication_factor": 1} for n in range(TOPICS)]
             assert not any(t.error_code for t in connection.call("CreateTopics", 7, topics=topics).topics)
         commits(first)
         churn(first)
-        with harness.Gateway(deployment=first.deployment) as second:
+        with launcher.Gateway(deployment=first.deployment) as second:
             failover([first, second])
 
 

@@ -23,14 +23,13 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 import load
+from testlib import launcher
+from testlib.common import wait_until
+from testlib.kafka import producing, wire
+from testlib.kafka.keyed_records import keyed_batch
+from testlib.servers import apache_kafka
 
-# isort: split
-import apache_kafka
-import harness
-import producing
-import wire
 from crc32c import crc32c
-from keyed_records import keyed_batch
 
 MIB = 1 << 20
 IN_FLIGHT = 5
@@ -105,7 +104,7 @@ def catch_up(broker: load.Broker, topic: str, end: int) -> float:
 
 def clean(gateway: Any) -> tuple[list[Any], Any]:
     """Returns the outcomes of the command, and its resource usage."""
-    command = [harness.LAKESTREAM, "compact", "--keys", "--now", "--json", "--deployment", gateway.deployment]
+    command = [launcher.LAKESTREAM, "compact", "--keys", "--now", "--json", "--deployment", gateway.deployment]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         outcomes = [json.loads(line) for line in process.stdout or ()]
         _, status, usage = os.wait4(process.pid, 0)
@@ -134,7 +133,7 @@ def kafka_speed(records: int) -> float:
                     "configs": [{"name": "cleanup.policy", "value": "compact"}],
                 }
                 connection.call("IncrementalAlterConfigs", 1, resources=[change])
-            harness.wait_until(lambda n=turn: kafka_passes(kafka) >= n, 600)
+            wait_until(lambda n=turn: kafka_passes(kafka) >= n, 600)
         return load.number(r"([\d,.]+) MB of log processed", kafka.log().replace(",", "")) / (
             broker.cpu_seconds() - cpu
         )
@@ -142,7 +141,7 @@ def kafka_speed(records: int) -> float:
 
 def speed(options: argparse.Namespace) -> None:
     records = int(1_000_000 * options.scale) // 250 * 250
-    with harness.Gateway(THREADS, arguments=MANUAL) as gateway:
+    with launcher.Gateway(THREADS, arguments=MANUAL) as gateway:
         broker = load.Broker("gateway", gateway, COMPACT)
         topic = broker.new_topic(1)
         produce(broker, topic, batches(records, records // 2))
@@ -163,7 +162,7 @@ def speed(options: argparse.Namespace) -> None:
 
 def memory(options: argparse.Namespace) -> None:
     records = int(50_000_000 * options.scale) // 10_000 * 10_000 + 10_000
-    with harness.Gateway(THREADS, arguments=MANUAL) as gateway:
+    with launcher.Gateway(THREADS, arguments=MANUAL) as gateway:
         broker = load.Broker("gateway", gateway, COMPACT)
         produce(broker, broker.new_topic(1), batches(records, 0, value_bytes=4, per_batch=10_000))
         (outcome,), usage = clean(gateway)
@@ -173,7 +172,7 @@ def memory(options: argparse.Namespace) -> None:
 
 
 def eager_gateway() -> Any:
-    return harness.Gateway(THREADS | {"compaction.check.interval.ms": 200})
+    return launcher.Gateway(THREADS | {"compaction.check.interval.ms": 200})
 
 
 def passes(gateway: Any) -> list[int]:
@@ -228,7 +227,7 @@ def idle(options: argparse.Namespace) -> None:
     # The first passes run one at a time, with about ten syncs each. Only calls are counted, so no disk is needed.
     with (
         tempfile.TemporaryDirectory(dir="/dev/shm") as folder,
-        harness.Gateway(THREADS, deployment=f"{folder}/data", arguments=MANUAL) as gateway,
+        launcher.Gateway(THREADS, deployment=f"{folder}/data", arguments=MANUAL) as gateway,
     ):
         # With a short grace period, the collector writes an object in each pass to read the store's clock.
         gateway.run("grace", "24h")

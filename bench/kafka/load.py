@@ -9,19 +9,15 @@ import re
 import selectors
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[1:1] = [str(ROOT / "tests" / folder) for folder in ("gateway", "compat", "servers")]
-import apache_kafka  # noqa: E402
-import producing  # noqa: E402
-import harness  # noqa: E402
-import wire  # noqa: E402
+from testlib.common import cpu_seconds
+from testlib.kafka import producing, wire
+from testlib.servers import apache_kafka
 
 RECORD_BYTES = 1024
 DEFAULT_CLIENT = ""
@@ -43,7 +39,7 @@ class Broker:
         return str(self.server.address)
 
     def cpu_seconds(self) -> float:
-        return float(harness.cpu_seconds(self.server.process.pid))
+        return float(cpu_seconds(self.server.process.pid))
 
     def memory_mib(self, kind: str = "VmRSS") -> float:
         status = Path(f"/proc/{self.server.process.pid}/status").read_text()

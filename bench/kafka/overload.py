@@ -17,16 +17,11 @@ import threading
 import time
 from collections.abc import Callable
 from functools import partial
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests/gateway"))
-import accounts
-import group_members as gm
-import harness
-import producing
-import wide_requests
-import wire
+from testlib import launcher
+from testlib.kafka import accounts, producing, wide_requests, wire
+from testlib.kafka import group_members as gm
 
 MEMORY_MIB = 7512  # just below the documented figure without TLS
 TOPIC_PARTITIONS = 10_000
@@ -158,7 +153,7 @@ def main() -> int:
     parser.add_argument("--wide-topics", type=int, default=2, help="topics of 10,000 partitions, at most 10")
     arguments = parser.parse_args()
     settings = {"super.users": "User:ANONYMOUS", "num.network.threads": None}
-    with harness.Gateway(settings, listeners=("PLAINTEXT", "SASL_PLAINTEXT")) as gateway:
+    with launcher.Gateway(settings, listeners=("PLAINTEXT", "SASL_PLAINTEXT")) as gateway:
         resource.prlimit(gateway.process.pid, resource.RLIMIT_DATA, (MEMORY_MIB << 20, MEMORY_MIB << 20))
         set_up(gateway, arguments.wide_topics)
         ready = multiprocessing.Event()

@@ -14,14 +14,12 @@ from pathlib import Path
 from typing import Any
 
 import load
-
-# isort: split
-import harness
-import producing
-import share_members as sm
-import wire
-from accounts import error_codes
-from apache_kafka import ApacheKafka
+from testlib import launcher
+from testlib.common import cpu_seconds
+from testlib.kafka import producing, wire
+from testlib.kafka import share_members as sm
+from testlib.kafka.accounts import error_codes
+from testlib.servers.apache_kafka import ApacheKafka
 
 IDLE_GROUPS, IDLE_MEMBERS = 5, 200
 HEARTBEAT_SECONDS = 5
@@ -51,7 +49,7 @@ def throughput(options: argparse.Namespace) -> None:
         driver = stack.enter_context(
             contextlib.closing(load.Driver(Path(stack.enter_context(tempfile.TemporaryDirectory()))))
         )
-        gateway = stack.enter_context(harness.Gateway(sm.SETTINGS | {"num.network.threads": None}))
+        gateway = stack.enter_context(launcher.Gateway(sm.SETTINGS | {"num.network.threads": None}))
         kafka = stack.enter_context(ApacheKafka(sm.SETTINGS, jvm=("-Xms1g", "-Xmx1g")))
         brokers = [load.Broker("Lakestream", gateway), load.Broker("Kafka", kafka)]
         topics = [broker.new_topic() for broker in brokers]
@@ -109,7 +107,7 @@ def store_calls(gateway: Any) -> float:
 
 def measure_idle(name: str, kind: Callable[..., Any], seconds: float) -> None:
     with contextlib.ExitStack() as stack:
-        gateway = stack.enter_context(harness.Gateway())
+        gateway = stack.enter_context(launcher.Gateway())
         with wire.Connection(gateway.address) as connection:
             topic_id = producing.create_topic(connection, "idle", IDLE_MEMBERS)
         consumers = [
@@ -135,10 +133,10 @@ def measure_idle(name: str, kind: Callable[..., Any], seconds: float) -> None:
         # The assignments settle within a few heartbeats.
         for _ in range(6):
             poll(0.1)
-        calls, cpu, start = store_calls(gateway), harness.cpu_seconds(gateway.process.pid), time.monotonic()
+        calls, cpu, start = store_calls(gateway), cpu_seconds(gateway.process.pid), time.monotonic()
         fetches = poll(seconds)
         elapsed = time.monotonic() - start
-        calls, cpu = store_calls(gateway) - calls, harness.cpu_seconds(gateway.process.pid) - cpu
+        calls, cpu = store_calls(gateway) - calls, cpu_seconds(gateway.process.pid) - cpu
         rates = f"{calls / elapsed:.1f} store calls/s, {fetches / elapsed:,.0f} fetches/s, {cpu / elapsed:.2f} cores"
         print(f"{len(consumers):,} idle {name} consumers: {rates}", flush=True)
 
@@ -174,7 +172,7 @@ def work_off(member: Any, records: int) -> None:
 
 def growth(options: argparse.Namespace) -> None:
     """The log is trimmed after each tenth, so that what remains is the group's."""
-    with harness.Gateway({"log.retention.check.interval.ms": 1000}) as gateway, sm.Admin(gateway.address) as admin:
+    with launcher.Gateway({"log.retention.check.interval.ms": 1000}) as gateway, sm.Admin(gateway.address) as admin:
         topic_id = producing.create_topic(admin, "growth")
         assert admin.configure("g", sm.EARLIEST) == 0
         member = sm.Member(admin, "g", "growth", topic_id).join()
@@ -193,14 +191,14 @@ def growth(options: argparse.Namespace) -> None:
                 f"{done:,} acknowledgements: heap {gateway.memory_mib('RssAnon'):.0f} MiB; "
                 f"the group's metadata {len(own)} keys, {sum(own):,} B; "
                 f"all {len(sizes):,} keys, {sum(sizes.values()):,} B; "
-                f"{harness.cpu_seconds(gateway.process.pid):.1f} CPU s",
+                f"{cpu_seconds(gateway.process.pid):.1f} CPU s",
                 flush=True,
             )
 
 
 def replay(options: argparse.Namespace) -> None:
     """The same records ten times, so the log and the cache do not grow. But each reset also frees the group's state."""
-    with harness.Gateway() as gateway, sm.Admin(gateway.address) as admin:
+    with launcher.Gateway() as gateway, sm.Admin(gateway.address) as admin:
         topic_id = producing.create_topic(admin, "replay")
         batch, batches = wire.batch([b"x"] * BATCH), options.acknowledgements // 10 // BATCH
         for _ in range(batches):

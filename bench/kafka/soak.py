@@ -12,11 +12,10 @@ import time
 from typing import Any
 
 from load import Broker
+from testlib import launcher
+from testlib.kafka import wire
 
-# isort: split
 import confluent_kafka
-import harness
-import wire
 
 RECORDS_PER_CYCLE = 500
 PARTITIONS = 8
@@ -53,7 +52,7 @@ def main() -> None:
     parser.add_argument("--minutes", type=float, default=30)
     parser.add_argument("--cycle-seconds", type=float, default=1, help="least time between cycles")
     options = parser.parse_args()
-    with harness.Gateway({"group.initial.rebalance.delay.ms": 0}) as gateway:
+    with launcher.Gateway({"group.initial.rebalance.delay.ms": 0}) as gateway:
         broker = Broker("gateway", gateway)
         lasting = broker.new_topic(PARTITIONS)
         began, reported = time.monotonic(), 0

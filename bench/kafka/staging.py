@@ -18,14 +18,11 @@ from typing import Any
 import load
 from compare import GATEWAY_SETTINGS, RECORDS_PER_MIB, ROOTS, wal_puts
 from load import Broker, Driver
+from testlib import launcher
+from testlib.kafka import producing
+from testlib.servers import postgres_server, s3_proxy, s3_server
 
-# isort: split
 import confluent_kafka
-import harness
-import postgres_server
-import producing
-import s3_proxy
-import s3_server
 
 PAYLOAD = b"x" * load.RECORD_BYTES
 
@@ -57,7 +54,7 @@ class Cluster:
         configuration = folder / f"{self.name}.toml"
         configuration.write_text("\n".join([*lines, "[writer]", f"staging = {str(staging).lower()}"]))
         options = {"deployment": configuration, "env": minio.environment()}
-        gateways = [stack.enter_context(harness.Gateway(GATEWAY_SETTINGS, **options)) for _ in range(2)]
+        gateways = [stack.enter_context(launcher.Gateway(GATEWAY_SETTINGS, **options)) for _ in range(2)]
         producing.await_cluster(gateways)
         self.brokers = [Broker(self.name, gateway) for gateway in gateways]
 

@@ -11,11 +11,8 @@ import functools
 import time
 
 import company
-
-# isort: split
-import group_members
-import harness
-import kafka_calls
+from testlib.common import wait_until
+from testlib.kafka import group_members, kafka_calls
 
 SECONDS = 20
 
@@ -41,7 +38,7 @@ def repack(lake: company.Company) -> None:
             client.produce(topic, [b"later"], range(10))
     lake.sweep(0)
     files = 2 * 10 * len(lake.topics)  # the last entry gets a file of its own
-    harness.wait_until(company.slowly(lambda: lake.total("lakestream_compaction_files_total") >= files), 1800)
+    wait_until(company.slowly(lambda: lake.total("lakestream_compaction_files_total") >= files), 1800)
 
 
 def add_groups(lake: company.Company, count: int) -> None:
@@ -49,7 +46,7 @@ def add_groups(lake: company.Company, count: int) -> None:
         for number in range(count):
             offsets = {(lake.topics[number % len(lake.topics)], index): 1 for index in range(10)}
             commit = functools.partial(group_members.commit, client, f"group-{number}", offsets)
-            harness.wait_until(lambda commit=commit: not any(commit()))
+            wait_until(lambda commit=commit: not any(commit()))
 
 
 def add_deleted_topics(lake: company.Company, count: int) -> None:

@@ -10,22 +10,18 @@ import json
 import random
 import statistics
 import struct
-import sys
 import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests/gateway"))
-import harness
-import producing
-import transacting
-import wire
+from testlib import launcher
+from testlib.common import wait_until
+from testlib.kafka import producing, transacting, wire
+from testlib.servers.apache_kafka import ApacheKafka
 
-# isort: split
 import confluent_kafka
-from apache_kafka import ApacheKafka
 from kafka.record.util import calc_crc32c
 
 PARTITIONS = 16
@@ -103,7 +99,7 @@ def billed(_: Any, options: argparse.Namespace) -> None:
         roots = "".join(f'{root} = "file://{folder}/{root}"\n' for root in ("wal", "compacted"))
         config = Path(folder) / "lake.toml"
         config.write_text(f'metadata = "lmdb://{folder}/meta"\n{roots}[writer]\nput_budget_per_second = 10\n')
-        with harness.Gateway(deployment=config) as gateway:
+        with launcher.Gateway(deployment=config) as gateway:
             print("with a budget of 10 PUTs per second:")
             throughput(gateway, options)
 
@@ -241,7 +237,7 @@ def growth(_: Any, options: argparse.Namespace) -> None:
     settings = {"compaction.check.interval.ms": 1000, "log.retention.check.interval.ms": 1000}
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm"))
-        gateway = stack.enter_context(harness.Gateway(settings, deployment=Path(folder) / "data"))
+        gateway = stack.enter_context(launcher.Gateway(settings, deployment=Path(folder) / "data"))
         connections = [stack.enter_context(wire.Connection(gateway.address)) for _ in range(GROWTH_IDS)]
         producing.create_topic(connections[0], "growth", GROWTH_PARTITIONS, {"retention.ms": "1000"})
         lanes = [Lane(connection, "growth", number) for number, connection in enumerate(connections)]
@@ -263,7 +259,7 @@ def growth(_: Any, options: argparse.Namespace) -> None:
             response = connections[0].call("ListOffsets", 7, topics=[{"name": "growth", "partitions": wanted}])
             return done - int(sum(partition.offset for partition in response.topics[0].partitions))
 
-        harness.wait_until(lambda: retained() == 0, 120)
+        wait_until(lambda: retained() == 0, 120)
         print_state(gateway, "after retention")
         if options.settle:
             time.sleep(options.settle)
@@ -273,8 +269,8 @@ def growth(_: Any, options: argparse.Namespace) -> None:
 def overhead(gateway: Any, options: argparse.Namespace) -> None:
     if options.baseline is None:
         return
-    harness.LAKESTREAM = options.baseline
-    with harness.Gateway() as earlier:
+    launcher.LAKESTREAM = options.baseline
+    with launcher.Gateway() as earlier:
         sides = {
             "this build": lambda: produce(gateway, options.seconds, False, []),
             "baseline": lambda: produce(earlier, options.seconds, False, []),
@@ -294,7 +290,7 @@ def main() -> None:
     parser.add_argument("--baseline", help="for overhead: a command that was built without transactions")
     options = parser.parse_args()
     for name in options.shapes or shapes:
-        with harness.Gateway() as gateway:
+        with launcher.Gateway() as gateway:
             shapes[name](gateway, options)
 
 

@@ -7,19 +7,19 @@ import subprocess
 import time
 import unittest
 
-import recovery_test as recovery
-from bucket_case import store
+from testlib import earlier_release
+from testlib.cases import recovery_case
+from testlib.cases.bucket_case import store
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.kafka.kafka_calls import Client
+from testlib.launcher import Gateway
+from testlib.servers.postgres_server import Postgres
 
-import earlier_release  # isort: skip
-import group_members as gm  # isort: skip
-import producing as p  # isort: skip
-import wire  # isort: skip
-from harness import Gateway, wait_until  # isort: skip
-from kafka_calls import Client  # isort: skip
-from postgres_server import Postgres  # isort: skip
 
-
-class ChangesTestCase(recovery.RecoveryTestCase):
+class ChangesTestCase(recovery_case.RecoveryTestCase):
     def metadata(self, name):
         return f"lmdb://{self.tmp}/{name}"
 
@@ -59,7 +59,7 @@ class ChangesOfAFolder(ChangesTestCase):
             self.await_backup(self.running)
         self.assertEqual(self.keys("backups"), stored)
         self.assertTrue(set(self.keys("wal")) - objects)
-        self.assertEqual(self.running.metrics()[recovery.FAILING], 0)
+        self.assertEqual(self.running.metrics()[recovery_case.FAILING], 0)
         self.on(self.original, "fsck", "--deep")
 
     def test_a_restore_has_every_change_and_deletion(self):

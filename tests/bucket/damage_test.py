@@ -8,12 +8,12 @@ import signal
 import subprocess
 import unittest
 
-from bucket_case import BucketTestCase, Load, store
-
-import producing as p  # isort: skip
-import wire  # isort: skip
-from harness import LAKESTREAM, wait_until  # isort: skip
-from s3_proxy import S3Proxy  # isort: skip
+from testlib.cases.bucket_case import BucketTestCase, Load, store
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.launcher import LAKESTREAM
+from testlib.servers.s3_proxy import S3Proxy
 
 EXPIRY_RULE = (
     b"<LifecycleConfiguration><Rule><ID>tidy</ID><Status>Enabled</Status><Filter><Prefix>%s/</Prefix></Filter>"

@@ -2,19 +2,21 @@
 
 import unittest
 
-from bucket_case import BucketTestCase
-
-import consumer_groups_test  # isort: skip
-import fetch_test  # isort: skip
-import group_failover_test  # isort: skip
-import group_limits_test  # isort: skip
-import groups_test  # isort: skip
-import registry_test  # isort: skip
-import sequencer_test  # isort: skip
-import share_admin_test  # isort: skip
-import share_durability_test  # isort: skip
-import topics_test  # isort: skip
-import transactions_test  # isort: skip
+from gateway import (
+    consumer_groups_test,
+    fetch_test,
+    group_failover_test,
+    group_limits_test,
+    groups_test,
+    registry_test,
+    sequencer_test,
+    share_admin_test,
+    share_durability_test,
+    topics_test,
+    transactions_test,
+)
+from testlib.cases import share_durability_case
+from testlib.cases.bucket_case import BucketTestCase
 
 
 class GroupDeletion(BucketTestCase, group_limits_test.GroupDeletion):
@@ -61,7 +63,7 @@ class TransactionStateDeep(BucketTestCase, transactions_test.TransactionState):
     test_a_producer_that_outlives_a_restore_cannot_commit_half_a_transaction = None
 
 
-class ShareTakeover(BucketTestCase, share_durability_test.DurabilityTestCase):
+class ShareTakeover(BucketTestCase, share_durability_case.DurabilityTestCase):
     def test_another_machine_continues_the_queue(self):
         self.half_done()
         self.server.kill()

@@ -6,23 +6,21 @@ import re
 import shutil
 import socket
 import subprocess
-import threading
 import unittest
 import urllib.error
 
-from bucket_case import BucketTestCase, Load, store
-
-import producing as p  # isort: skip
-import transacting as t  # isort: skip
-import wire  # isort: skip
-from accounts import PASSWORD, login  # isort: skip
-from apache_kafka import free_ports  # isort: skip
-from group_members import commit, committed  # isort: skip
-from harness import ROOT, Gateway, GatewayTest, wait_until  # isort: skip
-from postgres_server import Postgres  # isort: skip
-from registry_client import Registry, record  # isort: skip
-from s3_proxy import S3Proxy  # isort: skip
-from s3_server import make_certificate  # isort: skip
+from testlib.cases.bucket_case import BucketTestCase, Load, store
+from testlib.cases.takeover_case import TakeoverTestCase
+from testlib.common import ROOT, free_ports, make_certificate, wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import transacting as t
+from testlib.kafka import wire
+from testlib.kafka.accounts import PASSWORD, login
+from testlib.kafka.group_members import commit, committed
+from testlib.kafka.registry_client import Registry, record
+from testlib.launcher import GatewayTest
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_proxy import S3Proxy
 
 
 def offsets_of(connection, group):
@@ -80,34 +78,6 @@ class ErasedDisk(BucketTestCase):
         store(c, "rows", wire.batch([b"after"]))
         self.await_rows(3)
         self.on(self.url, "fsck", "--deep", **self.machine("b"))
-
-
-class TakeoverTestCase(BucketTestCase):
-    def standby(self, machine, **options):
-        """Returns a gateway that is standing by, and the thread that waits until it serves."""
-        variables = self.environment | self.machine(machine)
-        gateway = Gateway(deployment=self.url, arguments=["--standby"], env=variables, **options)
-        self.addCleanup(gateway.close)
-        starting = threading.Thread(target=gateway.start, args=(240,))
-        starting.start()
-        wait_until(lambda: "standing by" in gateway.log(), 60)
-        return gateway, starting
-
-    def await_named(self, holder, standby):
-        with wire.Connection(holder.address) as c:
-            c.call("ApiVersions", 3, client_software_name="apache-kafka-java", client_software_version="3.9.1")
-            wait_until(lambda: standby.port in [b.port for b in c.call("Metadata", 12, topics=None).brokers], 60)
-
-    def assert_deposed(self, gateway):
-        self.assertEqual(gateway.process.wait(60), 1)
-        self.assertIn("another machine", gateway.log())
-        gateway.process = None
-
-    def assert_kept(self, gateway, load):
-        c = self.connect_to(gateway)
-        store(c, "t", wire.batch([b"after"]))
-        stored = {r.offset: r.value for r in p.read_all(c, "t")}
-        self.assertEqual({offset: stored.get(offset) for offset in load.acknowledged}, load.acknowledged)
 
 
 class Takeover(TakeoverTestCase):

@@ -16,16 +16,13 @@ import time
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / name) for name in ("gateway", "tables")]
-import harness
-
-# isort: split
 import faults
 import planted
 from deployments import Bucket, Cluster, Folder
 from judge import Verdict, judge
-from s3_server import skip
 from scenario import Scenario, Stuck
+from testlib import launcher
+from testlib.common import skip
 from workload import Workload, compile_java
 
 
@@ -91,7 +88,7 @@ def seed_range(text):
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
-    add("command", nargs="?", default=harness.LAKESTREAM, help="the lakestream binary; default: the release build")
+    add("command", nargs="?", default=launcher.LAKESTREAM, help="the lakestream binary; default: the release build")
     add("--seeds", type=seed_range, default=range(1, 11), metavar="N[..M]", help="default: 1..10")
     kinds = [*faults.FAULTS, "restore"]
     add("--faults", nargs="*", choices=kinds, metavar="FAULT", help=f"only these, of: {', '.join(kinds)}")
@@ -122,7 +119,7 @@ def main():
         return 1 if verdict else 0
     if not shutil.which("javac"):
         skip("Java is not installed; run tools/setup.sh test")
-    harness.LAKESTREAM = str(Path(options.command).resolve())
+    launcher.LAKESTREAM = str(Path(options.command).resolve())
     # The proxies keep two descriptors for each connection that they have seen.
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))

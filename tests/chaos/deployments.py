@@ -5,10 +5,10 @@ import shutil
 import subprocess
 import time
 
-import harness
-from postgres_server import Postgres
-from s3_server import Minio
-from tcp_proxy import TcpProxy
+from testlib import launcher
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_server import Minio
+from testlib.servers.tcp_proxy import TcpProxy
 from topics import GRACE_SECONDS
 
 # Short intervals and timeouts, so that all maintenance happens, and every timeout passes, within a minute.
@@ -51,7 +51,7 @@ class Deployment(contextlib.ExitStack):
     def add_gateway(self, deployment, proxies, settings):
         proxies["kafka"] = self.enter_context(TcpProxy(0))
         arguments = ["--advertise", proxies["kafka"].address]
-        gateway = harness.Gateway(SETTINGS | settings, deployment, arguments=arguments, env=self.environment)
+        gateway = launcher.Gateway(SETTINGS | settings, deployment, arguments=arguments, env=self.environment)
         self.gateways.append(gateway)
         self.proxies.append(proxies)
         self.callback(self._discard, len(self.gateways) - 1)
@@ -98,7 +98,7 @@ class Deployment(contextlib.ExitStack):
         return self._run(["restore", backup, "--to", self.gateways[0].deployment], 120)
 
     def _run(self, arguments, timeout):
-        command = [harness.LAKESTREAM, *map(str, arguments)]
+        command = [launcher.LAKESTREAM, *map(str, arguments)]
         options = {"env": self.environment, "capture_output": True, "text": True, "timeout": timeout}
         try:
             return subprocess.run(command, check=False, **options)

@@ -10,7 +10,7 @@ import os
 import signal
 import time
 
-from harness import wait_until
+from testlib.common import wait_until
 from topics import GRACE_SECONDS
 from workload import COPIERS, TELLERS
 

@@ -8,10 +8,9 @@ import random
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import registry_client
+from testlib.kafka import registry_client
+from testlib.tables import RestCatalog
 from topics import PARTITIONS, TABLES
-
-from tables import RestCatalog  # isort: skip
 
 DAMAGED = 5
 # For commands beside the faults. One that meets a starting MinIO is told to wait for a minute, and would delay the run.

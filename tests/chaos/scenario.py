@@ -7,18 +7,15 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import clients
-import producing
-import share_members
-import transacting
-import wire
+import client_process
 from deployments import OnMinio
 from faults import FAULTS, Injector
 from observer import Observer
+from testlib.kafka import producing, share_members, transacting, wire
 from topics import CONFIGS, PARTITIONS, SHARE_CONFIGS, SHARE_GROUP, TABLES
 from workload import COPIERS, JAVA, PRODUCERS, TAILS, TELLERS, WORKERS
 
-from confluent_kafka import TopicPartition  # isort: skip
+from confluent_kafka import TopicPartition
 
 WRITERS = PRODUCERS + TELLERS + COPIERS
 PATIENCE_SECONDS = 120
@@ -51,7 +48,7 @@ class Scenario:
     def __init__(self, seed, deployment, workload, verdict):
         self.seed, self.deployment, self.workload, self.verdict = seed, deployment, workload, verdict
         self.observer = Observer(deployment, verdict, seed)
-        self._config = clients.client_config(deployment.bootstrap, "judge")
+        self._config = client_process.client_config(deployment.bootstrap, "judge")
         self._began = time.monotonic()
 
     def note(self, text):
@@ -130,14 +127,14 @@ class Scenario:
         return began
 
     def snapshot(self, topic):
-        return eventually(f"a committed read of {topic}", lambda: clients.snapshot(self._config, topic))
+        return eventually(f"a committed read of {topic}", lambda: client_process.snapshot(self._config, topic))
 
     def await_copies(self, writers):
         """Waits until these have exited, no transaction holds `events` back, and the copiers have caught up."""
         eventually(f"{writers} to finish", lambda: not self.workload.running(writers))
         last = last_offsets(self.snapshot("events")["rows"])
         partitions = [TopicPartition("events", p) for p in range(len(last))]
-        with contextlib.closing(clients.reader(self._config, group="copiers")) as group:
+        with contextlib.closing(client_process.reader(self._config, group="copiers")) as group:
             eventually("copiers", lambda: all(at.offset > last[at.partition] for at in group.committed(partitions, 5)))
         self.workload.supervise([])
         self.workload.signal(COPIERS, signal.SIGKILL)

@@ -10,8 +10,8 @@ import threading
 import time
 from pathlib import Path
 
-import wheels
-from apache_kafka import QUICK_JVM, java_command
+from testlib import wheels
+from testlib.servers.apache_kafka import QUICK_JVM, java_command
 
 HERE = Path(__file__).resolve().parent
 PRODUCERS = ["idempotent0", "idempotent1", "idempotent2"]
@@ -89,7 +89,7 @@ class Workload:
             else:
                 options |= {"role": role, "name": name, "seed": self._seed, "protocol": self.protocol}
                 options |= {"bootstrap": self._bootstrap, "history": str(history)}
-                command = [sys.executable, "-B", HERE / "clients.py", json.dumps(options)]
+                command = [sys.executable, "-B", HERE / "client_process.py", json.dumps(options)]
             self._processes[role].append(_Process(command, history, self._log))
 
     def _java(self, *arguments):

@@ -5,7 +5,7 @@ import os
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 TESTDATA = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../src/kafka/records/testdata")
 

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 
 def flights(count):

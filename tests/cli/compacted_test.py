@@ -8,7 +8,7 @@ import struct
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 PARQUET = os.path.join(ROOT, "src/parquet/testdata")

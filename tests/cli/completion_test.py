@@ -6,7 +6,7 @@ import subprocess
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 # Sets what bash sets for a completion function, calls it, and prints what it offers.
 ASK = """

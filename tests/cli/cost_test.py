@@ -7,7 +7,7 @@ import sys
 import unittest
 import urllib.request
 
-import harness
+from testlib import harness
 
 PRICES = ("--put-price", "1000", "--get-price", "2000", "--storage-price", "3")
 GIB = 2 ** 30

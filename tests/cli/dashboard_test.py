@@ -16,7 +16,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-import harness
+from testlib import harness
 
 DOCS = os.path.join(os.path.dirname(__file__), "..", "..", "docs")
 DASHBOARD = os.path.join(DOCS, "grafana", "lakestream.json")

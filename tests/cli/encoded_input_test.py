@@ -7,7 +7,7 @@ import pathlib
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 ROWS = "".join(f'{n},"Köln\n😀"\n' for n in range(30_000))
 

@@ -16,8 +16,8 @@ import re
 import sys
 import unittest
 
-import export_test
-import harness
+from testlib import harness
+from testlib.cases import export_case
 
 # Prints the type tree and the rows of each folder. Times are shown as integers, decimals as text, bytes as Latin-1.
 READ_TABLES = """
@@ -235,7 +235,7 @@ def without_widths(kind):
     return [without_widths(kind[0])] if isinstance(kind, list) else re.sub(r"decimal.*", "decimal", kind)
 
 
-class RoundTripTestCase(export_test.ExportTestCase):
+class RoundTripTestCase(export_case.ExportTestCase):
     def fill(self, name, stream, partitions, odd_sample):
         """Appends and exports four files. Returns (value, header line, must be clean) by record key."""
         rng, records = stream.rng, {}
@@ -275,7 +275,7 @@ class RoundTripTestCase(export_test.ExportTestCase):
         tables = self.python_with("pyarrow", READ_TABLES, *(os.path.join(self.folder, f"s{seed}") for seed in seeds))
         clean = flagged = 0
         for (seed, stream, odd_sample, records), (types, rows) in zip(cases, tables, strict=True):
-            for name in (*export_test.FIXED_COLUMNS, "raw_value", "parse_error"):
+            for name in (*export_case.FIXED_COLUMNS, "raw_value", "parse_error"):
                 del types[name]
             if not odd_sample:
                 self.assertEqual(without_widths(types), stream.types, f"seed {seed}")

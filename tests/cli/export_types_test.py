@@ -7,8 +7,8 @@ import shutil
 import sys
 import unittest
 
-import export_test
-import harness
+from testlib import harness
+from testlib.cases import export_case
 
 FOLLOWS = "the value follows a header line whose columns differ from the table's"
 OTHER_HEADER = "the value is a header line whose columns differ from the table's"
@@ -19,7 +19,7 @@ def micros(text):
     return (time - datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)) // datetime.timedelta(microseconds=1)
 
 
-class ExportCellsTestCase(export_test.ExportTestCase):
+class ExportCellsTestCase(export_case.ExportTestCase):
     def cells(self):
         """The value columns of each row, followed by its parse_error if it has one."""
         return [row[:-2] + ([row[-1]] if row[-1] else []) for row in self.parsed()[1]]

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 
 class TestCase(harness.TestCase):

@@ -8,7 +8,7 @@ import sys
 import time
 import unittest
 
-import harness
+from testlib import harness
 
 # Ten times the two deadlines. Passes are made until the grace has passed, however long that takes here.
 GRACE = 5

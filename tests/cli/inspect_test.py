@@ -8,7 +8,7 @@ import subprocess
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 # The examples of the specification: a WAL object, and the values of a RAW and of a PARQUET index record.
 WAL = "00000013000000030000000000000007" "020005020503010102030405060708"

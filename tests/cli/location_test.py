@@ -5,7 +5,7 @@ import sys
 import unittest
 from pathlib import Path
 
-import harness
+from testlib import harness
 
 
 class Locations(harness.TestCase):

@@ -10,7 +10,7 @@ import time
 import unittest
 import urllib.request
 
-import harness
+from testlib import harness
 
 DOCS = os.path.join(os.path.dirname(__file__), "..", "..", "docs", "reference", "metrics.md")
 ROW = re.compile(r"^\| `(\w+)` \| (counter|gauge|histogram|summary) \| ([^|]*)\|", re.M)

@@ -6,7 +6,7 @@ import shutil
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 
 class Move(harness.TestCase):

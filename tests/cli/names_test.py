@@ -5,7 +5,7 @@ import os
 import sys
 import unittest
 
-import harness
+from testlib import harness
 
 
 class Names(harness.TestCase):

@@ -10,7 +10,7 @@ import sys
 import time
 import unittest
 
-import harness
+from testlib import harness
 
 TIMES = '[times]\npublish_deadline = "300ms"\nindex_deadline = "200ms"\ngrace = "5s"\n'
 DAY_MS = 86_400_000

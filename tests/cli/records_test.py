@@ -8,7 +8,7 @@ import sys
 import time
 import unittest
 
-import harness
+from testlib import harness
 
 
 class TestCase(harness.TestCase):

@@ -10,7 +10,7 @@ import threading
 import time
 import unittest
 
-import harness
+from testlib import harness
 
 SHIFT = 7200  # seconds; a log without an append for an hour is compacted however small it is
 

@@ -6,7 +6,7 @@ import sys
 import time
 import unittest
 
-import harness
+from testlib import harness
 
 
 class Change(harness.TestCase):

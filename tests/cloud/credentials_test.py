@@ -12,10 +12,10 @@ import unittest
 import urllib.parse
 from typing import Any
 
-from cloud_case import CloudTestCase
-
-import harness  # isort: skip
-from cloud_servers import AzuriteWithTokens, FakeGcs  # isort: skip
+from testlib import launcher
+from testlib.cases.cloud_case import CloudTestCase
+from testlib.common import wait_until
+from testlib.servers.cloud_servers import AzuriteWithTokens, FakeGcs
 
 SECRET = "not-for-logs"
 STORAGE_SCOPE = "https://www.googleapis.com/auth/devstorage.read_write"
@@ -164,10 +164,10 @@ class AzureCredentials(TokenTestCase):
         self.write("token", "second")
 
         def renewed() -> bool:
-            harness.kcat(gateway, "-P", "-t", "s", input="x\n")
+            launcher.kcat(gateway, "-P", "-t", "s", input="x\n")
             return bool(self.service.seen[-1][1]["client_assertion"] == "second")
 
-        harness.wait_until(renewed, 120)
+        wait_until(renewed, 120)
         self.assertFalse([token for token in self.issued if token in gateway.log()])
 
     def test_managed_identity(self) -> None:

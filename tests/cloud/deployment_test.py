@@ -5,10 +5,9 @@ import random
 import unittest
 import urllib.request
 
-from cloud_case import CloudTestCase
-
-import harness  # isort: skip
-from cloud_servers import Azurite, DataLakeStandIn, FakeGcs  # isort: skip
+from testlib.cases.cloud_case import CloudTestCase
+from testlib.common import wait_until
+from testlib.servers.cloud_servers import Azurite, DataLakeStandIn, FakeGcs
 
 LARGE = random.Random(1).randbytes(9 << 20)  # compacted by an upload in parts
 
@@ -92,7 +91,7 @@ class FeaturesTestCase(CloudTestCase):
             with client.open(urllib.request.Request(gateway.http_url + path, body, headers), timeout=60) as response:
                 return json.load(response)
 
-        harness.wait_until(lambda: get("/iceberg/v1/namespaces/default/tables")["identifiers"], 120)
+        wait_until(lambda: get("/iceberg/v1/namespaces/default/tables")["identifiers"], 120)
         table = get("/iceberg/v1/namespaces/default/tables/t")["metadata"]
         self.assertRegex(table["location"], f"^{self.location}/{self.prefix}/tables/t-")
         cluster = get("/ui/api/cluster", b"{}")

@@ -9,12 +9,14 @@ import time
 import unittest
 from typing import Any
 
-from cloud_case import CloudTestCase
+from testlib import (
+    launcher,
+    wheels,  # noqa: F401
+)
+from testlib.cases.cloud_case import CloudTestCase
+from testlib.servers.cloud_servers import Azurite, FakeGcs
 
-import harness  # isort: skip
-import wheels  # isort: skip # noqa: F401
-from cloud_servers import Azurite, FakeGcs  # isort: skip
-from confluent_kafka import Producer  # isort: skip
+from confluent_kafka import Producer
 
 PARTITIONS, ROUNDS, RECORDS_PER_ROUND = 8, 40, 200
 FAULTS: list[dict[str, Any]] = [
@@ -66,7 +68,7 @@ class FaultsTestCase(CloudTestCase):
         self.assertEqual(errors, [None] * ROUNDS * RECORDS_PER_ROUND)
         for partition, values in sent.items():
             self.disturb(chance)
-            read = harness.kcat(gateway, "-C", "-t", "t", "-p", partition, "-e", "-q", timeout=240).stdout.split()
+            read = launcher.kcat(gateway, "-C", "-t", "t", "-p", partition, "-e", "-q", timeout=240).stdout.split()
             self.assertTrue(read == values, f"partition {partition} has other records")
         self.proxy.reset()
         self.assertTrue(any(key.endswith(".parquet") for key in self.server.keys(self.prefix)))

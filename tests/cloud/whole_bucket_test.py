@@ -2,21 +2,16 @@
 
 import json
 import shutil
-import sys
 import time
 import unittest
-from pathlib import Path
 from typing import Any
 
-from cloud_case import CloudTestCase
-
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "bucket"))
-
-import harness  # isort: skip
-import producing  # isort: skip
-import wire  # isort: skip
-from bucket_case import Load, store  # isort: skip
-from cloud_servers import Azurite, AzureStandIn, DataLakeStandIn, FakeGcs, GcsStandIn  # isort: skip
+from testlib import launcher
+from testlib.cases.bucket_case import Load, store
+from testlib.cases.cloud_case import CloudTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing, wire
+from testlib.servers.cloud_servers import AzureStandIn, Azurite, DataLakeStandIn, FakeGcs, GcsStandIn
 
 
 class MachinesTestCase(CloudTestCase):
@@ -32,7 +27,7 @@ class MachinesTestCase(CloudTestCase):
         (self.tmp / machine).mkdir(exist_ok=True)
         self.env = self.env | {"TMPDIR": str(self.tmp / machine)}
 
-    def serve(self, **options: Any) -> tuple[harness.Gateway, wire.Connection]:
+    def serve(self, **options: Any) -> tuple[launcher.Gateway, wire.Connection]:
         gateway = self.gateway(deployment=self.deployment, env=self.env, **options)
         return gateway, self.enterContext(wire.Connection(gateway.address))
 
@@ -130,7 +125,7 @@ class WholeBucketTestCase(MachinesTestCase):
                 time.monotonic() - stored_at > gateway.metrics()["lakestream_gateway_backup_age_seconds"] + 0.01
             )
 
-        harness.wait_until(backed_up, 60)
+        wait_until(backed_up, 60)
         gateway.stop()
         self.command("append", "t", stdin=b"newer\n")
         shutil.rmtree(self.tmp / "lake")

@@ -1,4 +1,4 @@
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream)
 

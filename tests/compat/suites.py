@@ -24,11 +24,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from xml.etree import ElementTree
 
-import apache_kafka  # noqa: F401 (it makes the gateway's test helpers importable)
-import applications
-import brokers
-import clients
-import wheels
+from testlib.common import CACHE, skip
+from testlib.kafka import applications, clients
+from testlib.servers import brokers
+from testlib.third_party import package
 
 PASSED, FAILED, SKIPPED, EXCLUDED = "passed", "failed", "skipped", "excluded"
 
@@ -41,18 +40,6 @@ class Run:
     log: Path
     folder: Path  # temporary
     timeout: int
-
-
-def skip(reason):
-    print("SKIP:", reason)
-    sys.exit(1 if os.environ.get("CI") == "true" else 77)
-
-
-def package(name):
-    try:
-        return wheels.installed(name)
-    except SystemExit:
-        return skip(f"{name} is not installed; run: tools/setup.sh long")
 
 
 def logged(run, command, **options):
@@ -88,7 +75,7 @@ def scenarios(group, *packages):
 
 def kafka_python(run):
     source = package("kafka-python-tests")
-    paths = [path for path in sys.path if path.startswith(str(wheels.CACHE))]
+    paths = [path for path in sys.path if path.startswith(str(CACHE))]
     for name in ("pytest", "pytest-timeout"):
         paths += map(str, package(name).glob("lib/python3*/site-packages"))
     report = run.folder / "report.xml"

@@ -1,5 +1,5 @@
 # Data written by released versions.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream)
 

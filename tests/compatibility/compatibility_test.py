@@ -9,11 +9,10 @@ import subprocess
 import sys
 import unittest
 
-import archive
+from testlib import archive
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "cli"))
-import harness  # noqa: E402
+from testlib import harness
 
 RECORDING = HERE / "646c76b"
 EXPECTED = json.loads(lzma.decompress((RECORDING / "expected.json.xz").read_bytes()))

@@ -2,24 +2,18 @@
 
 import contextlib
 import json
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tables"))
-import tables
-
-# isort: split
 import gateway_state
-import harness
-import producing
-import transacting
-import wire
-from accounts import must
 from gateway_state import coordinated
-from kafka_calls import EARLIEST, LATEST, Client
+from testlib import launcher, tables
+from testlib.common import wait_until
+from testlib.kafka import producing, transacting, wire
+from testlib.kafka.accounts import must
+from testlib.kafka.kafka_calls import EARLIEST, LATEST, Client
+from testlib.kafka.registry_client import Registry
+
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import NoSuchTableError
-from registry_client import Registry
 
 SETTINGS = {
     **gateway_state.SETTINGS,
@@ -46,7 +40,7 @@ def postgres_deployment(folder, server):
 
 def serve(deployment, zone, settings=None):
     settings = {**SETTINGS, "broker.rack": zone, **(settings or {})}
-    return harness.Gateway(settings, deployment, arguments=["--no-maintenance"])
+    return launcher.Gateway(settings, deployment, arguments=["--no-maintenance"])
 
 
 def connect(gateway, zone=None):
@@ -60,7 +54,7 @@ def send(client, topic, batch):
         result = producing.produce(client, topic, batch)
         return result.error_code != producing.NOT_LEADER and [result.error_code, result.base_offset]
 
-    return harness.wait_until(attempt, 60)
+    return wait_until(attempt, 60)
 
 
 def append(client, topic, value, key=None):
@@ -159,7 +153,7 @@ def table_rows(gateway, name, count, folder):
             here = snapshot and snapshot.manifest_list.startswith(f"file://{folder}/")
             return here and int(snapshot.summary["total-records"]) >= count and table
 
-    return plain(tables.rows(harness.wait_until(load, 120, f"the table {name} did not reach {count} rows")))
+    return plain(tables.rows(wait_until(load, 120, f"the table {name} did not reach {count} rows")))
 
 
 def export(deployment, folder, topic):

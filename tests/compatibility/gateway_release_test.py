@@ -6,21 +6,19 @@ import pathlib
 import shutil
 import unittest
 
-import archive
 import gateway_state as state
-import group_members
-import harness
-import producing
-import wire
 from gateway_state import lakestream
-from oxia_server import Oxia
+from testlib import archive, launcher
+from testlib.common import wait_until
+from testlib.kafka import group_members, producing, wire
+from testlib.servers.oxia_server import Oxia
 
 RECORDING = pathlib.Path(__file__).resolve().parent / "4a495f1"
 EXPECTED = json.loads(lzma.decompress((RECORDING / "expected.json.xz").read_bytes()))
 TOPIC_AUTHORIZATION_FAILED = 29
 
 
-class RecordingTestCase(harness.GatewayTest):
+class RecordingTestCase(launcher.GatewayTest):
     maxDiff = None
 
     def unpack(self):
@@ -60,7 +58,7 @@ class RecordingTestCase(harness.GatewayTest):
                 result = producing.produce(client, "orders", producing.numbered(producer, sequence, 2), partition=2)
                 return result.error_code != producing.NOT_LEADER and (result.error_code, result.base_offset)
 
-            return harness.wait_until(attempt, 60)
+            return wait_until(attempt, 60)
 
         end = len(producing.values(client, "orders", 2))
         for producer in producers:
@@ -94,7 +92,7 @@ class Release4a495f1(RecordingTestCase):
         self.unpack()
         shutil.rmtree(self.deployment / "meta")
         restore = ["restore", self.tmp / "backup", "--to", self.deployment, "--json"]
-        report = json.loads(state.output(harness.LAKESTREAM, *restore))
+        report = json.loads(state.output(launcher.LAKESTREAM, *restore))
         self.assertEqual(report["usable_until_ms"] - report["made_ms"], 24 * 3_600_000)
         self.run_command("hold", "release", report["hold"])
         self.expect_contents(EXPECTED["embedded"]["backup"], EXPECTED["embedded"]["commands"])
@@ -130,7 +128,7 @@ class Release4a495f1OnOxia(RecordingTestCase):
         listing = (self.tmp / "listing.jsonl").read_text().replace("$FOLDER", str(self.tmp))
         state.oxia_listing("load", oxia, listing)
         self.assertEqual(state.oxia_listing("print", oxia), listing)
-        self.deployment = harness.oxia_deployment(self.tmp, oxia)
+        self.deployment = launcher.oxia_deployment(self.tmp, oxia)
         self.expect_contents(EXPECTED["oxia"]["deployment"], EXPECTED["oxia"]["commands"])
 
 

@@ -2,16 +2,12 @@
 
 import json
 import os
-import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "gateway"))
-import accounts
-import harness
-import producing
-import wheels
-from kafka_calls import BROKER, EARLIEST, LATEST, MAX_TIMESTAMP, Client
+from testlib import launcher, wheels
+from testlib.common import wait_until
+from testlib.kafka import accounts, producing
+from testlib.kafka.kafka_calls import BROKER, EARLIEST, LATEST, MAX_TIMESTAMP, Client
 
 OXIA_SHARDS = 3
 # The longest that a gateway accepts, so that the recorded offsets and producers do not expire for ten years.
@@ -46,7 +42,7 @@ def output(*command, stdin=""):
 
 
 def lakestream(deployment, *arguments, stdin=""):
-    return output(harness.LAKESTREAM, *arguments, "--deployment", deployment, stdin=stdin)
+    return output(launcher.LAKESTREAM, *arguments, "--deployment", deployment, stdin=stdin)
 
 
 def cursors(action, deployment):
@@ -58,7 +54,7 @@ def oxia_listing(action, oxia, stdin=""):
 
 
 def serve(deployment, *arguments):
-    return harness.Gateway(SETTINGS, deployment, ["SASL_PLAINTEXT"], arguments)
+    return launcher.Gateway(SETTINGS, deployment, ["SASL_PLAINTEXT"], arguments)
 
 
 def login(gateway, user="admin", mechanism="SCRAM-SHA-256"):
@@ -72,7 +68,7 @@ def coordinated(client, api, version, **fields):
         response = client.call(api, version, **fields)
         return not accounts.error_codes(response) & {14, 15, 16} and response
 
-    return harness.wait_until(attempt, 60)
+    return wait_until(attempt, 60)
 
 
 def _plain(value):

@@ -15,7 +15,7 @@ import tempfile
 import time
 from typing import Any
 
-import archive
+from testlib import archive
 
 GRACE_SECONDS = 60
 TIMES = f'[times]\npublish_deadline = "3s"\nindex_deadline = "3s"\ngrace = "{GRACE_SECONDS}s"\n'

@@ -16,19 +16,15 @@ import sys
 import tempfile
 import time
 
-import archive
 import feature_state as state
-
-# isort: split
-import producing
-import transacting
-import wire
-from accounts import must
 from gateway_state import coordinated, lakestream, output
-from harness import wait_until
-from postgres_server import Postgres
-from quotas_test import FETCH, PRODUCE, entry
-from registry_client import record, reference
+from testlib import archive
+from testlib.common import wait_until
+from testlib.kafka import producing, transacting, wire
+from testlib.kafka.accounts import must
+from testlib.kafka.client_quotas import FETCH, PRODUCE, entry
+from testlib.kafka.registry_client import record, reference
+from testlib.servers.postgres_server import Postgres
 
 PAGE_OF_ABORTS = 520
 TABLE_ROWS = {"payments": 6, "latest": 9, "avro": 1, "protobuf": 1, "json": 1, "undone": 1, "lost": 1}

@@ -15,15 +15,13 @@ import sys
 import tempfile
 import time
 
-import archive
 import gateway_state as state
-import group_members
-import harness
-import producing
-import wire
-from accounts import PASSWORD, acl, credential, must
 from gateway_state import lakestream
-from oxia_server import Oxia
+from testlib import archive, launcher
+from testlib.common import wait_until
+from testlib.kafka import group_members, producing, wire
+from testlib.kafka.accounts import PASSWORD, acl, credential, must
+from testlib.servers.oxia_server import Oxia
 
 BASE_MS = 1_700_000_000_000
 
@@ -81,7 +79,7 @@ def produce_idempotently(client, producer, sequences):
             result = producing.produce(client, "orders", producing.numbered(producer, sequence, 2), partition=2)
             return result.error_code == 0 and result
 
-        batches.append([sequence, harness.wait_until(stored, 60).base_offset])
+        batches.append([sequence, wait_until(stored, 60).base_offset])
     return {"id": producer, "batches": batches}
 
 
@@ -156,7 +154,7 @@ def main(out, work):
     cluster = work / "cluster"
     cluster.mkdir()
     with Oxia(state.OXIA_SHARDS) as oxia:
-        config = shutil.move(harness.oxia_deployment(cluster, oxia), work)
+        config = shutil.move(launcher.oxia_deployment(cluster, oxia), work)
         expected["oxia"] = fill(config, settle_seconds=65)  # younger records are not compacted
         (cluster / "listing.jsonl").write_text(state.oxia_listing("print", oxia).replace(str(cluster), "$FOLDER"))
     archive.pack(cluster, out / "oxia.tar.xz")

@@ -17,20 +17,16 @@ import sys
 import tempfile
 import time
 
-import archive
-import staging_state as state
-
-# isort: split
 import feature_state
-import producing
-import transacting
-import wire
+import staging_state as state
 from gateway_state import coordinated, output
-from harness import wait_until
-from postgres_server import Postgres
-from registry_client import record
-from s3_proxy import S3Proxy
-from s3_server import Minio
+from testlib import archive
+from testlib.common import wait_until
+from testlib.kafka import producing, transacting, wire
+from testlib.kafka.registry_client import record
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
 
 FOR_EVER = {"retention.ms": "-1"}
 TABLE_ROWS = {"widened": 3, "union": 3, "regions": 3}

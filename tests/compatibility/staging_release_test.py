@@ -5,18 +5,14 @@ import lzma
 import pathlib
 import unittest
 
-import archive
-import staging_state as state
-
-# isort: split
 import feature_state
-import harness
-import producing
-import transacting
+import staging_state as state
 from gateway_state import coordinated
-from harness import wait_until
-from postgres_server import Postgres
-from s3_server import Minio
+from testlib import archive, launcher
+from testlib.common import wait_until
+from testlib.kafka import producing, transacting
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_server import Minio
 
 RECORDING = pathlib.Path(__file__).resolve().parent / "f9424c6a"
 EXPECTED = json.loads(lzma.decompress((RECORDING / "expected.json.xz").read_bytes()))
@@ -28,7 +24,7 @@ LATER_ROWS = {
 }
 
 
-class StagingRecordingTestCase(harness.GatewayTest):
+class StagingRecordingTestCase(launcher.GatewayTest):
     def unpack(self, store):
         archive.unpack(RECORDING / f"{store}.tar.xz", self.tmp)
         self.expected = EXPECTED[store]

@@ -5,11 +5,10 @@ import os
 import subprocess
 
 import feature_state
-
-# isort: split
-import harness
-import tables
 from gateway_state import SETTINGS
+from testlib import launcher, tables
+from testlib.common import wait_until
+
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import NoSuchTableError
 
@@ -30,7 +29,7 @@ class Deployment:
         self.env = (server.environment() if server else os.environ) | {"TMPDIR": str(scratch)}
 
     def command(self, *arguments):
-        command = [harness.LAKESTREAM, *map(str, arguments)]
+        command = [launcher.LAKESTREAM, *map(str, arguments)]
         result = subprocess.run(command, input="", capture_output=True, text=True, timeout=120, env=self.env)
         assert result.returncode == 0, (command, result.returncode, result.stdout, result.stderr)
         return result.stdout
@@ -39,7 +38,7 @@ class Deployment:
         return self.command(*arguments, "--deployment", self.name)
 
     def serve(self, settings=None, arguments=()):
-        return harness.Gateway(SETTINGS | (settings or {}), self.name, arguments=arguments, env=self.env)
+        return launcher.Gateway(SETTINGS | (settings or {}), self.name, arguments=arguments, env=self.env)
 
     def staged_keys(self):
         listing = self.run("inspect", "meta", "--keys", "/lakestream/staged/")
@@ -66,7 +65,7 @@ class Deployment:
             here = snapshot and snapshot.manifest_list.startswith(("s3://", f"file://{folder}/"))
             return here and int(snapshot.summary["total-records"]) >= count and table
 
-        table = harness.wait_until(load, 120, f"the table {name} did not reach {count} rows")
+        table = wait_until(load, 120, f"the table {name} did not reach {count} rows")
         view = {
             "columns": {field.name: [field.field_id, str(field.field_type)] for field in table.schema().fields},
             "spec": [str(field) for field in table.spec().fields],

@@ -6,20 +6,18 @@ import shutil
 import subprocess
 import unittest
 
-import archive
 import feature_state as state
-from feature_release_test import RECORDING, FeatureRecordingTestCase
-
-# isort: split
-import harness
-from postgres_server import Postgres
+from feature_case import RECORDING, FeatureRecordingTestCase
+from testlib import archive, launcher
+from testlib.common import wait_until
+from testlib.servers.postgres_server import Postgres
 
 ADVICE = '"lakestream upgrade"'
 
 
 class UpgradeTestCase(FeatureRecordingTestCase):
     def command(self, *arguments):
-        return [harness.LAKESTREAM, *arguments, "--deployment", str(self.deployment)]
+        return [launcher.LAKESTREAM, *arguments, "--deployment", str(self.deployment)]
 
     def attempt(self, *arguments):
         return subprocess.run(self.command(*arguments), capture_output=True, text=True, timeout=120)
@@ -43,7 +41,7 @@ class UpgradeTestCase(FeatureRecordingTestCase):
         with log.open("w") as errors:
             command = self.command("append", "zoned", "--partition", "0", "--log-level", "info")
             idle = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stderr=errors))
-        harness.wait_until(lambda: "opened the deployment" in log.read_text())
+        wait_until(lambda: "opened the deployment" in log.read_text())
         self.assertTrue(self.upgrade())
         idle.communicate(b"fenced\n", timeout=120)
         self.assertNotEqual(idle.returncode, 0)
@@ -73,7 +71,7 @@ class Upgrade(UpgradeTestCase):
                 self.assertIn(advice, text)
             for upgraded in (True, False):
                 self.assertEqual(json.loads(self.run_command(*advice.split(), "--json")), {"upgraded": upgraded})
-            harness.wait_until(lambda: gateway.metrics()[epoch] > 0)
+            wait_until(lambda: gateway.metrics()[epoch] > 0)
         self.assertNotIn(advice, self.attempt("doctor").stdout)
 
     def test_it_refuses_while_a_gateway_runs(self):

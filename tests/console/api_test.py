@@ -5,14 +5,12 @@ import re
 import struct
 import unittest
 
-from console_case import Api, ConsoleTestCase, create_topics, join
-
-# isort: split
-from accounts import acl
-from group_members import commit, committed
-from harness import ROOT, wait_until
-from producing import await_cluster, create_topic, read_all
-from registry_client import Registry, record
+from testlib.cases.console_case import Api, ConsoleTestCase, create_topics, join
+from testlib.common import ROOT, wait_until
+from testlib.kafka.accounts import acl
+from testlib.kafka.group_members import commit, committed
+from testlib.kafka.producing import await_cluster, create_topic, read_all
+from testlib.kafka.registry_client import Registry, record
 
 CHANGES = {
     "CreateTopics": {"topics": [{"name": "new", "num_partitions": 1, "replication_factor": -1}]},

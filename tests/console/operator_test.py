@@ -5,12 +5,13 @@ import io
 import json
 import unittest
 
-from console_case import PASSWORD, Api, BrowserTestCase, ConsoleTestCase, join
-from group_members import commit
-from harness import wait_until
-from kafka_calls import Client
-from producing import read_all
-from registry_client import Registry, record
+from testlib.cases.console_case import Api, BrowserTestCase, ConsoleTestCase, join
+from testlib.common import wait_until
+from testlib.kafka.accounts import PASSWORD
+from testlib.kafka.group_members import commit
+from testlib.kafka.kafka_calls import Client
+from testlib.kafka.producing import read_all
+from testlib.kafka.registry_client import Registry, record
 
 
 class Operations(BrowserTestCase):

@@ -5,12 +5,14 @@ import struct
 import unittest
 from urllib.parse import quote
 
-from console_case import PASSWORD, Api, BrowserTestCase, create_topics, join
-from group_members import commit, committed
-from harness import kcat, wait_until
-from producing import await_cluster, leaders, read_all
-from registry_client import Registry, record
-from transacting import Producer
+from testlib.cases.console_case import Api, BrowserTestCase, create_topics, join
+from testlib.common import wait_until
+from testlib.kafka.accounts import PASSWORD
+from testlib.kafka.group_members import commit, committed
+from testlib.kafka.producing import await_cluster, leaders, read_all
+from testlib.kafka.registry_client import Registry, record
+from testlib.kafka.transacting import Producer
+from testlib.launcher import kcat
 
 MARKUP = "<img src=x onerror=alert(1)><script>alert(2)</script>\"'&amp;"
 OVERFLOW = "[...document.querySelectorAll('.scroll')].map((e) => e.scrollWidth - e.clientWidth)"

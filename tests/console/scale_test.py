@@ -4,11 +4,11 @@ import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from console_case import Api, BrowserTestCase, ConsoleTestCase, create_topics
-from group_members import commit
-from harness import wait_until
-from s3_proxy import S3Proxy
-from s3_server import Minio
+from testlib.cases.console_case import Api, BrowserTestCase, ConsoleTestCase, create_topics
+from testlib.common import wait_until
+from testlib.kafka.group_members import commit
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
 
 VALUE = 5  # the column of a record's value
 

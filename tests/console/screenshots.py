@@ -11,14 +11,15 @@ import time
 import unittest
 from pathlib import Path
 
-from console_case import PASSWORD, Api, BrowserTestCase, join
-from group_members import commit
-from harness import ROOT, wait_until
-from postgres_server import Postgres
-from producing import await_cluster, leaders
-from registry_client import Registry, record
-from s3_server import Minio
-from transacting import Producer
+from testlib.cases.console_case import Api, BrowserTestCase, join
+from testlib.common import ROOT, wait_until
+from testlib.kafka.accounts import PASSWORD
+from testlib.kafka.group_members import commit
+from testlib.kafka.producing import await_cluster, leaders
+from testlib.kafka.registry_client import Registry, record
+from testlib.kafka.transacting import Producer
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_server import Minio
 
 LISTS = ["overview", "topics", "groups", "transactions", "schemas", "tables", "users", "acls", "quotas"]
 FLIGHTS = (ROOT / "examples/data/flights-5000.csv").read_text().splitlines()

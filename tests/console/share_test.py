@@ -2,9 +2,8 @@
 
 import unittest
 
-from console_case import Api, BrowserTestCase
-
-import share_members as sm  # isort: skip
+from testlib.cases.console_case import Api, BrowserTestCase
+from testlib.kafka import share_members as sm
 
 
 class ShareGroupPages(sm.QueueTestCase, BrowserTestCase):

@@ -1,4 +1,4 @@
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream lakestream-sim)
 
@@ -20,7 +20,7 @@ add_test(NAME crash.stopped_writer
 
 set(kill_loop Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/kill_loop.py $<TARGET_FILE:lakestream>)
 set(compact_loop Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/compact_loop.py $<TARGET_FILE:lakestream>)
-set(history_loop Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/history_loop.py $<TARGET_FILE:history_client>
+set(history_loop Python3::Interpreter -m testlib.history.history_loop $<TARGET_FILE:history_client>
   $<TARGET_FILE:lakestream-sim>)
 # With sanitizers each life of a process takes several times as long.
 set(compact 10)

@@ -13,9 +13,8 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cli"))
-import dead_sessions  # noqa: E402
-import harness  # noqa: E402
+from testlib import dead_sessions
+from testlib import harness
 
 PARTITIONS = 3
 STREAM = "s"

@@ -6,8 +6,7 @@ import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cli"))
-import harness  # noqa: E402
+from testlib import harness
 
 DROP_WITHIN = ""
 PARTITIONS = 3

@@ -6,8 +6,8 @@ import struct
 import tempfile
 import unittest
 
-import dead_sessions
-from history_report import Calls, died_in_flight
+from testlib import dead_sessions
+from testlib.history.history_report import Calls, died_in_flight
 
 F_OFD_SETLK = 37
 SECOND = 10**9

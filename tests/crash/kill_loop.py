@@ -15,9 +15,8 @@ import termios
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cli"))
-import harness  # noqa: E402
-import ledger as ledgers  # noqa: E402
+from testlib import harness
+import ledger as ledgers
 
 PARTITIONS = 3
 STREAM = "s"

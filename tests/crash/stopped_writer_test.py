@@ -9,8 +9,7 @@ import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cli"))
-import harness  # noqa: E402
+from testlib import harness
 
 STOPPED_WRITER = ""
 BURSTS = 5

@@ -2,18 +2,14 @@
 
 import json
 import shutil
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
-
-import harness
-from apache_kafka import free_ports
-from brokers import background
-from examples import blocks, environment, shell
-from postgres_server import Postgres
-from s3_server import Minio, make_certificate
+from testlib import launcher
+from testlib.common import free_ports, make_certificate, wait_until
+from testlib.examples import blocks, environment, shell
+from testlib.servers.brokers import background
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_server import Minio
 
 # Like systemd, it takes the lines of an EnvironmentFile literally.
 SYSTEMD_RUN = """systemd-run() {
@@ -34,7 +30,7 @@ def localized(page, replacements, *languages):
     return texts
 
 
-class Deploy(harness.GatewayTest):
+class Deploy(launcher.GatewayTest):
     def test_from_nothing_to_a_backup(self):
         minio = self.enterContext(Minio())
         (policy,) = localized("docs/reference/s3.md", {"my-bucket": minio.bucket}, "json")
@@ -75,10 +71,10 @@ class Deploy(harness.GatewayTest):
         service = ["bash", "-c", load + "launch=exec lake serve"]
         log = self.tmp / "log"
         with log.open("w") as output, background(service, env=environment(), stderr=output) as gateway:
-            harness.wait_until(lambda: gateway.poll() is not None or "ready for Kafka" in log.read_text(), 120)
+            wait_until(lambda: gateway.poll() is not None or "ready for Kafka" in log.read_text(), 120)
             self.assertIsNone(gateway.poll(), log.read_text())
             # The manual's IAM policy must allow automatic backups.
-            harness.wait_until(lambda: any(key.endswith("/backup.json") for key in minio.keys("prod/backups/")), 120)
+            wait_until(lambda: any(key.endswith("/backup.json") for key in minio.keys("prod/backups/")), 120)
             self.assertIn("hello\n", shell(load + "".join(steps), self.tmp, **variables))
 
         database.sql("drop schema lakestream cascade")

@@ -2,17 +2,14 @@
 
 import os
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
-
-import guide
-import harness
-from s3_server import Minio
+from testlib import guide
+from testlib.common import ROOT
+from testlib.servers.s3_server import Minio
 
 
 def use_minio(case):
@@ -49,7 +46,7 @@ class Tour(guide.GuideTestCase):
 class LibraryGuide(guide.GuideTestCase):
     def run_cpp(self, code, *arguments):
         library = Path(os.environ["LAKESTREAM_LIBRARY"])
-        command = [os.environ["CXX"], "-std=c++20", f"-I{harness.ROOT}/include", "-xc++", "-", "-xnone", library]
+        command = [os.environ["CXX"], "-std=c++20", f"-I{ROOT}/include", "-xc++", "-", "-xnone", library]
         subprocess.run([*command, f"-Wl,-rpath,{library.parent}", "-o", "example"], input=code, text=True, check=True)
         return self.execute("./example", *arguments)
 

@@ -1,19 +1,15 @@
 """Checks the manual against the product, given $LAKESTREAM (the command)."""
 
 import re
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
-
-import harness
-import wire
-from examples import blocks, shell
-from harness import ROOT
+from testlib import launcher
+from testlib.common import ROOT
+from testlib.examples import blocks, shell
+from testlib.kafka import wire
 
 
-class SupportedApis(harness.GatewayTest):
+class SupportedApis(launcher.GatewayTest):
     def test_the_table_is_what_api_versions_returns(self):
         with wire.Connection(self.gateway().address) as connection:
             apis = connection.call("ApiVersions", 0).api_keys
@@ -31,7 +27,7 @@ class SupportedApis(harness.GatewayTest):
             )
 
 
-class Examples(harness.GatewayTest):
+class Examples(launcher.GatewayTest):
     def test_the_readme_runs_in_order_twice(self):
         server = self.gateway()
         for runs in (1, 2):

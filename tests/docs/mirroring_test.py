@@ -2,20 +2,17 @@
 
 import json
 import shlex
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
+from testlib import launcher
+from testlib.common import make_certificate, wait_until
+from testlib.examples import blocks
+from testlib.servers.apache_kafka import ApacheKafka, java_command, run_tool
+from testlib.servers.brokers import background
 
-import harness
-from apache_kafka import ApacheKafka, java_command, run_tool
-from brokers import background
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from examples import blocks
-from s3_server import make_certificate
 
 PARTITIONS = range(6)
 DELETED, BEHIND = 100, 140
@@ -53,7 +50,7 @@ def consume(client, group, reset="earliest"):
     return found
 
 
-class MirroringDeep(harness.GatewayTest):
+class MirroringDeep(launcher.GatewayTest):
     def fill(self, kafka):
         """Deleted records and transactions make Kafka's offsets differ from those of the copy."""
         admin = AdminClient(kafka)
@@ -100,7 +97,7 @@ class MirroringDeep(harness.GatewayTest):
         command = java_command(main, self.tmp / "mirror.properties", jars="kafka-apps")
 
         def wait_for(condition):
-            harness.wait_until(lambda: mirror.poll() is not None or condition(), 900)
+            wait_until(lambda: mirror.poll() is not None or condition(), 900)
             self.assertIsNone(mirror.poll())
 
         def lags():

@@ -2,14 +2,14 @@
 
 import unittest
 
-import pumps
+from testlib import earlier_release
+from testlib.common import free_ports, wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.kafka.group_members import commit_fields, errors
+from testlib.launcher import LAKESTREAM, Gateway, GatewayTest
 
-import earlier_release  # isort: skip
-import producing as p  # isort: skip
-import wire  # isort: skip
-from apache_kafka import free_ports  # isort: skip
-from group_members import commit_fields, errors  # isort: skip
-from harness import LAKESTREAM, Gateway, GatewayTest, wait_until  # isort: skip
+import pumps
 
 
 class ClusterTestCase(GatewayTest):

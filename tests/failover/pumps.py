@@ -16,14 +16,11 @@ import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(1, str(HERE.parent / "gateway"))
-import harness  # noqa: E402
-import producing as p  # noqa: E402
-import wire  # noqa: E402
-from group_members import committed  # noqa: E402
-from wheels import CACHE  # noqa: E402
-
-from apache_kafka import QUICK_JVM  # noqa: E402  # isort: skip
+from testlib.common import CACHE, wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.kafka.group_members import committed
+from testlib.servers.apache_kafka import QUICK_JVM
 
 LIBRDKAFKA = [f"librdkafka-{release}" for release in ("2.2.0", "2.3.0", "2.4.0", "2.6.1", "2.8.0", "2.16.1")]
 JAVA = [f"java-{release}" for release in ("2.8.2", "3.9.1", "4.4.0")]
@@ -135,7 +132,7 @@ class Pumps:
             return len(seconds) == len(self.pumps)
 
         with contextlib.suppress(AssertionError):
-            harness.wait_until(followed, PATIENCE)
+            wait_until(followed, PATIENCE)
         print(f"{event}:", ", ".join(f"{name} {value:.1f}" for name, value in sorted(seconds.items())), flush=True)
         stranded = [
             f"{pump.name}: {pump.stuck(tag, self.partitions)} {pump.failed[-1:]}\n{pump.log.read_text()[-1500:]}"
@@ -148,7 +145,7 @@ class Pumps:
     def list_groups(self):
         for pump in self.pumps:
             pump.tell("groups")
-        harness.wait_until(lambda: all(each.groups is not None or each.process.poll() for each in self.pumps), PATIENCE)
+        wait_until(lambda: all(each.groups is not None or each.process.poll() for each in self.pumps), PATIENCE)
         return {pump.name: pump.groups for pump in self.pumps}
 
     def _committed(self, gateway, pump):
@@ -168,7 +165,7 @@ class Pumps:
                 self._judge(pump, gateway, connection, may_reread)
 
     def _judge(self, pump, gateway, connection, may_reread):
-        harness.wait_until(lambda: not pump.stuck(self.tag, self.partitions), PATIENCE)
+        wait_until(lambda: not pump.stuck(self.tag, self.partitions), PATIENCE)
         ends = {}
         for partition in range(self.partitions):
             stored = [int(value) for value in p.values(connection, pump.name, partition)]
@@ -179,5 +176,5 @@ class Pumps:
             read = pump.read[partition]
             self.test.assertEqual(sorted(set(read)) if may_reread else read, list(range(len(stored))))
         with contextlib.suppress(AssertionError):
-            harness.wait_until(lambda: self._committed(gateway, pump) == ends, 60)
+            wait_until(lambda: self._committed(gateway, pump) == ends, 60)
         self.test.assertEqual(self._committed(gateway, pump), ends, pump.log.read_text()[-3000:])

@@ -1,17 +1,15 @@
 """Share groups beside a gateway of f9424c6a, which does not know them."""
 
 import re
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
-import earlier_release
-import group_members as gm
-import producing
-import share_members as sm
-from harness import Gateway, wait_until
-from share_durability_test import DurabilityTestCase
+from testlib import earlier_release
+from testlib.cases.share_durability_case import DurabilityTestCase
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka import producing
+from testlib.kafka import share_members as sm
+from testlib.launcher import Gateway
 
 
 class ShareUpgradeDeep(DurabilityTestCase):

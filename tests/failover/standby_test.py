@@ -1,18 +1,15 @@
 """Running clients find the standby of a deployment that is only a bucket (docs/reference/bucket.md)."""
 
 import shutil
-import sys
 import unittest
 
+from testlib import earlier_release
+from testlib.cases.takeover_case import TakeoverTestCase
+from testlib.common import free_ports, wait_until
+from testlib.launcher import Gateway
+from testlib.servers.s3_proxy import S3Proxy
+
 import pumps
-
-sys.path.insert(1, str(pumps.HERE.parent / "bucket"))
-from takeover_test import TakeoverTestCase
-
-import earlier_release  # isort: skip
-from apache_kafka import free_ports  # isort: skip
-from harness import Gateway, wait_until  # isort: skip
-from s3_proxy import S3Proxy  # isort: skip
 
 
 class StandbyTestCase(TakeoverTestCase):

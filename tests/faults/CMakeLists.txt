@@ -1,5 +1,5 @@
 # What goes wrong outside the process, done for real; docs/reference/limits.md is the table.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream)
 

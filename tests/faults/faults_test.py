@@ -11,8 +11,7 @@ import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cli"))
-import harness  # noqa: E402
+from testlib import harness
 
 
 def lines(first, count, size=0):

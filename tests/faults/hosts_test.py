@@ -11,9 +11,7 @@ import sys
 import unittest
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "cli"), str(TESTS / "compatibility")]
-import archive  # noqa: E402
-import harness  # noqa: E402
+from testlib import archive, harness
 
 GROUP = 61000
 ALICE = {"user": 61001, "group": 61001, "extra_groups": [GROUP], "umask": 0o002}

@@ -6,11 +6,10 @@ The expected error codes are Apache Kafka's: the deep tier runs the same table a
 import unittest
 from dataclasses import dataclass, field
 
-import producing
-import transacting
-import wire
-from accounts import ANY_ACL, acl, advertised_versions, count_acls, credential, error_codes, login, must
-from harness import Gateway, wait_until
+from testlib.common import wait_until
+from testlib.kafka import producing, transacting, wire
+from testlib.kafka.accounts import ANY_ACL, acl, advertised_versions, count_acls, credential, error_codes, login, must
+from testlib.launcher import Gateway
 
 TOPIC, GROUP, CLUSTER, TRANSACTION = 29, 30, 31, 53  # the authorization errors
 BEFORE_AUTHENTICATION = {"ApiVersions", "SaslHandshake", "SaslAuthenticate"}
@@ -325,7 +324,7 @@ class AuthorizationTable(AuthorizationTestCase):
 
 class AuthorizationTableDeep(AuthorizationTestCase):
     def test_apache_kafka(self):
-        from apache_kafka import ApacheKafka
+        from testlib.servers.apache_kafka import ApacheKafka
 
         with Gateway() as gateway:
             versions = gateway_versions(gateway)

@@ -8,13 +8,12 @@ import time
 import unittest
 from pathlib import Path
 
-import group_members as gm
-import producing
-import wire
-from harness import LAKESTREAM, oxia_deployment, wait_until
-from kafka_calls import LATEST, TOPIC, ClientTestCase
-
-from oxia_server import Oxia  # isort: skip
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka import producing, wire
+from testlib.kafka.kafka_calls import LATEST, TOPIC, ClientTestCase
+from testlib.launcher import LAKESTREAM, oxia_deployment
+from testlib.servers.oxia_server import Oxia
 
 DRIVER = os.environ.get("OXIA_DRIVER") or Path(LAKESTREAM).with_name("oxia_driver")
 LEADER_NOT_AVAILABLE, NOT_LEADER, TIMED_OUT, EXISTS, STORAGE_ERROR = 5, 6, 7, 36, 56

@@ -10,7 +10,7 @@ import unittest
 import uuid
 from pathlib import Path
 
-import wire
+from testlib.kafka import wire
 
 PROGRAM = os.environ.get("KAFKA_TRANSCODE") or Path(os.environ["LAKESTREAM"]).with_name("kafka-transcode")
 

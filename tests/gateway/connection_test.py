@@ -7,8 +7,9 @@ import struct
 import threading
 import unittest
 
-import wire
-from harness import GatewayTest, kcat, wait_until
+from testlib.common import wait_until
+from testlib.kafka import wire
+from testlib.launcher import GatewayTest, kcat
 
 API_VERSIONS = wire.frame(wire.request_header("ApiVersions", 0))
 

@@ -2,9 +2,9 @@
 
 import unittest
 
-import group_members as gm
-from group_members import GroupTestCase, commit, committed
-from harness import wait_until
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka.group_members import GroupTestCase, commit, committed
 
 MODERN = {"group.protocol": "consumer"}
 

@@ -2,13 +2,14 @@
 
 import unittest
 
-import producing as p
-import transacting as t
-import wire
-from harness import GatewayTest, wait_until
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import transacting as t
+from testlib.kafka import wire
+from testlib.launcher import GatewayTest
+from testlib.servers.tcp_proxy import TcpProxy
 
-import confluent_kafka  # isort: skip
-from tcp_proxy import TcpProxy  # isort: skip
+import confluent_kafka
 
 TIMEOUT = 120
 UNKNOWN_PRODUCER = 59

@@ -5,11 +5,12 @@ import subprocess
 import unittest
 from pathlib import Path
 
-import producing as p
-import transacting as t
-import wheels
-import wire
-from harness import GatewayTest, wait_until
+from testlib import wheels
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import transacting as t
+from testlib.kafka import wire
+from testlib.launcher import GatewayTest
 
 KAFKAJS_PRODUCER = Path(__file__).with_name("kafkajs_transactions.cjs")
 

@@ -8,16 +8,17 @@ import subprocess
 import time
 import unittest
 
-import producing as p
-import wheels
-import wire
-from harness import ROOT, GatewayTest, wait_until
+from testlib import wheels
+from testlib.common import ROOT, free_ports, wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.launcher import GatewayTest
+from testlib.servers.apache_kafka import QUICK_JVM, java_command
+from testlib.servers.brokers import answers
+from testlib.servers.postgres_server import Postgres
+from testlib.third_party import package
 
-import confluent_kafka  # isort: skip
-from apache_kafka import QUICK_JVM, free_ports, java_command  # isort: skip
-from brokers import answers  # isort: skip
-from postgres_server import Postgres  # isort: skip
-from suites import package  # isort: skip
+import confluent_kafka
 
 PARTITIONS, TIMEOUT = 4, 600
 # A killed member would otherwise hold up its successor for 45 s.

@@ -7,13 +7,13 @@ import threading
 import time
 import unittest
 
-import wire
-from harness import LAKESTREAM, kcat, wait_until
-from kafka_calls import EARLIEST, LATEST, ClientTestCase, offsets_of, partitions_of
+from testlib.common import wait_until
+from testlib.kafka import wire
+from testlib.kafka.kafka_calls import EARLIEST, LATEST, ClientTestCase, offsets_of, partitions_of
+from testlib.launcher import LAKESTREAM, kcat
+from testlib.servers.oxia_server import Oxia
 
-# isort: split
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
-from oxia_server import Oxia
 
 FOREVER = 600_000  # a test that waits this long times out first
 WAITING = "lakestream_gateway_fetch_waiting"

@@ -4,12 +4,12 @@ import hashlib
 import subprocess
 import unittest
 
-import group_members as gm
-from accounts import acl, credential, login, must
-from group_members import ClassicMember, GroupTestCase, commit, committed
-from harness import oxia_deployment, wait_until
-
-from oxia_server import Oxia  # isort: skip
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka.accounts import acl, credential, login, must
+from testlib.kafka.group_members import ClassicMember, GroupTestCase, commit, committed
+from testlib.launcher import oxia_deployment
+from testlib.servers.oxia_server import Oxia
 
 MIB = 1 << 20
 

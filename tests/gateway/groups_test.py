@@ -4,9 +4,10 @@ import random
 import unittest
 import uuid
 
-import group_members as gm
-from group_members import GroupTestCase, commit, committed, embedded
-from harness import kcat, wait_until
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka.group_members import GroupTestCase, commit, committed, embedded
+from testlib.launcher import kcat
 
 
 class ClassicGroup(GroupTestCase):

@@ -3,13 +3,13 @@
 import time
 import unittest
 
-import producing as p
-import transacting as t
-from cut_off_test import TIMEOUT, OwnRouteTestCase
-from harness import wait_until
+from testlib.cases.cut_off_case import TIMEOUT, OwnRouteTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import transacting as t
+from testlib.servers.tcp_proxy import TcpProxy
 
-import confluent_kafka  # isort: skip
-from tcp_proxy import TcpProxy  # isort: skip
+import confluent_kafka
 
 
 class HeldClients(OwnRouteTestCase):

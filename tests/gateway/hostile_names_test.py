@@ -4,9 +4,10 @@ import json
 import re
 import unittest
 
-import wire
-from accounts import PASSWORD, acl, credential, error_codes, must
-from harness import GatewayTest, wait_until
+from testlib.common import wait_until
+from testlib.kafka import wire
+from testlib.kafka.accounts import PASSWORD, acl, credential, error_codes, must
+from testlib.launcher import GatewayTest
 
 MARK = "zq9"
 NAMES = [

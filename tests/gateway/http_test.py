@@ -8,9 +8,9 @@ import subprocess
 import unittest
 from urllib.parse import urlsplit
 
-import tls_test
-from accounts import PASSWORD
-from harness import LAKESTREAM, GatewayTest, wait_until
+from testlib.common import issue_certificate, wait_until
+from testlib.kafka.accounts import PASSWORD
+from testlib.launcher import LAKESTREAM, GatewayTest
 
 # No service has this path, so 404 means that a request passed the access checks.
 ADMITTED = 404
@@ -114,8 +114,6 @@ class HttpProtocol(HttpTestCase):
 
 
 class HttpAccess(HttpTestCase):
-    issue = tls_test.Tls.issue
-
     def add_user(self, gateway, name):
         gateway.run("user", "create", name, input=PASSWORD)
 
@@ -146,7 +144,7 @@ class HttpAccess(HttpTestCase):
 
     def test_it_has_the_tls_of_the_strictest_listener(self):
         for name, issuer in (("ca", None), ("server", "ca"), ("client", "ca")):
-            self.issue(name, f"/CN={name}", issuer)
+            issue_certificate(self.tmp, name, f"/CN={name}", issuer)
         files = {"certificate": "server.pem", "key": "server.key", "ca": "ca.pem"}
         settings = {f"ssl.{what}.location": self.tmp / file for what, file in files.items()}
         gateway = self.gateway(listeners=["PLAINTEXT", "SSL"], settings={**settings, "ssl.client.auth": "required"})

@@ -7,11 +7,12 @@ import unittest
 import urllib.error
 import urllib.request
 
-import wire
-from accounts import PASSWORD
-from harness import kcat, wait_until
-from kafka_calls import BROKER
-from settings_test import SettingsTestCase, brokers, run
+from testlib.cases.settings_case import SettingsTestCase, brokers, run
+from testlib.common import wait_until
+from testlib.kafka import wire
+from testlib.kafka.accounts import PASSWORD
+from testlib.kafka.kafka_calls import BROKER
+from testlib.launcher import kcat
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 TOPIC_AUTHORIZATION_FAILED = 29

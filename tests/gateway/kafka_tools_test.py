@@ -4,10 +4,10 @@ import os
 import subprocess
 import unittest
 
-import group_members as gm
-import producing
-from harness import LAKESTREAM
-from kafka_calls import ClientTestCase
+from testlib.kafka import group_members as gm
+from testlib.kafka import producing
+from testlib.kafka.kafka_calls import ClientTestCase
+from testlib.launcher import LAKESTREAM
 
 INVALID_FACTOR, INVALID_ASSIGNMENT, METADATA_TOO_LARGE, INVALID_REGEX = 38, 39, 12, 128
 

@@ -3,11 +3,11 @@
 import json
 import unittest
 
-from harness import wait_until
-from kafka_calls import BROKER, TOPIC
-from key_compaction_test import COMPACT, KeyCompactionTestCase
-from keyed_records import consume, survivors
-from settings_test import DEFAULT, DYNAMIC_DEFAULT, STATIC, alter
+from testlib.cases.key_compaction_case import COMPACT, KeyCompactionTestCase
+from testlib.cases.settings_case import DEFAULT, DYNAMIC_DEFAULT, STATIC, alter
+from testlib.common import wait_until
+from testlib.kafka.kafka_calls import BROKER, TOPIC
+from testlib.kafka.keyed_records import consume, survivors
 
 OWN = 1
 DAY = "86400000"

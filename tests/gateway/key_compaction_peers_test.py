@@ -8,30 +8,27 @@ from pathlib import Path
 from time import sleep
 from unittest import mock
 
-import harness  # noqa: F401 (it makes tests/compat importable)
-
-# isort: split
-import apache_kafka
-import applications
-import clients
-import key_compaction_test as base
-import wheels
-from harness import kcat, wait_until
-from kafka_calls import Client, now_ms
-from keyed_records import consume, last_batch, survivors, workload, write
+from testlib import wheels
+from testlib.cases import key_compaction_case
+from testlib.common import now_ms, wait_until
+from testlib.kafka import applications, clients
+from testlib.kafka.kafka_calls import Client
+from testlib.kafka.keyed_records import consume, last_batch, survivors, workload, write
+from testlib.launcher import kcat
+from testlib.servers import apache_kafka
 
 PROGRAMS = Path(__file__).with_name("gaps")
 EAGER = {"segment.ms": "100", "min.cleanable.dirty.ratio": "0", "max.compaction.lag.ms": "100"}
 
 
-class CompactedLikeKafkaDeep(base.KeyCompactionTestCase):
+class CompactedLikeKafkaDeep(key_compaction_case.KeyCompactionTestCase):
     def test_the_survivors_are_kafkas(self):
         self.start(maintenance=True)
         kafka = self.enterContext(apache_kafka.ApacheKafka({"log.cleaner.backoff.ms": 100}))
         theirs = self.enterContext(Client(kafka.address))
         for seed in range(4):
             tombstones = seed % 2 == 0
-            configs = base.COMPACT | EAGER | ({} if tombstones else {"delete.retention.ms": "100"})
+            configs = key_compaction_case.COMPACT | EAGER | ({} if tombstones else {"delete.retention.ms": "100"})
             found = [self.survivors(client, f"t{seed}", configs, seed, tombstones) for client in (self.client, theirs)]
             self.assertEqual(found[0], found[1], seed)
 
@@ -42,7 +39,7 @@ class CompactedLikeKafkaDeep(base.KeyCompactionTestCase):
         """Without offsets, since only Kafka's markers take any."""
         from confluent_kafka import Producer
 
-        client.create("txn", configs=base.COMPACT | EAGER)
+        client.create("txn", configs=key_compaction_case.COMPACT | EAGER)
         producer = Producer({"bootstrap.servers": broker.address, "transactional.id": "id", "retry.backoff.ms": 5})
         producer.init_transactions(60)
         keys = set()
@@ -88,13 +85,13 @@ class CompactedLikeKafkaDeep(base.KeyCompactionTestCase):
         return [(places[record[0]], *record[1:]) for record in found]
 
 
-class CompactedClientsDeep(base.KeyCompactionTestCase):
+class CompactedClientsDeep(key_compaction_case.KeyCompactionTestCase):
     """Each program prints the offsets and keys from each start to the end, and asks for one batch per fetch."""
 
     def setUp(self):
         super().setUp()
         self.start(settings={"group.initial.rebalance.delay.ms": 0})
-        self.client.create("t", configs=base.COMPACT | {"delete.retention.ms": "0"})
+        self.client.create("t", configs=key_compaction_case.COMPACT | {"delete.retention.ms": "0"})
         # kafkajs has no other codec. The tombstones at the end leave a gap that reaches the log.
         batches = [(records, codec % 2) for records, codec in workload(1, 40)]
         batches += [([(1, b"key-%d" % i, None, []) for i in range(5)], 0), *last_batch()]
@@ -169,7 +166,7 @@ class CompactedClientsDeep(base.KeyCompactionTestCase):
         self.assert_read(lines)
 
 
-class CompactedApplicationsDeep(base.KeyCompactionTestCase):
+class CompactedApplicationsDeep(key_compaction_case.KeyCompactionTestCase):
     """The scenarios of tests/compat, with their topics compacted and trimmed between the two runs."""
 
     def run_scenario(self, scenario):

@@ -3,21 +3,18 @@
 import unittest
 from time import sleep
 
-import harness  # noqa: F401 (it makes tests/servers importable)
-
-# isort: split
-import key_compaction_test as base
-from harness import wait_until
-from kafka_calls import EARLIEST
-from keyed_records import consume, survivors
-from oxia_server import Oxia
-from postgres_server import Postgres
-from s3_server import Minio
+from testlib.cases import key_compaction_case
+from testlib.common import wait_until
+from testlib.kafka.kafka_calls import EARLIEST
+from testlib.kafka.keyed_records import consume, survivors
+from testlib.servers.oxia_server import Oxia
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_server import Minio
 
 SHORT_GRACE = '[times]\npublish_deadline = "1s"\nindex_deadline = "1s"\ngrace = "20s"\n'
 
 
-class RemoteStoresTestCase(base.KeyCompactionTestCase):
+class RemoteStoresTestCase(key_compaction_case.KeyCompactionTestCase):
     def compact_twice(self, metadata, times=""):
         """Returns the survivors. The second pass replaces the segment of the first."""
         self.minio = self.enterContext(Minio())
@@ -33,7 +30,7 @@ class RemoteStoresTestCase(base.KeyCompactionTestCase):
         return survivors(history, history[-1][0])
 
     def check_reads_and_deletion(self, expected):
-        self.assertEqual(self.read(), base.offsets(expected))
+        self.assertEqual(self.read(), key_compaction_case.offsets(expected))
         wait_until(lambda: consume(self.client, "t", limit=1) == expected)
         start = expected[3][0]
         self.assertEqual(self.client.delete_records("t", start), (0, start))

@@ -2,83 +2,21 @@
 
 import json
 import shutil
-import sys
 import unittest
 from unittest import mock
 
-import harness
-import producing
-import transacting
-import wheels
-import wire
-from harness import kcat, wait_until
-from kafka_calls import EARLIEST, MAX_TIMESTAMP, TOPIC, ClientTestCase, partitions_of
-from keyed_records import consume, keyed_batch, last_batch, survivors, workload, write
-from producing import CORRUPT_MESSAGE
-from space_test import create_with_release, released_command
+from testlib import launcher, wheels
+from testlib.cases.key_compaction_case import COMPACT, KeyCompactionTestCase, offsets
+from testlib.common import wait_until
+from testlib.earlier_release import create_with_release, released_command
+from testlib.kafka import producing, transacting, wire
+from testlib.kafka.kafka_calls import EARLIEST, MAX_TIMESTAMP, TOPIC, partitions_of
+from testlib.kafka.keyed_records import consume, keyed_batch, last_batch, survivors, write
+from testlib.kafka.producing import CORRUPT_MESSAGE
+from testlib.launcher import kcat
 
-sys.path[1:1] = map(str, wheels.installed("pyarrow").glob("lib/python3*/site-packages"))
+wheels.use("pyarrow")
 OFFSET_OUT_OF_RANGE = 1
-COMPACT = {"cleanup.policy": "compact"}
-QUICK = {"compaction.check.interval.ms": 100, "log.retention.check.interval.ms": 100}
-
-
-class KeyCompactionTestCase(ClientTestCase):
-    def setUp(self):
-        super().setUp()
-        self.data = self.tmp / "data"
-
-    def start(self, grace=None, maintenance=False, settings=None):
-        self.server = self.gateway(
-            deployment=self.configuration(grace) if grace else self.data,
-            settings=QUICK | (settings or {}),
-            arguments=[] if maintenance else ["--no-maintenance"],
-        )
-        if grace:
-            self.server.run("grace", grace, "--force")
-        self.client = self.connect(self.server)
-
-    def configuration(self, deadline):
-        path = self.tmp / "lake.toml"
-        roots = "".join(f'{root} = "file://{self.data}/{root}"\n' for root in ("wal", "compacted"))
-        path.write_text(f'metadata = "lmdb://{self.data}/meta"\n{roots}[times]\npublish_deadline = "{deadline}"\n')
-        return path
-
-    def fill(self, configs=None, seed=1, batches=40, topic="t", **options):
-        self.assertEqual(self.client.create(topic, configs=COMPACT | (configs or {})).error_code, 0)
-        return self.more(seed, batches, topic, **options)
-
-    def more(self, seed, batches=40, topic="t", **options):
-        return write(self.client, topic, [*workload(seed, batches, **options), *last_batch()])
-
-    def json_lines(self, *arguments):
-        return [json.loads(line) for line in self.server.run(*arguments, "--json").stdout.splitlines()]
-
-    def clean(self, *arguments):
-        (outcome,) = self.json_lines("compact", "--keys", "--now", *arguments)
-        return outcome
-
-    def marker(self):
-        (stream,) = self.json_lines("stream", "describe", "t")
-        return stream["partitions"][0]["first_offset"]
-
-    def trim(self, end):
-        wait_until(lambda: self.server.run("retain") and self.marker() == end)
-
-    def segments(self):
-        return sorted(self.data.glob("compacted/*/*/lkk-*.keys"))
-
-    def read(self, *arguments):
-        lines = self.server.run("read", "t", "--format", "json", *arguments).stdout.splitlines()
-        return [json.loads(line)["offset"] for line in lines]
-
-    def assert_healthy(self):
-        findings = json.loads(self.server.run("fsck", "--deep", "--json").stdout)["findings"]
-        self.assertEqual([each for each in findings if each["kind"].startswith("foreign")], [])
-
-
-def offsets(records):
-    return [record[0] for record in records]
 
 
 class CompactedReads(KeyCompactionTestCase):
@@ -330,7 +268,7 @@ class CompactedOperations(KeyCompactionTestCase):
         wait_until(lambda: self.server.run("gc") and not all(path.exists() for path in objects))
         self.server.stop()
         shutil.rmtree(self.data / "meta")
-        harness._run([harness.LAKESTREAM, "restore", self.tmp / "backup", "--to", self.server.deployment], None, True)
+        launcher._run([launcher.LAKESTREAM, "restore", self.tmp / "backup", "--to", self.server.deployment], None, True)
         self.start(grace="1s")
         self.assertEqual(consume(self.client, "t"), before)
         (newer,) = self.data.glob("compacted/*/newer*/*.keys")
@@ -381,7 +319,7 @@ class CompactedOperations(KeyCompactionTestCase):
         target = self.tmp / "moved.toml"
         roots = "".join(f'{root} = "file://{self.tmp}/moved/{root}"\n' for root in ("wal", "compacted"))
         target.write_text(f'metadata = "lmdb://{self.data}/meta"\n{roots}')
-        harness._run([harness.LAKESTREAM, "move", self.data, "--to", target], None, True)
+        launcher._run([launcher.LAKESTREAM, "move", self.data, "--to", target], None, True)
         segment.unlink()
         client = self.connect(self.gateway(deployment=target))
         self.assertEqual(consume(client, "t"), survivors(history, history[-1][0]))
@@ -439,7 +377,7 @@ class CompactionUpgradeDeep(KeyCompactionTestCase):
 
     def test_an_earlier_release_delays_it_and_then_refuses_the_partition(self):
         def released():
-            with mock.patch.object(harness, "LAKESTREAM", released_command()):
+            with mock.patch.object(launcher, "LAKESTREAM", released_command()):
                 return self.gateway(arguments=["--no-maintenance"])
 
         old = released()

@@ -7,13 +7,13 @@ import threading
 import types
 import unittest
 
-import group_members as gm
-from accounts import ANY_ACL, acl, count_acls, must
-from group_members import commit, committed
-from harness import GatewayTest, oxia_deployment, wait_until
-from kafka_calls import Client
-
-from oxia_server import Oxia  # isort: skip
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka.accounts import ANY_ACL, acl, count_acls, must
+from testlib.kafka.group_members import commit, committed
+from testlib.kafka.kafka_calls import Client
+from testlib.launcher import GatewayTest, oxia_deployment
+from testlib.servers.oxia_server import Oxia
 
 TOPIC, BROKER, DELETE = 2, 4, 1
 

@@ -3,11 +3,11 @@
 import collections
 import unittest
 
-import producing as p
-import wire
-from group_members import commit_fields, errors
-from harness import wait_until
-from kafka_calls import ClientTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.kafka.group_members import commit_fields, errors
+from testlib.kafka.kafka_calls import ClientTestCase
 
 
 class Leaders(ClientTestCase):

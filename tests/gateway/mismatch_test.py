@@ -2,9 +2,10 @@
 
 import unittest
 
-import wire
-from accounts import PASSWORD, error_codes, login, must
-from harness import GatewayTest, wait_until
+from testlib.common import wait_until
+from testlib.kafka import wire
+from testlib.kafka.accounts import PASSWORD, error_codes, login, must
+from testlib.launcher import GatewayTest
 
 SASL, PLAIN, POLICY = "SASL_PLAINTEXT", "PLAINTEXT", "cluster.mismatch.policy"
 

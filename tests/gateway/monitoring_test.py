@@ -9,19 +9,17 @@ import time
 import unittest
 import urllib.error
 
-import accounts
-import group_members as gm
-import producing
-import wire
-from accounts import must
-from full_disk_test import MIB, FullDiskTestCase
-from harness import LAKESTREAM, ROOT, wait_until
-from kafka_calls import BROKER, TOPIC, ClientTestCase
-from quotas_test import entry
-from registry_client import Registry
-
-from s3_proxy import S3Proxy  # isort: skip
-from s3_server import Minio  # isort: skip
+from testlib.cases.full_disk_case import MIB, FullDiskTestCase
+from testlib.common import ROOT, wait_until
+from testlib.kafka import accounts, producing, wire
+from testlib.kafka import group_members as gm
+from testlib.kafka.accounts import must
+from testlib.kafka.client_quotas import entry
+from testlib.kafka.kafka_calls import BROKER, TOPIC, ClientTestCase
+from testlib.kafka.registry_client import Registry
+from testlib.launcher import LAKESTREAM
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
 
 QUICK = {"metrics.usage.interval.ms": 50}
 

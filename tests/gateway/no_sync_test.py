@@ -3,9 +3,9 @@
 import unittest
 from pathlib import Path
 
-import producing as p
-import wire
-from harness import Gateway, GatewayTest
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.launcher import Gateway, GatewayTest
 
 NOTICE = "this is a --no-sync deployment"
 REFUSAL = "the machine went down"

@@ -4,24 +4,22 @@ import base64
 import hmac
 import http.client
 import json
-import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
-import wheels
-import wire
-from accounts import PASSWORD, acl, credential, must
-from harness import wait_until
-from identity import AUDIENCE, SECRET, OidcProvider, StandIn, key, part, public
-from producing import create_topic
-from registry_client import record
-from s3_server import make_certificate
-from security_test import SecureTestCase, may_describe
+from testlib import wheels
+from testlib.cases.security_case import SecureTestCase, may_describe
+from testlib.common import make_certificate, wait_until
+from testlib.kafka import wire
+from testlib.kafka.accounts import PASSWORD, acl, credential, must
+from testlib.kafka.producing import create_topic
+from testlib.kafka.registry_client import record
+from testlib.servers.apache_kafka import QUICK_JVM, run_tool
+from testlib.servers.identity import AUDIENCE, SECRET, OidcProvider, StandIn, key, part, public
 
-import confluent_kafka  # isort: skip
-from apache_kafka import QUICK_JVM, run_tool  # isort: skip
+import confluent_kafka
 
 NO_VERDICT = "disconnected"
 SUCCESSES = 'lakestream_gateway_authentications_total{result="success"}'
@@ -477,7 +475,7 @@ class OAuthClients(OAuthTestCase):
         self.assertEqual(len(self.g.run("read", "ann").stdout.splitlines()), 100)
 
     def test_clients_of_the_registry_and_the_catalog(self):
-        sys.path[1:1] = map(str, wheels.installed("pyiceberg").glob("lib/python3*/site-packages"))
+        wheels.use("pyiceberg")
         from confluent_kafka.schema_registry import Schema, SchemaRegistryClient, SchemaRegistryError
         from pyiceberg.catalog.rest import RestCatalog
         from pyiceberg.exceptions import UnauthorizedError

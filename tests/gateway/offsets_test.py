@@ -4,8 +4,9 @@ import json
 import random
 import unittest
 
-from harness import kcat, wait_until
-from kafka_calls import EARLIEST, LATEST, MAX_TIMESTAMP, ClientTestCase, now_ms, offsets_of
+from testlib.common import now_ms, wait_until
+from testlib.kafka.kafka_calls import EARLIEST, LATEST, MAX_TIMESTAMP, ClientTestCase, offsets_of
+from testlib.launcher import kcat
 
 
 class OffsetsTest(ClientTestCase):

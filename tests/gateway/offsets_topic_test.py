@@ -3,12 +3,11 @@
 import struct
 import unittest
 
-import group_members as gm
-import producing
-import wire
-from accounts import must
-from harness import wait_until
-from kafka_calls import LATEST, TOPIC, ClientTestCase
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka import producing, wire
+from testlib.kafka.accounts import must
+from testlib.kafka.kafka_calls import LATEST, TOPIC, ClientTestCase
 
 NAME = "__consumer_offsets"
 

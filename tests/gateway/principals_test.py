@@ -5,10 +5,10 @@ import ssl
 import subprocess
 import unittest
 
-import accounts
-import wheels
-import wire
-from harness import GatewayTest, wait_until
+from testlib import wheels
+from testlib.common import wait_until
+from testlib.kafka import accounts, wire
+from testlib.launcher import GatewayTest
 
 EMAIL = "/O=Example/CN=orders/emailAddress=a@example.org"
 JAVA_EMAIL = "1.2.840.113549.1.9.1=#160d61406578616d706c652e6f7267,CN=orders,O=Example"

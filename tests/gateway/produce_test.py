@@ -2,14 +2,15 @@
 
 import gzip
 import struct
-import time
 import unittest
 import uuid
 
-import producing as p
-import wire
-from harness import Gateway, kcat, wait_until
-from kafka.record.util import calc_crc32c  # isort: skip
+from testlib.common import now_ms, wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.launcher import Gateway, kcat
+
+from kafka.record.util import calc_crc32c
 
 BASE_OFFSET, MAGIC, ATTRIBUTES, LAST_OFFSET_DELTA, MAX_TIMESTAMP, RECORD_COUNT, RECORDS = 0, 16, 21, 23, 35, 57, 61
 
@@ -22,10 +23,6 @@ def sealed(batch):
 
 def patched(batch, at, layout, value):
     return sealed(batch[:at] + struct.pack(layout, value) + batch[at + struct.calcsize(layout) :])
-
-
-def now_ms():
-    return int(time.time() * 1000)
 
 
 class ProduceTest(unittest.TestCase):

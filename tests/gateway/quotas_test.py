@@ -4,29 +4,16 @@ import contextlib
 import random
 import unittest
 
-import accounts
-import producing
-import wire
-from apache_kafka import run_tool
-from harness import kcat, wait_until
-from kafka_calls import Client, ClientTestCase, partitions_of
+from testlib.common import wait_until
+from testlib.kafka import accounts, producing, wire
+from testlib.kafka.client_quotas import FETCH, PRODUCE, alter, entry
+from testlib.kafka.kafka_calls import Client, ClientTestCase, partitions_of
+from testlib.launcher import kcat
+from testlib.servers.apache_kafka import run_tool
 
-PRODUCE, FETCH = "producer_byte_rate", "consumer_byte_rate"
 REQUESTS, MUTATIONS, CONNECTIONS = "request_percentage", "controller_mutation_rate", "connection_creation_rate"
 INVALID, POLICY_VIOLATION, UNSUPPORTED, THROTTLED = 42, 44, 35, 89
 EXACT, DEFAULT, ANY = 0, 1, 2
-
-
-def entry(entity, rates):
-    """`entity` maps types to names, or to None for the default. A rate of None removes the quota."""
-    return {
-        "entity": [{"entity_type": kind, "entity_name": name} for kind, name in entity.items()],
-        "ops": [{"key": key, "value": float(rate or 0), "remove": rate is None} for key, rate in rates.items()],
-    }
-
-
-def alter(client, *entries, **fields):
-    return [each.error_code for each in client.call("AlterClientQuotas", 1, entries=list(entries), **fields).entries]
 
 
 def describe(client, *components, strict=False):

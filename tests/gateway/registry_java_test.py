@@ -9,12 +9,11 @@ import unittest
 import uuid
 from decimal import Decimal
 
-import wire
-from accounts import PASSWORD, acl, credential, must
-from harness import LAKESTREAM
-from registry_client import RegistryTestCase, body, record, reference
+from testlib.kafka import wire
+from testlib.kafka.accounts import PASSWORD, acl, credential, must
+from testlib.kafka.registry_client import RegistryTestCase, body, record, reference
+from testlib.launcher import LAKESTREAM
 
-# isort: split
 import pyarrow.parquet
 from google.protobuf import descriptor_pb2, descriptor_pool, text_format
 

@@ -10,12 +10,11 @@ from datetime import date, datetime, timezone
 from decimal import Decimal
 from pathlib import Path
 
-import wheels
-import wire
-from producing import create_topic, produce
-from registry_client import RegistryTestCase, record, reference
+from testlib import wheels
+from testlib.kafka import wire
+from testlib.kafka.producing import create_topic, produce
+from testlib.kafka.registry_client import RegistryTestCase, record, reference
 
-# isort: split
 import pyarrow.parquet
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer

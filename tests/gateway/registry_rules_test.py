@@ -8,10 +8,10 @@ import subprocess
 import unittest
 from pathlib import Path
 
-import wheels
-from registry_client import RegistryTestCase, body
+from testlib import wheels
+from testlib.kafka.registry_client import RegistryTestCase, body
 
-import jsonschema  # isort: skip
+import jsonschema
 
 
 class _Drifting(random.Random):

@@ -10,12 +10,12 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
-import wire
-from accounts import acl, credential, must
-from harness import LAKESTREAM, oxia_deployment, wait_until
-from registry_client import RegistryTestCase, body, record, reference
-
-from oxia_server import Oxia  # isort: skip
+from testlib.common import wait_until
+from testlib.kafka import wire
+from testlib.kafka.accounts import acl, credential, must
+from testlib.kafka.registry_client import RegistryTestCase, body, record, reference
+from testlib.launcher import LAKESTREAM, oxia_deployment
+from testlib.servers.oxia_server import Oxia
 
 A = record(("a", "int"))
 AB = record(("a", "int"), ("b", "string", ""))

@@ -9,37 +9,14 @@ import select
 import subprocess
 import unittest
 
-import wire
-from accounts import ANY_ACL, OPERATIONS, PASSWORD, acl, count_acls, credential, error_codes, login, must
-from harness import LAKESTREAM, GatewayTest, kcat, wait_until
-from oxia_server import Oxia
+from testlib.cases.security_case import SecureTestCase, may_describe
+from testlib.common import wait_until
+from testlib.kafka import wire
+from testlib.kafka.accounts import ANY_ACL, OPERATIONS, PASSWORD, acl, count_acls, credential, error_codes, login, must
+from testlib.launcher import LAKESTREAM, kcat
+from testlib.servers.oxia_server import Oxia
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
-
-
-class SecureTestCase(GatewayTest):
-    def secure_gateway(self, settings=None, **options):
-        """Clients of the PLAINTEXT listener are super users."""
-        defaults = {"super.users": "User:ANONYMOUS", "connection.failed.authentication.delay.ms": 0}
-        defaults["sasl.user.check.interval.ms"] = 600_000
-        listeners = ("PLAINTEXT", "SASL_PLAINTEXT")
-        return self.gateway(settings={**defaults, **(settings or {})}, listeners=listeners, **options)
-
-    def connect(self, server, protocol="PLAINTEXT", **options):
-        return self.enterContext(wire.Connection(server.addresses[protocol], **options))
-
-    def assert_rejected(self, gateway, *credentials):
-        connection = self.connect(gateway, "SASL_PLAINTEXT")
-        with self.assertRaises(wire.AuthenticationError) as raised:
-            connection.authenticate(*credentials)
-        self.assertEqual(raised.exception.response.error_code, 58)
-        self.assertTrue(connection.is_closed())
-        return raised.exception.response.error_message
-
-
-def may_describe(connection, topic):
-    response = connection.call("Metadata", 12, topics=[{"name": topic}], allow_auto_topic_creation=False)
-    return response.topics[0].error_code != 29
 
 
 class Sasl(SecureTestCase):
@@ -330,7 +307,7 @@ class AclRulesTestCase(SecureTestCase):
 
 class AclRulesDeep(AclRulesTestCase):
     def test_apache_kafka_follows_the_same_rules(self):
-        from apache_kafka import ApacheKafka
+        from testlib.servers.apache_kafka import ApacheKafka
 
         authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
         with ApacheKafka({"super.users": "User:ANONYMOUS", "authorizer.class.name": authorizer}, {"a": "a"}) as kafka:
@@ -339,7 +316,7 @@ class AclRulesDeep(AclRulesTestCase):
                     check(kafka)
 
     def test_kafka_tools_manage_users_and_acls(self):
-        from apache_kafka import run_tool
+        from testlib.servers.apache_kafka import run_tool
 
         gateway = self.gateway(listeners=("SASL_PLAINTEXT",))
         gateway.run("user", "create", "admin", "--admin", input=PASSWORD)

@@ -8,8 +8,9 @@ import unittest
 import urllib.error
 from pathlib import Path
 
-import wire
-from harness import LAKESTREAM, Gateway, GatewayTest, kcat, wait_until
+from testlib.common import wait_until
+from testlib.kafka import wire
+from testlib.launcher import LAKESTREAM, Gateway, GatewayTest, kcat
 
 
 def brokers(gateway):

@@ -2,12 +2,19 @@
 
 import unittest
 
-import group_members as gm
-import share_members as sm
-from accounts import error_codes
-from group_members import GROUP_NOT_FOUND, INVALID_GROUP_ID, INVALID_REQUEST, NON_EMPTY_GROUP, UNKNOWN_TOPIC
-from harness import wait_until
-from share_members import ACCEPT, INVALID_CONFIG, RELEASE, QueueTestCase, counted, numbers, partitions_of
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka import share_members as sm
+from testlib.kafka.accounts import error_codes
+from testlib.kafka.group_members import (
+    GROUP_NOT_FOUND,
+    INVALID_GROUP_ID,
+    INVALID_REQUEST,
+    NON_EMPTY_GROUP,
+    UNKNOWN_TOPIC,
+)
+from testlib.kafka.kafka_calls import partitions_of
+from testlib.kafka.share_members import ACCEPT, INVALID_CONFIG, RELEASE, QueueTestCase, counted, numbers
 
 RESET = "share.auto.offset.reset"
 

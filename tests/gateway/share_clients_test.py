@@ -5,13 +5,13 @@ import subprocess
 import unittest
 from pathlib import Path
 
-import producing
-import share_members as sm
-from apache_kafka import java_command, run_tool
-from harness import wait_until
-from share_members import ACCEPT, REJECT, RELEASE, RENEW, QueueTestCase, counted, numbers
+from testlib.common import wait_until
+from testlib.kafka import producing
+from testlib.kafka import share_members as sm
+from testlib.kafka.share_members import ACCEPT, REJECT, RELEASE, RENEW, QueueTestCase, counted, numbers
+from testlib.servers.apache_kafka import java_command, run_tool
 
-import confluent_kafka  # isort: skip
+import confluent_kafka
 
 EXPLICIT = {"share.acknowledgement.mode": "explicit"}
 

@@ -2,13 +2,13 @@
 
 import unittest
 
-import group_members as gm
-import producing
-import quotas_test
-import share_members as sm
-from accounts import ANY_ACL, PASSWORD, acl, count_acls, credential, error_codes, must
-from harness import wait_until
-from share_members import ACCEPT, QueueTestCase, counted, partitions_of
+from testlib.common import wait_until
+from testlib.kafka import client_quotas, producing
+from testlib.kafka import group_members as gm
+from testlib.kafka import share_members as sm
+from testlib.kafka.accounts import ANY_ACL, PASSWORD, acl, count_acls, credential, error_codes, must
+from testlib.kafka.kafka_calls import partitions_of
+from testlib.kafka.share_members import ACCEPT, QueueTestCase, counted
 
 TOPIC_DENIED, GROUP_DENIED = 29, 30
 MIB = 1 << 20
@@ -62,7 +62,7 @@ class ShareQuotas(QueueTestCase):
         for _ in range(3):
             self.admin.produce(self.topic, [b"x" * 100_000])
         self.assertEqual(
-            quotas_test.alter(self.admin, quotas_test.entry({"client-id": "slow"}, {quotas_test.FETCH: 100})), [0]
+            client_quotas.alter(self.admin, client_quotas.entry({"client-id": "slow"}, {client_quotas.FETCH: 100})), [0]
         )
         got = []
         for _ in range(2):

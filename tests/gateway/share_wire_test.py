@@ -4,11 +4,11 @@ import select
 import unittest
 import uuid
 
-import share_members as sm
-from group_members import INVALID_REQUEST, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID
-from harness import wait_until
-from kafka_calls import now_ms
-from share_members import ACCEPT, GAP, REJECT, RELEASE, RENEW, QueueTestCase, counted, numbers, partitions_of, runs
+from testlib.common import now_ms, wait_until
+from testlib.kafka import share_members as sm
+from testlib.kafka.group_members import INVALID_REQUEST, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID
+from testlib.kafka.kafka_calls import partitions_of
+from testlib.kafka.share_members import ACCEPT, GAP, REJECT, RELEASE, RENEW, QueueTestCase, counted, numbers, runs
 
 # Longer than the socket's timeout, so a fetch that is not woken fails.
 FOREVER_MS = 120_000

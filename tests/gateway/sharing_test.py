@@ -6,12 +6,12 @@ import struct
 import threading
 import unittest
 
-import producing as p
-import wide_requests
-import wire
-from accounts import PASSWORD, acl, credential, must
-from harness import GatewayTest, wait_until
-from kafka_calls import Client
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wide_requests, wire
+from testlib.kafka.accounts import PASSWORD, acl, credential, must
+from testlib.kafka.kafka_calls import Client
+from testlib.launcher import GatewayTest
 
 FOREVER = 600_000
 GROUP_AUTHORIZATION_FAILED, POLICY_VIOLATION = 30, 44

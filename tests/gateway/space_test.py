@@ -9,11 +9,12 @@ import time
 import unittest
 from unittest import mock
 
-import earlier_release
-import harness
-import producing as p
-import wire
-from harness import GatewayTest, kcat, wait_until
+from testlib import launcher
+from testlib.common import wait_until
+from testlib.earlier_release import create_with_release, released_command
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.launcher import GatewayTest, kcat
 
 DAY_MS = 86_400_000
 MIB = 1 << 20
@@ -37,17 +38,6 @@ def stored_bytes(data):
     return total
 
 
-def released_command():
-    return earlier_release.program("4a495f1")
-
-
-def create_with_release(folder, configuration=None):
-    """That release refuses the layout of a deployment that this one creates."""
-    if not folder.exists():
-        deployment = configuration or folder
-        subprocess.run([released_command(), "stream", "create", "steady", "--deployment", deployment], check=True)
-
-
 class SpaceTestCase(GatewayTest):
     def setUp(self):
         super().setUp()
@@ -60,7 +50,7 @@ class SpaceTestCase(GatewayTest):
         return path
 
     def command(self, *arguments, deployment=None, status=0):
-        words = [harness.LAKESTREAM, *arguments, "--deployment", deployment or self.data]
+        words = [launcher.LAKESTREAM, *arguments, "--deployment", deployment or self.data]
         done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(done.returncode, status, done.stderr)
         return done.stdout + done.stderr
@@ -157,9 +147,9 @@ class DefaultSettingsDeep(SpaceTestCase):
         create_with_release(self.data)
         self.grace("30s", "--force")
         released = released_command()
-        with mock.patch.object(harness, "LAKESTREAM", released):
+        with mock.patch.object(launcher, "LAKESTREAM", released):
             old = self.gateway()
-        maintenance = subprocess.Popen([harness.LAKESTREAM, "run", self.data, "-q"])
+        maintenance = subprocess.Popen([launcher.LAKESTREAM, "run", self.data, "-q"])
         self.addCleanup(maintenance.wait)
         self.addCleanup(maintenance.terminate)
         kcat(old, "-P", "-t", "steady", input="before\n")
@@ -167,7 +157,7 @@ class DefaultSettingsDeep(SpaceTestCase):
         kcat(old, "-P", "-t", "steady", input="after\n")
         self.assert_reads(old, "steady", ["before", "after"])
         old.stop()
-        with mock.patch.object(harness, "LAKESTREAM", released):
+        with mock.patch.object(launcher, "LAKESTREAM", released):
             self.command("fsck", "--deep")
         self.assertEqual(self.grace(), {"grace_ms": 30_000})
 

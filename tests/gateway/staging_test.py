@@ -6,9 +6,10 @@ import shutil
 import subprocess
 import unittest
 
-import producing as p
-import wire
-from harness import LAKESTREAM, GatewayTest, wait_until
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.launcher import LAKESTREAM, GatewayTest
 
 STAGED = "lakestream_writer_staged_objects_total"
 

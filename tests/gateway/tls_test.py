@@ -6,11 +6,9 @@ import ssl
 import subprocess
 import unittest
 
-import producing
-import share_members
-import wire
-from harness import ROOT, GatewayTest, kcat, wait_until
-from s3_server import skip
+from testlib.common import ROOT, issue_certificate, skip, wait_until
+from testlib.kafka import producing, share_members, wire
+from testlib.launcher import GatewayTest, kcat
 
 TOPIC_AUTHORIZATION_FAILED = 29
 
@@ -18,16 +16,8 @@ TOPIC_AUTHORIZATION_FAILED = 29
 class TlsTestCase(GatewayTest):
     def setUp(self):
         super().setUp()
-        self.issue("ca", "/CN=ca")
-        self.issue("server", "/CN=server", "ca")
-
-    def issue(self, name, subject, issuer=None):
-        command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-        command += ["-days", "2", "-subj", subject, "-keyout", f"{name}.key", "-out", f"{name}.pem"]
-        if issuer:
-            command += ["-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key", "-addext", "subjectAltName=IP:127.0.0.1"]
-            command += ["-addext", "basicConstraints=CA:FALSE"]
-        subprocess.run(command, cwd=self.tmp, check=True, capture_output=True)
+        issue_certificate(self.tmp, "ca", "/CN=ca")
+        issue_certificate(self.tmp, "server", "/CN=server", "ca")
 
     def secure_gateway(self, settings=None):
         files = {"certificate": "server.pem", "key": "server.key", "ca": "ca.pem"}
@@ -64,9 +54,9 @@ class Tls(TlsTestCase):
             self.assertTrue(silent.is_closed())
 
     def test_the_certificate_subject_is_the_principal(self):
-        self.issue("admin", "/O=Example/CN=admin", "ca")
-        self.issue("guest", "/O=Example/CN=guest", "ca")
-        self.issue("impostor", "/O=Example/CN=admin")
+        issue_certificate(self.tmp, "admin", "/O=Example/CN=admin", "ca")
+        issue_certificate(self.tmp, "guest", "/O=Example/CN=guest", "ca")
+        issue_certificate(self.tmp, "impostor", "/O=Example/CN=admin")
         gateway = self.secure_gateway({"ssl.client.auth": "required", "super.users": "User:CN=admin,O=Example"})
         topics = [{"name": "t", "num_partitions": 1, "replication_factor": 1}]
         for identity, expected in (("guest", TOPIC_AUTHORIZATION_FAILED), ("admin", 0)):
@@ -77,7 +67,7 @@ class Tls(TlsTestCase):
                 connection.call("ApiVersions", 0)
 
     def test_a_certificate_without_a_subject_is_not_anonymous(self):
-        self.issue("nameless", "/", "ca")
+        issue_certificate(self.tmp, "nameless", "/", "ca")
         gateway = self.secure_gateway({"ssl.client.auth": "requested", "super.users": "User:ANONYMOUS"})
         topics = [{"name": "t", "num_partitions": 1, "replication_factor": 1}]
         for identity, expected in (("nameless", TOPIC_AUTHORIZATION_FAILED), (None, 0)):
@@ -92,7 +82,7 @@ class Tls(TlsTestCase):
                 return connection.socket.getpeercert()["subject"][0][0][1]
 
         with self.connect(gateway) as old:
-            self.issue("renewed", "/CN=renewed", "ca")
+            issue_certificate(self.tmp, "renewed", "/CN=renewed", "ca")
             shutil.copy(self.tmp / "renewed.pem", self.tmp / "server.pem")
             wait_until(lambda: "keeping the previous TLS certificates" in gateway.log())
             self.assertEqual(subject(), "server")
@@ -143,10 +133,10 @@ class KeyStores(TlsTestCase):
     def setUp(self):
         super().setUp()
         self.openssl("req -x509 -newkey rsa -nodes -subj /CN=mid -CA ca.pem -CAkey ca.key -keyout mid.key -out mid.pem")
-        self.issue("server", "/CN=server", "mid")
-        self.issue("clients", "/CN=clients")
-        self.issue("ann", "/CN=ann", "clients")
-        self.issue("sibling", "/CN=sibling", "mid")
+        issue_certificate(self.tmp, "server", "/CN=server", "mid")
+        issue_certificate(self.tmp, "clients", "/CN=clients")
+        issue_certificate(self.tmp, "ann", "/CN=ann", "clients")
+        issue_certificate(self.tmp, "sibling", "/CN=sibling", "mid")
         self.export("store.p12")
 
     def openssl(self, line):

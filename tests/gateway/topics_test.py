@@ -3,10 +3,9 @@
 import unittest
 import uuid
 
-import producing
-import wire
-from harness import wait_until
-from kafka_calls import BROKER, TOPIC, ClientTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing, wire
+from testlib.kafka.kafka_calls import BROKER, TOPIC, ClientTestCase
 
 DYNAMIC, DYNAMIC_BROKER, DYNAMIC_DEFAULT, STATIC, DEFAULT = range(1, 6)
 SET, DELETE, APPEND, SUBTRACT = range(4)

@@ -5,13 +5,14 @@ import shutil
 import subprocess
 import unittest
 
-import producing as p
-import transacting as t
-import wire
-from accounts import error_codes, must
-from harness import GatewayTest, kcat, wait_until
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import transacting as t
+from testlib.kafka import wire
+from testlib.kafka.accounts import error_codes, must
+from testlib.launcher import GatewayTest, kcat
 
-import confluent_kafka  # isort: skip
+import confluent_kafka
 
 SWEEP = "transaction.abort.timed.out.transaction.cleanup.interval.ms"
 

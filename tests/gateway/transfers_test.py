@@ -10,14 +10,15 @@ import threading
 import time
 import unittest
 
-import producing as p
-import wire
-from harness import GatewayTest, wait_until
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.launcher import GatewayTest
+from testlib.servers.oxia_server import Oxia
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_server import Minio
 
-import confluent_kafka  # isort: skip
-from oxia_server import Oxia  # isort: skip
-from postgres_server import Postgres  # isort: skip
-from s3_server import Minio  # isort: skip
+import confluent_kafka
 
 ACCOUNTS, POSTINGS, TIMEOUT = 6, 3, 120
 CLIENT = {"log_level": 0, "reconnect.backoff.max.ms": 200, "socket.timeout.ms": 8000}

@@ -4,13 +4,14 @@ import collections
 import os
 import unittest
 
-import producing as p
-import wire
-from harness import GatewayTest, wait_until
-from sequencer_test import Load
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.kafka.producer_load import Load
+from testlib.launcher import GatewayTest
+from testlib.servers.tcp_proxy import TcpProxy
 
-import confluent_kafka  # isort: skip
-from tcp_proxy import TcpProxy  # isort: skip
+import confluent_kafka
 
 PARTITIONS = 24
 

@@ -12,6 +12,7 @@ import rules_calls
 import rules_coroutines
 import rules_includes
 import rules_names
+import rules_python
 import rules_shape
 from source import Source
 
@@ -64,6 +65,7 @@ def check_tree(root, allowed):
         found.update(rules.check(files))
     found.update(rules_shape.check_texts(texts))
     found.update(rules_shape.check_built(texts))
+    found.update(rules_python.check(texts))
     kept = []
     for finding in sorted(found):
         entry = next((e for e in allowed if e['rule'] == finding[2] and fnmatch.fnmatch(finding[0], e['glob'])), None)

@@ -494,6 +494,27 @@ class Shape(Tree):
                          ['src/log/_test.cc', 'src/log/c_test.cc', 'src/log/testing/a_test.cc'])
 
 
+class Python(Tree):
+    def setUp(self):
+        super().setUp()
+        for path in ('testlib/harness.py', 'gateway/b_test.py', 'gateway/helper.py'):
+            self.write('tests/' + path, '')
+
+    def test_other_ways_to_share_are_found(self):
+        for line in ('sys.path.insert(0, x)', 'sys.path[1:1] = x', 'sys.path += x', 'site.addsitedir(x)',
+                     'from b_test import helper', 'import b_test as b; b.helper()', 'import gateway.b_test',
+                     'class A(b_test.BaseTestCase): import b_test', 'from gateway import helper'):
+            self.write('tests/s3/a_test.py', '\n' + line + '\n')
+            self.expect('tests/s3/a_test.py', 2, 'python')
+        self.write('tests/s3/harness.py', '')
+        self.expect('tests/s3/harness.py', 1, 'python', 'same name')
+
+    def test_the_library_and_suites_may_be_used(self):
+        self.write('tests/s3/a_test.py', 'from gateway import b_test\nfrom testlib import harness\nprint(sys.path[0])\n'
+                   'class A(harness.TestCase, b_test.Suite):\n    test_x = b_test.Other.test_x\n')
+        self.assertEqual(self.findings(), [])
+
+
 class Program(Tree):
     def run_house(self, *more):
         return subprocess.run([sys.executable, os.path.join(self.root, 'tests/house/house.py'), '--root', self.root, *more],

@@ -1,5 +1,5 @@
 # The command and a second, Java implementation of the format on the same Oxia and S3 servers.
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream)
 

@@ -4,17 +4,15 @@ The Java side is ours, written from the specification on the libraries that Ursa
 """
 
 import json
-import pathlib
 import re
 import signal
 import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "operations"))
+from testlib.cases.cluster_case import ClusterTestCase, main
+from testlib.servers.oxia_server import Oxia
 
-from cluster_case import ClusterTestCase, Oxia, main
 from peer import Peer, PeerError
 
 TOPIC = "orders-topic-id-DoZSD7MWQRGZSg7TTy1u7w"

@@ -9,7 +9,8 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-SKIP_STATUS = 77
+from testlib.common import SKIP_STATUS
+
 JARS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "lakestream/oxia-client-0.9.4"
 FAST_START = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]
 

@@ -1,5 +1,5 @@
 # The command on real Oxia and S3 servers, and the doctor.
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream fault_clock)
 

@@ -8,8 +8,10 @@ import socketserver
 import threading
 import time
 
-from cluster_case import ClusterTestCase, Oxia, harness, main
-from s3_proxy import S3Proxy
+from testlib import harness
+from testlib.cases.cluster_case import ClusterTestCase, main
+from testlib.servers.oxia_server import Oxia
+from testlib.servers.s3_proxy import S3Proxy
 
 
 def having(status, checks):

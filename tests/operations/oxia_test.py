@@ -4,14 +4,11 @@ import json
 import pathlib
 import shutil
 import socket
-import sys
 
-from cluster_case import ClusterTestCase, Oxia, harness, main
-from oxia_server import OxiaCluster
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "oxia"))
-
-from client_test import Issuer  # noqa: E402
+from testlib import harness
+from testlib.cases.cluster_case import ClusterTestCase, main
+from testlib.cases.oxia_case import Issuer
+from testlib.servers.oxia_server import Oxia, OxiaCluster
 
 LINES = b"".join(b"line %d\n" % i for i in range(1000))
 TOKEN = "not-a-real-token"

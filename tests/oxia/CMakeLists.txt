@@ -1,5 +1,5 @@
 # The Oxia client and the engine against real Oxia servers. The conformance suite is in src/meta/oxia.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream lakestream-sim history_client api_test)
 

@@ -3,24 +3,10 @@
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "servers"))
-from oxia_server import Oxia
-from s3_server import Minio
-
-
-# It forks after opening the catalog, which gRPC does not support.
-LEFT_OUT = {"CursorApi.IsExactAfterAKill"}
-
-
-def cases_of(program):
-    suite = ""
-    for line in subprocess.check_output([program, "--gtest_list_tests"], text=True).splitlines():
-        if line.startswith("  "):
-            yield suite + line.split()[0]
-        else:
-            suite = line.split()[0]
+from testlib.api_program import LEFT_OUT, cases_of
+from testlib.servers.oxia_server import Oxia
+from testlib.servers.s3_server import Minio
 
 
 def main(program, sorting="hierarchical"):

@@ -1,60 +1,20 @@
 """The Oxia client against failing, secured and misconfigured servers. usage: client_test.py OXIA_DRIVER"""
 
-import base64
 import contextlib
-import http.server
-import json
 import os
 import socket
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "servers"))
-from oxia_server import COORDINATOR, FakeOxia, Oxia, OxiaCluster
-from s3_server import make_certificate
+from testlib.cases import oxia_case
+from testlib.cases.oxia_case import Case, Issuer
+from testlib.common import make_certificate
+from testlib.servers.oxia_server import COORDINATOR, FakeOxia, Oxia, OxiaCluster
 
-DRIVER = ""
 READ_LEASE_SECONDS = 0.02
-
-
-class Client:
-    def __init__(self, url, environment=None, **options):
-        arguments = [str(word) for pair in options.items() for word in pair]
-        self.process = subprocess.Popen(
-            [DRIVER, url, *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment
-        )
-        self.opened = self.process.stdout.readline().strip()
-
-    def __call__(self, line):
-        print(line, file=self.process.stdin, flush=True)
-        return self.process.stdout.readline().strip()
-
-    def close(self):
-        self.process.kill()
-        self.process.communicate()
-
-
-class Case(unittest.TestCase):
-    def connect(self, url, expect="^ok$", **options):
-        client = Client(url, **options)
-        self.addCleanup(client.close)
-        self.assertRegex(client.opened, expect)
-        return client
-
-    def eventually(self, client, line, expect):
-        deadline = time.monotonic() + 90
-        while not (result := client(line)).startswith(expect):
-            self.assertLess(time.monotonic(), deadline, f"{line}: {result}")
-            time.sleep(0.02)
-
-    def directory(self):
-        return Path(self.enterContext(tempfile.TemporaryDirectory()))
 
 
 class Connecting(Case):
@@ -91,45 +51,6 @@ class Connecting(Case):
             self.assertEqual([client("stop"), client("stop")], ["ok", "ok"])
             for line in ("put 1 k", "get 1 k", "barrier 1"):
                 self.assertRegex(client(line), "^unavailable: .*stopped")
-
-
-class Issuer(http.server.ThreadingHTTPServer):
-    """An OIDC issuer with one RSA key."""
-
-    def __init__(self, directory):
-        self.key = directory / "issuer.pem"
-        subprocess.run(["openssl", "genrsa", "-out", self.key, "2048"], check=True, capture_output=True)
-        modulus = subprocess.check_output(["openssl", "rsa", "-in", self.key, "-noout", "-modulus"], text=True)
-        keys = [{"kty": "RSA", "alg": "RS256", "e": "AQAB", "n": self.encode(bytes.fromhex(modulus.split("=")[1]))}]
-        issuer = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                self.send_response(200)
-                self.send_header("Content-Type", "application/json")
-                self.end_headers()
-                self.wfile.write(json.dumps({"issuer": issuer.url, "jwks_uri": issuer.url, "keys": keys}).encode())
-
-            def log_message(self, *_):
-                pass
-
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server_port}"
-        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
-
-    @staticmethod
-    def encode(data):
-        return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
-
-    def token(self, audience):
-        claims = {"iss": self.url, "sub": "test", "aud": audience, "exp": int(time.time()) + 3600}
-        signed = ".".join(self.encode(json.dumps(part).encode()) for part in ({"alg": "RS256"}, claims))
-        signature = subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", self.key], input=signed.encode())
-        return f"{signed}.{self.encode(signature)}"
-
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()
 
 
 class Security(Case):
@@ -373,7 +294,7 @@ class Faults(Case):
 
 
 if __name__ == "__main__":
-    DRIVER = sys.argv[1]
+    oxia_case.DRIVER = sys.argv[1]
     Oxia.require()
     cases = [case for suite in unittest.defaultTestLoader.loadTestsFromModule(sys.modules[__name__]) for case in suite]
     # Most of the time is spent waiting for timeouts, and each case has its own servers.

@@ -1,7 +1,6 @@
 """Commands on a real cluster while one shard has no leader. usage: failed_shard_test.py OXIA_DRIVER LAKESTREAM"""
 
 import json
-import pathlib
 import queue
 import re
 import signal
@@ -10,12 +9,11 @@ import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "operations"))
-
-import client_test
-from cluster_case import ClusterTestCase, harness, main
-from oxia_server import OxiaCluster
-from s3_proxy import S3Proxy
+from testlib import harness
+from testlib.cases import oxia_case
+from testlib.cases.cluster_case import ClusterTestCase, main
+from testlib.servers.oxia_server import OxiaCluster
+from testlib.servers.s3_proxy import S3Proxy
 
 PATIENCE_SECONDS = 90
 
@@ -38,7 +36,7 @@ class OneShardDown(ClusterTestCase):
         # A short timeout among `tables` is meant for the failure; a busy machine could exceed it here.
         self.configure(self.oxia.url, **keys)
         self.ok("stream", "create", "s", "--partitions", partitions)
-        self.client = client = client_test.Client(self.oxia.url)
+        self.client = client = oxia_case.Client(self.oxia.url)
         self.addCleanup(client.close)
 
         self.shard_of = shard_of = lambda name: int(client(f"shard {name}").split()[1])
@@ -121,7 +119,7 @@ class OneShardDown(ClusterTestCase):
         for line in ("session - 4000", "ephemeral /lakestream/deployment /witness"):
             self.assertRegex(self.client(line), "^ok")
         self.oxia.kill(self.victim)
-        client_test.Case.eventually(self, self.client, "alive", "ok no")
+        oxia_case.Case.eventually(self, self.client, "alive", "ok no")
         for partition in set(one_per_shard.values()) & set(self.healthy):
             produce(partition, b"during\n")
             command = [*kcat, "-C", "-p", str(partition), "-e", "-q"]
@@ -156,5 +154,5 @@ class OneShardDown(ClusterTestCase):
 
 
 if __name__ == "__main__":
-    client_test.DRIVER = sys.argv.pop(1)
+    oxia_case.DRIVER = sys.argv.pop(1)
     main()

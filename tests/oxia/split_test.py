@@ -9,11 +9,10 @@ import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "operations"))
-
-import client_test
-from cluster_case import harness, main
-from oxia_server import COORDINATOR, FakeOxia, Oxia, OxiaCluster, SplittingOxia
+from testlib import harness
+from testlib.cases import oxia_case
+from testlib.cases.cluster_case import main
+from testlib.servers.oxia_server import COORDINATOR, FakeOxia, Oxia, OxiaCluster, SplittingOxia
 
 PATIENCE_SECONDS = 60
 KEYS = [f"/e/{i:02}" for i in range(16)]
@@ -21,7 +20,7 @@ KEYS = [f"/e/{i:02}" for i in range(16)]
 ORPHANS = 8
 
 
-class Case(harness.TestCase, client_test.Case):
+class Case(harness.TestCase, oxia_case.Case):
     def serve(self, server):
         self.oxia = self.enterContext(server)
         self.deployment = f"{self.folder}/cluster.toml"
@@ -254,5 +253,5 @@ class BadResponses(Case):
 
 
 if __name__ == "__main__":
-    client_test.DRIVER = sys.argv.pop(1)
+    oxia_case.DRIVER = sys.argv.pop(1)
     main()

@@ -4,12 +4,14 @@ import json
 import ssl
 import unittest
 
-import image
-import wire
-from harness import ROOT, GatewayTest, kcat
+from testlib import image
+from testlib.common import ROOT
+from testlib.kafka import wire
+from testlib.launcher import GatewayTest, kcat
+from testlib.servers.s3_server import Minio
+from testlib.servers.stores import metadata_store
+
 from kubernetes import ApiServer
-from s3_server import Minio
-from stores import metadata_store
 
 CHART = ROOT / "packaging/helm/lakestream"
 ZONE = "topology.kubernetes.io/zone"

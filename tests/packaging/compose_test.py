@@ -3,10 +3,11 @@
 import json
 import unittest
 
-import image
-from harness import ROOT, kcat
-from s3_server import Minio
-from stores import metadata_store
+from testlib import image
+from testlib.common import ROOT
+from testlib.launcher import kcat
+from testlib.servers.s3_server import Minio
+from testlib.servers.stores import metadata_store
 
 
 class ComposeDeep(unittest.TestCase):

@@ -6,10 +6,11 @@ import shlex
 import ssl
 import unittest
 
-import image
-from cloud_servers import AzuriteWithTokens, FakeGcs
-from harness import ROOT, kcat
-from s3_server import Minio
+from testlib import image
+from testlib.common import ROOT
+from testlib.launcher import kcat
+from testlib.servers.cloud_servers import AzuriteWithTokens, FakeGcs
+from testlib.servers.s3_server import Minio
 
 
 class ImageDeep(unittest.TestCase):

@@ -10,10 +10,9 @@ import subprocess
 import urllib.error
 import urllib.request
 
-import image
-from brokers import background
-from harness import wait_until
-from s3_server import make_certificate
+from testlib import image
+from testlib.common import make_certificate, wait_until
+from testlib.servers.brokers import background
 
 _ADDRESS, _ETCD, _TOKEN = "https://127.0.0.1:6443", "http://127.0.0.1:2379", "test-token"
 

@@ -5,15 +5,14 @@ import unittest
 import unittest.mock
 from pathlib import Path
 
-from image import ROOT, program, run, skip
+from testlib import launcher
+from testlib.common import ROOT, skip
+from testlib.image import program, run
 
-# isort: split
-import harness
 
-
-class DebianPackageDeep(harness.GatewayTest):
+class DebianPackageDeep(launcher.GatewayTest):
     def build_package(self):
-        run("cpack", "--config", Path(harness.LAKESTREAM).parents[1] / "CPackConfig.cmake", "-B", self.tmp)
+        run("cpack", "--config", Path(launcher.LAKESTREAM).parents[1] / "CPackConfig.cmake", "-B", self.tmp)
         return next(self.tmp.glob("*.deb"))
 
     def test_it_installs_and_serves_in_a_minimal_debian(self):
@@ -27,12 +26,12 @@ class DebianPackageDeep(harness.GatewayTest):
         user = "setpriv --reuid=lakestream --regid=lakestream --clear-groups"
         command.write_text(f'#!/bin/sh\nexec unshare --mount-proc=/proc --root={root} {user} lakestream "$@"\n')
         command.chmod(0o755)
-        self.enterContext(unittest.mock.patch.object(harness, "LAKESTREAM", str(command)))
+        self.enterContext(unittest.mock.patch.object(launcher, "LAKESTREAM", str(command)))
         gateway = self.gateway(deployment="/var/lib/lakestream/data", env={"PATH": "/usr/bin"})
-        harness.kcat(gateway, "-P", "-t", "orders", input="one\n")
+        launcher.kcat(gateway, "-P", "-t", "orders", input="one\n")
         gateway.run("compact", "--now")
         self.assertTrue(list(root.glob("var/lib/lakestream/data/compacted/**/*.parquet")))
-        self.assertEqual(harness.kcat(gateway, "-C", "-t", "orders", "-e").stdout, "one\n")
+        self.assertEqual(launcher.kcat(gateway, "-C", "-t", "orders", "-e").stdout, "one\n")
 
 
 class WorkflowDeep(unittest.TestCase):

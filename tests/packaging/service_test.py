@@ -4,8 +4,9 @@ import re
 import subprocess
 import unittest
 
-import image
-from harness import LAKESTREAM, ROOT, GatewayTest, kcat, wait_until
+from testlib import image
+from testlib.common import ROOT, wait_until
+from testlib.launcher import LAKESTREAM, GatewayTest, kcat
 
 DEBIAN = ROOT / "packaging/debian"
 

@@ -4,12 +4,9 @@ import argparse
 import os
 import subprocess
 import sys
-from pathlib import Path
 
-TESTS = Path(__file__).resolve().parent.parent
-sys.path[:0] = [str(TESTS / "servers"), str(TESTS / "oxia")]
-from api_suite import LEFT_OUT, cases_of
-from postgres_server import Postgres
+from testlib.api_program import LEFT_OUT, cases_of
+from testlib.servers.postgres_server import Postgres
 
 
 def main():

@@ -6,10 +6,10 @@ import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from postgres_case import LAKESTREAM, PostgresTestCase
-
-from harness import wait_until  # isort: skip
-from postgres_server import PgBouncer  # isort: skip
+from testlib.cases.postgres_case import PostgresTestCase
+from testlib.common import wait_until
+from testlib.launcher import LAKESTREAM
+from testlib.servers.postgres_server import PgBouncer
 
 PASSWORD = "s3cr3t@/word"
 

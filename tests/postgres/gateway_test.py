@@ -3,22 +3,23 @@
 import time
 import unittest
 
-from postgres_case import PostgresTestCase
-
-import consumer_groups_test  # isort: skip
-import faults_test  # isort: skip
-import fetch_test  # isort: skip
-import group_failover_test  # isort: skip
-import group_limits_test  # isort: skip
-import group_members as gm  # isort: skip
-import groups_test  # isort: skip
-import producing as p  # isort: skip
-import sequencer_test  # isort: skip
-import topics_test  # isort: skip
-import wire  # isort: skip
-from harness import wait_until  # isort: skip
-from postgres_server import Postgres  # isort: skip
-from tcp_proxy import TcpProxy  # isort: skip
+from gateway import (
+    consumer_groups_test,
+    fetch_test,
+    group_failover_test,
+    group_limits_test,
+    groups_test,
+    sequencer_test,
+    topics_test,
+)
+from testlib.cases import failover_case, outage_case
+from testlib.cases.postgres_case import PostgresTestCase, SuiteTestCase
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.tcp_proxy import TcpProxy
 
 
 class LateBatch(PostgresTestCase):
@@ -73,7 +74,7 @@ class LateBatch(PostgresTestCase):
         self.check(gateway, gateway, 0, everything=False)
 
 
-class LostAnnouncement(PostgresTestCase, group_failover_test.FailoverTestCase):
+class LostAnnouncement(PostgresTestCase, failover_case.FailoverTestCase):
     def test_a_new_coordinator_returns_the_offsets_of_a_topic_that_it_has_not_heard_of(self):
         first, second = self.pair()
         self.pg.sql(
@@ -101,22 +102,6 @@ class OutageDeep(PostgresTestCase):
         self.assertEqual(gateway.process.wait(45), 1)
         self.assertIn("deadline has passed", gateway.log().splitlines()[-1])
         gateway.process = None
-
-
-class SuiteTestCase(PostgresTestCase):
-    """These suites expect a killed gateway's sessions to end at once, so kill() ends them. LateBatch waits for real."""
-
-    def gateway(self, **options):
-        gateway = super().gateway(**options)
-        kill = gateway.kill
-
-        def kill_and_expire():
-            kill()
-            expire = f"update {self.schema}.sessions set expires = '-infinity' where process = {gateway.process.pid}"
-            self.pg.sql(expire, f"call {self.schema}.end_sessions('{{}}')")
-
-        gateway.kill = kill_and_expire
-        return gateway
 
 
 class GroupDeletion(SuiteTestCase, group_limits_test.GroupDeletion):
@@ -157,7 +142,7 @@ class KillLoopDeep(SuiteTestCase, sequencer_test.KillLoop):
     pass
 
 
-class JavaClientsDeep(faults_test.FaultsTestCase):
+class JavaClientsDeep(outage_case.FaultsTestCase):
     def start_metadata(self):
         self.server = self.enterContext(Postgres())
         self.network = self.enterContext(TcpProxy(self.server.port))

@@ -1,6 +1,6 @@
 """Processes append, read, tail, trim and compact on PostgreSQL while the server, its connections and they fail.
 
-The loop and its judge are those of tests/oxia/fault_loop.py.
+The loop and its judge are those of tests/testlib/history/server_faults.py.
 """
 
 import argparse
@@ -11,14 +11,11 @@ import sys
 import tempfile
 import time
 import types
-from pathlib import Path
 
-TESTS = Path(__file__).resolve().parent.parent
-sys.path[:0] = [str(TESTS / name) for name in ("servers", "crash", "oxia")]
-from fault_loop import PATIENCE_SECONDS, SESSION_SECONDS, FaultLoop
-from history_loop import Failed
-from postgres_server import Postgres
-from tcp_proxy import TcpProxy
+from testlib.history.server_faults import PATIENCE_SECONDS, SESSION_SECONDS, FaultLoop
+from testlib.history.history_loop import Failed
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.tcp_proxy import TcpProxy
 
 FAULTS = ("cut_connections", "hold_connections", "pause_server", "kill_server", "promote_standby")
 

@@ -2,9 +2,8 @@
 
 import unittest
 
-from postgres_case import PostgresTestCase
-
-import cut_off_test  # isort: skip
+from gateway import cut_off_test
+from testlib.cases.postgres_case import PostgresTestCase
 
 
 class CutOffZoneDeep(PostgresTestCase, cut_off_test.CutOffZone):

@@ -9,15 +9,15 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from postgres_case import LAKESTREAM, PostgresTestCase
-
-import producing as p  # isort: skip
-import wire  # isort: skip
-from accounts import PASSWORD, login  # isort: skip
-from group_members import commit, committed  # isort: skip
-from harness import ROOT, GatewayTest, wait_until  # isort: skip
-from s3_server import Minio  # isort: skip
-from tcp_proxy import TcpProxy  # isort: skip
+from testlib.cases.postgres_case import PostgresTestCase
+from testlib.common import ROOT, wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.kafka.accounts import PASSWORD, login
+from testlib.kafka.group_members import commit, committed
+from testlib.launcher import LAKESTREAM, GatewayTest
+from testlib.servers.s3_server import Minio
+from testlib.servers.tcp_proxy import TcpProxy
 
 
 class Migration(PostgresTestCase):

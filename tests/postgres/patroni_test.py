@@ -8,14 +8,13 @@ import threading
 import time
 import unittest
 
-from postgres_case import CommandTestCase
+from testlib.cases.postgres_case import CommandTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.servers.patroni_server import PatroniCluster
 
-import producing as p  # isort: skip
-import wire  # isort: skip
-from harness import wait_until  # isort: skip
-from patroni_server import PatroniCluster  # isort: skip
-
-import confluent_kafka  # isort: skip
+import confluent_kafka
 
 PARTITIONS, TIMEOUT = 4, 180
 

@@ -3,13 +3,12 @@
 import json
 import unittest
 
-from fault_case import TRUSTING, FaultTestCase
-from postgres_case import Postgres
-
-import group_members as gm  # isort: skip
-import producing as p  # isort: skip
-import wire  # isort: skip
-from harness import wait_until  # isort: skip
+from testlib.cases.fault_case import TRUSTING, FaultTestCase
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.servers.postgres_server import Postgres
 
 
 class PromotionTestCase(FaultTestCase):

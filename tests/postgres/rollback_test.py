@@ -6,11 +6,10 @@ import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from fault_case import TRUSTING, FaultTestCase, Postgres
-
-import producing as p  # isort: skip
-from harness import wait_until  # isort: skip
-from postgres_server import PgBouncer  # isort: skip
+from testlib.cases.fault_case import TRUSTING, FaultTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.servers.postgres_server import PgBouncer, Postgres
 
 
 class UnreplicatedCommit(FaultTestCase):

@@ -5,12 +5,11 @@ import sys
 import time
 import unittest
 
-from postgres_case import PostgresTestCase
-
-import group_members as gm  # isort: skip
-from harness import wait_until  # isort: skip
-from kafka_calls import Client, partitions_of  # isort: skip
-from postgres_server import PgBouncer  # isort: skip
+from testlib.cases.postgres_case import PostgresTestCase
+from testlib.common import wait_until
+from testlib.kafka import group_members as gm
+from testlib.kafka.kafka_calls import Client, partitions_of
+from testlib.servers.postgres_server import PgBouncer
 
 PARTITIONS = 300
 

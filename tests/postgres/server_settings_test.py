@@ -2,12 +2,11 @@
 
 import unittest
 
-from fault_case import FaultTestCase
-
-import producing as p  # isort: skip
-import wire  # isort: skip
-from harness import wait_until  # isort: skip
-from tcp_proxy import TcpProxy  # isort: skip
+from testlib.cases.fault_case import FaultTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.servers.tcp_proxy import TcpProxy
 
 
 class Misspelling:

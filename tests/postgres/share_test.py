@@ -4,20 +4,20 @@ import contextlib
 import select
 import unittest
 
-from gateway_test import SuiteTestCase
-from postgres_case import PostgresTestCase
+from gateway import share_admin_test, share_wire_test
+from gateway import share_durability_test as durability
+from testlib.cases import share_durability_case
+from testlib.cases.postgres_case import PostgresTestCase, SuiteTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing
+from testlib.kafka import share_members as sm
+from testlib.kafka.kafka_calls import partitions_of
+from testlib.kafka.share_members import ACCEPT, counted, numbers
+from testlib.launcher import GatewayTest
+from testlib.servers.tcp_proxy import TcpProxy
 
-import producing  # isort: skip
-import share_admin_test  # isort: skip
-import share_durability_test as durability  # isort: skip
-import share_members as sm  # isort: skip
-import share_wire_test  # isort: skip
-from harness import GatewayTest, wait_until  # isort: skip
-from share_members import ACCEPT, counted, numbers, partitions_of  # isort: skip
-from tcp_proxy import TcpProxy  # isort: skip
 
-
-class ShareHeldWrites(SuiteTestCase, durability.ShareClusterTestCase):
+class ShareHeldWrites(SuiteTestCase, share_durability_case.ShareClusterTestCase):
     def start(self, settings=None, **options):
         if not hasattr(self, "proxy"):
             self.proxy = self.enterContext(TcpProxy(self.pg.port))
@@ -59,7 +59,7 @@ class ShareHeldWrites(SuiteTestCase, durability.ShareClusterTestCase):
         self.assertEqual(member.coordinator.progress(self.group, self.topic, index), (4, 0))
 
 
-class SharePausedLeaderDeep(PostgresTestCase, durability.ShareClusterTestCase):
+class SharePausedLeaderDeep(PostgresTestCase, share_durability_case.ShareClusterTestCase):
     session_timeout_ms = 4000
 
     def test_it_delivers_nothing_that_its_successor_has_confirmed(self):
@@ -84,7 +84,7 @@ class SharePausedLeaderDeep(PostgresTestCase, durability.ShareClusterTestCase):
         self.come_and_go(self.pair(), ("kill", "kill"))
 
 
-class ShareMigration(PostgresTestCase, durability.DurabilityTestCase):
+class ShareMigration(PostgresTestCase, share_durability_case.DurabilityTestCase):
     def start(self):
         return GatewayTest.gateway(self, settings=sm.SETTINGS)
 
@@ -99,7 +99,7 @@ class ShareMigration(PostgresTestCase, durability.DurabilityTestCase):
         self.assert_healthy()
 
 
-class ShareDamage(SuiteTestCase, durability.DurabilityTestCase):
+class ShareDamage(SuiteTestCase, share_durability_case.DurabilityTestCase):
     def test_damaged_progress_is_reported_and_repaired_by_a_reset(self):
         member = self.half_done()
         member.heartbeat(member_epoch=sm.LEAVE)
@@ -117,7 +117,7 @@ class ShareDamage(SuiteTestCase, durability.DurabilityTestCase):
         self.assert_healthy()
 
 
-class ShareComeAndGo(SuiteTestCase, durability.ShareClusterTestCase):
+class ShareComeAndGo(SuiteTestCase, share_durability_case.ShareClusterTestCase):
     def test_under_load(self):
         self.come_and_go(self.pair(), ("kill", "stop"))
 

@@ -5,9 +5,8 @@ import shutil
 import subprocess
 import unittest
 
-from fault_case import TRUSTING, FaultTestCase
-
-from harness import wait_until  # isort: skip
+from testlib.cases.fault_case import TRUSTING, FaultTestCase
+from testlib.common import wait_until
 
 
 class StagingTestCase(FaultTestCase):

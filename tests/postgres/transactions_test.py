@@ -2,12 +2,12 @@
 
 import unittest
 
-from postgres_case import PostgresTestCase
-
-import producing as p  # isort: skip
-import transacting as t  # isort: skip
-import wire  # isort: skip
-from harness import GatewayTest, wait_until  # isort: skip
+from testlib.cases.postgres_case import PostgresTestCase
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import transacting as t
+from testlib.kafka import wire
+from testlib.launcher import GatewayTest
 
 SETTINGS = {"transaction.abort.timed.out.transaction.cleanup.interval.ms": 50}
 

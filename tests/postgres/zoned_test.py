@@ -2,9 +2,8 @@
 
 import unittest
 
-from postgres_case import PostgresTestCase
-
-import zones_test  # isort: skip
+from gateway import zones_test
+from testlib.cases.postgres_case import PostgresTestCase
 
 
 class ZoneLossDeep(PostgresTestCase, zones_test.ZoneLoss):

@@ -1,5 +1,5 @@
 # What a power cut leaves: a recorder preloaded into the command, and a replay of what had been synced.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream)
 

@@ -3,18 +3,15 @@
 import os
 import random
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "gateway"))
-import harness
-
-# isort: split
 import disk
-import producing as p
-import wire
+from testlib import launcher
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
 
 CUTS = int(os.environ.get("LAKESTREAM_CUTS", "120")) // 3
 BOOT = Path("/proc/sys/kernel/random/boot_id").read_bytes().strip()
@@ -23,11 +20,11 @@ VALUES = [b"%d" % i + b"." * (600_000 if i == 15 else 10) for i in range(30)]
 
 
 def run(deployment, *arguments):
-    command = [harness.LAKESTREAM, *arguments, "--deployment", deployment]
+    command = [launcher.LAKESTREAM, *arguments, "--deployment", deployment]
     return subprocess.run(command, capture_output=True, timeout=120)
 
 
-class GatewayCutTestCase(harness.GatewayTest):
+class GatewayCutTestCase(launcher.GatewayTest):
     def record(self, *arguments):
         """Returns the recorder's lines, with a line "said" for each acknowledgement."""
         self.root, log = self.tmp / "disk", self.tmp / "log"
@@ -43,7 +40,7 @@ class GatewayCutTestCase(harness.GatewayTest):
                 self.assertEqual(p.produce(connection, "t", wire.batch([value])).error_code, p.NONE)
                 lines.write(b"said 2e\n")
                 if i == 9:
-                    harness.wait_until(lambda: list(self.root.glob("data/wal/**/*.pack")), message="nothing is packed")
+                    wait_until(lambda: list(self.root.glob("data/wal/**/*.pack")), message="nothing is packed")
         gateway.stop()
         return log.read_text().splitlines()
 

@@ -11,9 +11,8 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cli"))
-import disk  # noqa: E402
-import harness  # noqa: E402
+import disk
+from testlib import harness
 
 BINARY = RECORDER = ""
 ONE_BY_ONE = 30

@@ -11,9 +11,11 @@ import unittest
 from datetime import datetime, timedelta, timezone
 from unittest import mock
 
-from case import PackageTestCase, harness, lakestream, numbered, values
+from case import PackageTestCase, lakestream, numbered, values
+from testlib import launcher
+from testlib.servers.s3_server import Minio
+
 from lakestream import NewRecord, Record, Span
-from s3_server import Minio
 
 
 class Bucket(PackageTestCase):
@@ -192,11 +194,11 @@ class Records(PackageTestCase):
         gateway = self.gateway()
         stream = self.open().create_stream("t", 7)
         where = {key: stream.append("python", key=key, headers={"h": "1"}, timestamp_ms=5) for key in "abcdefgh"}
-        seen = harness.kcat(gateway, "-C", "-t", "t", "-e", "-f", "%k %s %h %T %p\n").stdout
+        seen = launcher.kcat(gateway, "-C", "-t", "t", "-e", "-f", "%k %s %h %T %p\n").stdout
         self.assertCountEqual(seen.splitlines(), [f"{key} python h=1 5 {at.partition}" for key, at in where.items()])
         reader = stream.read("end", follow=True)
         options = ["-K:", "-H", b"\xff=2".decode(errors="surrogateescape"), "-z", "lz4", "-X", "partitioner=murmur2"]
-        harness.kcat(gateway, "-P", "-t", "t", *options, input="".join(f"{key}:kcat\n" for key in where))
+        launcher.kcat(gateway, "-P", "-t", "t", *options, input="".join(f"{key}:kcat\n" for key in where))
         for _, record in zip(where, reader):
             self.assertEqual((record.value, record.headers), (b"kcat", (("\\xff", b"2"),)))
             self.assertEqual(record.partition, where[record.key.decode()].partition)

@@ -3,13 +3,14 @@
 import gc
 import unittest
 
-from case import PackageTestCase, harness, lakestream, numbered
-from lakestream import NewRecord, Span
+from case import PackageTestCase, lakestream, numbered
+from testlib import launcher
 
 import duckdb
 import polars
 import pyarrow
 import pyarrow.parquet
+from lakestream import NewRecord, Span
 
 
 class Arrow(PackageTestCase):
@@ -20,7 +21,7 @@ class Arrow(PackageTestCase):
         odd = [NewRecord(None, b"", [("a", None), ("é", b"\xff")], 0), NewRecord(b"", None, (), 2**63 - 1)]
         topic.append_many(odd * 9, compression="zstd")
         topic.append_many(NewRecord(value, value[:3], {"n": value[:4]}) for value in numbered(5000, 1024))
-        harness.kcat(gateway, "-P", "-t", "topic", "-H", b"a\xff=2".decode(errors="surrogateescape"), input="x\n")
+        launcher.kcat(gateway, "-P", "-t", "topic", "-H", b"a\xff=2".decode(errors="surrogateescape"), input="x\n")
         raw.append_many(numbered(100))
         order = [("partition", "ascending"), ("offset", "ascending")]
         for stream, rows in ((topic, 5019), (raw, 100)):

@@ -4,7 +4,6 @@ import os
 import subprocess
 import sys
 import textwrap
-from pathlib import Path
 
 # The interpreter does not free everything at exit.
 _SANITIZED = {
@@ -15,16 +14,13 @@ if _SANITIZED["LD_PRELOAD"] and "LD_PRELOAD" not in os.environ:
     os.execve(sys.executable, sys.orig_argv, os.environ | _SANITIZED)
 os.environ.pop("LD_PRELOAD", None)
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "gateway"))
 
-import harness
-import wheels
+from testlib import launcher, wheels
+from testlib.common import ROOT
 
-PACKAGE = os.environ.get("LAKESTREAM_PYTHON", str(harness.ROOT / "build/release/python"))
-PATHS = [PACKAGE]
-for _name in ("pyarrow", "duckdb", "polars"):
-    PATHS += map(str, wheels.installed(_name).glob("lib/python3*/site-packages"))
-sys.path[1:1] = PATHS
+PACKAGE = os.environ.get("LAKESTREAM_PYTHON", str(ROOT / "build/release/python"))
+PATHS = [PACKAGE, *wheels.site_packages("pyarrow", "duckdb", "polars")]
+wheels.use_folders(*PATHS)
 
 import lakestream
 
@@ -37,7 +33,7 @@ def numbered(count, size=0):
     return [str(n).encode().ljust(size, b".") for n in range(count)]
 
 
-class PackageTestCase(harness.GatewayTest):
+class PackageTestCase(launcher.GatewayTest):
     def setUp(self):
         super().setUp()
         self.data = self.tmp / "data"
@@ -56,7 +52,7 @@ class PackageTestCase(harness.GatewayTest):
         return path
 
     def command(self, *arguments):
-        command = [harness.LAKESTREAM, *arguments, "--deployment", self.data]
+        command = [launcher.LAKESTREAM, *arguments, "--deployment", self.data]
         return subprocess.run(command, capture_output=True, text=True, check=True, timeout=120).stdout
 
     def start_python(self, code, env=None):

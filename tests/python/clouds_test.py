@@ -5,8 +5,7 @@ import unittest
 from unittest import mock
 
 from case import PackageTestCase, lakestream, values
-
-from cloud_servers import Azurite, FakeGcs  # isort: skip
+from testlib.servers.cloud_servers import Azurite, FakeGcs
 
 
 class Clouds(PackageTestCase):

@@ -7,12 +7,13 @@ import json
 import threading
 import unittest
 
-from case import PackageTestCase, harness, lakestream, numbered, values
-from lakestream import NewRecord
+from case import PackageTestCase, lakestream, numbered, values
+from testlib.common import wait_until
 
 import duckdb
 import polars
 import pyarrow
+from lakestream import NewRecord
 
 
 class _Index:
@@ -99,7 +100,7 @@ class Inputs(PackageTestCase):
                 expected.extend(numbered(count))
                 yield from numbered(count)
                 self.assertEqual(threading.get_ident(), caller)
-                harness.wait_until(lambda: self.stream.log().offsets().end == len(expected))
+                wait_until(lambda: self.stream.log().offsets().end == len(expected))
 
         self.stream.append_many(records())
         asyncio.run(self.stream.append_many_async(records()))
@@ -108,9 +109,9 @@ class Inputs(PackageTestCase):
     def test_a_bad_record_of_a_slow_iterator_ends_the_call(self):
         def records():
             yield "stored"
-            harness.wait_until(lambda: list(self.stream.read()))
+            wait_until(lambda: list(self.stream.read()))
             yield NewRecord("v", timestamp_ms=-5)
-            harness.wait_until(lambda: all(each.name != "lakestream-linger" for each in threading.enumerate()))
+            wait_until(lambda: all(each.name != "lakestream-linger" for each in threading.enumerate()))
             yield "after a gap"
             self.fail("the iterator was continued")
 

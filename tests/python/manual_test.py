@@ -2,17 +2,15 @@
 
 import ast
 import os
+import runpy
 import subprocess
-import sys
 import unittest
 
-from case import PACKAGE, PackageTestCase, harness, lakestream, wheels
-
-sys.path.insert(1, str(harness.ROOT / "tests/docs"))
-
-import guide
-from examples import blocks
-from s3_server import Minio
+from case import PACKAGE, PackageTestCase, lakestream
+from testlib import guide, wheels
+from testlib.common import ROOT
+from testlib.examples import blocks
+from testlib.servers.s3_server import Minio
 
 
 def example(page):
@@ -57,7 +55,7 @@ class Types(PackageTestCase):
         )
         (self.tmp / "user.py").write_text(code + "\n".join(mistakes))
         command = ["mypy", "--check-untyped-defs", "--no-site-packages", "--cache-dir", f"{PACKAGE}/mypy", "user.py"]
-        env = os.environ | {"MYPYPATH": str(harness.ROOT / "python")}
+        env = os.environ | {"MYPYPATH": str(ROOT / "python")}
         output = subprocess.run(command, cwd=self.tmp, env=env, capture_output=True, text=True).stdout
         found = [":".join(line.split(":")[:2]) for line in output.splitlines() if ": error:" in line]
         first = code.count("\n") + 1
@@ -70,7 +68,7 @@ class Types(PackageTestCase):
         def declared(node):
             return public(getattr(each, "name", "_") for each in node.body)
 
-        stub = ast.parse((harness.ROOT / "python/lakestream/_native.pyi").read_text())
+        stub = ast.parse((ROOT / "python/lakestream/_native.pyi").read_text())
         self.assertEqual(declared(stub) | {"version"}, public(dir(lakestream._native)))
         for node in stub.body:
             if isinstance(node, ast.ClassDef):
@@ -81,17 +79,15 @@ class Build(PackageTestCase):
     def test_the_pins_agree_with_setup(self):
         for name in ("nanobind", "pyarrow"):
             pin = wheels.installed(name).name.replace("-", "==")
-            self.assertIn(f'"{pin}"', (harness.ROOT / "pyproject.toml").read_text())
+            self.assertIn(f'"{pin}"', (ROOT / "pyproject.toml").read_text())
 
     def test_missing_packages_are_named(self):
-        sys.path.insert(1, str(harness.ROOT / "python/backend"))
-        import backend
-
-        self.assertEqual(backend.missing_packages(), [])
+        missing_packages = runpy.run_path(ROOT / "python/backend/backend.py")["missing_packages"]
+        self.assertEqual(missing_packages(), [])
         (self.tmp / "status").touch()
         os.environ["DPKG_ADMINDIR"] = str(self.tmp)
         self.addCleanup(os.environ.pop, "DPKG_ADMINDIR")
-        self.assertLessEqual({"g++", "liblmdb-dev", "libpq-dev"}, set(backend.missing_packages()))
+        self.assertLessEqual({"g++", "liblmdb-dev", "libpq-dev"}, set(missing_packages()))
 
 
 if __name__ == "__main__":

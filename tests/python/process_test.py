@@ -8,11 +8,12 @@ import time
 import unittest
 import unittest.mock
 
-from case import PackageTestCase, harness, lakestream, numbered, values
-from postgres_server import Postgres
-from s3_proxy import S3Proxy
-from s3_server import Minio
-from tcp_proxy import TcpProxy
+from case import PackageTestCase, lakestream, numbered, values
+from testlib.common import wait_until
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
+from testlib.servers.tcp_proxy import TcpProxy
 
 
 class Interpreter(PackageTestCase):
@@ -276,7 +277,7 @@ class LostResponse(PackageTestCase):
                 return False
             return True
 
-        harness.wait_until(settled, 120)
+        wait_until(settled, 120)
         self.assertIn(values(log.read()), ([b"first"], [b"first", b"in doubt"]))
 
 

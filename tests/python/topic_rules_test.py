@@ -2,18 +2,16 @@
 
 import json
 import subprocess
-import sys
 import time
 import unittest
 import warnings
 
-from case import PackageTestCase, harness, numbered, values
+from case import PackageTestCase, numbered, values
+from testlib import archive, launcher
+from testlib.common import ROOT, wait_until
+from testlib.kafka import wire
+
 from lakestream import NewRecord
-
-sys.path.insert(1, str(harness.ROOT / "tests/compatibility"))
-
-import archive
-import wire
 
 COMPACT = {"cleanup.policy": "compact"}
 APPEND_TIME = {"message.timestamp.type": "LogAppendTime"}
@@ -23,7 +21,7 @@ NO_SEQUENCE = wire.batch([b"v"], producer_id=7, epoch=0)
 class RulesTestCase(PackageTestCase):
     def attempt(self, *arguments, stdin=b""):
         """Returns the command's exit status and its messages."""
-        command = [harness.LAKESTREAM, *arguments, "--deployment", self.data]
+        command = [launcher.LAKESTREAM, *arguments, "--deployment", self.data]
         result = subprocess.run(command, input=stdin, capture_output=True, check=False, timeout=120)
         return result.returncode, result.stderr.decode()
 
@@ -77,7 +75,7 @@ class TopicRules(RulesTestCase):
         self.attempt("append", "t", "--payload", stdin=wire.batch([b"v"], timestamps=[5]) * 2)
         stamps = [record.timestamp_ms for record in stream.read()]
         self.assertEqual((len(stamps), min(stamps) > 10**12), (53, True))
-        seen = harness.kcat(self.gateway(), "-C", "-t", "t", "-e", "-J").stdout.splitlines()
+        seen = launcher.kcat(self.gateway(), "-C", "-t", "t", "-e", "-J").stdout.splitlines()
         self.assertEqual([(r["tstype"], r["ts"]) for r in map(json.loads, seen)], [("logappend", t) for t in stamps])
 
     def test_limits_apply_only_where_the_topic_sets_them(self):
@@ -111,7 +109,7 @@ class TopicRules(RulesTestCase):
 
     def test_writers_follow_new_partitions(self):
         stream = self.lake.create_stream("t", 2)
-        command = [harness.LAKESTREAM, "append", "t", "--key-separator", ":", "--offsets", "--deployment", self.data]
+        command = [launcher.LAKESTREAM, "append", "t", "--key-separator", ":", "--offsets", "--deployment", self.data]
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
         process = self.enterContext(subprocess.Popen(command, text=True, **pipes))
 
@@ -123,14 +121,14 @@ class TopicRules(RulesTestCase):
         self.command("stream", "grow", "t", "--partitions", "8")
         fresh = self.lake.stream("t")
         key, expected = next((key, p) for key in "abcdefgh" if (p := fresh.append("v", key=key).partition) > 1)
-        harness.wait_until(lambda: stream.append("v", key=key).partition == expected)
-        harness.wait_until(lambda: partition_of_command(key) == expected)
+        wait_until(lambda: stream.append("v", key=key).partition == expected)
+        wait_until(lambda: partition_of_command(key) == expected)
 
 
 class OlderDeployment(RulesTestCase):
     def setUp(self):
         super().setUp()
-        archive.unpack(harness.ROOT / "tests/compatibility/3d721661/lmdb.tar.xz", self.tmp)
+        archive.unpack(ROOT / "tests/compatibility/3d721661/lmdb.tar.xz", self.tmp)
         self.lake = self.open()
 
     def test_creation_is_unchanged_and_names_the_remedy(self):

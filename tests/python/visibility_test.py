@@ -4,11 +4,12 @@ import json
 import unittest
 from datetime import datetime, timedelta
 
-from case import PackageTestCase, harness, values
-from lakestream import NewRecord
+from case import PackageTestCase, values
+from testlib.common import wait_until
 
 import confluent_kafka
 import pyarrow
+from lakestream import NewRecord
 
 
 class VisibilityTestCase(PackageTestCase):
@@ -68,7 +69,7 @@ class CompactionByKey(VisibilityTestCase):
             self.command("retain")
             return json.loads(self.command("stream", "describe", "t", "--json"))["partitions"][0]["first_offset"] > 0
 
-        harness.wait_until(trimmed, 120)
+        wait_until(trimmed, 120)
         self.assert_visible(log, survivors)
         with log.cursor("c") as cursor:
             cursor.ack(list(cursor)[1])

@@ -4,23 +4,20 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 import unittest.mock
 import zipfile
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "packaging"))
-
-from image import CACHE, ROOT, program, run, skip
-from stores import metadata_store
-
-import harness
-from cloud_servers import Azurite, FakeGcs
-from s3_proxy import S3Proxy
-from s3_server import Minio, make_certificate
-from wheels import installed
+from testlib import launcher
+from testlib.common import CACHE, ROOT, make_certificate, skip
+from testlib.image import program, run
+from testlib.servers.cloud_servers import Azurite, FakeGcs
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
+from testlib.servers.stores import metadata_store
+from testlib.wheels import installed
 
 # With the options of the preset `release`, ccache has the objects already.
 SETTINGS = [
@@ -82,12 +79,12 @@ class WheelDeep(unittest.TestCase):
 
     def check_round_trip(self, deployment, env):
         """A Kafka client and the package see each other's records, also after compaction."""
-        with unittest.mock.patch.object(harness, "LAKESTREAM", str(self.command)):
-            with harness.Gateway(deployment=deployment, env=env) as gateway:
-                harness.kcat(gateway, "-P", "-t", "t", input="kafka\n")
+        with unittest.mock.patch.object(launcher, "LAKESTREAM", str(self.command)):
+            with launcher.Gateway(deployment=deployment, env=env) as gateway:
+                launcher.kcat(gateway, "-P", "-t", "t", input="kafka\n")
                 topic = f"import lakestream; topic = lakestream.open({deployment!r}).stream('t')\n"
                 self.python(topic + "topic.append('python')", env=env)
-                self.assertEqual(harness.kcat(gateway, "-C", "-t", "t", "-e").stdout, "kafka\npython\n")
+                self.assertEqual(launcher.kcat(gateway, "-C", "-t", "t", "-e").stdout, "kafka\npython\n")
             gateway.run("compact", "--now")
         self.assertEqual(
             self.python(topic + "print(*[r.value for r in topic.read()])", env=env), "b'kafka' b'python'\n"

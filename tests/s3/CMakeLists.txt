@@ -1,5 +1,5 @@
 # The command against a real S3 server.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
+include(../PythonTests.cmake)
 
 lakestream_runs(lakestream lakestream-sim history_client)
 
@@ -7,7 +7,7 @@ set(python Python3::Interpreter -B)
 add_test(NAME s3.deployment COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/deployment_test.py $<TARGET_FILE:lakestream>)
 add_test(NAME s3.history_loop
   COMMAND ${python} ${CMAKE_SOURCE_DIR}/tests/servers/with_s3.py --
-    $<TARGET_FILE:Python3::Interpreter> -B ${CMAKE_SOURCE_DIR}/tests/crash/history_loop.py
+    $<TARGET_FILE:Python3::Interpreter> -B -m testlib.history.history_loop
     $<TARGET_FILE:history_client> $<TARGET_FILE:lakestream-sim>
     --s3 --seed 1 --slack inf --processes 3 --logs 4 --seconds 8)
 set_tests_properties(s3.deployment s3.history_loop PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600 LABELS slow)

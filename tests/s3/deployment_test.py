@@ -11,12 +11,10 @@ import sys
 import time
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests" / name) for name in ("cli", "servers", "compatibility")]
-import archive  # noqa: E402
-import harness  # noqa: E402
-from s3_proxy import S3Proxy  # noqa: E402
-from s3_server import Minio  # noqa: E402
+from testlib import archive, harness
+from testlib.common import ROOT
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
 
 SHORT_GRACE = '[times]\npublish_deadline = "400ms"\nindex_deadline = "200ms"\ngrace = "6s"\n'
 MARKER = ".lakestream-owner-"

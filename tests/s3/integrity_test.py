@@ -8,8 +8,9 @@ import random
 import time
 from xml.etree import ElementTree
 
-from proxied_case import LARGE, ProxiedTestCase, harness, main
-from s3_server import Seaweedfs
+from testlib import harness
+from testlib.cases.proxied_case import LARGE, ProxiedTestCase, main
+from testlib.servers.s3_server import Seaweedfs
 
 SMALL = b"0123456789" * 10
 

@@ -9,7 +9,8 @@ import re
 import subprocess
 import termios
 
-from proxied_case import LARGE, ProxiedTestCase, error, harness, main
+from testlib import harness
+from testlib.cases.proxied_case import LARGE, ProxiedTestCase, error, main
 
 
 class QuirkTestCase(ProxiedTestCase):

@@ -11,6 +11,7 @@ set_tests_properties(lint PROPERTIES TIMEOUT 3600 PROCESSORS 4 SKIP_RETURN_CODE 
 add_test(NAME Scripts.Lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
 add_test(NAME Scripts.CachedCompile COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cached_compile_test.sh ${PROJECT_SOURCE_DIR})
 add_test(NAME Scripts.Fuzz COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_test.py)
+set_tests_properties(Scripts.Fuzz PROPERTIES ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/tools)
 
 if(TARGET lakestream)
   lakestream_runs(lakestream)

@@ -4,15 +4,13 @@
 import contextlib
 import io
 import stat
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tools"))
-import fuzz  # noqa: E402
+import fuzz
 
 # Stands for a target: says what one of libFuzzer's runs would say.
 PROGRAM = """#!/bin/sh

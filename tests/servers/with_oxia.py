@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 
-from oxia_server import Oxia, OxiaCluster
+from testlib.servers.oxia_server import Oxia, OxiaCluster
 
 
 def main() -> int:

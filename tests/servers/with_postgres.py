@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 
-from postgres_server import PgBouncer, Postgres
+from testlib.servers.postgres_server import PgBouncer, Postgres
 
 
 def main() -> int:

@@ -8,9 +8,10 @@ import signal
 import subprocess
 import sys
 
-from cloud_servers import Azurite, DataLakeStandIn, FakeGcs
-from s3_proxy import S3Proxy
-from s3_server import Minio, S3Server, Versitygw, make_certificate
+from testlib.common import make_certificate
+from testlib.servers.cloud_servers import Azurite, DataLakeStandIn, FakeGcs
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio, S3Server, Versitygw
 
 SERVERS: dict[str, type[S3Server]] = {
     "minio": Minio,

@@ -1,44 +1,17 @@
 """How export and the gateway log in at the user's catalog."""
 
-import contextlib
-import json
-import threading
 import unittest
 import urllib.parse
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-import tables
-from tables import CATALOG_TOKEN, TableTestCase
-
-# isort: split
-from s3_proxy import S3Proxy
+from testlib import tables
+from testlib.servers.json_server import serving
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.tables import CATALOG_TOKEN, TableTestCase
 
 
-@contextlib.contextmanager
-def serving(respond):
+def serving_forms(respond):
     """Yields the URL of a server whose status and JSON body are `respond(path, form)`."""
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self):
-            body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-            status, response = respond(self.path, dict(urllib.parse.parse_qsl(body)))
-            text = json.dumps(response).encode()
-            self.send_response(status)
-            self.send_header("Content-Length", str(len(text)))
-            self.end_headers()
-            self.wfile.write(text)
-
-        do_POST = do_GET
-
-        def log_message(self, *_):
-            pass
-
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}"
-        finally:
-            server.shutdown()
+    return serving(lambda request: respond(request.path, dict(urllib.parse.parse_qsl(request.body.decode()))))
 
 
 class CatalogLogin(TableTestCase):
@@ -68,7 +41,9 @@ class CatalogLogin(TableTestCase):
             grants.append(form["scope"])
             return 200, {"access_token": CATALOG_TOKEN, "token_type": "bearer"}
 
-        self.env["LAKESTREAM_CATALOG_OAUTH2_SERVER_URI"] = self.enterContext(serving(provider)) + "/realms/x/token"
+        self.env["LAKESTREAM_CATALOG_OAUTH2_SERVER_URI"] = (
+            self.enterContext(serving_forms(provider)) + "/realms/x/token"
+        )
         self.env["LAKESTREAM_CATALOG_SCOPE"] = "lake"
         self.env["LAKESTREAM_CATALOG_CREDENTIAL"] = "client:wrong"
         self.assertIn("invalid_client: the secret has expired", self.run_command(*self.arguments(), status=1).stderr)
@@ -97,7 +72,7 @@ class CatalogLogin(TableTestCase):
             return 404, {}
 
         # The first request succeeds, and the next is refused when the file is gone.
-        refused = self.run_command(*self.arguments(self.enterContext(serving(refusing))), status=2)
+        refused = self.run_command(*self.arguments(self.enterContext(serving_forms(refusing))), status=2)
         self.assertIn("cannot read LAKESTREAM_CATALOG_TOKEN_FILE", refused.stderr)
 
     def test_the_configuration_overrides_the_uri(self):
@@ -105,7 +80,7 @@ class CatalogLogin(TableTestCase):
             return 200 if path == "/v1/config" else 500, {"overrides": {"uri": self.uri + "/", "prefix": "main"}}
 
         self.env["LAKESTREAM_CATALOG_TOKEN"] = CATALOG_TOKEN
-        self.run_command(*self.arguments(self.enterContext(serving(front))))
+        self.run_command(*self.arguments(self.enterContext(serving_forms(front))))
         self.assert_exported()
 
 

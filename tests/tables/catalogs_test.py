@@ -1,64 +1,31 @@
 """What outside catalogs ask of their clients. Apache Iceberg's catalog logic runs behind a front that plays each."""
 
-import collections
-import contextlib
 import json
-import sys
-import threading
 import time
 import unittest
 import urllib.error
 import urllib.parse
 import urllib.request
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-import tables
-from gateway_test import GatewayTableTestCase, table_configs
-from tables import CATALOG_TOKEN, JANUARY_1, wheels
+from testlib import tables, wheels
+from testlib.cases.table_case import GatewayTableTestCase, table_configs
+from testlib.servers.json_server import serving
+from testlib.tables import CATALOG_TOKEN, JANUARY_1
 
-sys.path[1:1] = map(str, wheels.installed("botocore").glob("lib/python3*/site-packages"))
+wheels.use("botocore")
 
-# isort: split
-from accounts import must
+from testlib.common import wait_until
+from testlib.kafka.accounts import must
+from testlib.kafka.producing import create_topic, metric
+from testlib.servers.cloud_servers import GcsStandIn
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
+
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
-from cloud_servers import GcsStandIn
-from harness import wait_until
-from producing import create_topic, metric
 from pyiceberg.types import FloatType, IntegerType, LongType
-from s3_proxy import S3Proxy
-from s3_server import Minio
-
-Request = collections.namedtuple("Request", "method path headers body")
-
-
-@contextlib.contextmanager
-def serving(respond):
-    """Yields the URL of a server whose status and JSON body are `respond(request)`."""
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self):
-            body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            status, response = respond(Request(self.command, self.path, self.headers, body))
-            text = b"" if response is None else json.dumps(response).encode()
-            self.send_response(status)
-            self.send_header("Content-Length", str(len(text)))
-            self.end_headers()
-            self.wfile.write(text)
-
-        do_POST = do_DELETE = do_GET
-
-        def log_message(self, *_):
-            pass
-
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}"
-        finally:
-            server.shutdown()
 
 
 def signature_by_botocore(request, keys, service, region):

@@ -8,11 +8,10 @@ import uuid
 from decimal import Decimal
 from pathlib import Path
 
-from column_cases import TopicColumnsTestCase, avro_record, edit_checkpoint, logical, nulled, types_of
-from tables import data_files, rows
+from testlib.column_cases import TopicColumnsTestCase, avro_record, edit_checkpoint, logical, nulled, types_of
+from testlib.common import wait_until
+from testlib.tables import data_files, rows
 
-# isort: split
-from harness import wait_until
 from pyiceberg.expressions import EqualTo, IsNaN
 
 UTC = datetime.UTC

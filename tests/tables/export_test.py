@@ -12,15 +12,15 @@ import time
 import unittest
 from pathlib import Path
 
-import tables
-from tables import DAY, HOUR, JANUARY_1, TableTestCase, data_files, harness, load, rows
+from testlib import tables
+from testlib.common import ROOT, wait_until
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
+from testlib.tables import DAY, HOUR, JANUARY_1, TableTestCase, data_files, load, rows
 
-# isort: split
 from pyiceberg.conversions import from_bytes
 from pyiceberg.expressions import IsNaN
 from pyiceberg.types import DecimalType, DoubleType, ListType, LongType, StringType
-from s3_proxy import S3Proxy
-from s3_server import Minio
 
 
 class Export(TableTestCase):
@@ -28,7 +28,7 @@ class Export(TableTestCase):
         import pyarrow.parquet
 
         self.create(partitions=3)
-        self.run_command("append", "s", harness.ROOT / "examples/data/flights-5000.csv", "--header", "h=1")
+        self.run_command("append", "s", ROOT / "examples/data/flights-5000.csv", "--header", "h=1")
         self.assertEqual(self.export("--value", "csv")["records"], 5000)
         self.run_command("export", "s", self.tmp / "plain", "--value", "csv")
         plain = pyarrow.parquet.read_table(self.tmp / "plain").sort_by(
@@ -427,7 +427,7 @@ class OnMinio(TableTestCase):
             self.proxy.reset()
             self.proxy.add_fault("hold", method="PUT", contains=".metadata.json", count=1)
             victim = self.start("export", "s", self.table, "--iceberg")
-            harness.wait_until(lambda: self.proxy.stats().get("held"))
+            wait_until(lambda: self.proxy.stats().get("held"))
             victim.kill()
             follower = commits and self.start("export", "s", self.table, "--iceberg", "-f", "--interval=10ms")
             for _ in range(commits):
@@ -568,7 +568,7 @@ class UserCatalog(TableTestCase):
         self.proxy.reset()
         self.proxy.add_fault("hold", method="POST", contains="/tables", count=1)
         exporter = self.start("export", "s", self.table, "--iceberg", "--json", *self.options)
-        harness.wait_until(lambda: self.proxy.stats().get("held"))
+        wait_until(lambda: self.proxy.stats().get("held"))
         self.load().delete("value = '0'")
         self.proxy.release()
         self.assertEqual(json.loads(exporter.stdout.readline())["records"], 5)

@@ -8,98 +8,29 @@ import random
 import re
 import shutil
 import subprocess
-import sys
 import time
 import unittest
-import urllib.error
-import urllib.request
 from decimal import Decimal
 from http.client import HTTPConnection
 from pathlib import Path
 
-import tables
-from tables import TableTestCase, harness, load, rows
+from testlib import launcher, tables, wheels
+from testlib.cases.table_case import TABLES, GatewayTableTestCase, call, row_count, table_configs
+from testlib.common import ROOT, wait_until
+from testlib.earlier_release import create_with_release, released_command
+from testlib.kafka import transacting
+from testlib.kafka.accounts import acl, credential, must
+from testlib.kafka.keyed_records import keyed_batch, last_batch, survivors, workload, write
+from testlib.kafka.producing import await_cluster, create_topic, metric, request
+from testlib.servers.oxia_server import Oxia
+from testlib.servers.postgres_server import Postgres
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
+from testlib.tables import load, rows
 
-# isort: split
-import transacting
-import wire
-from accounts import PASSWORD, acl, credential, must
 from confluent_kafka import Producer
-from harness import wait_until
-from keyed_records import keyed_batch, last_batch, survivors, workload, write
-from oxia_server import Oxia
-from postgres_server import Postgres
-from producing import await_cluster, create_topic, metric, produce, request
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import ForbiddenError, OAuthError, UnauthorizedError
-from s3_proxy import S3Proxy
-from s3_server import Minio
-from space_test import create_with_release, released_command
-
-TABLES = "/iceberg/v1/namespaces/default/tables"
-
-
-def table_configs(value_format="text", **more):
-    configs = {"lakestream.table": value_format, "lakestream.table.commit.interval.ms": "50"}
-    return configs | {name.replace("_", "."): str(value) for name, value in more.items()}
-
-
-def call(gateway, path, method="GET", user=None, body=None):
-    """Returns the status and the JSON body."""
-    headers = {"Content-Type": "application/json"}
-    if user:
-        headers["Authorization"] = "Basic " + base64.b64encode(f"{user}:{PASSWORD}".encode()).decode()
-    request = urllib.request.Request(
-        gateway.http_url + path, body and json.dumps(body).encode(), headers, method=method
-    )
-    try:
-        with urllib.request.urlopen(request, timeout=60) as response:
-            return response.status, json.loads(response.read() or "null")
-    except urllib.error.HTTPError as error:
-        with error:
-            return error.code, json.loads(error.read() or "null")
-
-
-def row_count(gateway, name, user=None):
-    status, body = call(gateway, f"{TABLES}/{name}", user=user)
-    snapshots = body["metadata"]["snapshots"] if status == 200 else None
-    return int(snapshots[-1]["summary"]["total-records"]) if snapshots else None
-
-
-class GatewayTableTestCase(TableTestCase):
-    reader_properties = {}
-
-    def serve(self, **options):
-        return self.gateway(deployment=self.deployment, env=self.env, **options)
-
-    def connect(self, gateway):
-        return self.enterContext(wire.Connection(gateway.address))
-
-    def send(self, connection, topic, values, partition=0):
-        batch = wire.batch([v if isinstance(v, bytes) else str(v).encode() for v in values])
-        self.assertEqual(produce(connection, topic, batch, partition).error_code, 0)
-
-    def await_table(self, gateway, name, count):
-        """Loads the table through the gateway's catalog once it has at least `count` rows."""
-
-        def reached():
-            found = row_count(gateway, name)
-            return found is not None and found >= count
-
-        try:
-            wait_until(reached, 120)
-        except AssertionError:
-            self.fail(f"{name} has {row_count(gateway, name)} rows, not {count}:\n{gateway.log()[-3000:]}")
-        return RestCatalog("c", uri=gateway.http_url + "/iceberg", **self.reader_properties).load_table(
-            ("default", name)
-        )
-
-    def listed(self):
-        return {table["table"]: table for table in json.loads(self.run_command("table", "list", "--json").stdout)}
-
-    def findings(self, *options, status=0):
-        report = json.loads(self.run_command("fsck", "--json", *options, status=status).stdout)
-        return [finding for finding in report["findings"] if "table" in finding]
 
 
 class Gateway(GatewayTableTestCase):
@@ -161,14 +92,14 @@ class Gateway(GatewayTableTestCase):
         self.assert_numbers_once(self.await_table(gateway, "t", 5), 0, 5)
 
     def test_the_readmes_example(self):
-        section = (harness.ROOT / "README.md").read_text().split("## Tables\n")[1]
+        section = (ROOT / "README.md").read_text().split("## Tables\n")[1]
         commands, program = re.findall(r"^```\w+\n(.*?)^```$", section, re.M | re.S)[:2]
         gateway = self.serve()
-        environment = self.env | {"PATH": f"{Path(harness.LAKESTREAM).parent}:{self.env['PATH']}"}
+        environment = self.env | {"PATH": f"{Path(launcher.LAKESTREAM).parent}:{self.env['PATH']}"}
         commands = commands.replace("127.0.0.1:9092", gateway.address)
         subprocess.run(["bash", "-ec", commands], cwd=self.tmp, env=environment, check=True, capture_output=True)
         self.await_table(gateway, "departures", 1)
-        sys.path.extend(map(str, tables.wheels.installed("duckdb").glob("lib/python3*/site-packages")))
+        wheels.use("duckdb", last=True)
         printed = []
         exec(program.replace("http://127.0.0.1:9465", gateway.http_url), {"print": printed.append})
         self.assertEqual(printed, [[("UA", 12.0)]])
@@ -432,7 +363,7 @@ class OnPostgresDeep(GatewayTableTestCase):
 class OnOxiaDeep(OnPostgresDeep):
     def configure(self):
         (self.tmp / "data").mkdir()
-        return harness.oxia_deployment(self.tmp / "data", self.enterContext(Oxia()))
+        return launcher.oxia_deployment(self.tmp / "data", self.enterContext(Oxia()))
 
 
 class Retention(GatewayTableTestCase):
@@ -675,7 +606,7 @@ class Commands(GatewayTableTestCase):
         roots = "".join(f'{root} = "file://{self.deployment}/new/{root}"\n' for root in ("wal", "compacted"))
         config, copy = self.tmp / "new.toml", self.tmp / "copy.toml"
         config.write_text(f'metadata = "lmdb://{self.deployment}/meta"\n{roots}')
-        harness._run([harness.LAKESTREAM, "move", self.deployment, "--to", config], None, True, self.env)
+        launcher._run([launcher.LAKESTREAM, "move", self.deployment, "--to", config], None, True, self.env)
         shutil.copytree(self.deployment, self.tmp / "copy")
         copy.write_text(config.read_text().replace(str(self.deployment), str(self.tmp / "copy")))
         self.deployment = config
@@ -687,7 +618,7 @@ class Commands(GatewayTableTestCase):
         config = self.tmp / "s3.toml"
         roots = "".join(f'{root} = "{minio.url("lake/" + root)}"\n' for root in ("wal", "compacted"))
         config.write_text(f'metadata = "lmdb://{self.deployment}/meta"\n{roots}')
-        harness._run([harness.LAKESTREAM, "move", self.deployment, "--to", config], None, True, self.env)
+        launcher._run([launcher.LAKESTREAM, "move", self.deployment, "--to", config], None, True, self.env)
         shutil.rmtree(self.folder)
         self.deployment = config
         location = self.listed()["s"]["location"]

@@ -4,14 +4,12 @@ import time
 import unittest
 from pathlib import Path
 
-import tables
-from gateway_test import TABLES, GatewayTableTestCase, call, row_count, table_configs
-from tables import JANUARY_1, RestCatalog, rows
-
-# isort: split
-from accounts import acl, credential, must
-from harness import wait_until
-from producing import create_topic, metric
+from testlib import tables
+from testlib.cases.table_case import TABLES, GatewayTableTestCase, call, row_count, table_configs
+from testlib.common import wait_until
+from testlib.kafka.accounts import acl, credential, must
+from testlib.kafka.producing import create_topic, metric
+from testlib.tables import JANUARY_1, RestCatalog, rows
 
 
 class RowRetention(GatewayTableTestCase):

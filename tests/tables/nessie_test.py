@@ -7,16 +7,14 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import tables
-from gateway_test import GatewayTableTestCase, table_configs
-from tables import JANUARY_1, RestCatalog, rows, wheels
-
-# isort: split
-from accounts import must
-from harness import wait_until
-from producing import create_topic, metric
-from s3_proxy import S3Proxy
-from s3_server import Minio, skip
+from testlib import tables, wheels
+from testlib.cases.table_case import GatewayTableTestCase, table_configs
+from testlib.common import CACHE, skip, wait_until
+from testlib.kafka.accounts import must
+from testlib.kafka.producing import create_topic, metric
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
+from testlib.tables import JANUARY_1, RestCatalog, rows
 
 
 class _MinioWithMd5(Minio):
@@ -30,7 +28,7 @@ class _MinioWithMd5(Minio):
 @contextlib.contextmanager
 def nessie_server(minio):
     """Yields Nessie's URL, without /iceberg."""
-    java = wheels.CACHE / "java/bin/java"
+    java = CACHE / "java/bin/java"
     if not java.exists():
         skip("Nessie needs Java 21; install micromamba, and run: tools/setup.sh long")
     s3 = {

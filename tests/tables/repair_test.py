@@ -3,14 +3,12 @@
 import json
 import unittest
 
-import tables
-from column_cases import edit_checkpoint, types_of
-from gateway_test import GatewayTableTestCase, table_configs
-from tables import JANUARY_1, TableTestCase, load, rows
-from widening_test import value_columns
+from testlib import tables
+from testlib.cases.table_case import GatewayTableTestCase, table_configs
+from testlib.column_cases import edit_checkpoint, types_of
+from testlib.kafka.producing import create_topic
+from testlib.tables import JANUARY_1, TableTestCase, load, rows, value_columns
 
-# isort: split
-from producing import create_topic
 from pyiceberg.types import LongType, StringType
 
 

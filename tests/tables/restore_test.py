@@ -5,19 +5,17 @@ import shutil
 import subprocess
 import unittest
 
-import tables
-from gateway_test import GatewayTableTestCase, table_configs
-from tables import harness, load, rows
+from testlib import launcher, tables
+from testlib.cases.table_case import GatewayTableTestCase, table_configs
+from testlib.common import wait_until
+from testlib.kafka import transacting, wire
+from testlib.kafka.accounts import must
+from testlib.kafka.keyed_records import keyed_batch
+from testlib.kafka.producing import create_topic, metric, produce
+from testlib.servers.postgres_server import Postgres
+from testlib.tables import load, rows
 
-# isort: split
 import pyarrow.parquet
-import transacting
-import wire
-from accounts import must
-from harness import wait_until
-from keyed_records import keyed_batch
-from postgres_server import Postgres
-from producing import create_topic, metric, produce
 
 SETTINGS = {"transaction.abort.timed.out.transaction.cleanup.interval.ms": 50}
 REMEDY = "lakestream table drop"
@@ -40,7 +38,7 @@ class RestoreTestCase(GatewayTableTestCase):
         self.run_command("backup", self.tmp / name)
 
     def run_restore(self, *arguments):
-        command = [harness.LAKESTREAM, "restore", *arguments, "--to", self.deployment]
+        command = [launcher.LAKESTREAM, "restore", *arguments, "--to", self.deployment]
         result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
         self.assertEqual(result.returncode, 0, result.stderr)
 

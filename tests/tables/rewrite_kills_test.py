@@ -3,15 +3,13 @@
 import itertools
 import unittest
 
-import tables
-from column_cases import TopicColumnsTestCase, types_of
-from tables import DAY, JANUARY_1, load, rows
-
-# isort: split
-from harness import wait_until
-from producing import metric
-from s3_proxy import S3Proxy
-from s3_server import Minio
+from testlib import tables
+from testlib.column_cases import TopicColumnsTestCase, types_of
+from testlib.common import wait_until
+from testlib.kafka.producing import metric
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
+from testlib.tables import DAY, JANUARY_1, load, rows
 
 
 class RewriteKills(TopicColumnsTestCase):

@@ -6,12 +6,10 @@ import json
 import unittest
 import uuid
 
-from tables import load, rows
-
-# isort: split
-import wire
-from producing import create_topic, produce
-from registry_client import RegistryTestCase, record
+from testlib.kafka import wire
+from testlib.kafka.producing import create_topic, produce
+from testlib.kafka.registry_client import RegistryTestCase, record
+from testlib.tables import load, rows
 
 
 class SchemaEvolution(RegistryTestCase):

@@ -4,11 +4,10 @@ import json
 import random
 import unittest
 
-import tables
-from column_cases import TopicColumnsTestCase, avro_record, logical, nulled
-from tables import rows
+from testlib import tables
+from testlib.column_cases import TopicColumnsTestCase, avro_record, logical, nulled
+from testlib.tables import rows
 
-# isort: split
 import pyarrow
 from pyiceberg.types import StringType
 

@@ -2,30 +2,22 @@
 
 import re
 import subprocess
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import engines_test
-import tables
-import upserts_test
-from tables import harness
-from upserts_test import live
-
-# isort: split
-import earlier_release
-from apache_kafka import free_ports, java_command
-from harness import ROOT, wait_until
-from postgres_server import Postgres
-
-sys.path.append(str(ROOT / "tests/compat"))
-from suites import package  # noqa: E402
+from testlib import earlier_release, launcher, tables
+from testlib.cases import engines_case, upsert_case
+from testlib.cases.upsert_case import live
+from testlib.common import ROOT, free_ports, wait_until
+from testlib.servers.apache_kafka import java_command
+from testlib.servers.postgres_server import Postgres
+from testlib.third_party import package
 
 
-class SparkUpsertsDeep(upserts_test.UpsertTestCase):
+class SparkUpsertsDeep(upsert_case.UpsertTestCase):
     jars = "spark"
-    start_spark = engines_test.SparkTestCase.start_spark
-    sql = engines_test.SparkTestCase.sql
+    start_spark = engines_case.SparkTestCase.start_spark
+    sql = engines_case.SparkTestCase.sql
 
     def test_its_rewrites_between_and_during_our_commits(self):
         uri = self.enterContext(tables.rest_catalog_server())
@@ -69,7 +61,7 @@ class SparkUpsertsDeep(upserts_test.UpsertTestCase):
         self.assertEqual(self.sql("SELECT count(*) FROM own.default.s"), [[len(self.expected)]])
 
 
-class EarlierReleaseUpsertsDeep(upserts_test.UpsertTestCase):
+class EarlierReleaseUpsertsDeep(upsert_case.UpsertTestCase):
     def test_it_writes_nothing(self):
         self.topic()
         gateway = self.serve()
@@ -84,11 +76,11 @@ class EarlierReleaseUpsertsDeep(upserts_test.UpsertTestCase):
         wait_until(lambda: "written by a later release" in gateway.log(), 60)
         gateway.stop()
         self.assertEqual(set(self.deployment.glob("tables/**/*.*")), files)
-        gateway.program = harness.LAKESTREAM
+        gateway.program = launcher.LAKESTREAM
         self.assertEqual(live(self.caught_up(gateway.start())), sorted(self.expected.items()))
 
 
-class DebeziumGuideDeep(upserts_test.UpsertTestCase):
+class DebeziumGuideDeep(upsert_case.UpsertTestCase):
     def start_connect(self, gateway, database, blocks):
         plugin = self.tmp / "plugins/postgres"
         plugin.mkdir(parents=True)
@@ -126,7 +118,7 @@ class DebeziumGuideDeep(upserts_test.UpsertTestCase):
             source = database.sql("select id, name, city from customers order by id").split("\n")
             source = [[int(line.split("|")[0]), *line.split("|")[1:]] for line in source if line]
             ready = self.listed().get("shop.public.customers", {}).get("rows") == len(source)
-            return ready and engines_test.duckdb(gateway, query.split(";")[1]) == source
+            return ready and engines_case.duckdb(gateway, query.split(";")[1]) == source
 
         for statement in [
             "select 1",

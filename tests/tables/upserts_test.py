@@ -2,75 +2,28 @@
 
 import contextlib
 import json
-import random
 import shutil
 import subprocess
-import sys
 import time
 import unittest
 
-import tables
-from column_cases import TopicColumnsTestCase, avro_record
-from gateway_test import GatewayTableTestCase, table_configs
-from tables import DAY, JANUARY_1, harness, load, rows, wheels
+from testlib import launcher, tables, wheels
+from testlib.cases.table_case import table_configs
+from testlib.cases.upsert_case import UPSERT, UpsertTestCase, live
+from testlib.column_cases import TopicColumnsTestCase, avro_record
+from testlib.common import wait_until
+from testlib.kafka import transacting, wire
+from testlib.kafka.kafka_calls import Client
+from testlib.kafka.producing import produce
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.servers.s3_server import Minio
+from testlib.tables import load, rows
 
-# isort: split
 import pyarrow.parquet
-import transacting
-import wire
-from harness import wait_until
-from kafka_calls import Client
-from producing import produce
-from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.expressions import EqualTo
-from s3_proxy import S3Proxy
-from s3_server import Minio
 
-sys.path += map(str, wheels.installed("polars").glob("lib/python3*/site-packages"))
-UPSERT = {"lakestream.table.write": "upsert"}
+wheels.use("polars", last=True)
 INVALID_CONFIG, POLICY_VIOLATION = 40, 44
-
-
-def live(table):
-    """Sorted pairs of a key and the column n, so that a second row shows."""
-    return sorted((key.decode(), n) for key, n in rows(table, "key", "n"))
-
-
-class UpsertTestCase(GatewayTableTestCase):
-    def setUp(self):
-        super().setUp()
-        self.expected, self.chance, self.serial = {}, random.Random(1), 0
-
-    def put(self, *pairs, stream="s"):
-        """Appends keys with their values. A number is the field n of an object, and None a tombstone."""
-        lines = []
-        for key, value in pairs:
-            text = value if value is None or isinstance(value, str) else json.dumps({"n": value})
-            lines.append(json.dumps({"key": key, "value": text, "timestamp_ms": JANUARY_1 + self.serial % 3 * DAY}))
-            self.serial += 1
-            self.expected.pop(key, None)
-            if value is not None:
-                self.expected[key] = None if isinstance(value, str) else value
-        self.run_command("append", stream, "--format", "json", stdin="\n".join(lines))
-
-    def churn(self, count=20, keys=60):
-        draw = self.chance.randrange
-        self.put(*((f"k{draw(keys)}", self.serial + i if draw(5) else None) for i in range(count)))
-
-    def assert_current(self, table):
-        self.assertEqual(live(table), sorted(self.expected.items()))
-        summary = table.current_snapshot().summary
-        self.assertEqual(int(summary["total-records"]) - int(summary["total-position-deletes"]), len(self.expected))
-
-    def upsert(self, *options):
-        return self.export("--value", "json", "--write", "upsert", *options)
-
-    def topic(self, partitions=2, **more):
-        self.create("s", partitions, **table_configs("json", **more), **UPSERT)
-
-    def caught_up(self, gateway):
-        wait_until(lambda: self.listed().get("s", {}).get("lag") == 0, 120)
-        return RestCatalog("c", uri=gateway.http_url + "/iceberg").load_table("default.s")
 
 
 class UpsertExport(UpsertTestCase):
@@ -267,7 +220,7 @@ class UpsertGateway(UpsertTestCase):
         self.env = minio.environment()
         roots = "".join(f'{root} = "{minio.url("lake/" + root)}"\n' for root in ("wal", "compacted"))
         config.write_text(f'metadata = "lmdb://{self.deployment}/meta"\n{roots}')
-        harness._run([harness.LAKESTREAM, "move", self.deployment, "--to", config], None, True, self.env)
+        launcher._run([launcher.LAKESTREAM, "move", self.deployment, "--to", config], None, True, self.env)
         shutil.rmtree(self.deployment / "tables")
         self.deployment = config
         location, s3 = self.listed()["s"]["location"], tables.s3_properties(minio) | {"s3.endpoint": minio.endpoint}
@@ -392,7 +345,7 @@ class UpsertGateway(UpsertTestCase):
                 self.caught_up(gateway)
             gateway.stop()
             shutil.rmtree(self.deployment / "meta")
-            restore = [harness.LAKESTREAM, "restore", self.tmp / state, "--to", self.deployment]
+            restore = [launcher.LAKESTREAM, "restore", self.tmp / state, "--to", self.deployment]
             subprocess.run(restore, check=True, capture_output=True)
             gateway.start()
             self.put(("a", 2))

@@ -7,22 +7,16 @@ import unittest
 from decimal import Decimal
 from unittest import mock
 
-import tables
-from column_cases import edit_checkpoint, nulled, types_of
-from tables import DAY, JANUARY_1, TableTestCase, data_files, harness, load, rows
+from testlib import tables
+from testlib.column_cases import edit_checkpoint, nulled, types_of
+from testlib.common import wait_until
+from testlib.servers.s3_proxy import S3Proxy
+from testlib.tables import DAY, FIXED, JANUARY_1, TableTestCase, data_files, load, rows, value_columns
 
-# isort: split
 import pyarrow
 import pyarrow.parquet
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat, ManifestContent, ManifestWriterV2
 from pyiceberg.types import ListType, LongType, NestedField, StringType, StructType, UUIDType
-from s3_proxy import S3Proxy
-
-FIXED = ("partition", "offset", "timestamp", "key", "headers", "raw_value")
-
-
-def value_columns(table):
-    return [name for name in table.schema().column_names if name.split(".")[0] not in (*FIXED, "parse_error")]
 
 
 class Widening(TableTestCase):
@@ -371,7 +365,7 @@ class WideningBesideEngines(TableTestCase):
         self.proxy.reset()
         self.proxy.add_fault("hold", method="POST", contains="/tables", count=1)
         exporter = self.start("export", "s", self.table, "--iceberg", "--json", *self.options)
-        harness.wait_until(lambda: self.proxy.stats().get("held"))
+        wait_until(lambda: self.proxy.stats().get("held"))
         table = self.load()
         self.assertEqual((types_of(table, "c"), len(rows(table))), (["long"], 3))
         table.delete("offset = 0")

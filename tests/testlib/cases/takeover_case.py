@@ -1,0 +1,37 @@
+"""The base class of tests in which another machine takes over a bucket."""
+
+import threading
+
+from testlib.cases.bucket_case import BucketTestCase, store
+from testlib.common import wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+from testlib.launcher import Gateway
+
+
+class TakeoverTestCase(BucketTestCase):
+    def standby(self, machine, **options):
+        """Returns a gateway that is standing by, and the thread that waits until it serves."""
+        variables = self.environment | self.machine(machine)
+        gateway = Gateway(deployment=self.url, arguments=["--standby"], env=variables, **options)
+        self.addCleanup(gateway.close)
+        starting = threading.Thread(target=gateway.start, args=(240,))
+        starting.start()
+        wait_until(lambda: "standing by" in gateway.log(), 60)
+        return gateway, starting
+
+    def await_named(self, holder, standby):
+        with wire.Connection(holder.address) as c:
+            c.call("ApiVersions", 3, client_software_name="apache-kafka-java", client_software_version="3.9.1")
+            wait_until(lambda: standby.port in [b.port for b in c.call("Metadata", 12, topics=None).brokers], 60)
+
+    def assert_deposed(self, gateway):
+        self.assertEqual(gateway.process.wait(60), 1)
+        self.assertIn("another machine", gateway.log())
+        gateway.process = None
+
+    def assert_kept(self, gateway, load):
+        c = self.connect_to(gateway)
+        store(c, "t", wire.batch([b"after"]))
+        stored = {r.offset: r.value for r in p.read_all(c, "t")}
+        self.assertEqual({offset: stored.get(offset) for offset in load.acknowledged}, load.acknowledged)

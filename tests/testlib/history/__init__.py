@@ -1,0 +1,1 @@
+"""Loops that record the histories of real processes, and their judges."""
