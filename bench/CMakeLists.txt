@@ -35,6 +35,7 @@ lakestream_link(lakestream_bench_registered PUBLIC api bench export export_basel
 add_executable(lakestream-bench main.cc)
 lakestream_precompiled(lakestream-bench std)
 lakestream_link(lakestream-bench PRIVATE bench_registered)
+lakestream_link_fastest_first(lakestream-bench)
 
 lakestream_test(bench
   SOURCES bench_test.cc report_test.cc

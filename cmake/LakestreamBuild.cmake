@@ -98,21 +98,14 @@ endfunction()
 
 # lakestream_precompiled_kind(KIND HEADERS...): with the project's headers that most folders include.
 function(lakestream_precompiled_kind kind)
-  add_library(precompiled_${kind} OBJECT ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
+  add_library(precompiled_${kind} OBJECT EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
   lakestream_precompile(precompiled_${kind} <base/logging.h> <base/mutex.h> <format/json.h> <meta/metadata_store.h>
     <runtime/runtime.h> ${ARGN})
   target_include_directories(precompiled_${kind} PRIVATE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/src)
 endfunction()
 
 lakestream_precompiled_kind(std)
-# The libraries that work per record or per request. In a release build the others get -O1, which compiles a quarter faster.
-# Those in a unit get the unit's level.
-set(LAKESTREAM_DATA_PATH "^(api|base|bench|codec.*|export_(baseline|decode|table)|format|kafka_.*|log_(compactor|reader)\
-|meta_(lmdb|oxia)|model|parquet.*|runtime.*|schema|server_(core|net))$")
-lakestream_precompiled_kind(light)
-# Coroutines need tail calls. At this level g++ 12 has false alarms in std::variant and std::string.
-target_compile_options(precompiled_light PRIVATE
-  "$<$<CONFIG:Release>:-O1;-foptimize-sibling-calls;-Wno-maybe-uninitialized;-Wno-array-bounds>")
+include(LakestreamLevels)
 if(LAKESTREAM_TESTS)
   lakestream_precompiled_kind(test <gtest/gtest.h>)
   target_link_libraries(precompiled_test PRIVATE GTest::gtest)
@@ -121,18 +114,19 @@ if(LAKESTREAM_TESTS)
   target_compile_options(precompiled_test PRIVATE "$<$<CONFIG:Release>:-Og;-g0;-Wno-maybe-uninitialized>" "$<$<CONFIG:None>:-O0>")
 endif()
 
-# lakestream_precompiled(TARGET std|light|test): compiled with these headers and their options.
+# lakestream_precompiled(TARGET LEVEL|test): compiled with these headers and their options.
 function(lakestream_precompiled target kind)
   target_precompile_headers(${target} REUSE_FROM precompiled_${kind})
   target_compile_options(${target} PRIVATE $<TARGET_PROPERTY:precompiled_${kind},COMPILE_OPTIONS>)
 endfunction()
 
-# lakestream_compiled_as(TARGET std|light): a library of the product.
+# lakestream_compiled_as(TARGET LEVEL): a library of the product.
 function(lakestream_compiled_as target kind)
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
     set(kind std)
   endif()
   lakestream_precompiled(${target} ${kind})
+  set_target_properties(${target} PROPERTIES LAKESTREAM_LEVEL ${kind})
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/src)
   if(NOT PROJECT_IS_TOP_LEVEL)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -171,11 +165,8 @@ function(lakestream_library name)
   else()
     set(compiled ${target})
     add_library(${target} STATIC ${ARG_SOURCES})
-    if(name MATCHES "${LAKESTREAM_DATA_PATH}")
-      lakestream_compiled_as(${target} std)
-    else()
-      lakestream_compiled_as(${target} light)
-    endif()
+    lakestream_level_of(${name} level)
+    lakestream_compiled_as(${target} ${level})
     lakestream_unity(${target} 240000)
     set(scope PUBLIC)
   endif()

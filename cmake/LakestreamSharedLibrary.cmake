@@ -57,6 +57,10 @@ add_library(lakestream_shared SHARED
   $<TARGET_OBJECTS:lakestream_api> $<TARGET_OBJECTS:lakestream_base> $<TARGET_OBJECTS:lakestream_runtime>)
 add_library(Lakestream::lakestream ALIAS lakestream_shared)
 target_link_libraries(lakestream_shared PRIVATE lakestream_api)
+lakestream_linked_at("program_.*" without_exceptions lakestream_api)
+if(without_exceptions)
+  message(FATAL_ERROR "the library must not link code that is compiled without exceptions: ${without_exceptions}")
+endif()
 target_compile_features(lakestream_shared INTERFACE cxx_std_20)
 target_include_directories(lakestream_shared INTERFACE
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

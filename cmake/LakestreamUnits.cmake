@@ -2,7 +2,7 @@
 # file-local names must differ. A unit's libraries may depend on each other, but two units may not.
 # Keep a unit below 300 KB of source: any edit compiles all of it, and g++ must stay below 1 GiB.
 
-# lakestream_unit(NAME std|light LIBRARIES...): lakestream_library adds the sources of these to the target unit_NAME.
+# lakestream_unit(NAME LEVEL LIBRARIES...): lakestream_library adds the sources of these to the target unit_NAME.
 function(lakestream_unit name kind)
   add_library(unit_${name} STATIC)
   set_target_properties(unit_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
@@ -33,19 +33,19 @@ lakestream_unit(appends std log_fields log_isolation log_lease log_staging log_w
 lakestream_unit(catalog light log_holds log_trim log_cursor log_catalog log_retention log_inspect)
 lakestream_unit(collection light log_gc log_space log_fsck)
 lakestream_unit(deployment light log_deployment log_upkeep)
-lakestream_unit(recovery light log_backup log_doctor topic_salvage)
+lakestream_unit(recovery program_admin log_backup log_doctor topic_salvage)
 lakestream_unit(topics std bindings topic topic_cleaning)
 if(NOT LAKESTREAM_PROGRAMS)
   return()
 endif()
 
-lakestream_unit(registry light schema_compatibility schema_copy schema_protobuf schema_store)
-lakestream_unit(tables light export iceberg_format iceberg iceberg_admin)
+lakestream_unit(registry program_admin schema_compatibility schema_copy schema_protobuf schema_store)
+lakestream_unit(tables program_light export iceberg_format iceberg iceberg_admin)
 lakestream_unit(asio std runtime_asio server_socket)
-lakestream_unit(membership light server_cluster server_oauth server_group_state)
-lakestream_unit(topic_apis light server_topics server_transactions)
+lakestream_unit(membership program_light server_cluster server_oauth server_group_state)
+lakestream_unit(topic_apis program_light server_topics server_transactions)
 lakestream_unit(access light server_http server_security server_quotas server_registry server_backups)
-lakestream_unit(data_path std server_sequencer server_partition server_produce server_fetch)
-lakestream_unit(coordinators light server_groups server_shares server_transaction_apis server_monitor)
-lakestream_unit(gateway light server_tables server_console_input server_console server)
+lakestream_unit(data_path program_std server_sequencer server_partition server_produce server_fetch)
+lakestream_unit(coordinators program_light server_groups server_shares server_transaction_apis server_monitor)
+lakestream_unit(gateway program_admin server_tables server_console_input server_console server)
 lakestream_large(unit_tables unit_access)

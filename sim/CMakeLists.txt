@@ -35,6 +35,7 @@ lakestream_link(lakestream_sim PUBLIC sim_arguments)
 
 add_executable(lakestream-sim main.cc)
 target_link_libraries(lakestream-sim PRIVATE lakestream_sim)
+lakestream_link_fastest_first(lakestream-sim)
 
 lakestream_test(sim
   SOURCES history_text_test.cc judges_test.cc stores_test.cc trace_test.cc testing/made_history.cc ${cases}

@@ -20,7 +20,7 @@ set(per_record append_report.cc append_window.cc byte_source.cc entry_text.cc in
 list(TRANSFORM per_record PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 list(REMOVE_ITEM sources ${per_record})
 add_library(lakestream_cli_records OBJECT ${per_record})
-lakestream_compiled_as(lakestream_cli_records std)
+lakestream_compiled_as(lakestream_cli_records program_std)
 lakestream_unity(lakestream_cli_records)
 lakestream_link(lakestream_cli_records PRIVATE ${deps} fmt::fmt)
 
@@ -52,6 +52,7 @@ set_source_files_properties(command_parser.cc PROPERTIES SKIP_PRECOMPILE_HEADERS
 
 add_executable(lakestream main.cc)
 target_link_libraries(lakestream PRIVATE lakestream_cli fmt::fmt)
+lakestream_link_fastest_first(lakestream lakestream_cli_records)
 
 lakestream_test(cli
   SOURCES append_report_test.cc arguments_test.cc cost_tree_test.cc counted_test.cc entry_text_test.cc line_splitter_test.cc

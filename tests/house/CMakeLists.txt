@@ -13,10 +13,19 @@ add_test(NAME house_selftest
 add_test(NAME house_headers
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/headers.py --root ${CMAKE_SOURCE_DIR}
     --compiler ${CMAKE_CXX_COMPILER})
-lakestream_runs(lakestream lakestream_cli lakestream_cli_arguments lakestream_format)
-add_test(NAME house_link_order
-  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/link_order.py $<TARGET_FILE:lakestream>
-    $<TARGET_FILE:lakestream_cli_arguments> $<TARGET_FILE:lakestream_cli> $<TARGET_FILE:lakestream_format>)
+lakestream_runs(lakestream)
+lakestream_linked_at(program_admin unoptimized lakestream)
+lakestream_linked_at("(program_)?(std|light)" optimized lakestream lakestream_cli_records)
+list(APPEND unoptimized lakestream_cli_arguments)
+list(REMOVE_ITEM optimized lakestream_cli_arguments)
+list(TRANSFORM unoptimized REPLACE ".+" "$<TARGET_FILE:\\0>")
+list(TRANSFORM optimized REPLACE ".+" "$<TARGET_OBJECTS:\\0>")
+add_test(NAME house_link_order COMMAND_EXPAND_LISTS
+  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/link_order.py $<TARGET_FILE:lakestream> ${unoptimized} -- ${optimized})
+add_executable(long_await_loop long_await_loop.cc)
+lakestream_compiled_as(long_await_loop program_admin)
+lakestream_link(long_await_loop PRIVATE runtime runtime_sim)
+add_test(NAME house_tail_calls COMMAND long_await_loop)
 # Some headers of src/export include Arrow's, and those of python/native include nanobind's.
 find_package(ArrowParquet REQUIRED)
 set(includes $<TARGET_PROPERTY:ArrowParquet::parquet,INTERFACE_INCLUDE_DIRECTORIES>)

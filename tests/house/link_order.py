@@ -1,6 +1,6 @@
-"""Fails where a program runs unoptimized code of the standard library in place of the optimized code that it has, too.
+"""Fails where a program runs unoptimized code of a template in place of the optimized code that it has, too.
 
-  link_order.py PROGRAM UNOPTIMIZED_LIBRARY OPTIMIZED_LIBRARY...
+  link_order.py PROGRAM UNOPTIMIZED_LIBRARY... -- OPTIMIZED_LIBRARY...
 
 Of each instance of a template the linker keeps the first that it meets. Instances are told apart by their sizes.
 """
@@ -11,19 +11,20 @@ import sys
 
 def instances(*files):
     """(name, size) of the functions that several objects may define."""
-    listed = subprocess.check_output(['nm', '--print-size', '--demangle', *files], text=True)
+    listed = subprocess.check_output(['nm', '--print-size', *files], text=True)
     rows = (line.split(maxsplit=3) for line in listed.splitlines())
     return {(row[3], row[1]) for row in rows if len(row) == 4 and row[2] == 'W'}
 
 
-def main(program, unoptimized, *optimized):
+def main(program, *libraries):
+    unoptimized, optimized = libraries[:libraries.index('--')], libraries[libraries.index('--') + 1:]
     fast = instances(*optimized)
-    used = {name for name, _ in fast if name.startswith('std::__cxx11::basic_string')}
-    rivals = {(name, size) for name, size in instances(unoptimized) - fast if name in used}
+    used = {name for name, _ in fast}
+    rivals = {(name, size) for name, size in instances(*unoptimized) - fast if name in used}
     lost = sorted(rivals & instances(program))
     for name, _ in lost:
         print(f'unoptimized: {name}')
-    print(f'{len(rivals)} functions of std::string stand twice, {len(lost)} of them are linked unoptimized')
+    print(f'{len(rivals)} functions stand twice, {len(lost)} of them are linked unoptimized')
     return 1 if lost or not rivals else 0
 
 
