@@ -1,19 +1,16 @@
 #include "meta/first_keys.h"
 
-#include <optional>
 #include <utility>
 
-#include "base/try.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 
 Task<Result<std::vector<std::string>>> FirstKeys(MetadataStore& meta, OpContext context, KeyRange range, int limit) {
   std::vector<std::string> keys;
-  std::optional<std::string> cursor = "";
-  while (cursor && std::cmp_less(keys.size(), limit)) {
-    LS_CO_ASSIGN(KeyPage page, co_await meta.List(context, range, *cursor, limit - static_cast<int>(keys.size())));
-    keys.insert(keys.end(), page.keys.begin(), page.keys.end());
-    cursor = std::move(page.next);
+  LS_CO_FOR_EACH(std::string& key, IterateKeys(meta, context, range, limit)) {
+    keys.push_back(std::move(key));
+    if (std::ssize(keys) == limit) break;
   }
   co_return keys;
 }

@@ -14,11 +14,11 @@
 #include "log/deployment/deployment_config.h"
 #include "log/deployment/owned_object_store.h"
 #include "log/writer/wal_name.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 namespace {
 
-constexpr int kBackupKeysPerPage = 1000;
 constexpr std::size_t kBackupIdDigits = 15;
 constexpr std::string_view kChangesPrefix = "changes-";
 constexpr std::string_view kSummaryPrefix = "summary-";
@@ -56,7 +56,7 @@ bool SameLocation(const std::string& url, const StoreUrl& root) {
 /// The time of the newest WAL object that was begun after `since`, as far as one page shows.
 Task<Result<WallTime>> NewestWalObject(Root& wal, OpContext context, WallTime since) {
   const std::string after = WalObjectName(since, "0", false);
-  LS_CO_ASSIGN(const ListPage page, co_await wal.unguarded().List(context, "", after, kBackupKeysPerPage));
+  LS_CO_ASSIGN(const ListPage page, co_await wal.unguarded().List(context, "", after, kDefaultPageItems));
   WallTime newest;
   for (const ObjectInfo& object : page.objects) {
     if (IsWalObjectName(object.key) || IsPackName(object.key)) newest = std::max(newest, object.modified);
@@ -100,15 +100,11 @@ std::string BackupFolder::UrlOf(const StoredBackup& backup) const {
 
 Task<Result<std::vector<StoredBackup>>> BackupFolder::List(OpContext context) {
   std::vector<StoredBackup> backups;
-  for (std::optional<std::string> after = ""; after;) {
-    LS_CO_ASSIGN(ListPage page, co_await root_->unguarded().List(context, "", *after, kBackupKeysPerPage));
-    for (const ObjectInfo& object : page.objects) {
-      const std::optional<StoredBackup> backup = BackupOfKey(object.key);
-      if (!backup) continue;
-      if (backups.empty() || backups.back().Name() != backup->Name()) backups.push_back(*backup);
-      AddFile(backups.back(), object);
-    }
-    after = std::move(page.next);
+  LS_CO_FOR_EACH(const ObjectInfo& object, IterateObjects(root_->unguarded(), context)) {
+    const std::optional<StoredBackup> backup = BackupOfKey(object.key);
+    if (!backup) continue;
+    if (backups.empty() || backups.back().Name() != backup->Name()) backups.push_back(*backup);
+    AddFile(backups.back(), object);
   }
   co_return backups;
 }

@@ -10,8 +10,11 @@
 #include "base/try.h"
 #include "format/log_records.h"
 #include "log/fsck/object_check.h"
+#include "log/key_ranges.h"
 #include "log/staging/staged_keys.h"
 #include "log/writer/wal_name.h"
+#include "meta/iterators.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 namespace {
@@ -55,19 +58,14 @@ class LostObjectFinder {
  private:
   /// Objects from before this time are unreferenced because the log was repacked or deleted before the backup.
   Task<Result<WallTime>> SupersededUntil(LogId log) {
-    const Partition partition = Partition::OfLog(log);
-    LS_CO_ASSIGN(const ReadAnswer fence, co_await job_.Get(partition, WriteFenceKey(log)));
+    LS_CO_ASSIGN(const ReadAnswer fence, co_await job_.Get(Partition::OfLog(log), WriteFenceKey(log)));
     if (fence) co_return made_;
     WallTime until;
-    const KeyRange range{partition, FirstIndexKey(log), LastIndexKey(log)};
-    for (std::optional<std::string> cursor = ""; cursor;) {
-      LS_CO_ASSIGN(const std::vector<MetadataRecord> records, co_await job_.NextPage(range, &cursor));
-      for (const MetadataRecord& record : records) {
-        const Result<EntryIndexValue> index = DecodeEntryIndex(record.value.span(), record.key);
-        // A compacted range keeps the creation time of its last RAW record.
-        if (index.ok() && index->file_type == FileType::kParquet) {
-          until = WallTimeFromMillis(record.created_ms) + kRepackedMargin;
-        }
+    LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(job_.meta, job_.context, IndexRangeOf(log))) {
+      const Result<EntryIndexValue> index = DecodeEntryIndex(record.value.span(), record.key);
+      // A compacted range keeps the creation time of its last RAW record.
+      if (index.ok() && index->file_type == FileType::kParquet) {
+        until = WallTimeFromMillis(record.created_ms) + kRepackedMargin;
       }
     }
     co_return std::min(until, made_);
@@ -88,13 +86,10 @@ Task<Status> FindLostObjects(FsckJob& job, ObjectStore& wal, std::int64_t made_m
   // An object whose index record came after the backup was begun at most this long before it.
   const WallTime since = made - job.options.times.publish_deadline - job.options.times.index_deadline;
   LostObjectFinder finder(job, wal, made);
-  for (std::optional<std::string> after = ""; after;) {
-    LS_CO_ASSIGN(const std::vector<ObjectInfo> objects, co_await job.NextObjects(wal, &after));
-    for (const ObjectInfo& info : objects) {
-      if (info.modified < since || !job.table.Holds(SectionTable::ObjectHash(info.key))) continue;
-      LS_CO_ASSIGN(const LostObject lost, co_await finder.Examine(info));
-      if (lost.entries > 0) on_lost(lost);
-    }
+  LS_CO_FOR_EACH(const ObjectInfo& info, IterateObjects(wal, job.context, "", "", 10'000)) {
+    if (info.modified < since || !job.table.Holds(SectionTable::ObjectHash(info.key))) continue;
+    LS_CO_ASSIGN(const LostObject lost, co_await finder.Examine(info));
+    if (lost.entries > 0) on_lost(lost);
   }
   co_return OkStatus();
 }

@@ -8,9 +8,10 @@
 
 #include "base/try.h"
 #include "format/catalog_records.h"
-#include "format/index_key.h"
-#include "format/restore_points.h"
 #include "format/transaction_records.h"
+#include "log/fields/log_fields.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -19,13 +20,10 @@ namespace {
 constexpr int kLogsMarkedAtOnce = 500;
 
 /// A damaged record counts as keeping nothing. It is no reason to refuse the restore, and fsck reports it.
-RestorePoint PointOfLog(LogId log, const ReadAnswer& last, const ReadAnswer& ledger, std::string previous,
-                        std::vector<TransactionRef>& open) {
+RestorePoint PointOfLog(const LogFields& fields, std::string previous, std::vector<TransactionRef>& open) {
   RestorePoint point{.previous = std::move(previous)};
-  if (last && IsIndexKeyOf(last->key, log)) {
-    if (const Result<IndexKey> key = IndexKey::Decode(last->key); key.ok()) point.end = key->end;
-  }
-  const Result<Ledger> decoded = ledger ? DecodeLedger(ledger->value.span(), ledger->key) : Ledger();
+  if (const Result<Offset> end = fields.end(); end.ok()) point.end = *end;
+  const Result<Ledger> decoded = fields.ledger();
   if (!decoded.ok()) return point;
   point.stable = decoded->Stable(point.end);
   for (const LedgerEntry& entry : decoded->entries) {
@@ -38,28 +36,18 @@ using OpenTransactions = Result<std::vector<TransactionRef>>;
 
 Task<OpenTransactions> MarkRestoredLog(MetadataStore& meta, OpContext context, LogId log, std::string previous) {
   std::vector<TransactionRef> open;
-  const Partition partition = Partition::OfLog(log);
-  const std::string key = RestorePointsKey(log);
-  std::vector<ReadRequest> requests;
-  requests.push_back(ReadRequest{partition, LastIndexKey(log), KeyComparison::kFloor});
-  requests.push_back(ReadRequest{partition, LedgerKey(log), KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, WriteFenceKey(log), KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, key, KeyComparison::kEqual});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(context, std::move(requests)));
+  const LogQuery query(LastIndexKey, LedgerKey, WriteFenceKey, RestorePointsKey);
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta, context, log, query));
   // The log's deletion may be past the step that removes its records.
-  if (answers[2]) co_return open;
+  if (fields.fenced()) co_return open;
   RestorePoints points;
-  if (const ReadAnswer& stored = answers[3]; stored) {
-    const Result<RestorePoints> decoded = DecodeRestorePoints(stored->value.text(), key);
-    if (decoded.ok()) points = *decoded;
-  }
+  if (const Result<RestorePoints> stored = fields.restore_points(); stored.ok()) points = *stored;
   // The log may have grown since an interrupted call.
   if (FindRestorePoint(points, previous) != nullptr) co_return open;
-  points.push_back(PointOfLog(log, answers[0], answers[1], std::move(previous), open));
+  points.push_back(PointOfLog(fields, std::move(previous), open));
   if (points.size() > kMaxRestorePoints) points.erase(points.begin());
   const Buffer value(EncodeRestorePoints(points));
-  const Result<WriteAnswer> written = co_await meta.Put(std::move(context), partition, key, value);
-  LS_CO_TRY(written.status());
+  LS_CO_TRY((co_await meta.Put(std::move(context), Partition::OfLog(log), RestorePointsKey(log), value)).status());
   co_return open;
 }
 
@@ -71,11 +59,10 @@ Task<Result<std::int64_t>> MarkRestoredLogs(Runtime& runtime, MetadataStore& met
   LS_CO_ASSIGN(const ReadAnswer stored, co_await meta.Get(context, Partition::OfKey(restore_key), restore_key));
   const std::string previous(stored ? stored->value.text() : std::string_view());
   const KeyBounds bounds = LogRegistrationKeys();
-  const KeyRange range{std::nullopt, bounds.first, bounds.end};
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(KeyPage page, co_await meta.List(context, range, *cursor, kLogsMarkedAtOnce));
+  for (auto keys = IterateKeys(meta, context, InAllShards(bounds), kLogsMarkedAtOnce); !keys.done();) {
+    LS_CO_ASSIGN(const std::vector<std::string> page, co_await keys.NextPage());
     std::vector<Task<OpenTransactions>> marks;
-    for (const std::string& key : page.keys) {
+    for (const std::string& key : page) {
       const std::optional<std::int64_t> id = ParseDecimal(std::string_view(key).substr(bounds.first.size()));
       if (id) marks.push_back(MarkRestoredLog(meta, context, LogId(*id), previous));
     }
@@ -84,7 +71,6 @@ Task<Result<std::int64_t>> MarkRestoredLogs(Runtime& runtime, MetadataStore& met
       LS_CO_TRY(result.status());
       open.insert(result->begin(), result->end());
     }
-    cursor = std::move(page.next);
   }
   co_return std::ssize(open);
 }

@@ -10,6 +10,7 @@
 #include "format/collection_records.h"
 #include "log/deployment/owner_marker.h"
 #include "log/deployment/root_witnesses.h"
+#include "objstore/iterator.h"
 #include "objstore/lost_upload.h"
 #include "runtime/when_all.h"
 
@@ -17,7 +18,6 @@ namespace lakestream {
 
 namespace {
 
-constexpr int kCopyPageSize = 1000;
 constexpr std::size_t kMaxCopiesInFlight = 32;
 constexpr std::uint64_t kMaxCopyBytesInFlight = std::uint64_t{64} << 20;
 constexpr std::uint64_t kCopyChunkBytes = std::uint64_t{8} << 20;
@@ -25,11 +25,8 @@ constexpr std::uint64_t kCopyChunkBytes = std::uint64_t{8} << 20;
 }  // namespace
 
 Task<Status> RootCopy::Pass(OpContext context) {
-  std::optional<std::string> after = "";
-  while (after) {
-    LS_CO_ASSIGN(ListPage page, co_await source_.List(context, "", *after, kCopyPageSize));
-    after = std::move(page.next);
-    std::vector<ObjectInfo>& pending = page.objects;
+  for (auto objects = IterateObjects(source_, context); !objects.done();) {
+    LS_CO_ASSIGN(std::vector<ObjectInfo> pending, co_await objects.NextPage());
     std::erase_if(pending, [this](const ObjectInfo& info) {
       return IsOwnerMarkerKey(info.key) || IsWitnessKey(info.key) || IsCollectionProbeName(info.key) ||
              copied_.contains(info.key);

@@ -12,6 +12,7 @@
 #include "format/index_key.h"
 #include "format/pack.h"
 #include "meta/lmdb/lmdb_copy.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 namespace {
@@ -49,14 +50,10 @@ void SortUnique(std::vector<std::uint64_t>& hashes) {
 
 Task<Status> AddPinnedObjects(ObjectStore& store, std::string root, OpContext context,
                               const std::vector<std::uint64_t>& hashes, BackupPin& pin) {
-  for (std::optional<std::string> after = ""; after;) {
-    LS_CO_ASSIGN(ListPage page, co_await store.List(context, "", *after, 10'000));
-    for (const ObjectInfo& object : page.objects) {
-      if (!std::ranges::binary_search(hashes, PinHashOf(root + object.key))) continue;
-      ++pin.objects;
-      *pin.bytes += static_cast<std::int64_t>(object.size);
-    }
-    after = std::move(page.next);
+  LS_CO_FOR_EACH(const ObjectInfo& object, IterateObjects(store, context, "", "", 10'000)) {
+    if (!std::ranges::binary_search(hashes, PinHashOf(root + object.key))) continue;
+    ++pin.objects;
+    *pin.bytes += static_cast<std::int64_t>(object.size);
   }
   co_return OkStatus();
 }

@@ -6,6 +6,7 @@
 #include "base/half_done.h"
 #include "base/try.h"
 #include "format/cursor_keys.h"
+#include "meta/iterators.h"
 #include "meta/record_update.h"
 
 namespace lakestream {
@@ -159,15 +160,11 @@ Task<Result<std::vector<ListedCursor>>> CursorStore::List(OpContext context, Log
   const KeyBounds keys = CursorKeys(log);
   const KeyRange range{Partition::OfLog(log), keys.first, keys.end};
   std::vector<ListedCursor> cursors;
-  for (std::optional<std::string> next = ""; next;) {
-    LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *next, kCursorsPerPage));
-    for (const MetadataRecord& stored : page.records) {
-      LS_CO_ASSIGN(CursorRecord record, DecodeCursorRecord(stored.value.span(), stored.key));
-      if (record.holder.empty()) continue;
-      cursors.push_back(ListedCursor{stored.key.substr(keys.first.size()), record.state.mark_delete,
-                                     record.state.individual.Count(), std::move(record.state.properties)});
-    }
-    next = std::move(page.next);
+  LS_CO_FOR_EACH(const MetadataRecord& stored, IterateRecords(meta_, context, range, kCursorsPerPage)) {
+    LS_CO_ASSIGN(CursorRecord record, DecodeCursorRecord(stored.value.span(), stored.key));
+    if (record.holder.empty()) continue;
+    cursors.push_back(ListedCursor{stored.key.substr(keys.first.size()), record.state.mark_delete,
+                                   record.state.individual.Count(), std::move(record.state.properties)});
   }
   co_return cursors;
 }

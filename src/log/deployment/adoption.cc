@@ -1,6 +1,7 @@
 #include "log/deployment/adoption.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -9,11 +10,12 @@
 #include "format/catalog_records.h"
 #include "format/entry_index.h"
 #include "format/file_index.h"
-#include "format/index_key.h"
 #include "format/metadata_record.h"
 #include "log/catalog/catalog_homes.h"
 #include "log/deployment/root_claim.h"
+#include "log/fields/log_fields.h"
 #include "log/fsck/object_check.h"
+#include "log/key_ranges.h"
 #include "meta/first_keys.h"
 
 namespace lakestream {
@@ -54,9 +56,7 @@ class StoreComparison {
         context_(std::move(context)) {}
 
   Task<Status> Run() {
-    KeyRange range;
-    range.from = LogRegistrationKeys().first;
-    range.to = LogRegistrationKeys().end;
+    const KeyRange range = InAllShards(LogRegistrationKeys());
     LS_CO_ASSIGN(const std::vector<std::string> keys, co_await FirstKeys(meta_, context_, range, kLogsSampled));
     for (const std::string& key : keys) {
       if (!streams_.wanted() && !wal_objects_.wanted() && !files_.wanted()) break;
@@ -75,21 +75,17 @@ class StoreComparison {
 
  private:
   Task<Status> SampleLog(LogId log) {
-    const Partition partition = Partition::OfLog(log);
-    const std::string registration = LogRegistrationKey(log);
-    std::vector<ReadRequest> requests;
-    requests.push_back(ReadRequest{partition, FirstIndexKey(log), KeyComparison::kCeiling});
-    requests.push_back(ReadRequest{partition, LastIndexKey(log), KeyComparison::kFloor});
-    requests.push_back(ReadRequest{partition, WriteFenceKey(log), KeyComparison::kEqual});
-    requests.push_back(ReadRequest{Partition::OfKey(registration), registration, KeyComparison::kEqual});
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> found, co_await meta_.Read(context_, std::move(requests)));
-    if (found[2] || !found[3]) co_return OkStatus();
-    LS_CO_ASSIGN(const LogRegistrationRecord registered, DecodeLogRegistration(found[3]->value.text(), registration));
+    const LogQuery query(FirstIndexKey, LastIndexKey, WriteFenceKey);
+    LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta_, context_, log, query));
+    const std::string key = LogRegistrationKey(log);
+    LS_CO_ASSIGN(const ReadAnswer stored, co_await meta_.Get(context_, Partition::OfKey(key), key));
+    if (fields.fenced() || !stored) co_return OkStatus();
+    LS_CO_ASSIGN(const LogRegistrationRecord registered, DecodeLogRegistration(stored->value.text(), key));
     const std::optional<PartitionName> name = ParseLogMappingName(registered.key.value_or(""));
     if (name && streams_.wanted()) LS_CO_TRY(co_await SamplePartition(log, *name));
-    for (std::size_t i = 0; i < 2; ++i) {
-      const ReadAnswer& record = found[i];
-      if (record && IsIndexKeyOf(record->key, log)) LS_CO_TRY(co_await SampleRecord(log, *record));
+    const std::array<LogField, 2> ends = {FirstIndexKey, LastIndexKey};
+    for (const LogField end : ends) {
+      if (const ReadAnswer& record = fields.stored(end)) LS_CO_TRY(co_await SampleRecord(log, *record));
     }
     co_return OkStatus();
   }
@@ -132,20 +128,13 @@ class StoreComparison {
       if (code == StatusCode::kNotFound || code == StatusCode::kCorrupt) continue;
       LS_CO_TRY(header.status());
       if (header->index.sections.empty()) continue;
-      LS_CO_ASSIGN(const bool known, co_await IsKnown(header->index.sections.front().log));
-      logs.Add(known, object->key);
+      const LogId log = header->index.sections.front().log;
+      const LogQuery query(LastIndexKey, WriteFenceKey);
+      LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta_, context_, log, query));
+      logs.Add(fields.stored(LastIndexKey) || fields.fenced(), object->key);
     }
     co_return logs.Verdict(
         "the WAL root holds objects of logs that this index does not have; set metadata to Ursa's oxiaStorageUrl");
-  }
-
-  Task<Result<bool>> IsKnown(LogId log) {
-    std::vector<ReadRequest> requests;
-    requests.push_back(ReadRequest{Partition::OfLog(log), LastIndexKey(log), KeyComparison::kFloor});
-    requests.push_back(ReadRequest{Partition::OfLog(log), WriteFenceKey(log), KeyComparison::kEqual});
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> found, co_await meta_.Read(context_, std::move(requests)));
-    const ReadAnswer& last = found[0];
-    co_return (last && IsIndexKeyOf(last->key, log)) || found[1].has_value();
   }
 
   MetadataStore& meta_;

@@ -17,13 +17,14 @@
 #include "log/gc/name_scan.h"
 #include "log/gc/object_names.h"
 #include "log/holds/holds.h"
+#include "log/key_ranges.h"
 #include "log/writer/wal_name.h"
+#include "meta/iterators.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 
 namespace {
-
-constexpr int kAuditPageSize = 1000;
 
 /// What a log's index reveals about the WAL sections that it no longer references.
 struct LogHistory {
@@ -58,21 +59,16 @@ class Audit {
 
  private:
   Task<Result<std::string>> Search(ObjectRoot root, ObjectStore& store) {
-    std::optional<std::string> after = "";
-    while (after) {
-      LS_CO_ASSIGN(ListPage page, co_await store.List(context_, "", *after, kAuditPageSize));
-      after = std::move(page.next);
-      for (const ObjectInfo& info : page.objects) {
-        const std::optional<std::uint64_t> reference = ReferenceOf(root, info.key);
-        if (!reference || IsCollectionProbeName(info.key)) continue;
-        // No release without owner markers wrote segments or packs.
-        if (LogOfSegment(info.key) || IsPackName(info.key)) continue;
-        if (std::binary_search(references_.begin(), references_.end(), *reference)) continue;
-        if (info.modified >= settled_before_) continue;
-        Task<Result<bool>> explain = root == ObjectRoot::kWal ? ExplainWalObject(store, info) : ExplainFile(info.key);
-        LS_CO_ASSIGN(const bool explained, co_await explain);
-        if (!explained) co_return std::string(ObjectRootName(root)) + "/" + info.key;
-      }
+    LS_CO_FOR_EACH(const ObjectInfo& info, IterateObjects(store, context_)) {
+      const std::optional<std::uint64_t> reference = ReferenceOf(root, info.key);
+      if (!reference || IsCollectionProbeName(info.key)) continue;
+      // No release without owner markers wrote segments or packs.
+      if (LogOfSegment(info.key) || IsPackName(info.key)) continue;
+      if (std::binary_search(references_.begin(), references_.end(), *reference)) continue;
+      if (info.modified >= settled_before_) continue;
+      Task<Result<bool>> explain = root == ObjectRoot::kWal ? ExplainWalObject(store, info) : ExplainFile(info.key);
+      LS_CO_ASSIGN(const bool explained, co_await explain);
+      if (!explained) co_return std::string(ObjectRootName(root)) + "/" + info.key;
     }
     co_return std::string();
   }
@@ -110,22 +106,13 @@ class Audit {
     LogHistory history;
     LS_CO_ASSIGN(const ReadAnswer fence, co_await meta_.Get(context_, Partition::OfLog(log), WriteFenceKey(log)));
     history.dropped = fence.has_value();
-    KeyRange range;
-    range.partition = Partition::OfLog(log);
-    range.from = FirstIndexKey(log);
-    range.to = LastIndexKey(log);
-    std::optional<std::string> cursor = "";
-    while (cursor) {
-      LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context_, range, *cursor, kAuditPageSize));
-      cursor = std::move(page.next);
-      for (const MetadataRecord& record : page.records) {
-        LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(record.key));
-        LS_CO_ASSIGN(const auto index, DecodeEntryIndex(record.value.span(), record.key));
-        const bool raw = index.file_type == FileType::kRaw;
-        history.released_bytes = key.cumulative_size - (raw ? index.entry_size_bytes : 0);
-        history.last_name = WalObjectName(WallTimeFromMillis(record.created_ms) + publish_time_, "~", true);
-        if (raw) co_return history;
-      }
+    LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta_, context_, IndexRangeOf(log))) {
+      LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(record.key));
+      LS_CO_ASSIGN(const auto index, DecodeEntryIndex(record.value.span(), record.key));
+      const bool raw = index.file_type == FileType::kRaw;
+      history.released_bytes = key.cumulative_size - (raw ? index.entry_size_bytes : 0);
+      history.last_name = WalObjectName(WallTimeFromMillis(record.created_ms) + publish_time_, "~", true);
+      if (raw) co_return history;
     }
     co_return history;
   }

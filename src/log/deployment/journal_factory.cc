@@ -11,6 +11,7 @@
 #include "meta/journal/journal_admin.h"
 #include "meta/journal/journal_metadata_store.h"
 #include "objstore/cloud/open_bucket.h"
+#include "objstore/iterator.h"
 #include "objstore/s3/s3_url.h"
 
 namespace lakestream {
@@ -124,18 +125,12 @@ std::optional<ObjectStoreMetrics> JournalRequests(const std::string& metadata_ur
 }
 
 Task<Result<JournalSpace>> MeasureJournal(Runtime& runtime, DeploymentOptions options) {
-  constexpr int kObjectsPerListing = 1000;
   LS_CO_ASSIGN(const std::unique_ptr<ObjectStore> backend, co_await OpenJournalBucket(runtime, options));
   RemoteObjectStore objects(runtime, *backend, RemoteStoreOptionsOf(options.s3));
   JournalSpace space;
-  std::optional<std::string> after = std::string();
-  while (after) {
-    LS_CO_ASSIGN(ListPage page, co_await objects.List(OpContext(), std::string(), *after, kObjectsPerListing));
-    for (const ObjectInfo& object : page.objects) {
-      ++space.objects;
-      space.bytes += static_cast<std::int64_t>(object.size);
-    }
-    after = std::move(page.next);
+  LS_CO_FOR_EACH(const ObjectInfo& object, IterateObjects(objects, OpContext())) {
+    ++space.objects;
+    space.bytes += static_cast<std::int64_t>(object.size);
   }
   co_return space;
 }

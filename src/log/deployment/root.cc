@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "meta/lmdb/no_sync_mark.h"
 #include "objstore/cloud/open_bucket.h"
+#include "objstore/iterator.h"
 #include "objstore/local/local_object_store.h"
 #include "objstore/memory/memory_object_store.h"
 #include "objstore/wrap/remote_object_store.h"
@@ -122,13 +123,8 @@ Task<OwnerMarker> Root::ReadMarker(OpContext context, std::string key) {
 Task<Result<std::vector<std::string>>> Root::ListMarkers(OpContext context) {
   const std::string prefix(kOwnerMarkerPrefix);
   std::vector<std::string> keys;
-  std::optional<std::string> after = "";
-  while (after) {
-    LS_CO_ASSIGN(ListPage page, co_await unguarded().List(context, prefix, *after, kMaxMarkersListed));
-    for (ObjectInfo& info : page.objects) {
-      if (info.key.find('/') == std::string::npos) keys.push_back(std::move(info.key));
-    }
-    after = std::move(page.next);
+  LS_CO_FOR_EACH(ObjectInfo& info, IterateObjects(unguarded(), context, prefix, "", kMaxMarkersListed)) {
+    if (info.key.find('/') == std::string::npos) keys.push_back(std::move(info.key));
   }
   co_return keys;
 }

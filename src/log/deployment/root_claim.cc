@@ -8,12 +8,12 @@
 #include "base/try.h"
 #include "log/deployment/root_witnesses.h"
 #include "log/deployment/sign_of_life.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 
 namespace {
 
-constexpr int kObjectsInspected = 1000;
 constexpr int kMaxClaimConflicts = 5;
 constexpr int kMaxRecordSwaps = 20;
 constexpr Duration kFirstClaimBackoff = std::chrono::milliseconds(40);
@@ -111,14 +111,13 @@ class Creation {
 Task<Status> CheckRootIsFree(Root& root, OpContext context, std::string own_key) {
   std::string marker;
   std::string object;
-  for (std::optional<std::string> after = ""; after && object.empty();) {
-    LS_CO_ASSIGN(ListPage page, co_await root.unguarded().List(context, "", *after, kObjectsInspected));
-    for (const ObjectInfo& info : page.objects) {
+  for (auto objects = IterateObjects(root.unguarded(), context); !objects.done() && object.empty();) {
+    LS_CO_ASSIGN(const std::vector<ObjectInfo> page, co_await objects.NextPage());
+    for (const ObjectInfo& info : page) {
       if (IsWitnessKey(info.key) || IsSignOfLife(info)) continue;
       std::string& first = IsOwnerMarkerKey(info.key) ? marker : object;
       if (first.empty() && info.key != own_key) first = info.key;
     }
-    after = std::move(page.next);
   }
   if (marker.find('/') != std::string::npos) {
     const Status outer = PreconditionFailed("the root contains another deployment's root; choose a separate location");

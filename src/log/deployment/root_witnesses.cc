@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "base/try.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 namespace {
 
-constexpr int kWitnessesPerPage = 1000;
 constexpr std::size_t kMaxWitnesses = 10'000;
 
 }  // namespace
@@ -23,13 +23,10 @@ Task<Status> RootWitnesses::Add(OpContext context, std::string name) {
 
 Task<Result<std::vector<std::string>>> RootWitnesses::List(OpContext context) {
   std::vector<std::string> names;
-  std::optional<std::string> after = "";
-  while (after && names.size() < kMaxWitnesses) {
-    LS_CO_ASSIGN(ListPage page, co_await root_.List(context, prefix_, *after, kWitnessesPerPage));
-    for (const ObjectInfo& info : page.objects) names.push_back(info.key.substr(prefix_.size()));
-    after = std::move(page.next);
+  LS_CO_FOR_EACH(const ObjectInfo& info, IterateObjects(root_, context, prefix_)) {
+    names.push_back(names.size() < kMaxWitnesses ? info.key.substr(prefix_.size()) : std::string());
+    if (names.size() > kMaxWitnesses) break;
   }
-  if (after) names.emplace_back();
   co_return names;
 }
 

@@ -2,7 +2,7 @@ lakestream_library(log_reader
   SOURCES background_tasks.cc cache_budget.cc compacted_file_cache.cc compacted_files.cc compacted_part.cc
     extent_cache.cc hidden_pages.cc log_index.cc log_reader.cc log_scan.cc log_watch.cc missing_object.cc part_source.cc raw_part.cc
     read_ahead.cc segment_reader.cc staged_object_store.cc time_seek.cc wal_directory_cache.cc wal_object_cache.cc
-  DEPS base format log_staging meta model objstore parquet runtime)
+  DEPS base format log_fields log_staging meta model objstore parquet runtime)
 
 lakestream_test(log_reader
   SOURCES compacted_cache_test.cc compacted_fixtures_test.cc compacted_read_test.cc compacted_rules_test.cc

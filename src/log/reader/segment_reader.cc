@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "format/log_records.h"
+#include "log/fields/log_fields.h"
 
 namespace lakestream {
 namespace {
@@ -99,12 +100,10 @@ Task<Result<SegmentReader::RecordPtr>> SegmentReader::Record(OpContext context, 
   const std::string key = CleaningKey(log);
   RecordPtr record = std::static_pointer_cast<const CleaningRecord>(Find(key, true, kCleaningRecordAge));
   if (!fresh && record != nullptr && record->end >= covered) co_return record;
-  std::vector<ReadRequest> requests;
-  requests.push_back(ReadRequest{Partition::OfLog(log), key, KeyComparison::kEqual});
-  requests.push_back(ReadRequest{Partition::OfLog(log), WriteFenceKey(log), KeyComparison::kEqual});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
-  const ReadAnswer& stored = answers[0];
-  if (!stored && answers[1]) co_return Fenced("the log has been deleted").With("log", log.value());
+  const LogQuery query(CleaningKey, WriteFenceKey);
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta_, std::move(context), log, query));
+  const ReadAnswer& stored = fields.stored(CleaningKey);
+  if (!stored && fields.fenced()) co_return Fenced("the log has been deleted").With("log", log.value());
   if (!stored) co_return Corrupt("the cleaning record is missing").With("object", key);
   LS_CO_ASSIGN(CleaningRecord decoded, DecodeCleaningRecord(stored->value.text(), key));
   if (decoded.end < covered) {
@@ -126,16 +125,16 @@ Task<Result<std::int64_t>> SegmentReader::PayloadBytes(OpContext context, LogId 
 }
 
 Task<Status> SegmentReader::PrefetchRecords(OpContext context, std::vector<ReadTarget> targets) {
-  std::vector<ReadRequest> requests;
+  std::vector<LogId> logs;
   for (const ReadTarget& target : targets) {
-    const std::string key = CleaningKey(target.log);
-    const RecordPtr known = std::static_pointer_cast<const CleaningRecord>(Find(key, true));
-    if (known != nullptr && known->end >= target.from) continue;
-    requests.push_back(ReadRequest{Partition::OfLog(target.log), key, KeyComparison::kEqual});
+    const RecordPtr known = std::static_pointer_cast<const CleaningRecord>(Find(CleaningKey(target.log), true));
+    if (known == nullptr || known->end < target.from) logs.push_back(target.log);
   }
-  if (requests.empty()) co_return OkStatus();
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
-  for (const ReadAnswer& stored : answers) {
+  LogQuery query(CleaningKey);
+  query.logs_per_call = logs.size();
+  LS_CO_ASSIGN(const std::vector<LogFields> found, co_await ReadLogFields(meta_, std::move(context), logs, query));
+  for (const LogFields& fields : found) {
+    const ReadAnswer& stored = fields.stored(CleaningKey);
     if (!stored) continue;
     Result<CleaningRecord> decoded = DecodeCleaningRecord(stored->value.text(), stored->key);
     if (!decoded.ok()) continue;

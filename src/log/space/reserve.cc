@@ -9,10 +9,11 @@
 
 #include "format/catalog_records.h"
 #include "format/collection_records.h"
-#include "format/entry_index.h"
-#include "format/index_key.h"
 #include "log/catalog/catalog_changes.h"
 #include "log/compactor/compactor.h"
+#include "log/fields/log_fields.h"
+#include "log/key_ranges.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 namespace {
@@ -43,40 +44,34 @@ bool HasCompactPolicy(const MetadataRecord& record) {
          });
 }
 
-Task<bool> AnyCompactedTopic(MetadataStore& meta, OpContext context) {
-  const KeyBounds keys = StreamConfigKeys(kTopicNamespace);
-  const KeyRange range{std::nullopt, keys.first, keys.end};
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    Result<ScanPage> page = co_await meta.Scan(context, range, *cursor, 2000);
-    if (!page.ok()) break;
-    if (std::ranges::any_of(page->records, HasCompactPolicy)) co_return true;
-    cursor = std::move(page->next);
+Task<Status> NoteCompactedTopics(MetadataStore& meta, OpContext context, Backlog& backlog) {
+  const KeyRange range = InAllShards(StreamConfigKeys(kTopicNamespace));
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta, context, range, 2000)) {
+    backlog.compacts_by_key = HasCompactPolicy(record);
+    if (backlog.compacts_by_key) break;
   }
-  co_return false;
+  co_return OkStatus();
+}
+
+Task<Status> CountRawRecords(MetadataStore& meta, OpContext context, Backlog& backlog) {
+  std::optional<LogId> last_log;
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta, context, InAllShards(MarkedIndexKeys()), 2000)) {
+    const Result<StoredIndex> stored = StoredIndex::Decode(record);
+    if (!stored.ok() || stored->index.file_type != FileType::kRaw) continue;
+    backlog.bytes += std::min(stored->index.entry_size_bytes, kMaxBacklog.bytes);
+    ++backlog.index_records;
+    if (last_log != stored->key.log) ++backlog.logs;
+    last_log = stored->key.log;
+  }
+  co_return OkStatus();
 }
 
 }  // namespace
 
 Task<Backlog> MeasureBacklog(MetadataStore& meta, OpContext context) {
-  const KeyBounds keys = MarkedIndexKeys();
-  const KeyRange range{std::nullopt, keys.first, keys.end};
   Backlog backlog;
-  backlog.compacts_by_key = co_await AnyCompactedTopic(meta, context);
-  std::optional<LogId> last_log;
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    Result<ScanPage> page = co_await meta.Scan(context, range, *cursor, 2000);
-    if (!page.ok()) break;
-    for (const MetadataRecord& record : page->records) {
-      const Result<IndexKey> key = IndexKey::Decode(record.key);
-      const Result<EntryIndexValue> index = DecodeEntryIndex(record.value.span(), record.key);
-      if (!key.ok() || !index.ok() || index->file_type != FileType::kRaw) continue;
-      backlog.bytes += std::min(index->entry_size_bytes, kMaxBacklog.bytes);
-      ++backlog.index_records;
-      if (last_log != key->log) ++backlog.logs;
-      last_log = key->log;
-    }
-    cursor = std::move(page->next);
-  }
+  (void)co_await NoteCompactedTopics(meta, context, backlog);
+  (void)co_await CountRawRecords(meta, context, backlog);
   co_return backlog;
 }
 

@@ -10,6 +10,7 @@
 #include "log/gc/object_names.h"
 #include "log/gc/segment_references.h"
 #include "log/holds/pin_checker.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 namespace {
@@ -81,11 +82,10 @@ class UsageScan {
   }
 
   Task<Status> AddRoot(ObjectRoot root, ObjectStore& store) {
-    for (std::optional<std::string> after = ""; after;) {
-      LS_CO_ASSIGN(ListPage page, co_await store.List(context_, "", *after, 10'000));
-      LS_CO_ASSIGN(const std::vector<std::uint64_t> segments,
-                   co_await FindReferencedSegments(meta_, context_, page.objects));
-      for (const ObjectInfo& object : page.objects) {
+    for (auto objects = IterateObjects(store, context_, "", "", 10'000); !objects.done();) {
+      LS_CO_ASSIGN(const std::vector<ObjectInfo> page, co_await objects.NextPage());
+      LS_CO_ASSIGN(const std::vector<std::uint64_t> segments, co_await FindReferencedSegments(meta_, context_, page));
+      for (const ObjectInfo& object : page) {
         const std::optional<std::uint64_t> reference = ReferenceOf(root, object.key);
         if (!reference) {
           AddToShare(usage_.foreign, object);
@@ -98,7 +98,6 @@ class UsageScan {
           LS_CO_TRY(co_await AddUnreferenced(root, object));
         }
       }
-      after = std::move(page.next);
     }
     co_return OkStatus();
   }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "objstore/iterator.h"
 #include "runtime/backoff.h"
 
 namespace lakestream {
@@ -19,7 +20,6 @@ constexpr std::string_view kDrainClaim = "drain\n";
 constexpr std::string_view kIfDeadClaim = "if-dead\n";
 constexpr Duration kOfferTimeout = std::chrono::seconds(30);
 constexpr Backoff kOfferBackoff = {std::chrono::milliseconds(50), std::chrono::seconds(2)};
-constexpr int kEntriesPerListing = 1000;
 /// A history begins at the time in nanoseconds, which grows far faster than any journal's numbers.
 constexpr std::int64_t kNumbersPerMilli = 1'000'000;
 
@@ -167,16 +167,14 @@ Task<Result<bool>> Journal::Exists(OpContext context, std::int64_t number) {
 
 Task<Result<std::vector<ListedEntry>>> Journal::List(OpContext context, std::int64_t after, std::int64_t through) {
   std::vector<ListedEntry> entries;
-  std::optional<std::string> from = std::string();
-  if (after >= 0) from = EntryKey(after);
-  while (from && (entries.empty() || entries.back().number < through)) {
-    LS_CO_ASSIGN(ListPage page, co_await remote_.List(context, std::string(kEntryPrefix), *from, kEntriesPerListing));
-    for (const ObjectInfo& object : page.objects) {
+  auto objects = IterateObjects(remote_, context, std::string(kEntryPrefix), after >= 0 ? EntryKey(after) : "");
+  while (!objects.done() && (entries.empty() || entries.back().number < through)) {
+    LS_CO_ASSIGN(const std::vector<ObjectInfo> page, co_await objects.NextPage());
+    for (const ObjectInfo& object : page) {
       ListedEntry entry{0, object.size};
       std::from_chars(object.key.data() + kEntryPrefix.size(), object.key.data() + object.key.size(), entry.number);
       if (object.key == EntryKey(entry.number)) entries.push_back(entry);
     }
-    from = std::move(page.next);
   }
   co_return entries;
 }

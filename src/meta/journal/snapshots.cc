@@ -11,6 +11,7 @@
 #include "codec/byte_reader.h"
 #include "codec/byte_writer.h"
 #include "codec/compression/compression.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 namespace {
@@ -111,16 +112,9 @@ Task<Result<std::vector<JournalSnapshot>>> ListSnapshots(Journal& journal, OpCon
 }
 
 Task<Result<std::vector<JournalSnapshot>>> ListSnapshotsOfAllHistories(Journal& journal, OpContext context) {
-  constexpr int kPageSize = 1000;
   std::vector<JournalSnapshot> snapshots;
-  std::optional<std::string> from = std::string();
-  while (from) {
-    LS_CO_ASSIGN(ListPage page,
-                 co_await journal.objects().List(context, std::string(kSnapshotPrefix), *from, kPageSize));
-    for (const ObjectInfo& object : page.objects) {
-      if (std::optional<JournalSnapshot> snapshot = ParseSnapshot(object)) snapshots.push_back(*std::move(snapshot));
-    }
-    from = std::move(page.next);
+  LS_CO_FOR_EACH(const ObjectInfo& object, IterateObjects(journal.objects(), context, std::string(kSnapshotPrefix))) {
+    if (std::optional<JournalSnapshot> snapshot = ParseSnapshot(object)) snapshots.push_back(*std::move(snapshot));
   }
   co_return snapshots;
 }

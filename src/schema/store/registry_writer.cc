@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "meta/iterators.h"
 #include "meta/record_update.h"
 #include "runtime/backoff.h"
 
@@ -103,20 +104,13 @@ Task<Status> ResolveHead(Runtime& runtime, MetadataStore& metadata, OpContext op
 }
 
 /// Adds the parts that interrupted changes left behind. Parts of later revisions may yet be used.
-Task<void> FindOrphans(MetadataStore& metadata, OpContext op, CommitPlan& plan) {
-  KeyRange range;
-  range.from = PartKey(PartName(0, 0));
-  range.to = PartKey(PartName(plan.head.revision + 1, 0));
-  std::optional<std::string> cursor = std::string();
-  while (cursor) {
-    const Result<KeyPage> page = co_await metadata.List(op, range, *cursor, 1000);
-    if (!page.ok()) break;
-    for (const std::string& key : page->keys) {
-      std::string name = key.substr(kRegistryPartPrefix.size());
-      if (!plan.live.contains(name)) plan.replaced.insert(std::move(name));
-    }
-    cursor = page->next;
+Task<Status> FindOrphans(MetadataStore& metadata, OpContext op, CommitPlan& plan) {
+  const KeyRange range{std::nullopt, PartKey(PartName(0, 0)), PartKey(PartName(plan.head.revision + 1, 0))};
+  LS_CO_FOR_EACH(const std::string& key, IterateKeys(metadata, op, range)) {
+    std::string name = key.substr(kRegistryPartPrefix.size());
+    if (!plan.live.contains(name)) plan.replaced.insert(std::move(name));
   }
+  co_return OkStatus();
 }
 
 }  // namespace
@@ -145,7 +139,7 @@ Task<Status> CommitChange(Runtime& runtime, MetadataStore& metadata, OpContext o
     plan.replaced.clear();
     for (const auto& part : plan.parts) plan.replaced.insert(part.first);
   } else if (!plan.live.empty()) {
-    co_await FindOrphans(metadata, op, plan);
+    (void)co_await FindOrphans(metadata, op, plan);
   }
   for (const std::string& name : plan.replaced) {
     const std::string key = PartKey(name);

@@ -7,16 +7,17 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "format/catalog_records.h"
-#include "format/entry_index.h"
-#include "format/index_key.h"
 #include "format/log_records.h"
 #include "format/pack.h"
+#include "log/fields/log_fields.h"
+#include "log/key_ranges.h"
 #include "log/writer/wal_name.h"
+#include "meta/iterators.h"
+#include "objstore/iterator.h"
 
 namespace lakestream {
 namespace {
 
-constexpr int kSalvagePage = 1000;
 /// Both forms of a name begin with yyyy/MM/dd/HH.
 constexpr std::size_t kHourInName = 13;
 /// For the age of a pack's first member, and for the stores' clocks.
@@ -43,17 +44,14 @@ Task<Result<WindowObjects>> ListObjectsOfWindow(ObjectStore& wal, OpContext cont
   const std::string first = WalObjectName(WallTimeFromMillis(window.from_ms), "", false);
   const std::string last = WalObjectName(WallTimeFromMillis(window.until_ms), "", false);
   WindowObjects objects;
-  for (std::optional<std::string> cursor = std::max(after, first.substr(0, kHourInName)); cursor;) {
-    LS_CO_ASSIGN(ListPage page, co_await wal.List(context, "", *cursor, kSalvagePage));
-    for (const ObjectInfo& object : page.objects) {
-      if (object.key.compare(0, kHourInName, last, 0, kHourInName) > 0) co_return objects;
-      if (!IsWalObjectName(object.key) && !IsPackName(object.key)) continue;
-      const std::string second = SecondOfName(object.key);
-      if (second < SecondOfName(first) || second > SecondOfName(last)) continue;
-      objects[object.key] =
-          IsPackName(object.key) ? TimeOfWalName(object.key).value_or(object.modified) : object.modified;
-    }
-    cursor = std::move(page.next);
+  LS_CO_FOR_EACH(const ObjectInfo& object,
+                 IterateObjects(wal, context, "", std::max(after, first.substr(0, kHourInName)))) {
+    if (object.key.compare(0, kHourInName, last, 0, kHourInName) > 0) co_return objects;
+    if (!IsWalObjectName(object.key) && !IsPackName(object.key)) continue;
+    const std::string second = SecondOfName(object.key);
+    if (second < SecondOfName(first) || second > SecondOfName(last)) continue;
+    objects[object.key] =
+        IsPackName(object.key) ? TimeOfWalName(object.key).value_or(object.modified) : object.modified;
   }
   co_return objects;
 }
@@ -74,24 +72,17 @@ bool KeptEntries::TakeRepacked(const Buffer& payload, WallTime written) {
 Task<Result<KeptEntries*>> KeptEntriesLoader::Of(OpContext context, LogId log) {
   if (const auto known = logs_.find(log); known != logs_.end()) co_return &known->second;
   KeptEntries kept;
-  const Partition partition = Partition::OfLog(log);
-  LS_CO_ASSIGN(const ReadAnswer fence, co_await meta_.Get(context, partition, WriteFenceKey(log)));
+  LS_CO_ASSIGN(const ReadAnswer fence, co_await meta_.Get(context, Partition::OfLog(log), WriteFenceKey(log)));
   kept.deleted_ = fence.has_value();
   Offset repacked_end(0);
-  const KeyRange range{partition, FirstIndexKey(log), LastIndexKey(log)};
-  for (std::optional<std::string> cursor = ""; cursor;) {
-    LS_CO_ASSIGN(ScanPage page, co_await meta_.Scan(context, range, *cursor, kSalvagePage));
-    for (const MetadataRecord& record : page.records) {
-      const Result<IndexKey> key = IndexKey::Decode(record.key);
-      const Result<EntryIndexValue> index = DecodeEntryIndex(record.value.span(), record.key);
-      if (!key.ok() || !index.ok()) continue;
-      if (index->file_type != FileType::kRaw) {
-        if (record.created_ms >= window_.from_ms) repacked_end = key->end;
-      } else if (objects_.contains(ObjectOfLocation(index->location))) {
-        kept.locations_.insert(HashOfText(index->location));
-      }
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta_, context, IndexRangeOf(log))) {
+    const Result<StoredIndex> stored = StoredIndex::Decode(record);
+    if (!stored.ok()) continue;
+    if (stored->index.file_type != FileType::kRaw) {
+      if (record.created_ms >= window_.from_ms) repacked_end = stored->key.end;
+    } else if (objects_.contains(ObjectOfLocation(stored->index.location))) {
+      kept.locations_.insert(HashOfText(stored->index.location));
     }
-    cursor = std::move(page.next);
   }
   if (repacked_end > Offset(0) && !kept.deleted_) {
     const Status loaded = co_await LoadRepacked(context, log, repacked_end, kept);

@@ -8,6 +8,7 @@
 #include "format/ledger.h"
 #include "format/restore_points.h"
 #include "kafka/records/stamp.h"
+#include "log/fields/log_fields.h"
 #include "log/reader/hidden_pages.h"
 
 namespace lakestream {
@@ -30,10 +31,9 @@ Task<Result<bool>> IsUncommitted(HiddenPages& pages, OpContext context, LogId lo
 
 Task<Status> TakeUncommitted(MetadataStore& meta, LogReader& reader, OpContext context, LogId log, RestorePoint point,
                              const TakeEntry& take) {
-  const std::string key = LedgerKey(log);
-  LS_CO_ASSIGN(const ReadAnswer stored, co_await meta.Get(context, Partition::OfLog(log), key));
-  if (!stored) co_return OkStatus();
-  LS_CO_ASSIGN(const Ledger ledger, DecodeLedger(stored->value.span(), key));
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta, context, log, LogQuery(LedgerKey)));
+  if (!fields.stored(LedgerKey)) co_return OkStatus();
+  LS_CO_ASSIGN(const Ledger ledger, fields.ledger());
   LS_CO_ASSIGN(const LogExtent extent, co_await reader.Extent(context, log));
   HiddenPages pages(meta);
   std::vector<ReadTarget> targets(1);
@@ -59,22 +59,16 @@ Task<Status> TakeUncommitted(MetadataStore& meta, LogReader& reader, OpContext c
 
 Task<Status> ForEachUncommittedEntry(MetadataStore& meta, LogReader& reader, OpContext context, std::vector<LogId> logs,
                                      std::size_t restores, TakeEntry take) {
-  for (std::size_t first = 0; first < logs.size(); first += kRestorePointsPerRead) {
-    std::vector<ReadRequest> requests;
-    for (std::size_t i = first; i < std::min(logs.size(), first + kRestorePointsPerRead); ++i) {
-      requests.push_back(ReadRequest{Partition::OfLog(logs[i]), RestorePointsKey(logs[i]), KeyComparison::kEqual});
-    }
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> found, co_await meta.Read(context, std::move(requests)));
-    for (std::size_t i = 0; i < found.size(); ++i) {
-      const ReadAnswer& stored = found[i];
-      if (!stored) continue;
-      LS_CO_ASSIGN(const RestorePoints points, DecodeRestorePoints(stored->value.text(), stored->key));
-      Offset taken(0);
-      for (RestorePoint point : points | std::views::drop(points.size() - std::min(points.size(), restores))) {
-        point.stable = std::max(point.stable, std::exchange(taken, point.end));
-        if (point.stable < point.end)
-          LS_CO_TRY(co_await TakeUncommitted(meta, reader, context, logs[first + i], point, take));
-      }
+  LogQuery query(RestorePointsKey);
+  query.logs_per_call = kRestorePointsPerRead;
+  LS_CO_ASSIGN(const std::vector<LogFields> found, co_await ReadLogFields(meta, context, std::move(logs), query));
+  for (const LogFields& fields : found) {
+    LS_CO_ASSIGN(const RestorePoints points, fields.restore_points());
+    Offset taken(0);
+    for (RestorePoint point : points | std::views::drop(points.size() - std::min(points.size(), restores))) {
+      point.stable = std::max(point.stable, std::exchange(taken, point.end));
+      if (point.stable < point.end)
+        LS_CO_TRY(co_await TakeUncommitted(meta, reader, context, fields.log(), point, take));
     }
   }
   co_return OkStatus();
