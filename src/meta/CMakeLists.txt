@@ -5,7 +5,7 @@ lakestream_library(meta
   PRIVATE_DEPS codec fmt::fmt)
 
 lakestream_test(meta
-  SOURCES follow_changes_test.cc meta_rules_test.cc record_ranges_test.cc record_update_test.cc
+  SOURCES follow_changes_test.cc iterators_test.cc meta_rules_test.cc record_ranges_test.cc record_update_test.cc
   DEPS fmt::fmt meta meta_memory runtime_sim)
 
 add_subdirectory(memory)

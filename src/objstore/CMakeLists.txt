@@ -2,6 +2,10 @@ lakestream_library(objstore
   SOURCES forwarding.cc get_tail.cc iterator.cc object_key.cc throttle.cc
   DEPS base codec runtime)
 
+lakestream_test(objstore_iterator
+  SOURCES iterator_test.cc
+  DEPS objstore objstore_memory runtime_sim)
+
 add_subdirectory(local)
 add_subdirectory(memory)
 add_subdirectory(wrap)
