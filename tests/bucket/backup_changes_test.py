@@ -99,6 +99,43 @@ class ChangesOfAFolder(ChangesTestCase):
         self.assertEqual([self.on(lake, "read", topic) for topic in ("t", "t.salvaged")], ["base\n", "first\n"])
 
 
+class DamagedBackups(ChangesTestCase):
+    def path(self, name, place=0):
+        """Of a file of the newest backup."""
+        folder = self.files("metadata.mdb")[-1].rpartition("/")[0]
+        return f"/{self.server.bucket}/{[key for key in self.files(name) if key.startswith(folder)][place]}"
+
+    def remove(self, name, place=0):
+        self.server.request("DELETE", self.path(name, place))
+
+    def truncate(self, name):
+        path = self.path(name)
+        self.server.request("PUT", path, body=self.server.request("GET", path).body[:-30])
+
+    def test_a_backup_with_a_missing_or_overwritten_file_is_replaced(self):
+        damages = [
+            (self.remove, "changes-"),
+            (self.remove, "changes-", -1),
+            (self.remove, "backup.json"),
+            (self.truncate, "changes-"),
+            (self.truncate, "metadata.mdb"),
+        ]
+        for damage, *file in damages:
+            with self.subTest(damage=damage.__name__, file=file):
+                self.change(b"a")
+                self.change(b"b")
+                damaged = self.path("metadata.mdb")
+                damage(*file)
+                self.await_backup(self.running)
+                self.assertGreater(self.path("metadata.mdb"), damaged)
+        self.end_backups(self.running)
+        self.running.kill()
+        self.proxy.reset()
+        lake = self.lake(self.metadata("restored"), name="restored")
+        self.assertEqual(self.restore(lake)["lost_entries"], 0)
+        self.assertEqual(self.on(lake, "read", "t").split(), ["base", *"ab" * len(damages)])
+
+
 class ChangesOfPostgres(ChangesOfAFolder):
     @classmethod
     def setUpClass(cls):

@@ -166,6 +166,11 @@ Task<Status> NoteUpToDate(Runtime& runtime, Deployment& deployment, OpContext co
 /// Brings the newest backup up to date without a new copy. Returns false if that is not possible, or a copy is due.
 Task<Result<bool>> UpdateNewest(Runtime& runtime, Deployment& deployment, OpContext context, BackupFolder& folder,
                                 StoredBackup newest, std::uint32_t holds) {
+  if (newest.damaged) {
+    LogMessage(LogLevel::kWarning, "the newest automatic backup is replaced by a new copy",
+               Corrupt("one of its files is missing or was overwritten").With("backup", newest.Name()));
+    co_return false;
+  }
   const std::int64_t now_ms = ToMillis(runtime.clock.Wall());
   const bool old = now_ms - newest.id > ToMillis(kMaxChangedBackupAge);
   if (old && newest.changes > 0) co_return false;

@@ -39,10 +39,17 @@ std::optional<StoredBackup> BackupOfKey(const std::string& key) {
 void AddFile(StoredBackup& backup, const ObjectInfo& object) {
   backup.keys.push_back(object.key);
   const std::string_view file = std::string_view(object.key).substr(object.key.find('/') + 1);
+  if (file.starts_with(kSummaryPrefix)) {
+    const std::string last = backup.SummaryKey(backup.changes);
+    if (object.key > last || (object.key == last && object.modified < backup.modified)) backup.damaged = true;
+    return;
+  }
+  backup.modified = std::max(backup.modified, object.modified);
   if (file == kBackupMetadataFile) {
     backup.complete = backup.keys.front().ends_with(kBackupManifestFile);
     backup.bytes = static_cast<std::int64_t>(object.size);
   } else if (file.starts_with(kChangesPrefix)) {
+    if (object.key != backup.ChangesKey(backup.changes + 1)) backup.damaged = true;
     std::from_chars(file.data() + kChangesPrefix.size(), file.data() + file.size(), backup.changes);
     backup.changed_bytes += static_cast<std::int64_t>(object.size);
   }

@@ -22,6 +22,9 @@ struct StoredBackup {
   std::int64_t changes = 0;  ///< the greatest number among its files of changes, which count from 1
   std::int64_t bytes = 0;    ///< of its copy of the metadata
   std::int64_t changed_bytes = 0;
+  WallTime modified = {};  ///< the latest of the files that a restore reads
+  /// A file of changes is missing, or a file was written again after the summary that describes it.
+  bool damaged = false;
 
   std::string Name() const;
   std::string ChangesKey(std::int64_t number) const;
