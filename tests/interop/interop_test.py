@@ -151,6 +151,33 @@ class Interop(ClusterTestCase):
         self.ok("adopt", "--maintenance", "off")
         self.assertIn("--maintenance on", self.refused(1, "stream", "drop", "orders"))
 
+    def test_maintenance_is_refused_while_ursa_has_stored_tasks(self):
+        self.ursa_deployment(separate_catalog=True)
+        self.use_ursa()
+        address = self.index.addresses[0]
+        for queue, log in zip(("/compact-stream-tasks", "/compact-stream-tasks-dlq"), self.logs, strict=True):
+            for name in ("00000000-0000-4000-8000-000000000000", "ffffffff-ffff-4fff-bfff-ffffffffffff"):
+                task = {"address": address, "partition": str(log), "key": f"{queue}/{name}/{log}-0-2"}
+                self.java("put", **task, value="{}")
+                self.java("put", address=address, key=f"{queue}/{name}", value="")
+                before = self.state()
+                refusal = self.refused(1, "adopt", "--maintenance", "on")
+                self.assertIn(f"until it has finished them task={task['key']}", refusal)
+                self.assertEqual(self.state(), before)
+                self.java("delete", **task)
+        self.assertNotIn(b"do not start", self.command("adopt", "--maintenance", "off").stderr)
+        self.ok("adopt", "--maintenance", "on")
+        self.ok("compact", "--now")
+
+        # An earlier release took over in spite of a task, which Ursa must no longer finish.
+        self.java("put", **task, value="{}")
+        self.ok("adopt", "--maintenance", "on")
+        off = self.command("adopt", "--maintenance", "off", "--quiet")
+        self.assertEqual(off.returncode, 0)
+        self.assertIn(b"do not start Ursa's compaction service again", off.stderr)
+        self.assertIn("delete their keys and do not start it", self.refused(1, "adopt", "--maintenance", "on"))
+        self.expect_same(self.values[0])
+
     def test_a_raw_stream_of_ours_stays_readable_when_ursa_compacts_it(self):
         self.ursa_deployment(separate_catalog=False)
         self.use_ursa()

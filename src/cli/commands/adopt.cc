@@ -4,6 +4,7 @@
 #include "base/try.h"
 #include "cli/command.h"
 #include "cli/environment.h"
+#include "cli/json_log.h"
 #include "format/json.h"
 #include "log/deployment/adoption.h"
 #include "runtime/wait.h"
@@ -35,6 +36,11 @@ Status Adopt(Environment& environment, const AdoptOptions& options) {
   if (report.maintenance_changed && !environment.quiet()) {
     PrintNote("restart running Lakestream processes to apply the change");
   }
+  if (report.maintenance_changed && !record.maintenance) {
+    PrintDiagnostic(
+        LogLevel::kWarning,
+        "warning: do not start Ursa's compaction service again; it can lose records that Lakestream has repacked");
+  }
   return OkStatus();
 }
 
@@ -52,7 +58,7 @@ void DefineAdopt(Command& root) {
       "  lakestream adopt --deployment ursa.toml --maintenance on\n");
   AdoptOptions& options = command.Runs(RunAdopt);
   command.Choice("--maintenance", &options.maintenance, Choices<bool>{{"on", true}, {"off", false}},
-                 "Allow compaction, trimming and deletion; stop Ursa's compaction service first");
+                 "Allow compaction, trimming and deletion; stop Ursa's compaction service for good first");
   command.Flag("--json", &options.json, "Print one JSON object");
   command.CommonFlags();
 }

@@ -17,6 +17,7 @@
 #include "log/fsck/object_check.h"
 #include "log/key_ranges.h"
 #include "meta/first_keys.h"
+#include "meta/iterators.h"
 
 namespace lakestream {
 namespace {
@@ -147,6 +148,24 @@ class StoreComparison {
   Evidence files_;
 };
 
+/// Ursa installs a stored task without checking its range again, which deletes index records that Lakestream has
+/// repacked since. A task is deleted only after step C4, so this also finds an interrupted installation.
+Task<Status> CheckUrsaHasNoTasks(MetadataStore& meta, OpContext context, std::string queue) {
+  // A task is {queue}{UUID}/{log}-{start}-{end}. The key {queue}{UUID} alone is harmless, and can outlast its tasks.
+  const KeyRange tasks{std::nullopt, queue + "0/", queue + "g/"};
+  LS_CO_FOR_EACH(const std::string& key, IterateKeys(meta, context, tasks)) {
+    if (key.find('/', queue.size()) == std::string::npos) continue;
+    const KeyRange records = InAllShards(CompactionRecordKeys());
+    LS_CO_ASSIGN(const std::vector<std::string> repacked, co_await FirstKeys(meta, context, records, 1));
+    const std::string remedy =
+        repacked.empty() ? "run it with internalCompactionTaskPublisherEnabled=false and replayDLQTasksEnabled=true "
+                           "until it has finished them"
+                         : "delete their keys and do not start it, because Lakestream has already repacked logs";
+    co_return PreconditionFailed("Ursa's compaction service has unfinished tasks; " + remedy).With("task", key);
+  }
+  co_return OkStatus();
+}
+
 class Adoption {
  public:
   Adoption(Runtime& runtime, OpContext context, DeploymentStores& stores)
@@ -163,6 +182,10 @@ class Adoption {
     if (stores_.foreign()) LS_CO_TRY(co_await CheckRootsAreUnowned());
     if (stores_.foreign() || enable) LS_CO_TRY(co_await CheckStoresMatch(stores_, context_));
     if (enable) LS_CO_TRY(co_await CheckUrsaCompactorStopped(meta_, context_));
+    if (enable && !stores_.record().maintenance) {
+      LS_CO_TRY(co_await CheckUrsaHasNoTasks(meta_, context_, "/compact-stream-tasks/"));
+      LS_CO_TRY(co_await CheckUrsaHasNoTasks(meta_, context_, "/compact-stream-tasks-dlq/"));
+    }
     const Status changed = co_await Change(maintenance);
     if (!changed.ok()) co_return report_.newly_adopted ? HalfDone(changed) : changed;
     co_return report_;

@@ -20,7 +20,8 @@ struct AdoptionReport {
 
 /// Makes the deployment writable, with maintenance off, and then sets maintenance if `maintenance` is given. Can be
 /// repeated after a failure and run concurrently. Errors: not_found, precondition_failed (the stores do not match, or
-/// Ursa's compaction service is running), invalid_argument (Lakestream created the deployment), indeterminate.
+/// Ursa's compaction service has unfinished tasks), permission_denied (it is running), invalid_argument (Lakestream
+/// created the deployment), indeterminate.
 Task<Result<AdoptionReport>> AdoptDeployment(Runtime& runtime, OpContext context, DeploymentOptions options,
                                              std::optional<bool> maintenance);
 

@@ -302,7 +302,7 @@ class Doctor {
   Task<void> CheckMaintenanceCanRun() {
     if (!stores_->record().maintenance) {
       co_return deployment_.Add("maintenance", Health::kWarning, "turned off, so Lakestream reclaims no space",
-                                "leave it to Ursa, or run \"lakestream adopt --maintenance on\"");
+                                "unless Ursa still does it, run \"lakestream adopt --maintenance on\"");
     }
     const Result<std::vector<CollectionHold>> holds = co_await ListHolds(stores_->metadata(), Context());
     if (!holds.ok()) co_return deployment_.Fail("maintenance", holds.status(), "run \"lakestream fsck\"");

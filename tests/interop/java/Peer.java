@@ -107,7 +107,7 @@ public final class Peer {
             }
             case "put" -> client(command.get("address").asText()).create(command.path("partition").textValue(), key,
                 Engine.utf8(command.get("value").asText()), command.path("ephemeral").asBoolean());
-            case "delete" -> client(command.get("address").asText()).delete(null, key);
+            case "delete" -> client(command.get("address").asText()).delete(command.path("partition").textValue(), key);
             case "versions" -> {
                 return client(command.get("address").asText()).versions();
             }
