@@ -38,6 +38,11 @@ foreach(part ReleaseF9424c6a ReleaseF9424c6aInBucket ReleaseF9424c6aOnPostgres)
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/staging_release_test.py ${part})
   set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
 endforeach()
+foreach(part Release6a0309e2 Release6a0309e2OnLmdb Release6a0309e2OnPostgres)
+  add_test(NAME compatibility.${part}
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/queue_release_test.py ${part})
+  set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
+endforeach()
 foreach(part Upgrade UpgradeOnPostgres)
   add_test(NAME compatibility.${part}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py ${part})

@@ -114,7 +114,7 @@ def fill(deployment, folder, backups_through=None):
 
 def record_postgres(folder, scratch):
     with Minio() as minio, S3Proxy(minio.endpoint) as proxy, Postgres() as server:
-        deployment = state.Deployment(state.postgres_config(scratch, server.url), scratch, minio)
+        deployment = state.Deployment(state.config_with_bucket(scratch, server.url), scratch, minio)
         deployment.env["AWS_ENDPOINT_URL"] = proxy.endpoint
         del deployment.env["LAKESTREAM_BACKUP_ENABLE"]
         expected = fill(deployment, folder, proxy)

@@ -8,7 +8,7 @@ import unittest
 import feature_state
 import staging_state as state
 from gateway_state import coordinated
-from testlib import archive, launcher
+from testlib import archive
 from testlib.common import wait_until
 from testlib.kafka import producing, transacting
 from testlib.servers.postgres_server import Postgres
@@ -24,7 +24,7 @@ LATER_ROWS = {
 }
 
 
-class StagingRecordingTestCase(launcher.GatewayTest):
+class StagingRecordingTestCase(state.RecordingTestCase):
     def unpack(self, store):
         archive.unpack(RECORDING / f"{store}.tar.xz", self.tmp)
         self.expected = EXPECTED[store]
@@ -34,14 +34,6 @@ class StagingRecordingTestCase(launcher.GatewayTest):
         minio = self.enterContext(Minio())
         state.upload(self.tmp, minio)
         return minio
-
-    def expect_records(self, deployment, expected):
-        """Later releases may print further fields."""
-        for topic, records in deployment.records().items():
-            self.assertEqual(len(records), len(expected[topic]), topic)
-            for found, recorded in zip(records, expected[topic], strict=True):
-                self.assertEqual({name: found.get(name) for name in recorded}, recorded)
-        self.assertEqual(json.loads(deployment.run("fsck", "--deep", "--json"))["damage"], 0)
 
     def expect_tables_continue(self, deployment, gateway, client):
         for name, (value, columns) in LATER_ROWS.items():
@@ -93,7 +85,7 @@ class ReleaseF9424c6aOnPostgres(StagingRecordingTestCase):
         super().setUp()
         minio = self.unpack_into_bucket("postgres")
         self.server = self.enterContext(Postgres())
-        self.deployment = state.Deployment(state.postgres_config(self.tmp, self.server.url), self.tmp, minio)
+        self.deployment = state.Deployment(state.config_with_bucket(self.tmp, self.server.url), self.tmp, minio)
 
     def test_the_database(self):
         self.server.sql("set role lake", f"\\i {self.tmp / 'dump.sql'}")

@@ -12,7 +12,6 @@ from testlib.common import wait_until
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import NoSuchTableError
 
-TOPICS = ("events", "direct", "widened", "union", "regions")
 BUCKET_URL = "s3://lakestream/prod"
 OBJECT_HEADERS = "object-headers.json"
 # The registry's prefix with the schema ID, and an Avro value. The second schema makes `item` a union.
@@ -23,6 +22,8 @@ REFUND_IN_UNION = b"\0\0\0\0\2" + b"\x02\x08late"
 
 class Deployment:
     """`name` is what --deployment takes. `server` has the bucket, if there is one."""
+
+    topics = ("events", "direct", "widened", "union", "regions")
 
     def __init__(self, name, scratch, server=None):
         self.name, self.server = name, server
@@ -49,12 +50,15 @@ class Deployment:
             lines = map(json.loads, self.run("read", topic, "--format", "json").splitlines())
             return sorted(lines, key=lambda record: (record["partition"], record["offset"]))
 
-        return {topic: of(topic) for topic in TOPICS}
+        return {topic: of(topic) for topic in self.topics}
+
+    def catalog(self, gateway):
+        options = tables.s3_properties(self.server) | {"s3.endpoint": self.server.endpoint} if self.server else {}
+        return RestCatalog("gateway", uri=gateway.http_url + "/iceberg", **options)
 
     def table(self, gateway, name, count, folder):
         """Its columns, partitions and rows, once it has `count` rows. A local table must have moved to `folder`."""
-        options = tables.s3_properties(self.server) | {"s3.endpoint": self.server.endpoint} if self.server else {}
-        catalog = RestCatalog("gateway", uri=gateway.http_url + "/iceberg", **options)
+        catalog = self.catalog(gateway)
 
         def load():
             try:
@@ -75,7 +79,17 @@ class Deployment:
         return feature_state.plain(view)
 
 
-def postgres_config(folder, url):
+class RecordingTestCase(launcher.GatewayTest):
+    def expect_records(self, deployment, expected):
+        """Later releases may print further fields."""
+        for topic, records in deployment.records().items():
+            self.assertEqual(len(records), len(expected[topic]), topic)
+            for found, recorded in zip(records, expected[topic], strict=True):
+                self.assertEqual({name: found.get(name) for name in recorded}, recorded)
+        self.assertEqual(json.loads(deployment.run("fsck", "--deep", "--json"))["damage"], 0)
+
+
+def config_with_bucket(folder, url):
     roots = "".join(f'{root} = "{BUCKET_URL}/{root}"\n' for root in ("wal", "compacted"))
     (folder / "lake.toml").write_text(f'metadata = "{url}"\n{roots}')
     return folder / "lake.toml"
