@@ -134,6 +134,22 @@ def list_tests(preset: str) -> list[Test]:
     return tests
 
 
+def with_variables(tree: Path, variables: dict[str, dict[str, str]]) -> Path:
+    """Returns a folder in which ctest finds the tests of `tree`, some of them with further variables."""
+    folder = tree / "with-variables"
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
+    # Shares the logs, and the durations by which ctest starts the longest tests first.
+    (tree / "Testing").mkdir(exist_ok=True)
+    (folder / "Testing").symlink_to("../Testing")
+    lines = [f"subdirs([=[{tree}]=])"]
+    for test, added in variables.items():
+        assignments = ";".join(f"{name}={value}" for name, value in added.items())
+        lines.append(f"set_tests_properties({test} PROPERTIES ENVIRONMENT [=[{assignments}]=])")  # ctest appends
+    (folder / "CTestTestfile.cmake").write_text("\n".join(lines) + "\n")
+    return folder
+
+
 def skip_reasons(output: str, skipped: bool) -> list[str]:
     reasons = sorted(set(UNITTEST_SKIP.findall(output)))
     if not reasons and (counted := re.findall(r"^OK \((skipped=\d+)", output, re.MULTILINE)):  # unittest without -v
@@ -182,13 +198,15 @@ class Ctest:
         self.closing_lines = ""
         self.reports = ROOT / "build" / preset / "sanitizer-reports"
 
-    def run(self, tests: list[Test]) -> None:
+    def run(self, tests: list[Test], variables: dict[str, dict[str, str]] | None = None) -> None:
+        """`variables` maps the names of some tests to additions to their environment."""
+        tree = with_variables(self.reports.parent, variables) if variables else f"build/{self.preset}"
         shutil.rmtree(self.reports, ignore_errors=True)
         self.reports.mkdir()
         selection = self.reports.with_name("selected-tests.txt")
         # An empty range, followed by single tests.
         selection.write_text(",".join(map(str, [0, 0, 0, *(test.number for test in tests)])) + "\n")
-        command = [*launcher(self.preset, self.reports), "ctest", "--test-dir", f"build/{self.preset}", "--verbose"]
+        command = [*launcher(self.preset, self.reports), "ctest", "--test-dir", str(tree), "--verbose"]
         command += ["-j", str(SLOTS_PER_JOB * int(JOBS)), "--timeout", "300" if self.preset == "release" else "1500"]
         try:
             self.follow(output_of([*command, "--no-tests=error", "-I", str(selection)]), tests)

@@ -7,8 +7,9 @@ import signal
 import sys
 import time
 
+import short_setup
 from changed_folders import affected_folders, changed_files
-from ctest_runs import ROOT, Ctest, Failed, Test, build, list_tests, run
+from ctest_runs import PASSED, ROOT, Ctest, Failed, Test, build, list_tests, run
 from deep_tier import run_deep_tier
 
 SHORT_TARGETS = ["bin/lakestream", "unit_tests", "lakestream_shared", "lakestream_python", "fault_clock"]
@@ -25,10 +26,14 @@ def gate_tests() -> list[Test]:
     return [test for test in list_tests("release") if "deep" not in test.labels]
 
 
+def listed_as_short() -> set[str]:
+    lines = (ROOT / "tests/short.txt").read_text().splitlines()
+    return {name for line in lines for name in line.partition("#")[0].split()}
+
+
 def short_tests(tests: list[Test]) -> list[Test]:
     """The unit tests, and those that tests/short.txt lists."""
-    lines = (ROOT / "tests/short.txt").read_text().splitlines()
-    listed = {name for line in lines for name in line.partition("#")[0].split()}
+    listed = listed_as_short()
     if unknown := listed - {test.name for test in tests}:
         raise Failed(f"tests/short.txt lists tests that do not exist: {', '.join(sorted(unknown))}")
     unit_tests = [test for test in tests if test.is_in("src") and test.program.endswith("_test")]
@@ -37,16 +42,29 @@ def short_tests(tests: list[Test]) -> list[Test]:
     return unit_tests + [test for test in tests if test.name in listed]
 
 
+def run_on_full_setup(ctest: Ctest, tests: list[Test]) -> None:
+    """Those of tests/short.txt see only what plain ./test.sh installs."""
+    listed = listed_as_short()
+    with short_setup.variables() as variables:
+        try:
+            ctest.run(tests, dict.fromkeys(listed, variables))
+        finally:
+            names = [o.name for o in ctest.outcomes if o.name in listed and (o.result != PASSED or o.skips)]
+            if names:
+                print('\nThese are in tests/short.txt, so they saw only the set "short" of tools/setup.sh:', *names)
+
+
 def short(ctest: Ctest) -> None:
     build("release", *SHORT_TARGETS)
-    # The gateway's tests then need no jar, and so no Maven.
-    os.environ["LAKESTREAM_SCHEMAS_OF_KAFKA_PYTHON"] = "1"
+    os.environ.update(short_setup.MARKER)
     ctest.run(short_tests(gate_tests()))
 
 
 def gate(ctest: Ctest) -> None:
     build("release", "all")
-    ctest.run(gate_tests())
+    tests = gate_tests()
+    short_tests(tests)  # fails if the list is out of date
+    run_on_full_setup(ctest, tests)
 
 
 def changed(ctest: Ctest, revision: str | None) -> None:
@@ -57,7 +75,7 @@ def changed(ctest: Ctest, revision: str | None) -> None:
     build("release", *SHORT_TARGETS, *(f"{folder}/all" for folder in folders))
     tests = gate_tests()
     affected = [test for test in tests if test.is_in(*folders) or test.name == "lint"]
-    ctest.run([test for test in {*short_tests(tests), *affected} if test.name not in LONG_SIMULATIONS])
+    run_on_full_setup(ctest, [test for test in {*short_tests(tests), *affected} if test.name not in LONG_SIMULATIONS])
     if "sim" in folders:
         run("build/release/bin/lakestream-sim", "--seeds", CHANGED_SEEDS)
 

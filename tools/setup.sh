@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs the Debian 12 packages, wheels, jars and test servers that are missing, and nothing else.
-#   tools/setup.sh [--check] SET...     sets: run, s3, cluster, postgres, short, test, deep, long, release, data (each includes the ones it needs)
+#   tools/setup.sh [--check | --list] SET...     sets: run, s3, cluster, postgres, short, test, deep, long, release, data (each includes the ones it needs)
 # With everything in place it neither calls apt nor needs the network. --check only names what is missing.
+# --list prints the packages of the sets, and their folders in the cache.
 # Each wheel has a virtual environment of its own, ~/.cache/lakestream/NAME-VERSION (or below $XDG_CACHE_HOME), and jars a
 # folder there. Servers need micromamba or Go; where that is missing, their tests are skipped.
 set -euo pipefail
@@ -164,10 +165,12 @@ say() { printf 'setup: %s\n' "$*"; }
 fail() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 
 check_only=
+list_only=
 sets=
 for arg in "$@"; do
   case $arg in
     --check) check_only=1 ;;
+    --list) list_only=1 ;;
     run) sets+=' run ' ;;
     s3) sets+=' run s3 ' ;;
     cluster) sets+=' run minio cluster ' ;;
@@ -178,10 +181,17 @@ for arg in "$@"; do
     long) sets+=' run minio cluster postgres short test long release ' ;;
     release) sets+=' run release ' ;;
     data) sets+=' data ' ;;
-    *) fail "unknown argument \"$arg\"; expected --check, run, s3, cluster, postgres, short, test, deep, long, release or data" ;;
+    *) fail "unknown argument \"$arg\"; expected --check, --list, run, s3, cluster, postgres, short, test, deep, long, release or data" ;;
   esac
 done
 [ -n "$sets" ] || fail 'name at least one set: run, s3, cluster, postgres, short, test, deep, long, release or data'
+
+if [ -n "$list_only" ]; then
+  list() { awk -v kind="$1" -v sets="$sets" 'NF && index(sets, " " $1 " ") { sub("==", "-", $2); print kind, $2 }'; }
+  list package <<<"$packages"
+  list folder <<<"$wheels$jars$servers$suites"
+  exit 0
+fi
 
 if ! command -v dpkg-query >/dev/null; then
   say 'this is not Debian; going on with the tools and libraries that are here'

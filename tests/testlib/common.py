@@ -13,6 +13,8 @@ from typing import NoReturn
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "lakestream"
 SKIP_STATUS = 77
+# Whether this test may use only the set "short" of tools/setup.sh.
+SHORT_SETUP = bool(os.environ.get("LAKESTREAM_SHORT_SETUP"))
 # Keeps the credential chains of all three clouds, ours and those of their SDKs, away from the metadata services.
 NO_METADATA = {
     "AWS_EC2_METADATA_DISABLED": "true",

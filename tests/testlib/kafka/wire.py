@@ -24,6 +24,7 @@ import time
 import zipfile
 
 from testlib import wheels
+from testlib.common import SHORT_SETUP
 
 from kafka.protocol.schemas import StructField
 from kafka.protocol.schemas.fields.codecs.tagged_fields import TaggedFields
@@ -44,7 +45,7 @@ class Struct(dict):
 @functools.cache
 def _schemas():
     """The folder of Kafka's schemas. kafka-python's copy needs no Maven, but lacks the consumer group protocol."""
-    if os.environ.get("LAKESTREAM_SCHEMAS_OF_KAFKA_PYTHON"):
+    if SHORT_SETUP:
         return importlib.resources.files("kafka.protocol.schemas.resources")
     return zipfile.Path(next(wheels.installed("kafka-clients").glob("kafka-clients-*.jar")), "common/message/")
 

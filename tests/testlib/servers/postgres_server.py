@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from testlib.common import make_certificate, skip
+from testlib.common import SHORT_SETUP, make_certificate, skip
 
 _TIMEOUT_SECONDS = 120
 _schemas = itertools.count()
@@ -268,7 +268,8 @@ class PgBouncer(_Server):
     """PgBouncer in transaction mode, in front of a server."""
 
     def __init__(self, server: Postgres) -> None:
-        self._program = shutil.which("pgbouncer", path=os.environ.get("PATH", "") + ":/usr/sbin")
+        path = os.environ.get("PATH", "") + ("" if SHORT_SETUP else ":/usr/sbin")
+        self._program = shutil.which("pgbouncer", path=path)
         if not self._program:
             skip("PgBouncer is not installed; run tools/setup.sh test")
         super().__init__("/tmp")
