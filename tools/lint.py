@@ -122,10 +122,12 @@ def run(*command: str | Path) -> str:
 
 def plain_mutexes(files: list[Path]) -> str:
     """clang can check only the locks of base/mutex.h."""
+    # The second wraps std::condition_variable::wait, whose signature has the type.
+    exempt = ("src/base/mutex.h", "src/server/testing/lockstep_threads.cc")
     return "".join(
         f"{path}:{number}: use Mutex of base/mutex.h, and annotate what it guards\n"
         for path in files
-        if path.parts[0] == "src" and path != Path("src/base/mutex.h")
+        if path.parts[0] == "src" and str(path) not in exempt
         for number, line in enumerate(path.read_text().splitlines(), 1)
         if re.search(r"\bstd::(shared_|recursive_|timed_)?mutex\b", line)
     )
