@@ -66,6 +66,11 @@ class Repair(RepairTestCase):
             self.export("--value", "json", stream="parts")
         self.assertEqual(rows(self.load(), "a", "b", "parse_error"), whole)
 
+    def test_doubles_with_17_digits_are_no_errors(self):
+        values = [20 + n / 10 for n in range(1, 50)]
+        table = self.commit(*(f'{{"t":{value:.17g}}}' for value in values))
+        self.assertEqual(rows(table, "t", "parse_error"), [(value, None) for value in values])
+
     def test_a_declared_type_never_changes(self):
         self.options = ("--type", "n=int64")
         table = self.commit({"n": 1}, *[{"n": "x"}] * 150)

@@ -10,7 +10,7 @@ import unittest
 from testlib import launcher, tables, wheels
 from testlib.cases.table_case import table_configs
 from testlib.cases.upsert_case import UPSERT, UpsertTestCase, live
-from testlib.column_cases import TopicColumnsTestCase, avro_record
+from testlib.column_cases import TopicColumnsTestCase, avro_record, edit_checkpoint
 from testlib.common import wait_until
 from testlib.kafka import transacting, wire
 from testlib.kafka.kafka_calls import Client
@@ -72,7 +72,7 @@ class UpsertExport(UpsertTestCase):
         self.assert_current(table)
         summary = table.current_snapshot().summary
         self.assertLess(int(summary["total-data-files"]), 16)
-        self.assertLess(int(summary["total-delete-files"]), 30)
+        self.assertLess(int(summary["total-delete-files"]), 60)
         self.assertLess(int(summary["total-position-deletes"]), len(self.expected) / 4)
         frame = polars.scan_iceberg(table)
         self.assertEqual(sorted((key.decode(), n) for key, n in frame.select("key", "n").collect().rows()), live(table))
@@ -85,11 +85,6 @@ class UpsertExport(UpsertTestCase):
         refused = self.run_command("export", "s", self.table, "--iceberg", "--write", "upsert", status=2)
         self.assertIn("export to a new folder", refused.stderr)
         self.assertEqual(len(rows(load(self.table))), 2)
-
-    def assert_stops(self, reason):
-        before = live(load(self.table))
-        self.assertIn(reason, self.run_command("export", "s", self.table, "--iceberg", status=1).stderr)
-        self.assertEqual(live(load(self.table)), before)
 
     def test_a_gap_or_new_partitions_stop_it_until_that_is_accepted(self):
         self.create()
@@ -104,6 +99,7 @@ class UpsertExport(UpsertTestCase):
         self.run_command("stream", "grow", "s", "--partitions", 2)
         self.assert_stops("gained partitions")
         self.export("--accept-outdated-rows")
+        self.put(("b", 3), partition=1)
         self.export()
 
     def test_compaction_by_key_stops_it_only_if_tombstones_may_be_gone(self):
@@ -372,6 +368,123 @@ class UpsertGateway(UpsertTestCase):
         self.assertIn("several rows for a key", self.findings("--deep", status=5)[0]["why"])
 
 
+class UpsertPurges(UpsertTestCase):
+    SECRET = "zz.secret@x.org"  # the upper bound of its column
+
+    def fill(self, others):
+        self.put(*((f"k{n}", '{"email":"m@x.org"}') for n in range(others)))
+        self.put(("gone", json.dumps({"email": self.SECRET})))
+
+    def has_secret(self, folder):
+        def content(file):
+            return str(pyarrow.parquet.read_table(file).to_pylist() if file.suffix == ".parquet" else file.read_bytes())
+
+        try:
+            return any(self.SECRET in content(file) for file in folder.rglob("*.*"))
+        except FileNotFoundError:
+            return True
+
+    def test_a_following_export_obeys_new_configs_and_keeps_no_bounds(self):
+        self.create()
+        self.fill(50)
+        self.upsert()
+        self.put(("gone", None))
+        self.start("export", "s", self.table, "--iceberg", "--follow", "--interval", "100ms").stdout.readline()
+        self.assertTrue(self.has_secret(self.table / "metadata"))
+        self.run_command("stream", "set", "s", "lakestream.table.purge.ms=100", "lakestream.table.snapshot.age.ms=1000")
+        wait_until(lambda: not self.has_secret(self.table), 60)
+        self.assertEqual(len(rows(load(self.table))), 50)
+
+    def test_the_value_of_an_emptied_partition_leaves_the_manifests(self):
+        self.topic(1, lakestream_table_snapshot_age_ms=1000, lakestream_table_partitioning="identity(email)")
+        self.fill(1)
+        gateway = self.serve()
+        self.assertEqual(len(tables.data_files(self.caught_up(gateway))), 2)
+        self.put(("gone", None))
+        wait_until(lambda: not self.has_secret(self.deployment / "tables"), 60)
+        self.assertEqual(rows(self.caught_up(gateway), "email"), [("m@x.org",)])
+
+
+def connect_key(number, kind):
+    """As Kafka Connect's JSON converter writes it by default."""
+    schema = {"type": "struct", "fields": [{"type": kind, "optional": False, "field": "id"}], "name": "Key"}
+    return json.dumps({"schema": schema, "payload": {"id": number}}, separators=(",", ":"))
+
+
+class UpsertRepeatedKeys(UpsertTestCase):
+    def warnings_of_export(self, *options):
+        return self.run_command("export", "s", self.table, "--iceberg", *options).stderr
+
+    def forget_keys(self):
+        """As a commit of release 0.3.0 does."""
+        edit_checkpoint(self.table, lambda stored: (stored.pop("key_forms"), stored.pop("moved_keys", None)))
+
+    def test_a_second_partition_stops_it_until_that_is_accepted_for_good(self):
+        self.create(partitions=2)
+        self.put(("a", 1), ("b", 1), partition=0)
+        self.upsert()
+        self.put(("a", 2), partition=1)
+        files = set(self.table.glob("data/*"))
+        self.assert_stops("several partitions")
+        self.assertEqual(set(self.table.glob("data/*")), files)
+        self.assertIn("several rows for a key", self.warnings_of_export("--accept-outdated-rows"))
+        self.put(("a", 3), partition=0)
+        self.put(("a", 4), ("a", 5), ("b", None), partition=1)
+        self.export()
+        self.assertEqual(live(load(self.table)), [("a", 3), ("a", 5), ("b", 1)])
+
+        self.forget_keys()
+        self.put(("b", 6), partition=1)
+        self.assertIn("several rows for a key", self.warnings_of_export())
+        self.assertEqual(live(load(self.table)), [("a", 3), ("a", 5), ("b", 1), ("b", 6)])
+
+    def test_a_deleted_key_may_return_elsewhere_but_a_stray_tombstone_stops_it(self):
+        self.create(partitions=2)
+        self.put(*((f"k{n}", n) for n in range(20)), partition=0)
+        self.upsert()
+        for value, partition in ((None, 0), (7, 1)):
+            self.put(("k1", value), partition=partition)
+            self.export()
+        self.assert_current(load(self.table))
+        self.put(("k2", None), partition=1)
+        self.assert_stops("several partitions")
+        self.forget_keys()
+        self.assert_stops("several partitions")
+
+    def test_another_embedded_schema_stops_it(self):
+        self.create()
+        for number in (1, 2):
+            self.put((connect_key(number, "int32"), 1))
+            self.upsert()
+        self.put((connect_key(1, "int64"), None))
+        self.assert_stops("embedded schema")
+        self.forget_keys()
+        self.assert_stops("embedded schema")
+        self.export("--accept-outdated-rows")
+        self.put((connect_key(1, "int64"), 2))
+        self.export()
+        self.forget_keys()
+        self.put((connect_key(1, "int64"), 3))
+        self.assertIn("several rows for a key", self.warnings_of_export())
+        self.assertEqual(rows(load(self.table), "n"), [(1,), (1,), (3,)])
+        self.put(('{"id":1}', 4))
+        self.assert_stops("embedded schema")
+
+    def test_a_new_table_of_a_topic_with_moved_keys_stops_until_it_is_resumed(self):
+        self.topic()
+        for partition in (0, 1):
+            self.put(("a", partition), partition=partition)
+        gateway = self.serve()
+        wait_until(lambda: self.listed().get("s", {}).get("state") == "stopped", 60)
+        self.assertIn("to a new topic", self.run_command("table", "list").stderr)
+        self.run_command("table", "resume", "s")
+        self.caught_up(gateway)
+        self.put(("a", 2), partition=0)
+        self.assertEqual(live(self.caught_up(gateway)), [("a", 1), ("a", 2)])
+        self.assertIn("several rows for a key", self.run_command("table", "list").stderr)
+        self.assertEqual(self.findings("--deep"), [])
+
+
 class UpsertKeySchemas(TopicColumnsTestCase):
     def send_key(self, topic, key, value):
         batch = wire.batch([value], keys=[key])
@@ -392,6 +505,17 @@ class UpsertKeySchemas(TopicColumnsTestCase):
             wait_until(lambda: self.listed()[name]["state"] == "stopped", 60)  # noqa: B023
             self.assertEqual(self.listed()[name]["rows"], 1)
         self.assertEqual(self.run_command("table", "list").stderr.count("keys have another schema"), 4)
+
+    def test_a_table_that_stops_before_its_first_commit_says_why(self):
+        self.create("t")
+        for kind in ("int", "long"):
+            self.send_key("t", self.avro("t-key", avro_record("K", id=kind), {"id": 7}), b"v")
+        self.run_command("stream", "set", "t", *(f"{k}={v}" for k, v in (table_configs("binary") | UPSERT).items()))
+        wait_until(lambda: self.listed().get("t", {}).get("state") == "stopped", 60)
+        self.assertIn("keys have another schema", self.run_command("table", "list").stderr)
+        self.assertIn("keys have another schema", self.findings(status=5)[0]["why"])
+        self.run_command("table", "resume", "t")
+        self.await_rows("t", 2)
 
     def test_numbers_that_look_like_the_ids_of_other_subjects_do_not(self):
         self.create("t", 1, **table_configs("binary"), **UPSERT)

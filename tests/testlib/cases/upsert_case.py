@@ -5,7 +5,7 @@ import random
 
 from testlib.cases.table_case import GatewayTableTestCase, table_configs
 from testlib.common import wait_until
-from testlib.tables import DAY, JANUARY_1, rows
+from testlib.tables import DAY, JANUARY_1, load, rows
 
 from pyiceberg.catalog.rest import RestCatalog
 
@@ -22,7 +22,7 @@ class UpsertTestCase(GatewayTableTestCase):
         super().setUp()
         self.expected, self.chance, self.serial = {}, random.Random(1), 0
 
-    def put(self, *pairs, stream="s"):
+    def put(self, *pairs, stream="s", partition=None):
         """Appends keys with their values. A number is the field n of an object, and None a tombstone."""
         lines = []
         for key, value in pairs:
@@ -32,7 +32,8 @@ class UpsertTestCase(GatewayTableTestCase):
             self.expected.pop(key, None)
             if value is not None:
                 self.expected[key] = None if isinstance(value, str) else value
-        self.run_command("append", stream, "--format", "json", stdin="\n".join(lines))
+        place = [] if partition is None else ["--partition", partition]
+        self.run_command("append", stream, "--format", "json", *place, stdin="\n".join(lines))
 
     def churn(self, count=20, keys=60):
         draw = self.chance.randrange
@@ -45,6 +46,11 @@ class UpsertTestCase(GatewayTableTestCase):
 
     def upsert(self, *options):
         return self.export("--value", "json", "--write", "upsert", *options)
+
+    def assert_stops(self, reason):
+        before = live(load(self.table))
+        self.assertIn(reason, self.run_command("export", "s", self.table, "--iceberg", status=1).stderr)
+        self.assertEqual(live(load(self.table)), before)
 
     def topic(self, partitions=2, **more):
         self.create("s", partitions, **table_configs("json", **more), **UPSERT)
