@@ -86,12 +86,14 @@ wheels='
 run    pyarrow==26.0.1      headers and libraries of Arrow and Parquet, of which Debian has no package
 run    pyiceberg==0.12.0    reads Iceberg tables
 long   chdb==4.5.1          ClickHouse, likewise
+long   chdb==3.7.2          ClickHouse 25.8, which applies position deletes by their bounds alone
 long   duckdb-extension-iceberg==1.5.5  the signed build, with the DuckDB that it needs
 long   duckdb-extension-avro==1.5.5     likewise
 long   duckdb-extension-httpfs==1.5.5   likewise
 short  nanobind==3.1.0      binds the library for the Python package
 short  duckdb==2.0.1        reads the Parquet files of the tests
 short  polars==2.2.0        reads exported tables
+long   polars==1.44.2       applies position deletes by their bounds alone
 short  kafka-python==3.0.12 Kafka client, and the independent codec of the gateway tests
 short  confluent-kafka==2.16.1  Kafka client on a current librdkafka
 long   confluent-kafka==2.2.0   older releases of both clients, for tests/failover

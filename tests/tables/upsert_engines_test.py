@@ -1,17 +1,82 @@
-"""Upsert tables beside DuckDB, Spark, Debezium and release 0.2.0. These tests need tools/setup.sh long."""
+"""Upsert tables beside query engines, Debezium and earlier releases. These tests need tools/setup.sh long."""
 
+import json
 import re
 import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
-from testlib import earlier_release, launcher, tables
+from testlib import earlier_release, launcher, tables, wheels
 from testlib.cases import engines_case, upsert_case
 from testlib.cases.upsert_case import live
-from testlib.common import ROOT, free_ports, wait_until
+from testlib.common import CACHE, ROOT, free_ports, wait_until
 from testlib.servers.apache_kafka import java_command
 from testlib.servers.postgres_server import Postgres
 from testlib.third_party import package
+
+# Each prints the rows and their count, which engines take from the metadata.
+READERS = {
+    "polars": """
+import json, polars, sys
+frame = polars.scan_iceberg(sys.argv[1]).select(polars.col("key").cast(str), "n")
+print(json.dumps([frame.collect().rows(), frame.select(polars.len()).collect().item()]))
+""",
+    "chdb": """
+import chdb, json, sys
+def select(what):
+    return json.loads(chdb.query(f"SELECT {what} FROM icebergLocal('{sys.argv[1]}')", "JSONCompact").bytes())["data"]
+print(json.dumps([select("key, n"), select("count()")[0][0]]))
+""",
+}
+
+
+class UpsertReadersDeep(upsert_case.UpsertTestCase):
+    def read(self, name, version):
+        libraries = wheels.site_packages("pyiceberg", "pyarrow") if name == "polars" else []
+        command = [CACHE / f"{name}-{version}/bin/python", "-c", READERS[name], self.table]
+        env = self.env | {"PYTHONPATH": ":".join(libraries)}
+        found, count = json.loads(subprocess.check_output(command, env=env, cwd=self.tmp, timeout=600))
+        return sorted(map(tuple, found)), count
+
+    def assert_in_all_readers(self):
+        releases = re.findall(r"^\w+ +(polars|chdb)==(\S+)", wheels.SETUP, re.MULTILINE)
+        self.assertGreaterEqual(len(releases), 4)
+        for release in releases:
+            with self.subTest(release):
+                self.assertEqual(self.read(*release), (sorted(self.expected.items()), len(self.expected)))
+
+    def write_two_files_and_a_tombstone(self):
+        self.create()
+        for pairs in ([(f"k{n}", n) for n in range(300)], [(f"k{n}", n) for n in range(300, 600)], [("k3", None)]):
+            self.put(*pairs)
+            self.upsert()
+
+    def test_before_and_after_merges_and_a_move(self):
+        self.write_two_files_and_a_tombstone()
+        self.put(("k5", -1), ("k307", -1))
+        self.export()
+        self.assert_in_all_readers()
+        self.table = self.table.rename(self.tmp / "moved")
+        for _ in range(14):
+            self.churn(keys=600)
+            self.export("--partition-by", "day")
+        self.assert_in_all_readers()
+
+    def test_a_table_of_release_0_3_0_is_repaired_and_both_can_continue_it(self):
+        earlier = mock.patch.object(launcher, "LAKESTREAM", earlier_release.program("6a0309e2"))
+        with earlier:
+            self.write_two_files_and_a_tombstone()
+        self.assertNotIn(("k303", 303), self.read("polars", "1.44.2")[0])
+        self.assertEqual(self.export()["records"], 0)
+        self.assert_in_all_readers()
+        for _ in range(2):
+            self.churn(keys=600)
+            self.export()
+            self.churn(keys=600)
+            with earlier:
+                self.export()
+        self.assert_current(tables.load(self.table))
 
 
 class SparkUpsertsDeep(upsert_case.UpsertTestCase):
