@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -170,30 +171,41 @@ class DebeziumGuideDeep(upsert_case.UpsertTestCase):
         self.addCleanup(connect.kill)
 
     def test_the_table_equals_its_source(self):
+        self.follow_guide(flatten=False)
+
+    def test_the_table_of_flattened_rows_equals_its_source(self):
+        self.follow_guide(flatten=True)
+
+    def follow_guide(self, flatten):
         text = (ROOT / "docs/guides/change-data-capture.md").read_text()
+        worker, connector, transform = re.findall(r"```properties\n(.*?)```", text, re.DOTALL)
+        if flatten:
+            text, connector = re.sub(r'"?after"?\.', "", text), connector + transform
         create, changes, query = re.findall(r"```sql\n(.*?)```", text, re.DOTALL)
         database = self.enterContext(Postgres({"wal_level": "logical"}))
-        database.sql(create, "insert into customers select n, 'c' || n, 'Lima' from generate_series(10, 5000) n")
+        more = "n, 'c' || n, 'Lima', n / 7.0, date '1965-01-01' + n, timestamp '2026-01-01' + n * interval '1.5 s'"
+        database.sql(create, f"insert into customers select {more} from generate_series(10, 5000) n")
         gateway = self.serve()
         for command in re.findall(r"^lakestream (stream .*)$", text, re.MULTILINE):
-            self.run_command(*command.split())
-        self.start_connect(gateway, database, re.findall(r"```properties\n(.*?)```", text, re.DOTALL))
+            self.run_command(*shlex.split(command))
+        self.start_connect(gateway, database, (worker, connector))
+        as_text = f"SELECT coalesce(COLUMNS(*)::varchar, '') FROM ({query.split(';')[1]})"
 
         def same():
-            source = database.sql("select id, name, city from customers order by id").split("\n")
-            source = [[int(line.split("|")[0]), *line.split("|")[1:]] for line in source if line]
+            source = [line.split("|") for line in database.sql("select * from customers order by id").split("\n")]
             ready = self.listed().get("shop.public.customers", {}).get("rows") == len(source)
-            return ready and engines_case.duckdb(gateway, query.split(";")[1]) == source
+            return ready and engines_case.duckdb(gateway, as_text) == source
 
         for statement in [
             "select 1",
             changes,
-            "update customers set city = 'Oslo' where id % 3 = 0",
+            "update customers set city = null, balance = -balance where id % 3 = 0",
             "update customers set id = id + 10000 where id % 7 = 0",
             "delete from customers where id % 5 = 0; insert into customers values (10, 'again', 'Rome')",
         ]:
             database.sql(statement)
             wait_until(same, 180, (self.tmp / "connect.log").read_text()[-3000:])
+        self.assertEqual(self.listed()["shop.public.customers"]["parse_errors"], 0)
         self.assertEqual(self.findings("--deep"), [])
 
 
