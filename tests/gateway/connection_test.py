@@ -240,6 +240,17 @@ class ConnectionLimits(ConnectionTestCase):
         wait_until(lambda: gateway.metrics()["lakestream_gateway_connections"] == 0)
         self.assert_serving(self.connect(gateway))
 
+    def test_the_largest_request_before_and_after_authentication(self):
+        settings = {"socket.request.max.bytes": 5000, "sasl.server.max.receive.size": 2000}
+        gateway = self.gateway(listeners=["PLAINTEXT", "SASL_PLAINTEXT"], settings=settings)
+        request = wire.request_header("ApiVersions", 0, 7)
+        for listener, limit in (("PLAINTEXT", 5000), ("SASL_PLAINTEXT", 2000)):
+            with self.subTest(listener), wire.Connection(gateway.addresses[listener]) as connection:
+                connection.send_raw(wire.frame(request.ljust(limit, b"\0")))
+                self.assertEqual(connection.receive_frame()[:6], struct.pack(">ih", 7, 0))
+                connection.send_raw(wire.frame(request.ljust(limit + 1, b"\0")))
+                self.assertRaises(ConnectionError, connection.receive_frame)
+
     def test_limits_before_authentication(self):
         settings = {"max.connections.unauthenticated": 2, "connections.authentication.timeout.ms": 600_000}
         gateway = self.gateway(listeners=["SASL_PLAINTEXT"], settings=settings)

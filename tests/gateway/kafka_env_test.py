@@ -98,7 +98,7 @@ class KafkaVariables(SettingsTestCase):
 
     def test_a_listener_without_consent_is_refused_with_the_other_mistakes(self):
         env = self.variables(NUM_PARTITIONS="many", PROCESS_ROLES="controller")
-        for flags, count in (([], 1), (["--allow-unauthenticated"], 0)):
+        for flags, count in (([], 1), (["--allow-unauthenticated"], 0), (["--set=allow.unauthenticated=true"], 0)):
             refused = run("serve", "--listen", "0.0.0.0:0", *flags, env=env)
             texts = ("num.partitions", "need no controller")
             self.assertEqual((refused.returncode, [text in refused.stderr for text in texts]), (2, [True] * 2))

@@ -325,6 +325,13 @@ class OAuthKeys(StandInTestCase):
         self.assertEqual(self.http(f"Bearer {self.p.token(key('second'))}").status, 503)
         self.assertEqual(self.g.log().count("cannot fetch the identity provider's keys"), 1)
 
+    def test_the_first_backoff_after_a_failed_fetch(self):
+        self.p.response = (404, b"")
+        self.start(self.p.settings(jwks_endpoint_retry_backoff_ms=600_000, jwks_endpoint_retry_backoff_max_ms=600_000))
+        usual = self.secure_gateway(self.p.settings())
+        wait_until(lambda: usual.metrics()[FETCHES.format("failure")] >= 3)
+        self.assertEqual(self.fetches("failure"), 1)
+
     def test_a_gateway_starts_and_stops_without_the_provider(self):
         self.p.response = (503, b"")
         self.start(self.p.settings(jwks_endpoint_retry_backoff_max_ms=20, jwks_endpoint_refresh_ms=20))

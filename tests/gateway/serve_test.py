@@ -1,6 +1,7 @@
 """Starting, stopping and clustering `lakestream serve`."""
 
 import itertools
+import re
 import shutil
 import socket
 import subprocess
@@ -9,7 +10,7 @@ import urllib.error
 from pathlib import Path
 
 from testlib.common import wait_until
-from testlib.kafka import wire
+from testlib.kafka import producing, wire
 from testlib.launcher import LAKESTREAM, Gateway, GatewayTest, kcat
 
 
@@ -33,6 +34,19 @@ class Serve(GatewayTest):
         self.assertEqual(kcat(gateway.start(), "-C", "-t", "greetings", "-e").stdout, "one\ntwo\n")
         self.assertEqual(gateway.run("read", "greetings").stdout, "one\ntwo\n")
         gateway.run("fsck")
+
+    def test_only_large_wal_objects_bypass_the_page_cache(self):
+        gateway, trace = Gateway({"wal.direct.io.bytes": 800_000}, arguments=["--no-maintenance"]), self.tmp / "trace"
+        command = ["strace", "-D", "-f", "-e", "trace=fcntl", "-o", trace, *gateway.command()]
+        gateway.command = lambda: command
+        self.enterContext(gateway)
+        self.addCleanup(gateway.kill)  # LeakSanitizer cannot check a traced process
+        with wire.Connection(gateway.address) as connection:
+            producing.create_topic(connection, "t")
+            for size, direct in ((700_000, False), (900_000, True)):
+                self.assertEqual(producing.produce(connection, "t", wire.batch([bytes(size)])).error_code, 0)
+                producing.await_packs(gateway)
+                self.assertEqual(bool(re.search(r"F_SETFL.*\bO_DIRECT\b", trace.read_text())), direct, size)
 
     def test_a_restore_does_not_reissue_producer_ids(self):
         def new_id():

@@ -8,6 +8,7 @@ find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 add_test(NAME house
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/house.py --root ${CMAKE_SOURCE_DIR})
 add_test(NAME mutant_snippets COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/tools/mutants.py check)
+add_test(NAME house_settings COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/settings.py)
 add_test(NAME house_selftest
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/house_selftest.py)
 add_test(NAME house_headers

@@ -423,8 +423,8 @@ class OutsideCatalogs(GatewayTableTestCase):
         options = self.options(front)
         self.assertIn("The signature does not match.", self.refusal(options, status=1))  # for the region us-east-1
         self.env["LAKESTREAM_CATALOG_SIGNING_REGION"] = "eu-west-1"
-        settings = {"uri": options[1], "warehouse": arn, "namespace": self.namespace}
-        gateway = self.serve(settings={"table.catalog." + name: value for name, value in settings.items()})
+        settings = {"table.catalog.uri": options[1], "table.catalog.warehouse": arn}
+        gateway = self.serve(settings=settings | {"table.catalog.namespace": self.namespace})
         self.await_records(gateway, 3)
         # The first round, with its sweep, has ended once a second one has committed.
         self.append_numbers(3, 5, "Shop.orders-eu")
