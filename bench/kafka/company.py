@@ -56,9 +56,7 @@ class Company:
         self.proxy = stack.enter_context(CountingProxy(minio.endpoint))
         roots = [f'{root} = "{minio.url(f"lake/{root}", self.proxy.endpoint)}"' for root in ("wal", "compacted")]
         (folder / "lake.toml").write_text("\n".join([f'metadata = "{self.postgres.url}"', *roots]))
-        environment = minio.environment()
-        environment.pop("LAKESTREAM_BACKUP_ENABLE", None)
-        options = {"deployment": folder / "lake.toml", "env": environment}
+        options = {"deployment": folder / "lake.toml", "env": minio.environment()}
         self.gateway = stack.enter_context(launcher.Gateway({"num.network.threads": None}, **options))
         self.topics = [f"events-{number:05}" for number in range(partitions // 10)]
         self.running = True

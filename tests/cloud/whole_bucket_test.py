@@ -114,7 +114,6 @@ class WholeBucketTestCase(MachinesTestCase):
 
     def test_an_automatic_backup_and_salvage_replace_lost_metadata(self) -> None:
         self.deployment = self.configuration
-        del self.env["LAKESTREAM_BACKUP_ENABLE"]
         gateway, connection = self.serve(settings={"backup.interval.ms": 300})
         producing.create_topic(connection, "t")
         store(connection, "t", wire.batch([b"kept"]))

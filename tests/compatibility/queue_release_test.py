@@ -36,9 +36,7 @@ class QueueRecordingTestCase(staging_state.RecordingTestCase):
         return self.on_bucket(minio, metadata)
 
     def on_bucket(self, minio, metadata):
-        deployment = state.Deployment(staging_state.config_with_bucket(self.tmp, metadata), self.tmp, minio)
-        deployment.env.pop("LAKESTREAM_BACKUP_ENABLE", None)
-        return deployment
+        return state.Deployment(staging_state.config_with_bucket(self.tmp, metadata), self.tmp, minio)
 
     def expect_consumers_continue(self, admin):
         # A client ignores metadata whose epoch is below that of its committed offset.

@@ -89,7 +89,6 @@ def fill_table(deployment, admin, gateway, folder):
 
 
 def fill(deployment, folder, scratch, lose_metadata):
-    deployment.env.pop("LAKESTREAM_BACKUP_ENABLE", None)
     fill_and_restore(deployment, folder, scratch, lose_metadata)
     # An automatic backup gains files of changes only above 1 MiB of metadata.
     for n in range(20 if deployment.server else 0):

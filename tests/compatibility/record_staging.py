@@ -116,7 +116,6 @@ def record_postgres(folder, scratch):
     with Minio() as minio, S3Proxy(minio.endpoint) as proxy, Postgres() as server:
         deployment = state.Deployment(state.config_with_bucket(scratch, server.url), scratch, minio)
         deployment.env["AWS_ENDPOINT_URL"] = proxy.endpoint
-        del deployment.env["LAKESTREAM_BACKUP_ENABLE"]
         expected = fill(deployment, folder, proxy)
         dump = output(Postgres.require() / "pg_dump", "--no-owner", "--schema=lakestream", server.url)
         (folder / "dump.sql").write_text(dump)

@@ -19,7 +19,8 @@ class Sharing(ConsoleTestCase):
         proxy = self.enterContext(S3Proxy(s3.endpoint))
         roots = f'wal = "{s3.url("wal", proxy.endpoint)}"\ncompacted = "{s3.url("compacted")}"\n'
         (self.tmp / "lake.toml").write_text(f'metadata = "lmdb://{self.tmp}/meta"\n{roots}')
-        gateway = self.gateway(deployment=self.tmp / "lake.toml", env=s3.environment(), arguments=["--no-maintenance"])
+        options = {"deployment": self.tmp / "lake.toml", "env": s3.environment(), "arguments": ["--no-maintenance"]}
+        gateway = self.gateway({"backup.enable": False}, **options)  # requests are counted
         create_topics(self.connect(gateway), ["slow", "empty"])
         gateway.run("append", "slow", input="one\n")
         pool = self.enterContext(ThreadPoolExecutor(4))
@@ -90,7 +91,7 @@ class ScaleDeep(BrowserTestCase):
         roots = "".join(f'{root} = "{s3.url(root)}"\n' for root in ("wal", "compacted"))
         (self.tmp / "lake.toml").write_text(f'metadata = "lmdb://{self.tmp}/meta"\n{roots}')
         options = {"deployment": self.tmp / "lake.toml", "env": s3.environment(), "arguments": ["--no-maintenance"]}
-        gateway = self.gateway({"readiness.probe.interval.ms": 500}, **options)
+        gateway = self.gateway({"readiness.probe.interval.ms": 500, "backup.interval.ms": 2000}, **options)
         self.connect(gateway).create("t")
         gateway.run("append", "t", input="one\n")
         s3.kill()

@@ -78,7 +78,8 @@ class CutOffZoneWithoutStaging(CutOffZone):
 
 class CutOffCluster(OwnRouteTestCase):
     def test_leaders_stay_until_one_gateway_reaches_the_bucket(self):
-        gateways = first, second = self.start(), self.start()
+        # A backup would add to the failed requests that are counted.
+        gateways = first, second = [self.start(arguments=["--set=backup.enable=false"]) for _ in range(2)]
         p.await_cluster(gateways)
         for gateway in gateways:
             gateway.route.add_fault("respond", status=403, count=-1)

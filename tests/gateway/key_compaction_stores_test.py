@@ -15,13 +15,16 @@ SHORT_GRACE = '[times]\npublish_deadline = "1s"\nindex_deadline = "1s"\ngrace = 
 
 
 class RemoteStoresTestCase(key_compaction_case.KeyCompactionTestCase):
+    settings = {}
+
     def compact_twice(self, metadata, times=""):
         """Returns the survivors. The second pass replaces the segment of the first."""
         self.minio = self.enterContext(Minio())
         roots = "".join(f'{root} = "{self.minio.url(root)}"\n' for root in ("wal", "compacted"))
         path = self.tmp / "lake.toml"
         path.write_text(f'metadata = "{metadata}"\n{roots}{times}')
-        self.server = self.gateway(deployment=path, env=self.minio.environment(), arguments=["--no-maintenance"])
+        options = {"deployment": path, "env": self.minio.environment(), "arguments": ["--no-maintenance"]}
+        self.server = self.gateway(settings=self.settings, **options)
         self.client = self.connect(self.server)
         history = self.fill({"cleanup.policy": "compact,delete"}, batches=8, keys=10)
         self.assertGreater(self.clean()["removed"], 0)
@@ -64,6 +67,8 @@ class CompactedOnOxia(RemoteStoresTestCase):
 
 
 class CompactedOnRemoteStoresDeep(RemoteStoresTestCase):
+    settings = {"backup.enable": False}  # a backup would pin the segments that are counted
+
     def test_the_trim_and_the_collection_on_postgres(self):
         self.check_trim_and_collection(self.compact_twice(self.enterContext(Postgres()).new_url(), SHORT_GRACE))
 

@@ -111,6 +111,7 @@ class Readiness(FullDiskTestCase):
         roots = "".join(f'{root} = "{minio.url(root, proxy.endpoint)}"\n' for root in ("wal", "compacted"))
         (self.tmp / "lake.toml").write_text(f'metadata = "lmdb://{self.tmp}/meta"\n{roots}')
         options = {"deployment": self.tmp / "lake.toml", "env": minio.environment(), "arguments": ["--no-maintenance"]}
+        options["arguments"].append("--set=backup.enable=false")  # requests are counted
         busy = self.gateway(settings={"readiness.probe.interval.ms": 3_600_000}, **options)
         idle = self.gateway(settings={"readiness.probe.interval.ms": 50}, **options)
         client = self.connect(busy)

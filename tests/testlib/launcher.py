@@ -17,8 +17,6 @@ from testlib.dead_sessions import lock_holder_is
 
 # A variable, because earlier releases have no --http.
 os.environ["LAKESTREAM_HTTP_ADDRESS"] = "127.0.0.1:0"
-# Automatic backups would disturb the tests that count requests, objects or pins.
-os.environ["LAKESTREAM_BACKUP_ENABLE"] = "false"
 
 _HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 

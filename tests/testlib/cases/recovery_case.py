@@ -32,7 +32,6 @@ class RecoveryTestCase(CommandTestCase):
         self.prefix = uuid.uuid4().hex
         self.proxy = self.enterContext(S3Proxy(self.server.endpoint))
         self.environment = self.server.environment() | {"TMPDIR": str(self.tmp)}
-        self.environment.pop("LAKESTREAM_BACKUP_ENABLE", None)
 
     def lake(self, metadata=None, name="lake", tables=""):
         """A busy machine causes no second PUT, whose records salvage would repeat."""
