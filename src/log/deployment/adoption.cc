@@ -152,7 +152,8 @@ class StoreComparison {
 /// repacked since. A task is deleted only after step C4, so this also finds an interrupted installation.
 Task<Status> CheckUrsaHasNoTasks(MetadataStore& meta, OpContext context, std::string queue) {
   // A task is {queue}{UUID}/{log}-{start}-{end}. The key {queue}{UUID} alone is harmless, and can outlast its tasks.
-  const KeyRange tasks{std::nullopt, queue + "0/", queue + "g/"};
+  // The lower bound is a whole UUID, because Oxia sorts "0/" after "00/".
+  const KeyRange tasks{std::nullopt, queue + "00000000-0000-0000-0000-000000000000/", queue + "g/"};
   LS_CO_FOR_EACH(const std::string& key, IterateKeys(meta, context, tasks)) {
     if (key.find('/', queue.size()) == std::string::npos) continue;
     const KeyRange records = InAllShards(CompactionRecordKeys());
