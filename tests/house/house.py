@@ -12,6 +12,7 @@ import rules_calls
 import rules_coroutines
 import rules_includes
 import rules_names
+import rules_paging
 import rules_python
 import rules_shape
 from source import Source
@@ -61,7 +62,7 @@ def check_tree(root, allowed):
                 texts[path] = stream.read()
     files = {p: Source(p, t) for p, t in texts.items() if p.endswith(CPP)}
     found = set()
-    for rules in (rules_includes, rules_calls, rules_coroutines, rules_names, rules_shape):
+    for rules in (rules_includes, rules_calls, rules_coroutines, rules_names, rules_paging, rules_shape):
         found.update(rules.check(files))
     found.update(rules_shape.check_texts(texts))
     found.update(rules_shape.check_built(texts))

@@ -48,6 +48,15 @@ class Tree(unittest.TestCase):
         self.assertEqual(self.findings(), [])
 
 
+class Paging(Tree):
+    def test_a_loop_that_takes_the_cursor(self):
+        self.expect_body('void F() { cursor = std::move(page.next); }', 2, 'paging')
+        self.expect_clean('void F() { if (page.next) page.next = key; }')
+
+    def test_a_lock_held_across_the_iterator(self):
+        self.expect_body('Task<Status> F() { MutexLock lock(m);\nLS_CO_FOR_EACH(auto& x, G()) {} }', 3, 'await-lock')
+
+
 class Includes(Tree):
     def test_each_layer_sees_only_what_lies_below(self):
         order = [('base', 'codec'), ('codec', 'format'), ('format', 'model'), ('model', 'runtime'),
