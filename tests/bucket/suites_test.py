@@ -6,7 +6,7 @@ from gateway import (
     consumer_groups_test,
     fetch_test,
     group_failover_test,
-    group_limits_test,
+    group_deletion_test,
     groups_test,
     registry_test,
     sequencer_test,
@@ -19,7 +19,7 @@ from testlib.cases import share_durability_case
 from testlib.cases.bucket_case import BucketTestCase
 
 
-class GroupDeletion(BucketTestCase, group_limits_test.GroupDeletion):
+class GroupDeletion(BucketTestCase, group_deletion_test.GroupDeletion):
     pass
 
 

@@ -4,7 +4,6 @@ import os
 import select
 import subprocess
 import threading
-import time
 import unittest
 
 from testlib.common import wait_until
@@ -132,33 +131,6 @@ class FetchTest(ClientTestCase):
             other.produce("t", [b"x"])
             found = self.client.fetch("t", end, max_wait_ms=1)
             self.assertEqual((found.error_code, found.high_watermark), (0, end))
-
-    def test_idle_polls_make_no_store_calls(self):
-        self.client.fetch("t", 0, max_wait_ms=1)
-        name, start = "lakestream_gateway_fetch_lookups_total", time.monotonic()
-        before = self.server.metrics()[name]
-        for _ in range(100):
-            self.client.fetch("t", 0, max_wait_ms=1)
-        # The allowance is for the periodic check and for hints that other keys share.
-        self.assertLessEqual(self.server.metrics()[name] - before, 5 + time.monotonic() - start)
-
-    def test_a_new_batch_takes_one_metadata_read_and_a_cached_one_none(self):
-        # A staged batch takes a second read, in place of the GET.
-        other = self.connect(self.gateway(env={**os.environ, "LAKESTREAM_WRITER_STAGING": "false"}))
-        name = 'lakestream_metadata_calls_total{op="read",code="ok"}'
-
-        def reads_of_a_fetch(offset):
-            before = self.server.metrics()[name]
-            self.assertEqual(offsets_of(self.client.fetch("t", offset, max_wait_ms=FOREVER)), [offset])
-            return self.server.metrics()[name] - before
-
-        new, cached = [], []
-        for offset in range(20):
-            other.produce("t", [b"x"])
-            new.append(reads_of_a_fetch(offset))
-            cached.append(reads_of_a_fetch(offset))
-        # Background work adds to some of the counts.
-        self.assertEqual((min(new[1:]), min(cached)), (1, 0))
 
     def test_sessions(self):
         def fetch(offsets, session_id, epoch, **fields):

@@ -83,10 +83,6 @@ class ClassicGroup(GroupTestCase):
         self.assertEqual([m.error_code for m in left.members], [0, gm.UNKNOWN_MEMBER])
         self.assertEqual(other.heartbeat(), gm.REBALANCING)
 
-    def test_silent_member_expires(self):
-        self.member(session_ms=100).join()
-        wait_until(lambda: self.listed() == {"g": ("classic", "Empty")})
-
     def test_state_that_is_too_large_is_refused_and_large_state_is_compressed(self):
         a = self.member()
         a.join()
@@ -207,47 +203,6 @@ class CommittedOffsets(GroupTestCase):
         self.create("t", 1)
         self.assertEqual(self.fetch(7, "g", {"name": "t"})[0].committed_offset, -1)
         wait_until(lambda: not self.listed())
-
-    def test_expired_offsets_and_their_group_are_removed(self):
-        commit(self.c, "kept", {("t", 0): 1}, version=2, retention_time_ms=2**63 - 1)
-        commit(self.c, "brief", {("t", 0): 1}, version=2, retention_time_ms=1)
-        wait_until(lambda: self.listed().keys() == {"kept"})
-        self.assertEqual((committed(self.c, "brief"), committed(self.c, "kept")), ({}, {("t", 0): 1}))
-
-
-class GroupScale(GroupTestCase):
-    def test_commits_write_only_what_changed(self):
-        def writes(offsets):
-            before = self.metric("group_writes_total")
-            self.assertEqual(set(commit(self.c, "g", offsets)), {0})
-            return self.metric("group_writes_total") - before
-
-        self.create("wide", 1000)
-        offsets = {("wide", p): p for p in range(1000)}
-        self.assertEqual(writes(offsets), 1 + 4)
-        self.assertEqual(writes(offsets), 0)
-        self.assertEqual(writes({("wide", 999): 0}), 1)
-        for offset in range(500):
-            self.c.send("OffsetCommit", 8, **gm.commit_fields("g", {("wide", 0): offset}))
-        self.assertEqual({error for _ in range(500) for error in gm.errors(self.c.receive())}, {0})
-        self.g.kill()
-        expected = offsets | {("wide", 999): 0, ("wide", 0): 499}
-        self.assertEqual(committed(self.connect(self.g.start()), "g"), expected)
-
-    def test_idle_groups_leave_memory_and_deleted_ones_leave_the_store(self):
-        names = [f"g{n}" for n in range(1000)]
-        for name in names:
-            self.c.send("OffsetCommit", 8, **gm.commit_fields(name, {("t", 0): 1}))
-        self.assertEqual({error for _ in names for error in gm.errors(self.c.receive())}, {0})
-        self.g.stop()
-        self.c = self.connect(self.g.start())
-        self.assertEqual(self.listed().keys(), set(names))
-        self.assertEqual(self.metric("groups_active"), 0)
-        self.assertEqual({r.error_code for r in self.c.call("DeleteGroups", 2, groups_names=names).results}, {0})
-        wait_until(lambda: self.metric("groups_active") == 0)
-        keys = self.g.run("inspect", "meta", "--keys", "/lakestream/gateway/").stdout
-        self.assertIn("gateway/coordinators/", keys)
-        self.assertNotRegex(keys, "gateway/(groups|offsets)/")
 
 
 if __name__ == "__main__":

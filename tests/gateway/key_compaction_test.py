@@ -174,29 +174,6 @@ class CompactedLifecycle(KeyCompactionTestCase):
         (directory,) = self.client.call("DescribeLogDirs", 4, topics=None).results
         self.assertTrue(100_000 < directory.topics[0].partitions[0].partition_size < 250_000, directory)
 
-    def test_the_sizes_of_many_partitions_take_few_reads(self, count=110):
-        def sizes():
-            (directory,) = self.client.call("DescribeLogDirs", 4, topics=None).results
-            return [partition.partition_size for partition in directory.topics[0].partitions]
-
-        def reads():
-            return self.server.metrics()['lakestream_metadata_calls_total{op="read",code="ok"}']
-
-        # The periodic measurement of topic sizes would add its reads.
-        self.start(settings={"metrics.usage.interval.ms": 3_600_000})
-        self.client.create("t", count, configs=COMPACT)
-        lasts = [keyed_batch([(2, b"last", bytes(100 * (i % 3)), [])], 0) for i in range(count)]
-        for batches in [[keyed_batch([(1, b"key", bytes(1000), [])], 0)] * count] * 3 + [lasts]:
-            self.client.call("Produce", 9, **producing.request("t", dict(enumerate(batches))))
-        self.assertGreater(min(sizes()), 3000)
-        self.server.run("compact", "--keys", "--now")
-        before = reads()
-        compacted = sizes()
-        self.assertLess(reads() - before, count / 2)
-        # What is left is the last batch and one survivor, which has the same size everywhere.
-        (survivor,) = {size - len(last) for size, last in zip(compacted, lasts, strict=True)}
-        self.assertTrue(1000 < survivor < 1200, survivor)
-
     def test_deletions_reach_the_segments(self):
         self.start(grace="1s")
         history = self.fill()

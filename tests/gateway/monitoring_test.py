@@ -51,35 +51,6 @@ class UsageMetrics(ClientTestCase):
         except AssertionError:
             self.assertEqual(series(gateways, name), expected)
 
-    def test_topics_and_lag_add_up_over_a_cluster(self):
-        gateways = [self.gateway(settings=QUICK) for _ in range(2)]
-        producing.await_cluster(gateways)
-        clients = [self.connect(gateway) for gateway in gateways]
-        topic_id = clients[0].create("wide", 1000).topic_id
-        values = [b"a", b"b", b"c"]
-        size = len(wire.batch(values))
-        for client in clients:
-            client.produce("wide", values, partitions=range(10))
-        self.assertNotEqual(producing.produce(clients[0], "wide", wire.batch(values)[:-1]).error_code, 0)
-        clients[0].fetch("wide", 3)
-        clients[1].fetch(topic_id, 0, version=13)
-        self.expect(gateways, "topic_bytes_in_total", {"(other)": 0, "wide": 20 * size})
-        self.expect(gateways, "topic_records_in_total", {"(other)": 0, "wide": 60})
-        self.expect(gateways, "topic_bytes_out_total", {"(other)": 0, "wide": 3 * size})
-        self.expect(gateways, "topic_size_bytes", {"(other)": 0, "wide": 20 * size})
-
-        offsets = {"behind": {0: 1, 1: 4}, "done": {0: 6, 999: 0}, "ahead": {0: 50}}
-        for group, committed in offsets.items():
-            commit = {("wide", partition): offset for partition, offset in committed.items()}
-            wait_until(lambda g=group, c=commit: any(set(gm.commit(client, g, c)) == {0} for client in clients))
-        self.expect(gateways, "group_lag_records", {"behind wide": 7, "done wide": 0, "ahead wide": 0})
-        clients[0].delete_records("wide", 3)
-        self.expect(gateways, "group_lag_records", {"behind wide": 5, "done wide": 0, "ahead wide": 0})
-        self.expect(gateways, "topic_size_records", {"(other)": 0, "wide": 57})
-        self.assertEqual(clients[0].delete("wide"), 0)
-        self.expect(gateways, "topic_records_in_total", {"(other)": 0})
-        self.expect(gateways, "group_lag_records", {})
-
     def test_the_number_of_series_is_bounded(self):
         gateway = self.gateway(settings={**QUICK, "metrics.max.topics": 2, "metrics.max.group.lags": 2})
         client = self.connect(gateway)

@@ -5,14 +5,14 @@ import random
 import unittest
 
 from testlib.common import wait_until
-from testlib.kafka import accounts, producing, wire
+from testlib.kafka import producing, wire
 from testlib.kafka.client_quotas import FETCH, PRODUCE, alter, entry
-from testlib.kafka.kafka_calls import Client, ClientTestCase, partitions_of
+from testlib.kafka.kafka_calls import Client, ClientTestCase
 from testlib.launcher import kcat
 from testlib.servers.apache_kafka import run_tool
 
-REQUESTS, MUTATIONS, CONNECTIONS = "request_percentage", "controller_mutation_rate", "connection_creation_rate"
-INVALID, POLICY_VIOLATION, UNSUPPORTED, THROTTLED = 42, 44, 35, 89
+REQUESTS, CONNECTIONS = "request_percentage", "connection_creation_rate"
+INVALID, POLICY_VIOLATION, UNSUPPORTED = 42, 44, 35
 EXACT, DEFAULT, ANY = 0, 1, 2
 
 
@@ -80,60 +80,6 @@ class Quotas(ClientTestCase):
             self.assertRaises(TimeoutError, slow.receive)
             self.assertGreater(producing.metric(each, 'throttled_seconds_total{api="Produce"}'), 4000)
         self.assertEqual([len(value) for value in producing.values(admin, "t")], [500_000] * 4)
-
-    def test_a_users_quota_is_shared_by_its_connections(self):
-        gateway = self.gateway(listeners=("PLAINTEXT", "SASL_PLAINTEXT"), settings={"authorizer.enable": False})
-        admin = self.connect(gateway)
-        admin.create("t")
-        accounts.must(
-            admin, "AlterUserScramCredentials", 0, upsertions=[accounts.credential(u) for u in ("ann", "bob")]
-        )
-        self.assertEqual(alter(admin, entry({"user": None}, {PRODUCE: 100})), [0])
-        with accounts.login(gateway, "ann") as first, accounts.login(gateway, "ann") as second:
-            second.client_id = "another"
-            self.assertGreater(produce_throttle(first, 100_000), 0)
-            self.assertGreater(produce_throttle(second, 10), 0)
-        with accounts.login(gateway, "bob") as bob:
-            self.assertEqual(produce_throttle(bob, 10), 0)
-
-    def test_a_new_connection_does_not_escape_the_fetch_quota(self):
-        gateway = self.gateway()
-        admin = self.connect(gateway)
-        admin.create("t")
-        for _ in range(3):
-            admin.produce("t", [b"x" * 100_000])
-        self.assertEqual(alter(admin, entry({"client-id": None}, {FETCH: 100})), [0])
-
-        def fetch(client_id):
-            client = self.named(gateway, client_id)
-            client.send_fetch("t", {0: 0})
-            response = client.receive()
-            return len(wire.records(partitions_of(response)[0].records)), response.throttle_time_ms > 0
-
-        self.assertEqual([fetch("a"), fetch("a"), fetch("b")], [(1, True), (0, True), (1, True)])
-
-    def test_a_request_quota_mutes_a_client_in_every_api(self):
-        gateway = self.gateway()
-        admin, slow = self.connect(gateway), self.named(gateway, "slow")
-        self.assertEqual(alter(admin, entry({"client-id": "slow"}, {PRODUCE: 7, REQUESTS: 0.0001})), [0])
-        self.assertEqual(describe(admin), [7])
-        self.assertEqual([each.call("Metadata", 12, topics=[]).throttle_time_ms for each in (slow, admin)], [1000, 0])
-        self.assertEqual(producing.metric(gateway, 'throttled_seconds_total{api="all"}'), 1)
-
-    def test_a_mutation_quota_refuses_changes_once_it_is_overdrawn(self):
-        gateway = self.gateway()
-        admin, slow = self.connect(gateway), self.named(gateway, "slow")
-        self.assertEqual(alter(admin, entry({"client-id": "slow"}, {MUTATIONS: 0.01})), [0])
-        self.assertEqual(slow.create("checked", 10, validate_only=True).error_code, 0)
-        self.assertEqual([slow.create(name, 10).error_code for name in "ab"], [0, THROTTLED])
-        grown = slow.call("CreatePartitions", 3, topics=[{"name": "a", "count": 11, "assignments": None}])
-        self.assertEqual((grown.results[0].error_code, slow.delete("a")), (THROTTLED, THROTTLED))
-        self.assertGreater(grown.throttle_time_ms, 600_000)
-        self.assertNotEqual(slow.topic("automatic", create=True).error_code, 0)
-        self.assertEqual(list(admin.topics()), ["a"])
-        # An older client does not know the error, and is muted instead.
-        deleted = slow.call("DeleteTopics", 4, topic_names=["a"], timeout_ms=60000)
-        self.assertEqual((deleted.responses[0].error_code, deleted.throttle_time_ms > 600_000), (0, True))
 
     def test_an_address_has_a_rate_of_connections(self):
         gateway = self.gateway()

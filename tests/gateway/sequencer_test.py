@@ -96,20 +96,6 @@ class SequencerTest(GatewayTest):
         for connection in (self.c, retrying):
             self.assertEqual([p.first(connection.receive()).base_offset for _ in range(5)], [1, 2, 3, 4, 5])
 
-    def test_a_full_buffer_holds_requests_back(self):
-        self.start(deployment=self.configuration(STALLED_WRITER + "max_queued_bytes = 1000000\n"))
-        self.assertEqual(self.send(1, 0), 0)
-        # Kafka ignores a trailing fragment, but it stays in memory with its batch.
-        padding = bytes(8) + b"\x7f\0\0\0" + bytes(200_000)
-        for sequence in (1, 2):
-            self.c.send("Produce", 9, **p.request("t", {0: p.numbered(1, sequence) + padding}, timeout_ms=0))
-        wait_until(lambda: p.metric(self.g, "produce_buffered_bytes") > 400_000)
-        self.c.send("Produce", 9, **p.request("t", {0: p.numbered(1, 3) + padding}, timeout_ms=0))
-        results = [p.first(self.c.receive()) for _ in range(3)]
-        self.assertEqual([result.error_code for result in results], [p.REQUEST_TIMED_OUT] * 3)
-        self.assertIn("buffer is full", results[2].error_message)
-        self.assertLess(p.metric(self.g, "produce_buffered_bytes"), 500_000)
-
     def test_state_survives_restarts(self):
         self.start()
         for turn, kill in enumerate((True, False, True)):
@@ -144,43 +130,12 @@ class SequencerTest(GatewayTest):
         self.c = self.connect(self.g)
         self.assertEqual([self.send(1, sequence) for sequence in range(4)], [0, 1, 2, 3])
 
-    def test_snapshots_bound_the_replay(self):
-        self.start()
-        for sequence in range(16):
-            self.send(1, sequence)
-        wait_until(lambda: p.metric(self.g, "sequencer_writes_total") == 2)
-        self.send(1, 16)
-        self.restart(kill=True)
-        self.assertEqual([self.send(1, sequence) for sequence in range(12, 18)], list(range(12, 18)))
-        self.assertEqual(p.metric(self.g, "sequencer_replayed_bytes_total"), len(p.numbered(1, 16)))
-
-    def test_idle_partitions_are_released(self):
-        settings = {"sequencer.idle.ms": 100, "max.producers.per.partition": 2, "producer.id.retry.window.ms": 0}
-        self.start(settings=settings)
-        self.assertEqual([self.send(producer, 0) for producer in (1, 2, 3)], [0, 1, 2])
-        wait_until(lambda: p.metric(self.g, "sequencers") == 0)
-        self.assertEqual(self.send(3, 0), 2)
-        self.assertEqual(self.producers(), [(2, 0, 0), (3, 0, 0)])
-
-    def test_producers_expire(self):
-        self.start(settings={"producer.id.expiration.ms": 100})
-        self.assertEqual(self.send(1, 0), 0)
-        wait_until(lambda: self.producers() == [])
-        self.assertEqual([self.send(1, 1), self.send(1, 1)], [-p.NOT_LEADER, 1])
-
     def test_a_deleted_topic_leaves_no_sequencer(self):
         self.start(3)
         self.assertEqual([self.send(1, 0, partition=i) for i in range(3)], [0, 0, 0])
         self.assertEqual(self.c.call("DeleteTopics", 5, topic_names=["t"], timeout_ms=60000).responses[0].error_code, 0)
         self.assertEqual(self.send(1, 1), -p.UNKNOWN_TOPIC)
         wait_until(lambda: p.metric(self.g, "sequencers") == 0)
-
-    def test_a_claim_costs_one_write(self):
-        self.start(1000)
-        fields = p.request("t", dict.fromkeys(range(1000), p.numbered(1, 0)))
-        results = self.c.call("Produce", 9, **fields).responses[0].partition_responses
-        self.assertEqual({(result.error_code, result.base_offset) for result in results}, {(0, 0)})
-        self.assertEqual(p.metric(self.g, "sequencer_writes_total"), 1000)
 
     def test_handover_needs_no_replay(self):
         self.start(32)

@@ -94,13 +94,6 @@ class ShareMembership(QueueTestCase):
         self.assertEqual(self.admin.delete(later), 0)
         await_assigned({})
 
-    def test_a_silent_member_is_removed(self):
-        self.configure({"share.session.timeout.ms": 1000, "share.heartbeat.interval.ms": 250})
-        member = self.stranger()
-        self.assertEqual(member.heartbeat().heartbeat_interval_ms, 250)
-        wait_until(lambda: self.admin.describe(self.group).group_state == "Empty")
-        self.assertEqual(member.heartbeat().error_code, gm.UNKNOWN_MEMBER)
-
     def test_describe_and_list(self):
         self.assertEqual(self.admin.describe(self.group).error_code, GROUP_NOT_FOUND)
         self.assertEqual(self.admin.describe("").error_code, INVALID_GROUP_ID)
@@ -302,12 +295,6 @@ class GroupConfigs(QueueTestCase):
         self.configure({sm.LOCK_LIMIT: None})
         self.assertNotIn(self.group, self.listed())
 
-    def test_consumer_groups_follow_their_configs(self):
-        self.configure({"consumer.heartbeat.interval.ms": 200, "consumer.session.timeout.ms": 1000})
-        self.assertEqual(join_as_consumer(self.admin, self.group).heartbeat_interval_ms, 200)
-        self.assertEqual(join_as_consumer(self.admin, self.unique("g")).heartbeat_interval_ms, 5000)
-        wait_until(lambda: not self.admin.call("ConsumerGroupDescribe", 1, group_ids=[self.group]).groups[0].members)
-
 
 class ShareLimits(QueueTestCase):
     settings = {"group.share.max.size": 3, "group.share.max.share.sessions": 4}
@@ -329,7 +316,20 @@ class ShareLimits(QueueTestCase):
 
 
 class ShareAdminOnKafkaDeep(sm.KafkaTestCase, ShareMembership, ShareOffsets, GroupConfigs):
-    pass
+    # These confirm on Apache Kafka what src/server/testing expects of the gateway in virtual time.
+
+    def test_a_silent_member_is_removed(self):
+        self.configure({"share.session.timeout.ms": 1000, "share.heartbeat.interval.ms": 250})
+        member = self.stranger()
+        self.assertEqual(member.heartbeat().heartbeat_interval_ms, 250)
+        wait_until(lambda: self.admin.describe(self.group).group_state == "Empty")
+        self.assertEqual(member.heartbeat().error_code, gm.UNKNOWN_MEMBER)
+
+    def test_consumer_groups_follow_their_configs(self):
+        self.configure({"consumer.heartbeat.interval.ms": 200, "consumer.session.timeout.ms": 1000})
+        self.assertEqual(join_as_consumer(self.admin, self.group).heartbeat_interval_ms, 200)
+        self.assertEqual(join_as_consumer(self.admin, self.unique("g")).heartbeat_interval_ms, 5000)
+        wait_until(lambda: not self.admin.call("ConsumerGroupDescribe", 1, group_ids=[self.group]).groups[0].members)
 
 
 class ShareLimitsOnKafkaDeep(sm.KafkaTestCase, ShareLimits):

@@ -1,6 +1,5 @@
 """Share sessions, acknowledgements and delivery, one request at a time. The deep tier runs the same on Apache Kafka."""
 
-import select
 import unittest
 import uuid
 
@@ -11,7 +10,6 @@ from testlib.kafka.kafka_calls import partitions_of
 from testlib.kafka.share_members import ACCEPT, GAP, REJECT, RELEASE, RENEW, QueueTestCase, counted, numbers, runs
 
 # Longer than the socket's timeout, so a fetch that is not woken fails.
-FOREVER_MS = 120_000
 
 
 class ShareSessions(QueueTestCase):
@@ -187,29 +185,6 @@ class ShareAcknowledgements(QueueTestCase):
             self.assertEqual(other.acknowledge((0, 9, kind), is_renew_ack=kind == RENEW), sm.INVALID_RECORD_STATE)
         self.assertEqual(member.acknowledge((0, 9, ACCEPT)), 0)
 
-    def test_a_late_acknowledgement_does_not_affect_the_next_attempt(self):
-        self.configure({sm.LOCK_MS: 1000})
-        member, other = self.holder(2), self.member()
-        self.configure({sm.LOCK_MS: 60_000})
-        self.assertEqual(other.take(), counted([0, 1], 2))
-        for kind in (ACCEPT, RELEASE, REJECT):
-            self.assertEqual(member.acknowledge((0, 1, kind)), sm.INVALID_RECORD_STATE)
-        self.assertEqual(other.acknowledge((0, 0, ACCEPT), (1, 1, RELEASE)), 0)
-        self.assertEqual(member.take(), {1: 3})
-
-    def test_renewal_keeps_a_lock_beyond_its_duration(self):
-        self.configure({sm.LOCK_MS: 2000})
-        member, other = self.holder(2), self.member()
-        no_fetch = {"max_bytes": 0, "min_bytes": 0, "max_records": 0, "batch_size": 0, "max_wait_ms": 0}
-
-        def renew_and_poll():
-            self.assertEqual(member.acknowledge((0, 0, RENEW), is_renew_ack=True), 0)
-            self.assertEqual(member.poll((0, 0, RENEW), is_renew_ack=True, **no_fetch), {})
-            return other.poll()
-
-        self.assertEqual(wait_until(renew_and_poll), {1: 2})
-        self.assertEqual(member.acknowledge((0, 0, ACCEPT)), 0)
-
     def test_refused_renewals(self):
         member = self.holder()
         self.assertEqual(member.fetch((0, 0, RENEW), is_renew_ack=True).error_code, INVALID_REQUEST)
@@ -272,46 +247,6 @@ class ShareDelivery(QueueTestCase):
         self.assertEqual(taken, [counted([first, first + 1]) for first in (0, 2, 4)])
         self.new_group()
         self.assertEqual(self.member().collect(6), numbers(0, 6))
-
-    def test_a_waiting_fetch_is_woken(self):
-        self.configure({sm.LOCK_LIMIT: 100})
-        holder, waiter = self.member(), self.member()
-        self.assert_nothing(waiter)
-
-        def woken_by(event):
-            waiter.send_fetch(max_wait_ms=FOREVER_MS)
-            self.assertEqual(select.select([waiter.connection.socket], [], [], 0.1)[0], [])
-            event()
-            got = sm.acquired(partitions_of(waiter.receive())[0])
-            self.assertEqual(waiter.acknowledge(*runs(got)), 0)
-            return got
-
-        self.assertEqual(woken_by(lambda: self.produce(1)), {0: 1})
-        self.produce(1)
-        holder.take()
-        self.assertEqual(woken_by(lambda: holder.acknowledge((1, 1, RELEASE))), {1: 2})
-        self.produce(100)
-        holder.take()
-        self.produce(1)
-        self.assertEqual(woken_by(lambda: holder.acknowledge((2, 101, ACCEPT))), {102: 1})
-        self.produce(1)
-        holder.take()
-        self.assertEqual(woken_by(holder.connection.close), {103: 2})
-        self.configure({sm.LOCK_MS: 1500})
-        holder = self.member()
-        self.produce(1)
-        holder.take()
-        self.configure({sm.LOCK_MS: 60_000})
-        self.assertEqual(waiter.poll(max_wait_ms=FOREVER_MS), {104: 2})
-
-    def test_expired_locks_count_as_attempts(self):
-        self.configure({sm.LOCK_MS: 1000, sm.DELIVERY_LIMIT: 2})
-        self.produce(1)
-        member = self.member()
-        self.assertEqual([member.take(), member.take()], [{0: 1}, {0: 2}])
-        self.assertEqual(member.fetch().acquisition_lock_timeout_ms, 1000)
-        self.await_progress(1, 0)
-        self.assert_nothing(member)
 
     def test_failing_records_are_isolated_until_the_delivery_limit(self):
         last_two = [(4, 4), *[(1, 5)] * 4]
@@ -452,16 +387,6 @@ class ShareDeadLetters(QueueTestCase):
         self.assertEqual([(each.key, each.value, list(each.headers)) for each in letters], expected)
         self.assertGreater(min(each.timestamp for each in letters), 1000)
 
-    def test_a_last_attempt_that_is_never_acknowledged(self):
-        topic = self.dead_letter_topic(configs={sm.DELIVERY_LIMIT: 2, sm.LOCK_MS: 1000})
-        member = self.member()
-        for offset, abandon in enumerate((lambda: None, member.connection.close)):
-            self.produce(1)
-            self.assertEqual([member.take(), member.take()], [{offset: 1}, {offset: 2}])
-            abandon()
-            self.assertEqual(sm.source_offsets(self.dead_letters(topic, offset + 1)), list(range(offset + 1)))
-        self.await_progress(2, 0)
-
     def test_the_partition_follows_that_of_the_source(self):
         self.new_queue(5)
         topic = self.dead_letter_topic(3, {sm.COPY_RECORD: "true"})
@@ -475,8 +400,52 @@ class ShareWireOnKafkaDeep(
     sm.KafkaTestCase, ShareSessions, ShareAcknowledgements, ShareDelivery, ShareStart, ShareDeadLetters
 ):
     isolating_limits = (3, 5, 10)
-    # Apache Kafka 4.4 lets the fetch wait after a release, and stalls behind the aborted records.
-    test_a_waiting_fetch_is_woken = test_aborted_records_do_not_fill_the_lock_limit = None
+    # Apache Kafka 4.4 stalls behind the aborted records.
+    test_aborted_records_do_not_fill_the_lock_limit = None
+
+    # These confirm on Apache Kafka what src/server/testing expects of the gateway in virtual time.
+
+    def test_a_late_acknowledgement_does_not_affect_the_next_attempt(self):
+        self.configure({sm.LOCK_MS: 1000})
+        member, other = self.holder(2), self.member()
+        self.configure({sm.LOCK_MS: 60_000})
+        self.assertEqual(other.take(), counted([0, 1], 2))
+        for kind in (ACCEPT, RELEASE, REJECT):
+            self.assertEqual(member.acknowledge((0, 1, kind)), sm.INVALID_RECORD_STATE)
+        self.assertEqual(other.acknowledge((0, 0, ACCEPT), (1, 1, RELEASE)), 0)
+        self.assertEqual(member.take(), {1: 3})
+
+    def test_renewal_keeps_a_lock_beyond_its_duration(self):
+        self.configure({sm.LOCK_MS: 2000})
+        member, other = self.holder(2), self.member()
+        no_fetch = {"max_bytes": 0, "min_bytes": 0, "max_records": 0, "batch_size": 0, "max_wait_ms": 0}
+
+        def renew_and_poll():
+            self.assertEqual(member.acknowledge((0, 0, RENEW), is_renew_ack=True), 0)
+            self.assertEqual(member.poll((0, 0, RENEW), is_renew_ack=True, **no_fetch), {})
+            return other.poll()
+
+        self.assertEqual(wait_until(renew_and_poll), {1: 2})
+        self.assertEqual(member.acknowledge((0, 0, ACCEPT)), 0)
+
+    def test_expired_locks_count_as_attempts(self):
+        self.configure({sm.LOCK_MS: 1000, sm.DELIVERY_LIMIT: 2})
+        self.produce(1)
+        member = self.member()
+        self.assertEqual([member.take(), member.take()], [{0: 1}, {0: 2}])
+        self.assertEqual(member.fetch().acquisition_lock_timeout_ms, 1000)
+        self.await_progress(1, 0)
+        self.assert_nothing(member)
+
+    def test_a_last_attempt_that_is_never_acknowledged(self):
+        topic = self.dead_letter_topic(configs={sm.DELIVERY_LIMIT: 2, sm.LOCK_MS: 1000})
+        member = self.member()
+        for offset, abandon in enumerate((lambda: None, member.connection.close)):
+            self.produce(1)
+            self.assertEqual([member.take(), member.take()], [{offset: 1}, {offset: 2}])
+            abandon()
+            self.assertEqual(sm.source_offsets(self.dead_letters(topic, offset + 1)), list(range(offset + 1)))
+        self.await_progress(2, 0)
 
 
 if __name__ == "__main__":

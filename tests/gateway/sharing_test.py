@@ -1,14 +1,13 @@
 """No request is absurdly large, and no user keeps the others from their share of a pool."""
 
 import contextlib
-import select
 import struct
 import threading
 import unittest
 
 from testlib.common import wait_until
 from testlib.kafka import producing as p
-from testlib.kafka import wide_requests, wire
+from testlib.kafka import wide_requests
 from testlib.kafka.accounts import PASSWORD, acl, credential, must
 from testlib.kafka.kafka_calls import Client
 from testlib.launcher import GatewayTest
@@ -19,16 +18,10 @@ CLOSED = 'closed_connections_total{reason="limit"}'
 
 
 class SharingTestCase(GatewayTest):
-    def start(self, settings=None, writer=None):
+    def start(self, settings=None):
         """`team` and `other` may use the topics with their prefix, and `nobody` has no ACL."""
-        options = {}
-        if writer:
-            roots = "".join(f'{root} = "file://{self.tmp}/{root}"\n' for root in ("wal", "compacted"))
-            options["deployment"] = self.tmp / "lake.toml"
-            writer = f"[writer]\nstaging = false\n{writer}"
-            options["deployment"].write_text(f'metadata = "lmdb://{self.tmp}/meta"\n{roots}{writer}')
         settings = {"super.users": "User:ANONYMOUS", "socket.request.timeout.ms": FOREVER, **(settings or {})}
-        self.g = self.gateway(settings=settings, listeners=("PLAINTEXT", "SASL_PLAINTEXT"), **options)
+        self.g = self.gateway(settings=settings, listeners=("PLAINTEXT", "SASL_PLAINTEXT"))
         self.addCleanup(self.g.kill)  # quicker than a drain
         self.admin = self.enterContext(Client(self.g.address))
         users = [credential(user) for user in ("nobody", "team", "other")]
@@ -136,102 +129,6 @@ class SharedPools(SharingTestCase):
             self.assertTrue(connection.is_closed())
         wait_until(lambda: self.usage("requests") == 0)
 
-    def test_long_polls_are_charged_for_their_partitions(self):
-        self.start({"handler.memory.bytes": 1 << 20})
-        partitions = [{"partition": 0, "partition_max_bytes": 1000}] * 3000
-        fields = {"max_wait_ms": FOREVER, "min_bytes": 1, "topics": [{"topic": "team.t", "partitions": partitions}]}
-        polls = [self.login("team") for _ in range(3)]
-        for poll in polls:
-            poll.send("Fetch", 12, **fields)
-        wait_until(lambda: self.reached("handlers") == 2 and p.metric(self.g, "fetch_waiting") == 1)
-        self.login("other").produce("other.t", [b"x"])
-        self.login("team").produce("team.t", [b"x"])
-        self.assertEqual([len(poll.receive().responses) for poll in polls], [1, 1, 1])
-        self.assert_reported("handlers")
-
-    def test_a_wide_produce_leaves_room_in_the_write_buffer(self):
-        # After the first PUT, appends stay queued until they fill an object.
-        writer = 'put_budget_per_second = 0.001\nlinger_max = "1000s"\ntarget_object_bytes = 100000\n'
-        self.start(writer=writer + "max_queued_bytes = 8000000\n")
-        team = self.login("team")
-        team.produce("team.t", [b"first"])
-        version, build = wide_requests.bodies(5000)["Produce"]
-        team.send_body("Produce", version, build())
-        wait_until(lambda: self.usage("write_buffer") == 1)
-        other = self.login("other")
-
-        def flushed():
-            """The last of the team's batches may not fill an object either."""
-            other.produce("other.t", [bytes(150_000)])
-            return select.select([team.socket], [], [], 0.1)[0]
-
-        wait_until(flushed)
-        results = team.receive().responses[0].partition_responses
-        self.assertEqual([result.base_offset for result in results], list(range(1, 5001)))
-        self.assert_reported("write_buffer")
-
-    def test_new_partitions_reach_the_writer_a_few_at_a_time(self):
-        writer = 'put_budget_per_second = 0.001\nlinger_max = "1000s"\ntarget_object_bytes = 100000\n'
-        self.start({"max.paced.batches": 4}, writer)
-        p.create_topic(self.admin, "team.wide", 500)
-        other = self.login("other")
-        other.produce("other.t", [b"first"])
-        batches = dict.fromkeys(range(500), wire.batch([b"x"]))
-        self.login("team").send("Produce", 9, **p.request("team.wide", batches))
-        wait_until(lambda: self.reached("paced_batches") > 0)
-        other.produce("other.t", [bytes(150_000)])
-        self.assertLess(p.metric(self.g, 'produce_batches_total{outcome="stored"}'), 500)
-
-    def test_paced_batches_keep_their_order_and_partitions_in_use_are_not_paced(self):
-        self.start({"max.paced.batches": 4})
-        p.create_topic(self.admin, "team.wide", 40)
-        team = self.login("team")
-
-        def request(sequence):
-            batches = dict.fromkeys(range(40), p.numbered(1, sequence))
-            return p.request("team.wide", batches)
-
-        def offsets():
-            return {result.base_offset for result in team.receive().responses[0].partition_responses}
-
-        for sequence in (0, 1):
-            team.send("Produce", 9, **request(sequence))
-        self.assertEqual([offsets(), offsets()], [{0}, {1}])
-        self.assert_reported("paced_batches")
-        waits = self.reached("paced_batches")
-        team.send("Produce", 9, **request(2))
-        self.assertEqual((offsets(), self.reached("paced_batches"), self.usage("paced_batches")), ({2}, waits, 0))
-
-    def test_large_batches_are_charged_before_they_are_read(self):
-        self.start({"fetch.large.batch.memory.bytes": 1 << 20, "message.max.bytes": 8 << 20})
-        team = self.login("team")
-        team.produce("team.t", [bytes(3 << 20)])
-        readers = [self.login("team") for _ in range(8)]
-
-        def contended():
-            for reader in readers:
-                reader.send_fetch("team.t", {0: 0}, max_wait_ms=FOREVER)
-            for reader in readers:
-                self.assertGreater(len(reader.receive_frame()), 3 << 20)
-            return self.reached("fetch_large_batches") > 0
-
-        wait_until(contended)
-        self.assertEqual(self.usage("fetch_large_batches"), 0)
-
-    def test_fetch_sessions(self):
-        self.start({"max.incremental.fetch.session.cache.slots": 4})
-
-        def open_session(connection, topic):
-            connection.send_fetch(topic, {0: 0}, session_epoch=0)
-            return connection.receive().session_id != 0
-
-        team, other = self.login("team"), self.login("other")
-        self.assertFalse(open_session(self.login("nobody"), "team.t") or open_session(other, "team.t"))
-        self.assertEqual(p.metric(self.g, "fetch_sessions"), 0)
-        self.assertEqual([open_session(team, "team.t") for _ in range(5)], [True] * 4 + [False])
-        self.assertEqual([open_session(other, "other.t") for _ in range(3)], [True, True, False])
-        self.assert_reported("fetch_sessions")
-
     def test_connections(self):
         self.start({"max.connections": 5})
         greedy = [self.login("nobody") for _ in range(4)]
@@ -304,46 +201,6 @@ class PartitionLimit(SharingTestCase):
         self.assertEqual([alter("other.t", 1000), alter("team.t", 0), alter("other.t", 2000)], [p.NONE] * 3)
         with self.assertRaisesRegex(AssertionError, "max.partitions"):
             p.create_topic(self.admin, "new", configs={"cleanup.policy": "delete," * 4000 + "delete"})
-
-
-class ProducerTables(SharingTestCase):
-    def crowd(self, connection, producers):
-        """Each producer sends its first batch to team.t. Returns the error codes."""
-        template = wire.encode("ProduceRequest", 9, p.request("team.t", {0: p.numbered(10**6, 0)}))
-        head, tail = template[: -len(p.numbered(10**6, 0)) - 3], template[-3:]
-        errors = []
-        for start in range(0, len(producers), 500):
-            part = producers[start : start + 500]
-            for producer in part:
-                connection.send_body("Produce", 9, head + p.numbered(10**6 + producer, 0) + tail)
-            errors += [p.first(connection.receive()).error_code for _ in part]
-        return errors
-
-    def test_a_retry_is_recognized_after_many_other_producers(self):
-        self.start({"max.producers.per.partition": 100})
-        team, once = self.login("team"), p.numbered(1, 0)
-        self.assertEqual(p.produce(team, "team.t", once).base_offset, 0)
-        self.assertEqual(set(self.crowd(team, range(300))), {p.NONE})
-        self.assertEqual(p.produce(team, "team.t", once).base_offset, 0)
-        self.g.kill()
-        self.g.start()
-        self.assertEqual(p.produce(self.login("team"), "team.t", once).base_offset, 0)
-
-    def test_a_user_without_room_for_producers_is_refused_alone(self):
-        self.start({"producer.state.memory.bytes": 288 * 100})
-        team = self.login("team")
-        self.assertEqual(p.produce(team, "team.t", p.numbered(1, 0)).base_offset, 0)
-        self.assertEqual(self.crowd(team, range(110)), [p.NONE] * 99 + [p.NOT_LEADER] * 11)
-        self.assertEqual([p.produce(team, "team.t", p.numbered(1, i)).base_offset for i in (0, 1)], [0, 100])
-        self.assertEqual(p.produce(self.login("other"), "other.t", p.numbered(2, 0)).base_offset, 0)
-        self.assert_reported("producers")
-
-    def test_a_full_partition_refuses_new_producers(self):
-        self.start()
-        team = self.login("team")
-        self.assertEqual(self.crowd(team, range(25_001)), [p.NONE] * 25_000 + [p.NOT_LEADER])
-        self.assertEqual(p.produce(team, "team.t", p.numbered(10**6, 0)).base_offset, 0)
-        self.assert_reported("partition_producers")
 
 
 if __name__ == "__main__":

@@ -189,19 +189,6 @@ class TransactionRequests(TransactionsTestCase):
         self.assertEqual(p.produce(self.c, "a", p.numbered(1 << 62, 0)).error_code, p.INVALID_RECORD)
         self.assertEqual(p.values(self.c, "a"), [])
 
-    def test_an_overdue_transaction_is_aborted(self):
-        self.serve()
-        lasting, producer = t.Producer(self.c, "lasting"), t.Producer(self.c, old=True, timeout_ms=1)
-        lasting.send("a", b"open", partitions=[1])
-        producer.enlist("a", [0])
-        wait_until(lambda: t.describe(self.c, "t").transaction_state == "CompleteAbort")
-        self.assertEqual(producer.end(True), t.FENCED)
-        self.assertEqual(p.metric(self.server, "transaction_timeouts_total"), 1)
-        wait_until(lambda: p.metric(self.server, "transactions_open") == 1)
-        wait_until(lambda: p.metric(self.server, "transaction_oldest_age_seconds") > 0)
-        lasting.commit()
-        wait_until(lambda: p.metric(self.server, "transaction_oldest_age_seconds") == 0)
-
     def test_listings(self):
         self.serve()
         p.produce(self.c, "a", wire.batch([b"before"]), partition=1)
@@ -416,20 +403,6 @@ class TransactionState(TransactionsTestCase):
         self.crash()
         wait_until(lambda: not self.records("/hidden-"))
         self.assertEqual(t.committed(self.c, "a", 550), [b"lasting"])
-
-    def test_ids_are_bounded_and_expire(self):
-        self.serve(**{"max.transactional.ids.per.user": 32})
-        fields = {"transaction_timeout_ms": 1000}
-        codes = [self.c.call("InitProducerId", 4, transactional_id=f"{i}", **fields).error_code for i in range(40)]
-        self.assertEqual(set(codes), {p.NONE, t.POLICY_VIOLATION})
-        self.assertLessEqual(codes.count(p.NONE), 32)
-        busy = t.Producer(self.c, "0")
-        busy.send("a", b"x")
-        self.server.settings["transactional.id.expiration.ms"] = 1
-        self.crash(busy)
-        wait_until(lambda: len(self.records("/transactions/")) == 1)
-        busy.commit()
-        self.assertEqual(t.committed(self.c, "a"), [b"x"])
 
     def test_a_producer_that_outlives_a_restore_cannot_commit_half_a_transaction(self):
         self.serve()

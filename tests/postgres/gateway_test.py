@@ -7,7 +7,7 @@ from gateway import (
     consumer_groups_test,
     fetch_test,
     group_failover_test,
-    group_limits_test,
+    group_deletion_test,
     groups_test,
     sequencer_test,
     topics_test,
@@ -104,7 +104,7 @@ class OutageDeep(PostgresTestCase):
         gateway.process = None
 
 
-class GroupDeletion(SuiteTestCase, group_limits_test.GroupDeletion):
+class GroupDeletion(SuiteTestCase, group_deletion_test.GroupDeletion):
     pass
 
 
