@@ -10,7 +10,7 @@ add_subdirectory(protobuf)
 add_subdirectory(store)
 
 lakestream_test(schema
-  SOURCES compatibility_test.cc decoding_test.cc protobuf_schema_test.cc
+  SOURCES compatibility_test.cc decoding_test.cc protobuf_schema_test.cc value_encoder_test.cc
   DEPS schema_compatibility schema_store)
 
 lakestream_fuzz(schema_text DEPS schema_compatibility schema_store)
