@@ -28,8 +28,10 @@ struct WaitingLog {
   bool set_aside = false;
   /// Set if it is compacted by key: when that needs a sweep, or INT64_MAX.
   std::optional<std::int64_t> needed_by_ms = std::nullopt;
+  /// The planner, which reads all records, has left it to a sweep. That overrules the estimate.
+  bool deferred = false;
 
-  bool shared() const { return IsSmallShare(bytes, records, other_bytes); }
+  bool shared() const { return deferred || IsSmallShare(bytes, records, other_bytes); }
   /// On average since its first waiting record.
   double BytesPerSecond(std::int64_t now_ms) const;
 

@@ -91,6 +91,7 @@ void CompactionJob::Note(const NamedLog& log, const CompactionOutcome& outcome, 
       row.failure = failed ? outcome.status : OkStatus();
       row.pinned_bytes = outcome.pinned_bytes;
     }
+    if (!swept) row.deferred = outcome.deferred();
     row.stale |= outcome.has_more();
     model::LogVisit& visit = row.visit(LogJobKind::kCompaction);
     if (outcome.kind == Kind::kStuck) visit.due_ms = now_ms + ToMillis(outcome.retry_at - runtime.Now());

@@ -46,6 +46,7 @@ struct LogRow {
   bool retains = false;                            ///< and of retention and compaction by key
   std::array<model::LogVisit, 3> visits;
   Swept swept;
+  bool deferred = false;                    ///< its last visit left it to a sweep
   Status failure;                           ///< of its last compaction
   std::int64_t pinned_bytes = 0;            ///< by that failure
   std::optional<std::int64_t> lifetime_ms;  ///< set while it is left to retention instead of being compacted

@@ -132,6 +132,21 @@ TEST_F(SweepProgress, CompactionByKeyWaitsForASweepOfItsLogs) {
   EXPECT_EQ(process.jobs->stats().compaction.totals.compacted, 4);
 }
 
+TEST_F(SweepProgress, FullRangesAreSweptAlthoughTheirFirstAndLastRecordsShareNoObject) {
+  const std::vector<LogId> busy = Create("busy", 8);
+  const std::string batch(10'000, 'x');
+  for (const LogId log : busy) Append({log}, batch);
+  for (int i = 0; i < 20; ++i) Append(busy, batch);
+  for (const LogId log : busy) Append({log}, batch);
+  Wait(2min);
+  compaction = CompactorOptions();
+  compaction.plan.defer_shared = true;
+  compaction.plan.target_bytes = 150'000;
+  Process& process = Start();
+  Wait(30s);
+  EXPECT_EQ(process.jobs->stats().compaction.totals.compacted, 8);
+}
+
 TEST_F(SweepProgress, ALastRecordAfterALongPauseDoesNotWaitForTenMore) {
   Append(steady, payload);
   Wait(30h);

@@ -32,6 +32,7 @@ void Sweeper::BeginIfDue(const SweepShare& share) {
     // Whatever made a sweep leave a record that was due, it must not cause sweeps of all logs.
     log->set_aside = row.swept.failures > 0 || log->first_ms <= row.swept.through_ms;
     if (log->last_ms == row.swept.last_ms) log->not_before_ms = row.swept.left_until_ms;
+    log->deferred = row.deferred;
     log->needed_by_ms = row.sweep_by_ms;
     if (!log->set_aside || row.swept.retry_at <= began_) waiting.push_back(*log);
   });
