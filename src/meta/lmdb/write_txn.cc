@@ -229,9 +229,10 @@ int WriteTxn::DeleteRange(WriteOp& op) {
   {
     LmdbCursor cursor(txn_);
     LmdbTxn::Found found;
-    // Looked for anew after each deletion: the cursor's place is LMDB's own matter then.
+    // After a deletion, Next returns the following record. A new search for each would double the time.
     int rc = cursor.Seek(from, &found);
-    for (; rc == 0 && found.key < to; rc = cursor.Seek(from, &found)) {
+    for (; rc == 0 && found.key < to; rc = cursor.Next(&found)) {
+      if (found.key < from) return MDB_CORRUPTED;
       const Result<StoredRecord> record = DecodeRecord(found.key, found.value);
       if (record.ok() && record->session != 0) ephemerals.push_back(*record);
       ++deletions;

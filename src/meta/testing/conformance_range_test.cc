@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <random>
 
 #include "meta/testing/metadata_store_conformance.h"
 
@@ -30,6 +31,28 @@ TEST_P(MetadataStoreConformance, DeleteRangeOfManyRecords) {
   ASSERT_EQ(left.size(), 11u);
   EXPECT_EQ(left[9], IndexKey(7, 9, 9));
   EXPECT_EQ(left[10], IndexKey(7, 149, 149));
+}
+
+// Long keys and uneven values make LMDB's tree deep, and make it move and merge pages under the deleting cursor.
+TEST_P(MetadataStoreConformance, DeleteRangesRemoveExactlyTheirRecordsOfThousands) {
+  std::mt19937 random(1);
+  Strings expected;
+  for (int call = 0; call < 20; ++call) {
+    std::vector<SequencedPutRequest> puts;
+    for (int i = 0; i < 150; ++i) {
+      puts.push_back(Request(kLog7, std::string(300, 'k') + std::to_string(100 + i), 1, 1));
+      puts.back().value = Buffer(std::string(random() % (i % 10 == 0 ? 6000 : 200), 'v'));
+    }
+    for (const auto& answer : Sequences(std::move(puts))) expected.push_back(answer->key);
+  }
+  std::ranges::sort(expected);
+  while (!expected.empty()) {
+    const auto from = expected.begin() + static_cast<int>(random() % expected.size());
+    const auto to = from + std::min<std::ptrdiff_t>(1 + static_cast<int>(random() % 700), expected.end() - from);
+    ASSERT_TRUE(Run(store().DeleteRange(Context(), kLog7, *from, to == expected.end() ? "l" : *to)).ok());
+    expected.erase(from, to);
+    ASSERT_TRUE(Keys(kLog7, "k", "l", 1000) == expected);
+  }
 }
 
 TEST_P(MetadataStoreConformance, DeleteRangeStaysAmongItsKeys) {
