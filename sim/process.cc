@@ -1,5 +1,6 @@
 #include "sim/process.h"
 
+#include <map>
 #include <utility>
 
 #include "base/invariant.h"
@@ -126,14 +127,18 @@ class Process::WatchedMetadata final : public ForwardingMetadataStore {
   Task<std::vector<Result<SequencedPutAnswer>>> SequencedPut(OpContext context,
                                                              std::vector<SequencedPutRequest> requests) override {
     // The commit of a staged object stands for its PUT.
-    std::string member;
-    if (!requests.empty() && requests.front().staged != nullptr) member = NoteStaged(*requests.front().staged);
+    std::vector<std::string> members;
+    for (const SequencedPutRequest& request : requests) {
+      if (request.staged != nullptr) members.push_back(NoteStaged(*request.staged));
+    }
     std::vector<Result<SequencedPutAnswer>> answers =
         co_await ForwardingMetadataStore::SequencedPut(std::move(context), std::move(requests));
     std::size_t done = 0;
     for (const Result<SequencedPutAnswer>& answer : answers) done += answer.ok() ? 1 : 0;
     observer_.OnBatch(done, answers.size() - done);
-    if (!member.empty()) observer_.OnObjectAnswered(member, done > 0);
+    std::map<std::string, bool> stored;
+    for (std::size_t i = 0; i < members.size(); ++i) stored[members[i]] |= answers[i].ok();
+    for (const auto& [member, ok] : stored) observer_.OnObjectAnswered(member, ok);
     co_return answers;
   }
 

@@ -132,9 +132,9 @@ struct SequencedPutRequest {
   std::function<Status()> admit;
   /// A second session that is treated like `guard.session`. `admit` must check it too.
   std::shared_ptr<MetadataSession> owner = nullptr;
-  /// Created, unless it exists, in the commit that does this request, and never by a request that fails. The requests of
-  /// one call all have the same one, or none. Needs the capability `staging`. The request fails with resource_exhausted
-  /// while the store has no room for staged records.
+  /// Created, unless it exists, in the commit that does this request, and never by a call whose requests all fail.
+  /// All requests of a call have one, or none has. Needs the capability `staging`. The request fails with
+  /// resource_exhausted while the store has no room for staged records.
   std::shared_ptr<const StagedRecord> staged = nullptr;
   /// Done only if the request before it in the call is done, and in the same transaction. If that one is refused, this
   /// one fails too. Both have the same partition and prefix. Needs the capability `chained_puts`.
@@ -184,6 +184,8 @@ struct MetadataCapabilities {
   bool complete_hints = false;
   /// SequencedPutRequest::chained is honored.
   bool chained_puts = false;
+  /// The requests of a call need a commit for each of their staged records.
+  bool one_staged_record_per_commit = false;
 };
 
 /// The linearizable key-value store of the specification, "Metadata store model", with its primitives by

@@ -19,7 +19,9 @@ constexpr Duration kPatientFetchTime = std::chrono::seconds(45);
 /// A smaller member is always read whole, so it is not asked for again.
 constexpr std::uint64_t kMinCachedMemberBytes = 4096;
 /// A member is worth twice its size in bytes of blocks, and this much for the request that a block saves.
-constexpr std::int64_t kCreditPerMember = 16 << 10;
+constexpr std::int64_t kCreditPerMember = 64 << 10;
+/// Two small members at the start of a block are often a coincidence.
+constexpr std::int64_t kMinBlockDemand = 3 * kCreditPerMember;
 constexpr std::size_t kMaxBlocksInDemand = 4096;
 constexpr std::int64_t kMaxBlockCredit = std::int64_t{16} << 20;
 
@@ -69,7 +71,8 @@ bool StagedObjectStore::AffordsBlock(const PackMember& member) {
     const std::int64_t demand = demand_.Touch(key, now) += worth;
     // A block pays only for several members that lie close together. Its size is unknown, so they must be worth the
     // part of it that the reader has passed.
-    if (demand == worth || std::cmp_less(demand, member.frame_offset() % kPackBlockBytes)) return false;
+    const auto passed = static_cast<std::int64_t>(member.frame_offset() % kPackBlockBytes);
+    if (demand == worth || demand < std::max(passed, kMinBlockDemand)) return false;
   }
   credit_bytes_ = std::min(credit_bytes_ + worth, kMaxBlockCredit);
   if (paid) return true;

@@ -15,6 +15,28 @@ constexpr Duration kStagingCallTime = std::chrono::seconds(5);
 
 Status TooManyStagedBytes() { return ResourceExhausted("too many staged bytes await packing"); }
 
+/// A member is fetched whole for its checksum. So it is at most this many times as large as each of its sections,
+constexpr std::int64_t kMaxMemberPerSection = 8;
+/// unless so many such members fit in one flush.
+constexpr std::int64_t kSmallMembersPerFlush = 64;
+
+std::vector<std::vector<SectionPtr>> DivideIntoMembers(const std::vector<SectionPtr>& sections,
+                                                       std::int64_t small_member_bytes) {
+  std::vector<std::vector<SectionPtr>> members;
+  std::int64_t bytes = 0;
+  std::int64_t smallest = 0;
+  for (const SectionPtr& section : sections) {
+    bytes += section->bytes;
+    smallest = std::min(smallest, section->bytes);
+    if (members.empty() || bytes > std::max(small_member_bytes, kMaxMemberPerSection * smallest)) {
+      members.emplace_back();
+      bytes = smallest = section->bytes;
+    }
+    members.back().push_back(section);
+  }
+  return members;
+}
+
 }  // namespace
 
 bool LogWriter::Parts::ShouldStageLocked(const PendingAppend& append, MonotonicTime now) {
@@ -127,41 +149,56 @@ Task<void> LogWriter::Parts::StageSections(std::vector<SectionPtr> sections, Flu
 }
 
 void LogWriter::Parts::IssueStagedLocked(std::vector<SectionPtr> sections) {
-  // A put that is sent again gets a new member, since the pack of the last one may have been written.
-  auto object = std::make_shared<WalObject>(*sections.front()->object);
-  const Result<BufferChain> bytes = EncodeObject(sections, *object);
-  LS_INVARIANT(bytes.ok(), "a staged object is far below the limits of the format");
-  Packer::Slot slot = packer.Reserve(object->pack_owner, bytes->size());
-  object->name = slot.member.Location();
-  object->times.durable = runtime.Now();
-  queue_time.Record(object->times.started - object->times.queued);
+  const MonotonicTime now = runtime.Now();
+  const WalObject pending = *sections.front()->object;
+  queue_time.Record(pending.times.started - pending.times.queued);
+  const std::int64_t small_member_bytes = meta.capabilities().one_staged_record_per_commit
+                                              ? INT64_MAX
+                                              : options.staging.max_object_bytes / kSmallMembersPerFlush;
+  std::vector<StagedMember> members;
   std::vector<SequencedPutRequest> requests;
   requests.reserve(sections.size());
-  for (const SectionPtr& section : sections) {
-    section->object = object;
-    requests.push_back(IndexPutLocked(section));
+  for (const std::vector<SectionPtr>& together : DivideIntoMembers(sections, small_member_bytes)) {
+    // A put that is sent again gets a new member, since the pack of the last one may have been written.
+    auto object = std::make_shared<WalObject>(pending);
+    Result<BufferChain> bytes = EncodeObject(together, *object);
+    LS_INVARIANT(bytes.ok(), "a staged object is far below the limits of the format");
+    Packer::Slot slot = packer.Reserve(object->pack_owner, bytes->size());
+    object->name = slot.member.Location();
+    object->times.durable = now;
+    members.push_back({std::move(slot), *std::move(bytes), together.size()});
+    for (const SectionPtr& section : together) {
+      section->object = object;
+      requests.push_back(IndexPutLocked(section));
+    }
   }
   staging.Begin();
-  pacer.BeginCommit(object->times.durable);
-  gate.Spawn(PublishStaged(std::move(sections), std::move(requests), *bytes, std::move(slot)));
+  pacer.BeginCommit(now);
+  gate.Spawn(PublishStaged(std::move(sections), std::move(requests), std::move(members)));
 }
 
 Task<void> LogWriter::Parts::PublishStaged(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests,
-                                           BufferChain bytes, Packer::Slot slot) {
+                                           std::vector<StagedMember> members) {
   const MonotonicTime started = runtime.Now();
-  auto record = std::make_shared<StagedRecord>();
-  record->key = StagedKey(slot.member);
-  record->value = FramePackMember(bytes);
-  for (SequencedPutRequest& request : requests) request.staged = record;
-  if (hooks.on_written) {
-    hooks.on_written(slot.member.Location(), BufferChain(record->value.Slice(kPackFrameBytes, slot.member.length)));
+  std::vector<Buffer> frames;
+  auto request = requests.begin();
+  for (const StagedMember& member : members) {
+    const PackMember& place = member.slot.member;
+    auto record = std::make_shared<StagedRecord>();
+    record->key = StagedKey(place);
+    record->value = frames.emplace_back(FramePackMember(member.bytes));
+    for (std::size_t i = 0; i < member.sections; ++i) (request++)->staged = record;
+    if (hooks.on_written) {
+      hooks.on_written(place.Location(), BufferChain(record->value.Slice(kPackFrameBytes, place.length)));
+    }
   }
   const OpContext context = IndexPutContext(sections);
   std::vector<Result<SequencedPutAnswer>> answers = co_await meta.SequencedPut(context, std::move(requests));
   LS_INVARIANT(answers.size() == sections.size(), "each sequenced put has its answer");
   const MonotonicTime answered = runtime.Now();
   const std::int64_t stored = std::ranges::count_if(answers, &Result<SequencedPutAnswer>::ok);
-  packer.Finish(slot, record->value, std::ranges::any_of(answers, MayBeStored));
+  const bool may_be_stored = std::ranges::any_of(answers, MayBeStored);
+  for (std::size_t i = 0; i < members.size(); ++i) packer.Finish(members[i].slot, std::move(frames[i]), may_be_stored);
   Status store_is_full;
   for (std::size_t i = 0; i < sections.size(); ++i) {
     if (answers[i].status().code() == StatusCode::kResourceExhausted) store_is_full = answers[i].status();
@@ -173,8 +210,8 @@ Task<void> LogWriter::Parts::PublishStaged(std::vector<SectionPtr> sections, std
   pacer.EndCommit(stored, runtime.Now());
   if (stored > 0) {
     staging.OnCommitted(started, answered);
-    ++stats.staged_objects;
-    stats.staged_bytes += static_cast<std::int64_t>(slot.member.length);
+    stats.staged_objects += std::ssize(members);
+    for (const StagedMember& member : members) stats.staged_bytes += static_cast<std::int64_t>(member.bytes.size());
   }
   EndStagedLocked();
 }

@@ -267,6 +267,24 @@ TEST_F(StagingTest, MembersAreReadAcrossTheBlocksOfALargePack) {
   EXPECT_TRUE(Payloads(1) == payloads);
 }
 
+TEST_F(StagingTest, AQuietLogSharesItsCommitButNotALargeMember) {
+  options_.staging.commits_per_second = 1;
+  options_.staging.pack_bytes = 100'000;  // so that the commit spans packs
+  Open(options_);
+  const auto payload = [](int log) { return std::to_string(log) + std::string(log < 4 ? 50'000 : 1000, 'x'); };
+  for (int log = 0; log < 100; ++log) Append(log, "first");
+  for (int log = 0; log < 100; ++log) Submit(log, Buffer(payload(log)));
+  RunFor(1100ms);
+  ASSERT_EQ(writer_->stats().entries, 200);
+  EXPECT_EQ(Locations(0).back(), Locations(3).back());
+  for (int log = 4; log < 100; ++log) EXPECT_LT(PackMember::Parse(Locations(log).back())->length, 9000U);
+  for (const bool packed : {false, true}) {
+    EXPECT_EQ(Staged().empty(), packed);
+    for (int log = 0; log < 100; ++log) ASSERT_TRUE(Payloads(log) == (Texts{"first", payload(log)})) << log;
+    RunFor(3s);
+  }
+}
+
 TEST_F(StagingTest, AThousandLogsShareFewCommits) {
   Open(options_);
   for (int round = 0; round < 2; ++round) {
@@ -382,7 +400,10 @@ TEST_F(StagingTest, AReaderFetchesBlocksOnlyWhereItNeedsMuchOfThem) {
   Open(options_);
   for (int i = 0; i < 60; ++i) {
     Append(2, std::string(200, 'q'));
-    for (int j = 0; j < 8; ++j) Append(1, std::string(80 << 10, 'b'));
+    for (int j = 0; j < 8; ++j) {
+      Append(1, std::string(80 << 10, 'b'));
+      for (int k = 0; k < 2; ++k) Append(3, "often");
+    }
     RunFor(333ms);
   }
   RunFor(2s);
@@ -396,6 +417,7 @@ TEST_F(StagingTest, AReaderFetchesBlocksOnlyWhereItNeedsMuchOfThem) {
   };
   EXPECT_LT(read(2).bytes, 2 * 60 * 200) << "of 38 MiB";
   EXPECT_LT(read(1).calls(), 61) << "for 480 members, of which the first in a block is read alone";
+  EXPECT_LT(read(3).calls(), 200) << "for 960 small members, two in every 80 KiB";
 }
 
 }  // namespace

@@ -38,6 +38,13 @@ Result<BufferChain> EncodeObject(const std::vector<SectionPtr>& sections, WalObj
 
 enum class FlushKind : std::uint8_t { kObject, kStaged };
 
+/// One object of a staged commit.
+struct StagedMember {
+  Packer::Slot slot;
+  BufferChain bytes;
+  std::size_t sections = 0;
+};
+
 /// The writer's state and the coroutines that move it. An append goes through: admission -> queue (log_writer.cc) ->
 /// lease (section_leases.cc) -> section in an object (object_writer.cc) -> index put, answer, settling
 /// (index_publisher.cc). What happens to a section is decided by model::NextSection alone.
@@ -157,8 +164,8 @@ struct LogWriter::Parts {
   Task<void> StageSections(std::vector<SectionPtr> sections, FlushTimes times);
   /// Requires: the sections have just been issued, in log-id order, and have the same pack owner.
   void IssueStagedLocked(std::vector<SectionPtr> sections) LS_REQUIRES(mutex);
-  Task<void> PublishStaged(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests, BufferChain bytes,
-                           Packer::Slot slot);
+  Task<void> PublishStaged(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests,
+                           std::vector<StagedMember> members);
   void EndStagedLocked() LS_REQUIRES(mutex);
   /// The two halves of PutTurns.
   Task<Status> BeginPackPut(std::int64_t bytes);

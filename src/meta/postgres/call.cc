@@ -46,6 +46,25 @@ Status RefusalOf(std::int64_t code, std::string_view key) {
   }
 }
 
+/// Returns the procedure that takes them in this form.
+std::string AddStagedRecords(const std::vector<Write*>& writes, Parameters& parameters) {
+  std::vector<std::string> keys;
+  std::vector<std::string_view> values;
+  const StagedRecord* last = nullptr;
+  for (const Write* write : writes) {
+    if (write->staged == nullptr || write->staged.get() == last) continue;
+    last = write->staged.get();
+    keys.push_back(RowKey(last->key));
+    values.push_back(last->value.text());
+  }
+  if (keys.size() > 1) {
+    parameters.ByteStrings(std::vector<std::string_view>(keys.begin(), keys.end())).ByteStrings(values);
+    return "write_staged";
+  }
+  parameters.Bytes(keys.empty() ? "" : keys.front()).Bytes(std::string(values.empty() ? "" : values.front()));
+  return "write";
+}
+
 }  // namespace
 
 Write::Write(WriteKind k, const Partition& partition, std::string_view record_key)
@@ -92,8 +111,7 @@ Status RunLookups(Connection& connection, const Batch& batch, const std::functio
 }
 
 Result<std::int64_t> RunWrites(Connection& connection, const WriteFence& fence, std::string_view sender_tag,
-                               const std::vector<Write*>& writes, const StagedRecord* staged,
-                               const std::function<bool()>& unwanted) {
+                               const std::vector<Write*>& writes, const std::function<bool()>& unwanted) {
   const auto column = [&writes](auto field) {
     std::vector<decltype(field(*writes.front()))> values;
     values.reserve(writes.size());
@@ -109,10 +127,11 @@ Result<std::int64_t> RunWrites(Connection& connection, const WriteFence& fence, 
   if (writes.front()->kind != WriteKind::kSequencedPut) {
     extras = column([](const Write& w) { return std::string_view(w.to.empty() ? w.slots : w.to); });
   }
+  const bool staged = writes.front()->staged != nullptr;
   Parameters parameters;
   const WriterPosition& at = fence.position;
   parameters.Int(fence.generation).Int(at.server).Int(at.writer);
-  parameters.Int(staged != nullptr ? at.staged_turn : at.turn).Int(staged != nullptr ? at.turn : at.staged_turn);
+  parameters.Int(staged ? at.staged_turn : at.turn).Int(staged ? at.turn : at.staged_turn);
   parameters.Int(fence.witnessed ? 1 : 0)
       .Int(fence.coordination_only ? 1 : 0)
       .Ints(fence.held)
@@ -123,13 +142,12 @@ Result<std::int64_t> RunWrites(Connection& connection, const WriteFence& fence, 
   parameters.ByteStrings(column([](const Write& w) { return w.value.text(); }));
   parameters.Ints(column([](const Write& w) { return w.first; })).Ints(column([](const Write& w) { return w.second; }));
   parameters.Ints(column([](const Write& w) { return w.guard; })).Ints(column([](const Write& w) { return w.owner; }));
-  parameters.ByteStrings(extras).Bytes(staged != nullptr ? RowKey(staged->key) : "");
-  parameters.Bytes(std::string(staged != nullptr ? staged->value.text() : ""))
-      .Bytes(NotificationOf(sender_tag, writes));
-  LS_ASSIGN(const Rows rows,
-            connection.Run("call @.write($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, "
-                           "$17, $18, $19, $20, $21, null)",
-                           parameters, unwanted));
+  parameters.ByteStrings(extras);
+  const std::string statement = "call @." + AddStagedRecords(writes, parameters) +
+                                "($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, "
+                                "$19, $20, $21, null)";
+  parameters.Bytes(NotificationOf(sender_tag, writes));
+  LS_ASSIGN(const Rows rows, connection.Run(statement, parameters, unwanted));
   if (rows.Bytes(0, 0).size() != (1 + writes.size() * kFieldsPerResult) * 8) {
     return Corrupt("PostgreSQL returned the wrong number of results");
   }

@@ -36,6 +36,7 @@ struct Write {
   std::int64_t second = 0;  ///< whether a deletion is conditional, the second delta or a process; then the second sum
   std::int64_t guard = 0;   ///< a session, or 0
   std::int64_t owner = 0;   ///< likewise
+  std::shared_ptr<const StagedRecord> staged;
   /// Belongs to the caller, and is used only while the call is queued.
   const std::function<Status()>* admit = nullptr;
 
@@ -54,8 +55,7 @@ struct Call {
   std::vector<Lookup> lookups;
   std::vector<Write> writes;           ///< with distinct keys
   std::vector<std::int64_t> sessions;  ///< to end; if empty, the expired ones
-  /// Of sequenced puts. Such a call shares no statement.
-  std::shared_ptr<const StagedRecord> staged;
+  bool staged = false;                 ///< its writes have staged records; such a call shares no statement
 
   // The client's mutex guards these.
   State state = State::kQueued;
@@ -86,7 +86,6 @@ inline constexpr std::size_t kSenderTagBytes = 8;
 /// Performs the writes in one transaction and gives each its result. Returns the writer's count of commits with a
 /// staged record if there is one, and otherwise of those without. The notification starts with `sender_tag`.
 Result<std::int64_t> RunWrites(Connection& connection, const WriteFence& fence, std::string_view sender_tag,
-                               const std::vector<Write*>& writes, const StagedRecord* staged,
-                               const std::function<bool()>& unwanted);
+                               const std::vector<Write*>& writes, const std::function<bool()>& unwanted);
 
 }  // namespace lakestream::postgres

@@ -314,11 +314,10 @@ void Client::SendWrites(Role role, Connection& connection) {
   lock.unlock();
 
   // Reads wait while a write is in doubt, so one abandoned call is reason enough to stop waiting for the statement.
-  const Result<std::int64_t> commits =
-      RunWrites(connection, fence, sender_tag_, admitted, batch.front()->staged.get(), [this] {
-        const MutexLock held(mutex_);
-        return InDoubt();
-      });
+  const Result<std::int64_t> commits = RunWrites(connection, fence, sender_tag_, admitted, [this] {
+    const MutexLock held(mutex_);
+    return InDoubt();
+  });
   continuity_.Wrote(commits, staging);
   if (connection.missing_session() > 0) keeper_.Lose(connection.missing_session());
   std::string slots;

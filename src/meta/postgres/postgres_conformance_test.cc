@@ -310,6 +310,22 @@ TEST_P(MetadataStoreConformance, PostgresCopiesKeepTheLayoutAndAnUpgradeFencesEa
   EXPECT_EQ(staged(*earlier, "b"), "v");
 }
 
+TEST_P(MetadataStoreConformance, PostgresStagesSeveralRecordsInOneCommitFromRevision6) {
+  ASSERT_TRUE(RunSql(runtime(), "update @.store set revision = 5; drop procedure @.write_staged").ok());
+  // The first client revises the schema when it writes.
+  for (const int commits : {2, 1}) {
+    const std::unique_ptr<MetadataStore> client = *Wait(OpenPostgresMetadataStore(runtime(), TestServer()));
+    EXPECT_EQ(client->capabilities().one_staged_record_per_commit, commits == 2);
+    std::vector<SequencedPutRequest> puts = {Request(kLog, "a", 1, 1), Request(kLog, "b", 1, 1)};
+    for (SequencedPutRequest& put : puts) {
+      put.staged = std::make_shared<StagedRecord>(StagedRecord{StagedKey(put.prefix), Buffer::CopyOf("v")});
+    }
+    for (const auto& answer : Run(client->SequencedPut(Context(), puts))) ASSERT_TRUE(answer.ok());
+    const std::string counted = "(select count(distinct xmin::text) from @.staged) = " + std::to_string(commits);
+    EXPECT_TRUE(RunSql(runtime(), "do $$ begin assert " + counted + "; end $$; delete from @.staged").ok());
+  }
+}
+
 TEST(PostgresWitness, NamesRoundTripAndOthersSpoilTheTestimony) {
   postgres::Witness witness{-8, 2, 300, 40, 5, postgres::Witness::PreviousServer::kCleanShutdown};
   EXPECT_EQ(postgres::WitnessName(witness), "7-2-300-40-5-w");

@@ -89,8 +89,8 @@ class Session final : public MetadataSession {
 
 class Store final : public MetadataStore, public MetadataAdmin {
  public:
-  Store(Runtime& runtime, PostgresOptions options, bool staging, std::shared_ptr<Client> client)
-      : runtime_(runtime), options_(std::move(options)), staging_(staging), client_(std::move(client)) {}
+  Store(Runtime& runtime, PostgresOptions options, const OpenedSchema& schema, std::shared_ptr<Client> client)
+      : runtime_(runtime), options_(std::move(options)), schema_(schema), client_(std::move(client)) {}
   ~Store() override { client_->Stop(); }
 
   Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
@@ -246,7 +246,8 @@ class Store final : public MetadataStore, public MetadataAdmin {
     MetadataCapabilities capabilities;
     capabilities.guarded_writes = true;
     capabilities.max_clock_skew = std::chrono::seconds(5);
-    capabilities.staging = staging_;
+    capabilities.staging = schema_.staging;
+    capabilities.one_staged_record_per_commit = !schema_.has_write_staged;
     capabilities.complete_hints = true;
     return capabilities;
   }
@@ -289,7 +290,7 @@ class Store final : public MetadataStore, public MetadataAdmin {
   }
 
   Status CheckPut(const SequencedPutRequest& request) const {
-    if (request.staged && !staging_)
+    if (request.staged && !schema_.staging)
       return InvalidArgument("the layout of the PostgreSQL schema allows no staged records");
     return CheckSequencedPut(request);
   }
@@ -298,21 +299,24 @@ class Store final : public MetadataStore, public MetadataAdmin {
   std::shared_ptr<Call> NextPuts(std::span<const SequencedPutRequest> requests) const {
     std::shared_ptr<Call> call = NewCall(Call::Kind::kSequencedPut);
     call->writes.reserve(std::min(requests.size(), kMaxStatementItems));
-    if (staging_) call->staged = requests.front().staged;
+    call->staged = schema_.staging && requests.front().staged != nullptr;
     std::unordered_set<std::string_view> prefixes;
     std::size_t bytes = 0;
     for (const SequencedPutRequest& request : requests) {
       const bool full = call->writes.size() == kMaxStatementItems || bytes >= kMaxStatementBytes;
-      if (full || request.staged != requests.front().staged || !prefixes.insert(request.prefix).second) break;
+      const bool another_record = !call->writes.empty() && request.staged != call->writes.back().staged;
+      if (another_record && !(schema_.has_write_staged && call->staged && request.staged)) break;
+      if (full || !prefixes.insert(request.prefix).second) break;
       Write& write = call->writes.emplace_back(WriteKind::kSequencedPut, request.partition, request.prefix);
       write.status = CheckPut(request);
       write.value = request.value;
+      write.staged = request.staged;
       write.first = request.first_delta;
       write.second = request.second_delta;
       write.guard = NumberOf(request.guard.session);
       write.owner = NumberOf(request.owner);
       if (write.status.ok()) write.admit = &request.admit;
-      bytes += request.value.size();
+      bytes += request.value.size() + (another_record ? request.staged->value.size() : 0);
     }
     return call;
   }
@@ -343,7 +347,7 @@ class Store final : public MetadataStore, public MetadataAdmin {
 
   Runtime& runtime_;
   const PostgresOptions options_;
-  const bool staging_;
+  const OpenedSchema schema_;
   const std::shared_ptr<Client> client_;
 };
 
@@ -355,7 +359,7 @@ Result<std::unique_ptr<MetadataStore>> ConnectStore(Runtime& runtime, const Post
   auto writer = std::make_unique<Connection>(options, runtime.clock, stop.get());
   LS_ASSIGN(const OpenedSchema schema, OpenSchema(*writer, options.create));
   auto client = std::make_shared<Client>(runtime, options, schema, std::move(stop), std::move(writer));
-  return std::unique_ptr<MetadataStore>(std::make_unique<Store>(runtime, options, schema.staging, std::move(client)));
+  return std::unique_ptr<MetadataStore>(std::make_unique<Store>(runtime, options, schema, std::move(client)));
 }
 
 }  // namespace

@@ -408,14 +408,14 @@ end $$;
 create or replace function @.take_turn(p_generation int8, p_server int8, p_writer int8, p_turn int8, p_other_turn int8,
   p_witnessed int8, p_coordination int8, p_held int8[], p_stripes int8[], p_locks int8[], p_kinds int8[],
   p_keys bytea[], p_values bytea[], p_first int8[], p_second int8[], p_guards int8[], p_owners int8[], p_extras bytea[],
-  p_staged_key bytea, p_staged_value bytea) returns bytea language plpgsql
+  p_staged_keys bytea[], p_staged_values bytea[]) returns bytea language plpgsql
 set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off set jit = off as $$
 declare
   v_store @.store;
   v_accepted bool;
   v_commits int8;
-  v_row int8 := case when p_staged_key = '' then p_writer else -p_writer end;
-  v_inserted bool := false;
+  v_row int8 := case when cardinality(p_staged_keys) = 0 then p_writer else -p_writer end;
+  v_inserted bytea[];
   v_results bytea;
 begin
   if p_witnessed = 0 then perform @.await_notice(p_writer, p_kinds); end if;
@@ -429,24 +429,25 @@ begin
     raise using errcode = 'LS001', message = p_writer;
   end if;
   if v_accepted then perform @.note_replication(v_store); end if;
-  if p_staged_key <> '' then
+  if cardinality(p_staged_keys) > 0 then
     if @.staged_bytes() > v_store.max_staged_bytes then
       return int8send(v_commits) || decode(repeat(rpad(to_hex(-6::int8), 64, '0'), cardinality(p_kinds)), 'hex');
     end if;
     -- Before the locks, so that others do not wait for it.
-    insert into @.staged
-    values (p_staged_key, p_staged_value, nextval('@.versions'), floor(extract(epoch from clock_timestamp()) * 1000))
-    on conflict do nothing;
-    v_inserted := found;
+    for i in 1 .. cardinality(p_staged_keys) loop
+      insert into @.staged values (p_staged_keys[i], p_staged_values[i], nextval('@.versions'),
+        floor(extract(epoch from clock_timestamp()) * 1000)) on conflict do nothing;
+      if found then v_inserted := v_inserted || p_staged_keys[i]; end if;
+    end loop;
   end if;
   v_results := @.apply_writes(p_writer || p_held, p_stripes, p_locks, p_kinds, p_keys, p_values, p_first, p_second,
     p_guards, p_owners, p_extras);
-  if v_inserted then
+  if v_inserted is not null then
     -- The result of a refused put begins with a negative number.
     for i in 0 .. cardinality(p_kinds) - 1 loop
       if get_byte(v_results, 32 * i) < 128 then return int8send(v_commits) || v_results; end if;
     end loop;
-    delete from @.staged where key = p_staged_key;
+    delete from @.staged where key = any(v_inserted);
   end if;
   return int8send(v_commits) || v_results;
 exception when others then
@@ -461,11 +462,31 @@ create or replace procedure @.write(p_generation int8, p_server int8, p_writer i
 begin
   call @.prepare();
   results := @.take_turn(p_generation, p_server, p_writer, p_turn, p_other_turn, p_witnessed, p_coordination, p_held,
-    p_stripes, p_locks, p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_owners, p_extras, p_staged_key,
-    p_staged_value);
+    p_stripes, p_locks, p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_owners, p_extras,
+    array_remove(array[p_staged_key], ''), array[p_staged_value]);
   p_hints := @.log_hints(p_hints);
   commit;
   -- An error now would look like a failed write, and hints may be lost.
+  begin
+    perform @.announce(p_hints);
+  exception when others then null;
+  end;
+end $$;
+
+-- Like `write`, with several staged records. Since earlier releases lack its name, they cannot replace it with a
+-- procedure that would drop some of them.
+create or replace procedure @.write_staged(p_generation int8, p_server int8, p_writer int8, p_turn int8,
+  p_other_turn int8, p_witnessed int8, p_coordination int8, p_held int8[], p_stripes int8[], p_locks int8[],
+  p_kinds int8[], p_keys bytea[], p_values bytea[], p_first int8[], p_second int8[], p_guards int8[], p_owners int8[],
+  p_extras bytea[], p_staged_keys bytea[], p_staged_values bytea[], p_hints bytea, inout results bytea)
+language plpgsql as $$
+begin
+  call @.prepare();
+  results := @.take_turn(p_generation, p_server, p_writer, p_turn, p_other_turn, p_witnessed, p_coordination, p_held,
+    p_stripes, p_locks, p_kinds, p_keys, p_values, p_first, p_second, p_guards, p_owners, p_extras, p_staged_keys,
+    p_staged_values);
+  p_hints := @.log_hints(p_hints);
+  commit;
   begin
     perform @.announce(p_hints);
   exception when others then null;

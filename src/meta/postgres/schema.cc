@@ -6,7 +6,8 @@
 namespace lakestream::postgres {
 namespace {
 
-constexpr std::int64_t kRevision = 5;
+constexpr std::int64_t kRevision = 6;
+constexpr std::int64_t kWriteStagedRevision = 6;
 /// This one is enough for writing.
 constexpr std::int64_t kRequiredRevision = 3;
 
@@ -83,7 +84,7 @@ end $$;
 // It begins by locking the store's row, so that two upgrades take turns. The new relations get the owner and the grants
 // of "records" and "changes".
 constexpr std::string_view kLastRevision = R"sql(
-update @.store set revision = greatest(revision, 5);
+update @.store set revision = greatest(revision, 6);
 do $$
 declare g record;
 begin
@@ -157,7 +158,7 @@ Result<OpenedSchema> OpenSchema(Connection& connection, bool create) {
     return PreconditionFailed("the PostgreSQL schema was renamed; run \"lakestream doctor\" once as its owner");
   }
   if (store.renamed) LS_TRY(UpgradeSchema(connection));
-  return OpenedSchema{store.generation, store.layout == kLayout};
+  return OpenedSchema{store.generation, store.layout == kLayout, store.revision >= kWriteStagedRevision};
 }
 
 Status UpgradeSchema(Connection& connection) {

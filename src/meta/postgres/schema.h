@@ -69,6 +69,7 @@ std::string RowKey(std::string_view key);
 struct OpenedSchema {
   std::int64_t generation = 0;  ///< a restore changes it, and so does a change of layout
   bool staging = false;
+  bool has_write_staged = false;  ///< the procedure that takes several staged records
 };
 
 /// Connects and checks the layout.

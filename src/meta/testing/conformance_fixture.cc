@@ -87,6 +87,7 @@ const std::vector<ConformanceSkip>& AllowedMetadataSkips() {
       {"GuardOfAKilledClientIsFenced", "guarded_writes"},
       {"AStagedRecordIsCreatedOnceWithItsPuts", "staging"},
       {"APutThatFailsStagesNothing", "staging"},
+      {"ACallStagesSeveralRecordsUnlessAllItsPutsFail", "staging"},
       {"AStagedRecordNeedsItsPrefixAndALegalSize", "staging"},
       {"StagedRecordsAreReadListedAndDeletedByRange", "staging"},
       {"StagedAndOtherPutsShareOneSequence", "staging"},

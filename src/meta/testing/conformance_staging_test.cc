@@ -54,6 +54,27 @@ TEST_P(MetadataStoreConformance, APutThatFailsStagesNothing) {
   EXPECT_EQ(ValueOf(StagedPartition(), StagedKey("a")), "second");
 }
 
+TEST_P(MetadataStoreConformance, ACallStagesSeveralRecordsUnlessAllItsPutsFail) {
+  LS_CONFORMANCE_NEEDS(staging);
+  const std::shared_ptr<MetadataSession> ended = OpenSession(store());
+  ASSERT_TRUE(Run(ended->Close(Context())).ok());
+  ASSERT_TRUE(Sequences(Staging("b", "earlier", {Request(kLog7, "b", 1, 1)})).front().ok());
+  std::vector<SequencedPutRequest> puts;
+  for (const std::string name : {"a", "b", "c", "d"}) {
+    puts.push_back(Staging(name, name + name, {Request(kLog7, name, 1, 1)}).front());
+    puts.back().guard.session = ended;
+  }
+  const auto staged = [this](std::string_view name) { return ValueOf(StagedPartition(), StagedKey(name)); };
+  for (const auto& answer : Sequences(puts)) EXPECT_EQ(answer.status().code(), StatusCode::kFenced);
+  EXPECT_EQ(staged("a") + " " + staged("b") + " " + staged("c") + " " + staged("d"), "none earlier none none");
+
+  for (std::size_t i = 1; i < puts.size(); ++i) puts[i].guard.session = nullptr;
+  const auto answers = Sequences(puts);
+  for (std::size_t i = 0; i < puts.size(); ++i) EXPECT_EQ(answers[i].ok(), i > 0);
+  Reopen();
+  EXPECT_EQ(staged("b") + " " + staged("c") + " " + staged("d"), "earlier cc dd");
+}
+
 TEST_P(MetadataStoreConformance, AStagedRecordNeedsItsPrefixAndALegalSize) {
   LS_CONFORMANCE_NEEDS(staging);
   SequencedPutRequest put = Request(kLog7, kPrefix, 1, 1);
