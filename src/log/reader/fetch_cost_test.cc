@@ -436,6 +436,17 @@ TEST_F(FetchCost, ASlowLinkIsNotMistakenForABackoff) {
   EXPECT_EQ(wal_.gets, gets + 1);
 }
 
+TEST_F(FetchCost, AReadOfAllLogsOfAnObjectCopiesNothing) {
+  Write(1, 64, 1, 5000);
+  StartReader();
+  std::vector<ReadTarget> targets;
+  targets.reserve(64);
+  for (int log = 0; log < 64; ++log) targets.push_back(ReadTarget{LogId(log), Offset(0)});
+  const auto first = world_.sim.Run(reader_->ReadMany(OpContext(), targets, 1 << 20));
+  const auto again = world_.sim.Run(reader_->ReadMany(OpContext(), targets, 1 << 20));
+  EXPECT_EQ(again->back().read.entries.at(0).payload.data(), first->back().read.entries.at(0).payload.data());
+}
+
 TEST_F(FetchCost, ASmallResultDoesNotPinTheObject) {
   Write(1, 1, 5000, 100);
   StartReader();

@@ -11,7 +11,7 @@
 namespace lakestream {
 namespace {
 
-/// A slice that is less than this fraction of its buffer is copied, so that a small result does not pin a large one.
+/// A read that takes less than this fraction of a buffer gets copies, so that a small result does not pin a large one.
 constexpr std::uint64_t kMaxPinFactor = 16;
 
 }  // namespace
@@ -81,17 +81,17 @@ Task<Status> RawPart::FetchTogether(OpContext context, std::span<RawPart* const>
   if (ranges.empty()) co_return OkStatus();
   const bool ahead = first.purpose_ == PartPurpose::kReadAhead;
   if (parts.size() > 1) ranges = model::MergeRanges(std::move(ranges), 0);
+  const std::uint64_t wanted = model::BytesOfRanges(ranges);
   Task<Result<WalObjectCache::Extents>> fetch =
       first.objects_.Payloads(std::move(context), first.object(), region, first.log_, std::move(ranges), ahead);
   const Result<WalObjectCache::Extents> extents = co_await fetch;
   if (extents.status().code() == StatusCode::kNotFound) co_return MissingObject(first.object());
   if (!extents.ok() || ahead) co_return extents.status();
-  for (RawPart* part : parts) part->TakePieces(*extents);
+  for (RawPart* part : parts) part->TakePieces(*extents, wanted);
   co_return OkStatus();
 }
 
-void RawPart::TakePieces(const WalObjectCache::Extents& extents) {
-  const std::uint64_t wanted = model::BytesOfRanges(ranges_);
+void RawPart::TakePieces(const WalObjectCache::Extents& extents, std::uint64_t wanted) {
   for (const model::PayloadRange& range : ranges_) {
     auto at = std::ranges::upper_bound(extents, range.begin, {}, [](const auto& extent) { return extent->range.end; });
     for (; at != extents.end() && (*at)->range.begin < range.end; ++at) {

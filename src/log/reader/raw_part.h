@@ -39,7 +39,8 @@ class RawPart final : public ReadPart {
     Buffer bytes;
   };
 
-  void TakePieces(const WalObjectCache::Extents& extents);
+  /// `wanted`: the bytes that the whole read takes from the object.
+  void TakePieces(const WalObjectCache::Extents& extents, std::uint64_t wanted);
   Buffer PayloadOf(const model::PlannedEntry& entry) const;
 
   WalObjectCache& objects_;
