@@ -22,7 +22,7 @@ from pathlib import Path
 
 from backlog import Backlog, batches
 from compare import BROKER_JVM, GATEWAY_SETTINGS, KAFKA_SETTINGS
-from load import RECORD_BYTES, Broker
+from load import RECORD_BYTES, Broker, print_figures
 from testlib import launcher
 from testlib.servers import apache_kafka
 
@@ -148,6 +148,8 @@ class Measurements:
         with latencies(broker, self.options.duration) as result:
             milliseconds = result.result()
         self.record("lasting: longest ms", broker, max(milliseconds))
+        longest = [max(milliseconds[start : start + 10 * RATE]) for start in range(0, len(milliseconds), 10 * RATE)]
+        self.figures["lasting: longest ms of each 10 s"][broker.name] = longest
         for i, third in enumerate(("first", "second", "last")):
             part = milliseconds[len(milliseconds) * i // 3 : len(milliseconds) * (i + 1) // 3]
             self.record(f"lasting: longest ms, {third} third", broker, max(part))
@@ -184,15 +186,6 @@ class Measurements:
                 with self.broker(name, part) as broker:
                     getattr(self, part.replace("-", "_"))(broker)
 
-    def report(self) -> None:
-        for figure, by_broker in self.figures.items():
-            print(figure)
-            ours = statistics.median(by_broker["gateway"])
-            for name, values in by_broker.items():
-                median = statistics.median(values)
-                ratio = f"; ratio {ours / median:.2f}" if name != "gateway" and median else ""
-                print(f"  {name:18}{median:8.2f} ({min(values):.2f} to {max(values):.2f}){ratio}", flush=True)
-
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
@@ -219,7 +212,7 @@ def main() -> None:
             with latencies(Broker("Kafka", kafka), options.seconds) as warm_up:
                 warm_up.result()
         measurements = Measurements(options, kafka)
-        stack.callback(measurements.report)
+        stack.callback(print_figures, measurements.figures)
         for part in options.parts or PARTS:
             measurements.run(part)
 

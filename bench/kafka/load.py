@@ -8,6 +8,7 @@ import random
 import re
 import selectors
 import signal
+import statistics
 import struct
 import subprocess
 import time
@@ -270,3 +271,14 @@ def poll_idly(broker: Broker, topic: str, consumers: int, seconds: float) -> int
         for key in list(selector.get_map().values()):
             key.data[0].close()
     return polls
+
+
+def print_figures(figures: dict[str, dict[str, list[float]]], suffix: str = "") -> None:
+    """Each broker's median and range, and the gateway's ratio to it."""
+    for figure, by_broker in figures.items():
+        print(figure + suffix)
+        ours = statistics.median(by_broker["gateway"])
+        for name, values in by_broker.items():
+            median = statistics.median(values)
+            ratio = f"; ratio {ours / median:.2f}" if name != "gateway" and median else ""
+            print(f"  {name:18}{median:9.3f} ({min(values):.3f} to {max(values):.3f}){ratio}", flush=True)

@@ -19,7 +19,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 
 from compare import BROKER_JVM, GATEWAY_SETTINGS, KAFKA_SETTINGS
-from load import Broker
+from load import Broker, print_figures
 from testlib import launcher
 from testlib.kafka import producing, wire
 from testlib.servers import apache_kafka
@@ -138,16 +138,6 @@ def measure(broker: Broker, topic: str, shape: Shape, seconds: float) -> float |
         return milliseconds_per_poll(broker, other.address, topic, shape, seconds)
 
 
-def report(figures: dict[str, dict[str, list[float]]]) -> None:
-    for shape, by_broker in figures.items():
-        print(f"{shape}: CPU ms")
-        ours = statistics.median(by_broker["gateway"])
-        for name, values in by_broker.items():
-            median = statistics.median(values)
-            ratio = f"; ratio {ours / median:.2f}" if name != "gateway" and median else ""
-            print(f"  {name:10}{median:8.3f} ({min(values):.3f} to {max(values):.3f}){ratio}", flush=True)
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--partitions", type=int, default=1001, help="of the topic")
@@ -175,7 +165,7 @@ def main() -> None:
         if brokers[-1].name == "Kafka":  # for its compiler
             measure(brokers[-1], topics["Kafka"], shapes(options.partitions)[-1], 30 * options.seconds)
         figures: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
-        stack.callback(report, figures)
+        stack.callback(print_figures, figures, ": CPU ms")
         for shape in shapes(options.partitions):
             for round_number in range(options.rounds):
                 for broker in brokers[:: -1 if round_number % 2 else 1]:
