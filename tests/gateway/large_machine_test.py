@@ -2,8 +2,10 @@
 
 import os
 import random
+import re
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from testlib import harness
 from testlib.kafka import wire
@@ -31,6 +33,15 @@ class LargeMachine(ClientTestCase):
     def test_explicit_settings_win(self):
         self.assertEqual(self.threads(self.start()), [WORKERS, max(2, WORKERS)])
         self.assertEqual(self.threads(self.start(**{"num.network.threads": 3, "num.validation.threads": 1})), [3, 1])
+
+    def test_each_worker_adds_two_arenas(self):
+        statistics = "stats_print:true,stats_print_opts:mdablxe"
+        gateway = self.gateway(env=harness.preloading(os.environ["LAKESTREAM_MANY_CORES"], MALLOC_CONF=statistics))
+        gateway.stop()
+        # A build with a sanitizer has that one's allocator.
+        sanitized = re.search(rb"__[at]san_init", Path(gateway.program).read_bytes())
+        expected = [] if sanitized else [str(2 + 2 * WORKERS)]
+        self.assertEqual(re.findall(r"^Arenas: (\d+)", gateway.log(), re.MULTILINE), expected)
 
     def test_records_survive_parallel_validation_and_repacking(self):
         gateway = self.start()
