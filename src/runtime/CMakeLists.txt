@@ -19,7 +19,7 @@ lakestream_test(runtime_background SOURCES background_test.cc machine_test.cc DE
 lakestream_test(runtime_signal SOURCES signal_test.cc DEPS runtime runtime_sim LABELS tsan)
 
 lakestream_test(runtime_hammer
-  SOURCES thread_hammer_test.cc
+  SOURCES limited_pool_test.cc thread_hammer_test.cc
   DEPS runtime runtime_sim
   LABELS tsan)
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "runtime/runtime.h"
 
@@ -19,6 +20,12 @@ inline Task<Status> RunScanStep(Runtime& runtime, std::size_t items, std::functi
   // That does not suspend if the pool's thread has preempted this one and finished.
   co_await Yield(runtime);
   co_return status;
+}
+
+/// Frees the items on the blocking pool unless they are few. Their destructors must only free memory.
+template <class T>
+void FreeOnPool(Runtime& runtime, std::vector<T> items) {
+  if (items.size() > kScanStepItems) runtime.blocking.Submit([held = std::move(items)]() mutable { held.clear(); });
 }
 
 }  // namespace lakestream

@@ -13,6 +13,7 @@
 #include "log/compactor/log_planner.h"
 #include "log/compactor/shard_watch.h"
 #include "objstore/lost_upload.h"
+#include "runtime/limited_pool.h"
 #include "runtime/semaphore.h"
 #include "runtime/when_all.h"
 
@@ -80,15 +81,21 @@ void CompactionTotals::Add(const CompactionTotals& other) {
 
 struct Compactor::Impl {
   Impl(CompactorParts parts, CompactorOptions options)
-      : shared(parts, std::move(options)), runtime(shared.parts.runtime), passing(runtime) {}
+      : pool(parts.runtime.blocking, std::max(options.encoders, 1)),
+        runtime{parts.runtime.executor, parts.runtime.clock, parts.runtime.random, pool},
+        shared(CompactorParts{runtime, parts.meta, parts.sessions, parts.wal, parts.compacted, parts.leases, parts.homes,
+                              parts.scratch},
+               std::move(options)),
+        passing(runtime) {}
 
   struct LeftAlone {
     MonotonicTime until;
     Duration wait;
   };
 
+  LimitedPool pool;  ///< the scans and encoders of many logs would take all cores from clients
+  Runtime runtime;
   CompactorShared shared;
-  Runtime& runtime;
   AsyncMutex passing;
   std::stop_source stop;
   std::map<LogId, LeftAlone> left_alone;  ///< of the pass
@@ -145,9 +152,13 @@ Task<void> Compactor::Impl::AdvanceStep(OpContext context, std::vector<LogJob*> 
 }
 
 Task<Status> Compactor::Impl::AdvanceAll(OpContext context, std::vector<LogJob*> jobs, Run* run) {
-  for (std::size_t from = 0; from < jobs.size(); from += kInstallsAtOnce) {
-    const std::size_t to = std::min(jobs.size(), from + kInstallsAtOnce);
-    std::vector<LogJob*> some(jobs.data() + from, jobs.data() + to);
+  for (auto next = jobs.begin(); next != jobs.end();) {
+    std::vector<LogJob*> some;
+    for (std::int64_t records = 0; next != jobs.end() && some.size() < kInstallsAtOnce; ++next) {
+      records += (*next)->index_records();
+      if (records > shared.options.install_records && !some.empty()) break;
+      some.push_back(*next);
+    }
     co_await AdvanceStep(context, std::move(some), run);
   }
   co_return OkStatus();

@@ -52,7 +52,7 @@ struct CompactorOptions {
   /// `part_bytes` and a page or two.
   std::int64_t memory_bytes = std::int64_t{128} << 20;
   int open_files = 4;       ///< compacted files encoded side by side
-  int encoders = 1;         ///< of those, while objects are still being fetched
+  int encoders = 1;         ///< threads that encode, sort or scan at once
   int objects_ahead = 4;    ///< WAL objects fetched side by side
   /// Encoded bytes that wait for the store or are in flight, in addition to `memory_bytes`.
   std::int64_t upload_bytes = std::int64_t{24} << 20;
@@ -63,6 +63,8 @@ struct CompactorOptions {
   /// large a scratch file becomes at most. A WAL object is read once or twice for each group.
   std::int64_t group_bytes = std::int64_t{4} << 30;
   std::int64_t group_records = 100'000;
+  /// Ranges that are installed together replace at most so many index records, because appends wait for their deletion.
+  std::int64_t install_records = 16'384;
   Compression compression = Compression::kZstd;  ///< of the Parquet files
   int zstd_level = 1;
   /// A file stays uncompressed unless `compression` saves this share of its first payloads. 0: it is always compressed.

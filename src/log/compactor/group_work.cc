@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/try.h"
+#include "runtime/scan_steps.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -31,9 +32,14 @@ CompactedFileWriter::Options FileOptions(const CompactorOptions& options) {
   return file;
 }
 
+std::size_t RecordsOf(const std::vector<RangeWork>& work) {
+  std::size_t records = 0;
+  for (const RangeWork& range : work) records += range.records.size();
+  return records;
+}
+
 std::int64_t PayloadBudget(const CompactorOptions& options, const std::vector<RangeWork>& work) {
-  std::int64_t records = 0;
-  for (const RangeWork& range : work) records += static_cast<std::int64_t>(range.records.size());
+  const auto records = static_cast<std::int64_t>(RecordsOf(work));
   const std::int64_t for_records = std::min(records * kBytesPerRecord, options.memory_bytes / 2);
   return options.memory_bytes - for_records - options.memory_bytes / kBatchesPart;
 }
@@ -57,11 +63,14 @@ GroupWork::GroupWork(const CompactorParts& parts, const CompactorOptions& option
       gauge_(std::make_shared<MemoryGauge>()),
       reader_(parts.runtime, parts.wal, gauge_),
       uploads_(parts.runtime, parts.compacted, FileUploads::Limits{options.upload_bytes, options.upload_files}),
-      fetches_(parts.runtime) {
-  const std::int64_t batch_bytes = std::min(kMostBatchBytes, options.memory_bytes / kBatchesPart / options.open_files);
-  for (RangeWork& range : work) {
-    spools_.push_back(std::make_unique<RangeSpool>(parts.runtime, uploads_, options.plan.files,
-                                                   FileOptions(options), batch_bytes, gauge_, std::move(range)));
+      ranges_(std::move(work)),
+      fetches_(parts.runtime) {}
+
+void GroupWork::MakeSpools() {
+  const std::int64_t batch_bytes = std::min(kMostBatchBytes, options_.memory_bytes / kBatchesPart / options_.open_files);
+  for (RangeWork& range : ranges_) {
+    spools_.push_back(std::make_unique<RangeSpool>(runtime_, uploads_, options_.plan.files, FileOptions(options_),
+                                                   batch_bytes, gauge_, std::move(range)));
   }
 }
 
@@ -256,7 +265,11 @@ Task<Status> GroupWork::FetchAll(OpContext context) {
     co_await window_.front().answer.Ready();
     Fetch fetch = std::move(window_.front());
     window_.pop_front();
-    TakeFetched(std::move(fetch));
+    const std::function<Status()> take = [&] {
+      TakeFetched(std::move(fetch));
+      return OkStatus();
+    };
+    LS_CO_TRY(co_await RunScanStep(runtime_, fetch.places.size(), take));
     // The last entries are encoded side by side.
     if (window_.empty() && next_object_ == objects_.size()) co_return OkStatus();
   }
@@ -288,7 +301,13 @@ Task<std::vector<RangeFiles>> GroupWork::FinishAll(OpContext context) {
 }
 
 Task<std::vector<RangeFiles>> GroupWork::Run(OpContext context) {
-  FindObjects();
+  const std::size_t records = RecordsOf(ranges_);
+  const std::function<Status()> prepare = [this] {
+    MakeSpools();
+    FindObjects();
+    return OkStatus();
+  };
+  (void)co_await RunScanStep(runtime_, records, prepare);
   const Status fetched = co_await FetchAll(context);
   co_await fetches_.Close();
   window_.clear();
@@ -298,6 +317,13 @@ Task<std::vector<RangeFiles>> GroupWork::Run(OpContext context) {
   Task<std::vector<RangeFiles>> finish = FinishAll(std::move(context));
   std::vector<RangeFiles> results = co_await finish;
   cost_.most_held = gauge_->most_held();
+  const std::function<Status()> release = [this] {
+    in_memory_.clear();
+    objects_.clear();
+    spools_.clear();
+    return OkStatus();
+  };
+  (void)co_await RunScanStep(runtime_, records, release);
   co_return results;
 }
 

@@ -52,6 +52,7 @@ class GroupWork {
     Future<SectionReader::Answer> answer;
   };
 
+  void MakeSpools();
   void FindObjects();
   /// Whether the fetch window has room for the next object, and whether memory has.
   bool WindowHasRoom() const;
@@ -81,6 +82,7 @@ class GroupWork {
   const std::shared_ptr<MemoryGauge> gauge_;
   SectionReader reader_;
   FileUploads uploads_;
+  std::vector<RangeWork> ranges_;  ///< until the spools have them
   std::vector<std::unique_ptr<RangeSpool>> spools_;
   std::vector<Object> objects_;
   std::size_t next_object_ = 0;

@@ -183,9 +183,18 @@ TEST(GroupWork, ALargeLogGoesIntoItsFileAsItComes) {
 class SlowPool final : public BlockingPool {
  public:
   explicit SlowPool(Runtime& runtime) : runtime_(runtime) {}
-  void Submit(Work work) override { runtime_.executor.AddTimer(runtime_.Now() + 10ms, std::move(work)); }
+  void Submit(Work work) override {
+    peak_ = std::max(peak_, ++running_);
+    runtime_.executor.AddTimer(runtime_.Now() + 10ms, [this, job = std::move(work)]() mutable {
+      job();
+      --running_;
+    });
+  }
+  int peak() const { return peak_; }
 
  private:
+  int running_ = 0;
+  int peak_ = 0;
   Runtime& runtime_;
 };
 
@@ -200,7 +209,7 @@ Duration TimeOfPass(int log_count, int encoders) {
   options.encoders = encoders;
   CompactorProcess& process = world.AddProcess(options);
   const CompactorParts parts = process.compactor->parts();
-  SlowPool pool(parts.runtime);
+  SlowPool pool(process.node.runtime());
   Runtime slow{parts.runtime.executor, parts.runtime.clock, parts.runtime.random, pool};
   process.compactor = std::make_unique<Compactor>(
       CompactorParts{slow, parts.meta, parts.sessions, parts.wal, parts.compacted, parts.leases, parts.homes, parts.scratch},
@@ -210,6 +219,7 @@ Duration TimeOfPass(int log_count, int encoders) {
   const Duration taken = world.sim.Now() - began;
   EXPECT_TRUE(totals && totals->ok() && (*totals)->most_held <= options.memory_bytes);
   ExpectAllCompacted(world, process, logs, before);
+  EXPECT_LE(pool.peak(), encoders);
   process.Kill();  // before its runtime goes
   process.compactor = nullptr;
   return taken;
@@ -313,6 +323,28 @@ TEST(GroupWork, WithoutAStoreNothingIsLost) {
   ASSERT_TRUE(world.sim.RunFor(2s).ok());
   ASSERT_TRUE(process.Pass(logs)->ok());
   ExpectAllCompacted(world, process, logs, before);
+}
+
+TEST(GroupWork, FewIndexRecordsAreDeletedAtOnce) {
+  for (const auto& [install_records, together] : {std::pair(1, 1), std::pair(5, 2), std::pair(100, 6)}) {
+    CompactorWorld world;
+    const std::vector<LogId> logs = FillShared(world, 6, 3, 100);  // ranges of two records
+    const auto before = EntriesOf(world, logs);
+    world.Settle();
+    CompactorOptions options = EagerOptions();
+    options.install_records = install_records;
+    CompactorProcess& process = world.AddProcess(options);
+    std::vector<Hold> holds;
+    for (const LogId log : logs) {
+      holds.push_back(process.meta_faults.HoldNext(MetadataOp::kDeleteRange, IndexKeyPrefix(log), HoldPoint::kBeforeApply));
+    }
+    const auto pass = process.Start(logs, 1h);
+    ASSERT_TRUE(world.sim.RunFor(1s).ok());
+    EXPECT_EQ(std::ranges::count_if(holds, &Hold::reached), together);
+    for (const Hold& hold : holds) hold.Release();
+    world.Until([&] { return pass->has_value(); });
+    ExpectAllCompacted(world, process, logs, before);
+  }
 }
 
 TEST(GroupWork, GroupsAreCut) {

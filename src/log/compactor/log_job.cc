@@ -8,6 +8,7 @@
 #include "log/compactor/log_planner.h"
 #include "log/trim/hard_trim.h"
 #include "runtime/backoff.h"
+#include "runtime/scan_steps.h"
 
 namespace lakestream {
 
@@ -148,6 +149,7 @@ Task<Status> LogJob::Claim(OpContext context, CompactionLook look) {
   }
   if (!claimed_ms_) {
     // Then the record is read again, and the plan made by the clock of the store.
+    FreeOnPool(shared_.parts.runtime, std::move(plan.records));
     Task<Status> claim = EnsureClaim(std::move(context));
     co_return co_await claim;
   }

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "format/index_key.h"
 #include "log/compactor/pooled_scan.h"
+#include "runtime/scan_steps.h"
 
 namespace lakestream {
 
@@ -68,7 +69,7 @@ Task<Result<LogPlan>> PlanLog(Runtime& runtime, MetadataStore& meta, OpContext c
       if (from != nullptr && decoded.plan.end <= from->end) continue;
       if (!answer.progress && !plan.Settled(decoded.plan)) answer.progress = PlanProgress{plan, end};
       end = decoded.plan.end;
-      const bool candidate = Candidate(decoded, look, situation.next);
+      const bool candidate = from == nullptr && Candidate(decoded, look, situation.next);
       plan.Add(std::move(decoded.plan));
       if (candidate) answer.records.push_back(std::move(decoded.record));
       if (!plan.wants_more()) return false;
@@ -78,11 +79,15 @@ Task<Result<LogPlan>> PlanLog(Runtime& runtime, MetadataStore& meta, OpContext c
   if (plan.wants_more()) LS_CO_TRY(co_await ScanOnPool(runtime, IterateRecords(meta, context, range, kRecordsPerPage), add));
   if (!answer.progress) answer.progress = PlanProgress{plan, end};
   answer.decision = plan.Finish();
-  if (answer.decision.kind != model::CompactionDecision::Kind::kCompact) answer.records.clear();
-  std::erase_if(answer.records, [&](const RangeRecord& record) {
-    return record.span.start < answer.decision.range.start || record.span.end > answer.decision.range.end;
-  });
-  answer.records.shrink_to_fit();
+  const std::function<Status()> keep_range = [&answer] {
+    if (answer.decision.kind != model::CompactionDecision::Kind::kCompact) answer.records.clear();
+    std::erase_if(answer.records, [&](const RangeRecord& record) {
+      return record.span.start < answer.decision.range.start || record.span.end > answer.decision.range.end;
+    });
+    answer.records.shrink_to_fit();
+    return OkStatus();
+  };
+  LS_CO_TRY(co_await RunScanStep(runtime, answer.records.size(), keep_range));
   co_return answer;
 }
 

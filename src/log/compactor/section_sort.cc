@@ -10,6 +10,7 @@
 #include "format/pack.h"
 #include "model/read_plan.h"
 #include "objstore/chain_crc32c.h"
+#include "runtime/scan_steps.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -258,11 +259,14 @@ Task<Status> SectionSort::PutRun(OpContext context, std::vector<BufferChain> sli
 Task<Status> SectionSort::Finish(OpContext context, CompactionTotals* totals) {
   if (runs_.empty()) {
     std::vector<Slice>& run = runs_.emplace_back(open_.size());
-    for (std::size_t part = 0; part < open_.size(); ++part) {
-      memory_.push_back(std::exchange(open_[part], BufferChain()).Flatten());
-      run[part].bytes = static_cast<std::uint32_t>(memory_.back().size());
-    }
-    co_return OkStatus();
+    const std::function<Status()> flatten = [&] {
+      for (std::size_t part = 0; part < open_.size(); ++part) {
+        memory_.push_back(std::exchange(open_[part], BufferChain()).Flatten());
+        run[part].bytes = static_cast<std::uint32_t>(memory_.back().size());
+      }
+      return OkStatus();
+    };
+    co_return co_await RunBlocking(stores_.runtime, flatten);
   }
   // A batch sends the run before it, so an unsent one is the last.
   if (open_bytes_ > 0) LS_CO_TRY(co_await StoreRun(context, totals));
@@ -300,23 +304,27 @@ Task<SectionReader::Answer> SectionSort::Read(OpContext context, SliceId id, std
                                               SectionReader& reader, std::shared_ptr<MemoryGauge> gauge) const {
   const Result<Buffer> read = co_await ReadSlice(context, id);
   const Buffer slice = MemoryGauge::Count(gauge, read.ok() ? *read : Buffer());
-  std::map<std::tuple<std::int64_t, std::uint32_t, std::uint64_t>, std::size_t> places;
-  for (std::size_t at = 0; at < slice.size();) {
-    const SortedSectionHead head = SortedHeadAt(slice, at);
-    places.emplace(std::tuple(head.log, head.object, head.member), at);
-    at += head.size();
-  }
   SectionReader::Answer answer;
   std::map<std::string, std::vector<std::size_t>> missing;
-  for (std::size_t i = 0; i < wanted.size(); ++i) {
-    const std::string& location = wanted[i].index->location;
-    const auto place =
-        places.find({wanted[i].log.value(), numbers_.at(ObjectOfLocation(location)), MemberOffsetOf(location)});
-    std::optional<SectionPiece> piece;
-    if (place != places.end()) piece = SortedPieceAt(slice, place->second, wanted[i]);
-    if (!piece) missing[location].push_back(i);
-    answer.pieces.emplace_back(std::move(piece).value_or(SectionPiece()));
-  }
+  const std::function<Status()> find = [&] {
+    std::map<std::tuple<std::int64_t, std::uint32_t, std::uint64_t>, std::size_t> places;
+    for (std::size_t at = 0; at < slice.size();) {
+      const SortedSectionHead head = SortedHeadAt(slice, at);
+      places.emplace(std::tuple(head.log, head.object, head.member), at);
+      at += head.size();
+    }
+    for (std::size_t i = 0; i < wanted.size(); ++i) {
+      const std::string& location = wanted[i].index->location;
+      const auto place =
+          places.find({wanted[i].log.value(), numbers_.at(ObjectOfLocation(location)), MemberOffsetOf(location)});
+      std::optional<SectionPiece> piece;
+      if (place != places.end()) piece = SortedPieceAt(slice, place->second, wanted[i]);
+      if (!piece) missing[location].push_back(i);
+      answer.pieces.emplace_back(std::move(piece).value_or(SectionPiece()));
+    }
+    return OkStatus();
+  };
+  (void)co_await RunScanStep(stores_.runtime, wanted.size(), find);
   for (const auto& entry : missing) {
     std::vector<WantedSection> some;
     some.reserve(entry.second.size());

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.h"
+#include "runtime/scan_steps.h"
 
 namespace lakestream {
 namespace {
@@ -94,10 +95,14 @@ Task<Status> Sweep::Scan(OpContext context) {
     co_return OkStatus();
   }
   std::int64_t bytes = 0;
-  for (const WalWindow::Object& object : window_.objects) {
-    numbers_.emplace(object.name, numbers_.size());
-    bytes += object.wanted_bytes;
-  }
+  const std::function<Status()> number = [&] {
+    for (const WalWindow::Object& object : window_.objects) {
+      numbers_.emplace(object.name, numbers_.size());
+      bytes += object.wanted_bytes;
+    }
+    return OkStatus();
+  };
+  LS_CO_TRY(co_await RunScanStep(compactor_.parts().runtime, window_.objects.size(), number));
   request_.one_range = false;
   phase_ = Phase::kSort;
   // A window that was cut to this size exceeds it by part of an object.
