@@ -43,8 +43,12 @@ TEST_P(MetadataStoreConformance, DeleteRangesRemoveExactlyTheirRecordsOfThousand
       puts.push_back(Request(kLog7, std::string(300, 'k') + std::to_string(100 + i), 1, 1));
       puts.back().value = Buffer(std::string(random() % (i % 10 == 0 ? 6000 : 200), 'v'));
     }
-    for (const auto& answer : Sequences(std::move(puts))) expected.push_back(answer->key);
+    for (const auto& answer : Sequences(std::move(puts))) {
+      // A refused put is not retried once a later one of its partition has succeeded.
+      if (answer.ok()) expected.push_back(answer->key);
+    }
   }
+  ASSERT_GT(expected.size(), 2000u);
   std::ranges::sort(expected);
   while (!expected.empty()) {
     const auto from = expected.begin() + static_cast<int>(random() % expected.size());

@@ -61,7 +61,7 @@ TEST_P(MetadataStoreConformance, ACallStagesSeveralRecordsUnlessAllItsPutsFail) 
   ASSERT_TRUE(Sequences(Staging("b", "earlier", {Request(kLog7, "b", 1, 1)})).front().ok());
   std::vector<SequencedPutRequest> puts;
   for (const std::string name : {"a", "b", "c", "d"}) {
-    puts.push_back(Staging(name, name + name, {Request(kLog7, name, 1, 1)}).front());
+    puts.push_back(Staging(name, name + name, {Request(Partition::Named(name), name, 1, 1)}).front());
     puts.back().guard.session = ended;
   }
   const auto staged = [this](std::string_view name) { return ValueOf(StagedPartition(), StagedKey(name)); };
