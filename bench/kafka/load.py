@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from testlib.common import cpu_seconds
+from testlib.common import cpu_seconds, wait_until
 from testlib.kafka import producing, wire
 from testlib.servers import apache_kafka
 
@@ -66,9 +66,15 @@ class Broker:
             (created,) = connection.call("CreateTopics", 7, topics=[topic], timeout_ms=300_000).topics
             if created.error_code:
                 raise RuntimeError(f"cannot create a topic: {created}")
-            ends = [{"name": name, "partitions": [{"partition_index": partitions - 1, "timestamp": -1}]}]
-            while connection.call("ListOffsets", 7, replica_id=-1, topics=ends).topics[0].partitions[0].error_code:
-                time.sleep(0.05)
+            # Kafka opens a topic's partitions in any order.
+            first = 0 if isinstance(self.server, apache_kafka.ApacheKafka) else partitions - 1
+            wanted = [{"partition_index": index, "timestamp": -1} for index in range(first, partitions)]
+
+            def is_open() -> bool:
+                ends = connection.call("ListOffsets", 7, replica_id=-1, topics=[{"name": name, "partitions": wanted}])
+                return not any(partition.error_code for partition in ends.topics[0].partitions)
+
+            wait_until(is_open, 300)
         return name
 
     def delete_topic(self, name: str) -> None:
@@ -201,10 +207,13 @@ class SmallProducers:
 
     @staticmethod
     def new_producer(connection: Any) -> int:
-        producer = connection.call("InitProducerId", 4, transactional_id=None, producer_id=-1, producer_epoch=-1)
-        if producer.error_code:
-            raise RuntimeError(f"cannot get a producer ID: {producer}")
-        return int(producer.producer_id)
+        """Kafka refuses while it allocates a block of IDs."""
+
+        def ask() -> list[int]:
+            given = connection.call("InitProducerId", 4, transactional_id=None, producer_id=-1, producer_epoch=-1)
+            return [] if given.error_code else [given.producer_id]
+
+        return int(wait_until(ask, message="cannot get a producer ID")[0])
 
     def batch(self, producer: int, sequence: int) -> bytes:
         return bytes(wire.batch([self.VALUE], producer_id=producer, epoch=0, sequence=sequence))

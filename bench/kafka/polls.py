@@ -58,8 +58,9 @@ class Poller:
         written = min(MAX_BUSY, shape.partitions)  # by earlier measurements
         wanted = [{"partition_index": index, "timestamp": -1} for index in range(written)]
         ends = connection.call("ListOffsets", 7, replica_id=-1, topics=[{"name": topic, "partitions": wanted}])
-        self.offsets = [partition.offset for partition in ends.topics[0].partitions]
-        self.offsets += [0] * (shape.partitions - len(wanted))
+        self.offsets = [0] * shape.partitions
+        for partition in ends.topics[0].partitions:  # in any order, from Kafka
+            self.offsets[partition.partition_index] = partition.offset
         self.wanted = [self.encode(index) for index in range(shape.partitions)]
         self.moved = list(range(shape.partitions))
         self.session, self.epoch = 0, 0 if shape.session else -1
