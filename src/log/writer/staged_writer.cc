@@ -15,9 +15,9 @@ constexpr Duration kStagingCallTime = std::chrono::seconds(5);
 
 Status TooManyStagedBytes() { return ResourceExhausted("too many staged bytes await packing"); }
 
-/// A member is fetched whole for its checksum. So it is at most this many times as large as each of its sections,
+/// A member is fetched whole for its checksum. Unless it is small, it is at most this many times its smallest section.
 constexpr std::int64_t kMaxMemberPerSection = 8;
-/// unless so many such members fit in one flush.
+/// A member is small if this many of its size fit in one flush.
 constexpr std::int64_t kSmallMembersPerFlush = 64;
 
 std::vector<std::vector<SectionPtr>> DivideIntoMembers(const std::vector<SectionPtr>& sections,
