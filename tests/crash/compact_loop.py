@@ -32,7 +32,7 @@ class Loop:
     def __init__(self, seed, seconds):
         self.random = random.Random(seed)
         self.seconds = seconds
-        self.life = 0.0  # of a compactor, in seconds, at most
+        self.life = 0.0  # of a compactor, in seconds, at most, at first
         self.folder = tempfile.mkdtemp(prefix="lakestream-compact-")
         self.deployment = os.path.join(self.folder, "deployment")
         self.began = time.monotonic()
@@ -84,19 +84,22 @@ class Loop:
     def compact(self):
         """As long as it is left alone, or until it is killed."""
         chance = random.Random(self.random.random())
+        life = self.life  # follows the machine's load, which can change at any time
         while self.running():
             process = harness.start("compact", "--now", "--json", "--deployment", self.deployment)
             try:
-                out, error = process.communicate(timeout=chance.uniform(self.life / 50, self.life))
+                out, error = process.communicate(timeout=chance.uniform(life / 50, life))
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.communicate()
                 self.count("kills")
+                life *= 1.1
                 self.look_at_what_is_left()
                 continue
             if process.returncode != 0:
                 raise Failed(f"compact ended with {process.returncode}: {error.decode()} {out.decode()}")
             self.count("compactions")
+            life /= 1.3
 
     def look_at_what_is_left(self):
         """The other one may be at work, and may have put in order already what this one has left."""
@@ -188,7 +191,7 @@ class Loop:
             self.check(partition, self.appended[partition])
         checked = json.loads(self.ok("fsck", "--deep", "--json"))
         print(", ".join(f"{name} {count}" for name, count in self.counts.items()))
-        print(f"{self.life:.2f} s of life at most; {sum(self.appended)} lines; {checked['index_records']} index records, {checked['objects']} objects, "
+        print(f"{self.life:.2f} s of life at first; {sum(self.appended)} lines; {checked['index_records']} index records, {checked['objects']} objects, "
               f"{checked['compacted_objects']} compacted, {checked['notes']} notes")
         if not self.enough_of_all():
             raise Failed("too little was done to say anything")

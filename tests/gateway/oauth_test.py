@@ -315,8 +315,9 @@ class OAuthKeys(StandInTestCase):
         large = json.dumps({"keys": [], "padding": "x" * (1 << 20)}).encode()
         for response in ((500, b'{"keys": []}'), (302, b""), (200, b"<html>"), (200, b"{}"), (200, large), None):
             failures = self.fetches("failure")
-            self.p.response = response
-            if response is None:
+            if response:
+                self.p.response = response
+            else:
                 self.p.stop()
             wait_until(lambda before=failures: self.fetches("failure") >= before + 2)
             self.assertEqual(exchange(ann, message(self.p.token())).error_code, 0)
