@@ -120,6 +120,7 @@ class CompactRun {
   Result<int> Run() {
     CompactorOptions compactor = deployment_.DefaultCompactorOptions();
     compactor.encoders *= 2;  // this process has no clients to leave half of the cores to
+    compactor.open_files = std::max(compactor.open_files, compactor.encoders);
     if (options_.compression) {
       compactor.compression = *options_.compression;
       compactor.min_compression_saving = 0;

@@ -296,7 +296,11 @@ Task<Result<Buffer>> SectionSort::ReadSlice(OpContext context, SliceId id) const
                                   ? scratch_->Read(slice.offset, slice.bytes)
                                   : stores_.compacted.Get(std::move(context), stored_objects_[slice.object], range);
   LS_CO_ASSIGN(Buffer bytes, co_await read);
-  if (bytes.size() != slice.bytes || Crc32c(bytes.span()) != slice.crc) co_return Corrupt("a sorted run is damaged");
+  const std::function<Status()> verify = [&] {
+    const bool intact = bytes.size() == slice.bytes && Crc32c(bytes.span()) == slice.crc;
+    return intact ? OkStatus() : Corrupt("a sorted run is damaged");
+  };
+  LS_CO_TRY(co_await RunBlocking(stores_.runtime, verify));
   co_return bytes;
 }
 
