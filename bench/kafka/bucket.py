@@ -15,7 +15,7 @@ from typing import Any
 import load
 from compare import GATEWAY_SETTINGS, RECORDS_PER_MIB, ROOTS
 from load import Broker, Driver
-from staging import PAYLOAD, produce_at
+from staging import PAYLOAD, produce_at, start_replicated_postgres
 from testlib import launcher
 from testlib.common import wait_until
 from testlib.kafka import group_members, producing, wire
@@ -46,6 +46,14 @@ class Lab:
         proxy = self.proxy()
         with self.gateway(self.minio.url(prefix, proxy.endpoint)) as gateway:
             yield Broker(prefix, gateway), proxy
+
+    @contextlib.contextmanager
+    def with_metadata(self, name: str, url: str) -> Iterator[Broker]:
+        configuration, endpoint = self.folder / f"{name}.toml", self.proxy().endpoint
+        roots = "".join(f'{root} = "{self.minio.url(f"{name}/{root}", endpoint)}"\n' for root in ROOTS)
+        configuration.write_text(f'metadata = "{url}"\n{roots}')
+        with self.gateway(configuration) as gateway:
+            yield Broker(name, gateway)
 
 
 def idle_median_ms(call: Callable[[int], object]) -> float:
@@ -94,15 +102,15 @@ def busy(lab: Lab, options: argparse.Namespace) -> Figures:
 
 
 def bulk(lab: Lab, options: argparse.Namespace) -> Figures:
-    configuration, endpoint = lab.folder / "lmdb.toml", lab.proxy().endpoint
-    roots = "".join(f'{root} = "{lab.minio.url("lmdb/" + root, endpoint)}"\n' for root in ROOTS)
-    configuration.write_text(f'metadata = "lmdb://{lab.folder}/meta"\n{roots}')
     records = options.mib * RECORDS_PER_MIB
     rates: dict[str, list[float]] = defaultdict(list)
     with contextlib.ExitStack() as stack:
         driver = stack.enter_context(contextlib.closing(Driver(lab.folder)))
         own, _ = stack.enter_context(lab.alone("bulk"))
-        brokers = [own, Broker("LMDB", stack.enter_context(lab.gateway(configuration)))]
+        brokers = [own, stack.enter_context(lab.with_metadata("LMDB", f"lmdb://{lab.folder}/meta"))]
+        if options.postgres:
+            postgres = start_replicated_postgres(stack)
+            brokers.append(stack.enter_context(lab.with_metadata("PostgreSQL", postgres.new_url())))
         if options.baseline:
             baseline = lab.gateway(lab.minio.url("baseline", lab.proxy().endpoint))
             baseline.program = options.baseline
@@ -160,6 +168,7 @@ def main() -> None:
     parser.add_argument("--mib", type=int, default=600, help="of bulk")
     parser.add_argument("--rounds", type=int, default=5, help="of bulk, which reports their medians")
     parser.add_argument("--baseline", metavar="COMMAND", help="another build, for bulk on a bucket alone")
+    parser.add_argument("--postgres", action="store_true", help="also run bulk with the metadata in PostgreSQL")
     parser.add_argument("--partitions", type=int, default=32, help="of bulk")
     parser.add_argument("--client", default=load.S3_CLIENT, help="producer properties of bulk")
     parser.add_argument("--records", type=int, default=1_000_000, help="of crash")

@@ -7,6 +7,7 @@ Prints the median, minimum and maximum of each figure. $LAKESTREAM names the com
 import argparse
 import contextlib
 import functools
+import itertools
 import json
 import os
 import re
@@ -82,7 +83,8 @@ class Comparison:
         self.warm = True
         self.order = 1  # of the brokers; reversed in every other round, because a step leaves work for the disk
         self.brokers: list[Broker] = []
-        self.lasting_topics: dict[tuple[str, int], tuple[Broker, str, int]] = {}  # with their record counts
+        self.proxies: dict[str, s3_proxy.S3Proxy] = {}  # by the broker's name
+        self.lasting_topics: dict[tuple[str, str], tuple[Broker, str, int]] = {}  # with their record counts
 
     def record(self, figure: str, broker: Broker, value: float) -> None:
         if self.warm:
@@ -122,15 +124,20 @@ class Comparison:
                 self.figures["resident MiB without files, idle"][broker.name].append(broker.memory_mib("RssAnon"))
         return (self.brokers if fsync else self.brokers[:2])[:: self.order]
 
-    @functools.cached_property
-    def on_s3(self) -> tuple[Broker, s3_proxy.S3Proxy]:
-        server = self.stack.enter_context(s3_server.Minio())
-        proxy = self.stack.enter_context(s3_proxy.S3Proxy(server.endpoint, latency=True))
-        config = self.folder / "lake.toml"
-        roots = "".join(f'{root} = "{server.url(root, proxy.endpoint)}"\n' for root in ROOTS)
-        config.write_text(f'metadata = "lmdb://{self.folder}/metadata"\n{roots}')
+    def start_on_s3(self, name: str, program: str, server: s3_server.Minio) -> Broker:
+        proxy = self.proxies[name] = self.stack.enter_context(s3_proxy.S3Proxy(server.endpoint, latency=True))
+        config = self.folder / f"{name}.toml"
+        roots = "".join(f'{root} = "{server.url(f"{name}/{root}", proxy.endpoint)}"\n' for root in ROOTS)
+        config.write_text(f'metadata = "lmdb://{self.folder}/{name}"\n{roots}')
         gateway = launcher.Gateway(GATEWAY_SETTINGS | self.options.set, deployment=config, env=server.environment())
-        return Broker("gateway", self.stack.enter_context(gateway)), proxy
+        gateway.program = program
+        return Broker(name, self.stack.enter_context(gateway))
+
+    @functools.cached_property
+    def on_s3(self) -> list[Broker]:
+        server = self.stack.enter_context(s3_server.Minio())
+        programs = {"gateway": launcher.LAKESTREAM, "baseline": self.options.baseline}
+        return [self.start_on_s3(name, program, server) for name, program in programs.items() if program]
 
     def produce_to(self, brokers: list[Broker], label: str, client: str, mib: int) -> None:
         for broker in brokers:
@@ -282,11 +289,11 @@ class Comparison:
             broker.delete_topic(topic)
 
     def s3(self) -> None:
-        broker, _ = self.on_s3
-        for label, client, rate, seconds in (
+        loads = (
             ("20 requests/s", "linger.ms=0", 20, 15),
             ("50 MiB/s", self.options.s3_client, 50 * RECORDS_PER_MIB, 10),
-        ):
+        )
+        for (label, client, rate, seconds), broker in itertools.product(loads, self.on_s3[:: self.order]):
             # The first two seconds, in which the producer connects and claims its partitions, do not count.
             topic, records = broker.new_topic(32), int(rate * (2 + seconds * self.options.scale))
             with self.measured(f"S3 at {label}", broker):
@@ -302,16 +309,16 @@ class Comparison:
     def partitions(self) -> None:
         # With either count, a request has up to 100 batches of 16 KiB.
         client = "batch.size=16384 linger.ms=100 buffer.memory=67108864 max.request.size=1638400"
-        (gateway,) = (broker for broker in self.local_brokers() if broker.name == "gateway")
-        for store, broker, mib in (("disk", gateway, 384), ("S3", self.on_s3[0], 192)):
-            for count in (100, 10_000):
+        on_disk = [broker for broker in self.local_brokers(fsync=False) if broker.name != "Kafka"]
+        for store, brokers, mib in (("disk", on_disk, 384), ("S3", self.on_s3[:: self.order], 192)):
+            for count, broker in itertools.product((100, 10_000), brokers):
                 label, records = f"{store}, {count:,} partitions", self.records(mib)
-                if (store, count) not in self.lasting_topics:
+                if (label, broker.name) not in self.lasting_topics:
                     topic, began = broker.new_topic(count), time.monotonic()
                     self.driver.run(f"touch {broker.address} {topic} {self.driver.payloads}")
                     self.figures[f"s for a first record in each, {label}"][broker.name].append(time.monotonic() - began)
-                    self.lasting_topics[store, count] = broker, topic, count
-                _, topic, stored = self.lasting_topics[store, count]
+                    self.lasting_topics[label, broker.name] = broker, topic, count
+                _, topic, stored = self.lasting_topics[label, broker.name]
                 with self.measured(label, broker, records):
                     puts, began = wal_puts(broker), time.monotonic()
                     cpu = cpu_seconds(self.driver.process.pid)
@@ -325,12 +332,12 @@ class Comparison:
                     with self.measured(f"{label}, prepared", broker, prepared.records):
                         self.record(f"produce MiB/s, {label}, prepared", broker, prepared.run())
                     stored += prepared.records
-                self.lasting_topics[store, count] = broker, topic, stored + records
+                self.lasting_topics[label, broker.name] = broker, topic, stored + records
 
     @contextlib.contextmanager
-    def s3_requests(self, label: str, records: int) -> Iterator[None]:
+    def s3_requests(self, label: str, broker: Broker, records: int) -> Iterator[None]:
         """Counts requests in S3's two price classes."""
-        broker, proxy = self.on_s3
+        proxy = self.proxies[broker.name]
         before = proxy.stats()
         yield
         for kind, methods in (("PUT", ("PUT", "POST", "LIST")), ("GET", ("GET", "HEAD"))):
@@ -338,21 +345,20 @@ class Comparison:
             self.record(f"S3 {kind}s/GiB, {label}", broker, count * RECORDS_PER_GIB / records)
 
     def requests(self) -> None:
-        broker, _ = self.on_s3
-        for mib_per_second in (10, 100):
+        for mib_per_second, broker in itertools.product((10, 100), self.on_s3):
             label, rate = f"produce and tail at {mib_per_second} MiB/s", mib_per_second * RECORDS_PER_MIB
             topic, records = broker.new_topic(8), self.records(10 * mib_per_second)
             produce = self.driver.produce(broker, topic, records, self.options.s3_client, rate)
             index_records = metric(broker, "lakestream_writer_index_records_total")
-            with self.s3_requests(label, records), self.measured(f"S3, {label}", broker, records):
+            with self.s3_requests(label, broker, records), self.measured(f"S3, {label}", broker, records):
                 output = self.driver.run(produce, self.driver.consume(broker, topic, records))
             self.record(f"S3 MiB/s reached, {label}", broker, load.produced_mib_per_second(output))
             index_records = metric(broker, "lakestream_writer_index_records_total") - index_records
             self.record(f"index records/GiB, {label}", broker, index_records * RECORDS_PER_GIB / records)
             if mib_per_second == 100:  # enough for files of about the size that a lasting load produces
-                with self.s3_requests("compaction", records):
+                with self.s3_requests("compaction", broker, records):
                     self.compact("S3, compaction", broker, records)
-                with reading_parquet(broker), self.s3_requests("reading Parquet", records):
+                with reading_parquet(broker), self.s3_requests("reading Parquet", broker, records):
                     self.driver.verify(broker, topic, records)
             else:
                 self.driver.verify(broker, topic, records)

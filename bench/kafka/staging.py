@@ -36,6 +36,14 @@ def paced(rate: float, seconds: float, step: Callable[[int], object], wait: Call
         step(index)
 
 
+def start_replicated_postgres(stack: contextlib.ExitStack) -> Any:
+    """A primary with a synchronous standby, both on the disk under test."""
+    postgres = stack.enter_context(postgres_server.Postgres(parent=tempfile.gettempdir()))
+    stack.enter_context(postgres_server.Postgres(primary=postgres, parent=tempfile.gettempdir()))
+    postgres.set_synchronous(True)
+    return postgres
+
+
 def bare_commit_ms(postgres: Any, folder: Path, seconds: float) -> float:
     """The mean time of one insert of the same bytes, 20 times a second."""
     script = folder / "insert.sql"
@@ -115,9 +123,7 @@ def main() -> None:
     figures: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="lakestream-bench-")))
-        postgres = stack.enter_context(postgres_server.Postgres(parent=tempfile.gettempdir()))
-        stack.enter_context(postgres_server.Postgres(primary=postgres, parent=tempfile.gettempdir()))
-        postgres.set_synchronous(True)
+        postgres = start_replicated_postgres(stack)
         postgres.sql("create table bare (value text); grant all on bare to public")
         driver = stack.enter_context(contextlib.closing(Driver(folder)))
         clusters = [Cluster(stack, folder, postgres, staging) for staging in (True, False)]
