@@ -38,7 +38,8 @@ class _Process(subprocess.Popen):
     def new_events(self):
         with self.history.open("rb") as file:
             file.seek(self.bytes_read)
-            lines = [line for line in file if line.endswith(b"\n")]
+            # In one read, since a second one could return the rest of an unfinished line.
+            lines = [line for line in file.read().splitlines(keepends=True) if line.endswith(b"\n")]
         self.bytes_read += sum(map(len, lines))
         if lines:
             self.last_heard = time.monotonic()
