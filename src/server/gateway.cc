@@ -41,7 +41,7 @@ using namespace std::chrono_literals;
 constexpr Duration kStartTimeout = 30s;
 // Together these stay under the 30 s that Kubernetes allows by default.
 constexpr Duration kDrainTimeout = 12s;
-constexpr Duration kReconnectionTime = 2s;  // part of the drain
+constexpr Duration kReconnectionTime = 3s;  // part of the drain; sarama backs off for 2 s
 constexpr Duration kCloseTimeout = 5s;
 constexpr Duration kStopTimeout = 5s;
 
@@ -82,6 +82,7 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
       router_(context_.runtime, settings, limits_),
       server_(context_.runtime, settings, limits_, router_, std::move(listeners)),
       security_(Add<SecurityService>(server_)) {
+  membership_.OnChange([this] { recent_members_.Note(*membership_.view(), context_.runtime.Now()); });
   TopicsService& topics = Add<TopicsService>();
   Transactions& transactions = Add<Transactions>(topics);
   Partitions& partitions = Add<Partitions>(topics, transactions);
@@ -150,8 +151,9 @@ Task<Status> Gateway::Start() {
 
 Task<void> Gateway::Drain() {
   const OpContext context = OpContext().WithDeadline(context_.runtime.Now() + kDrainTimeout);
-  if (!membership_.standbys().List().empty()) {
-    // A client that loses its connection asks for metadata, and so learns of the standbys while it still can.
+  const bool may_strand = server_.HasConnections() && recent_members_.OthersMayBeUnknown(context_.runtime.Now());
+  if (may_strand || !membership_.standbys().List().empty()) {
+    // A client that loses its connection asks for metadata, and so learns of the successors while it still can.
     shares_->ExpectDisconnections();
     server_.DrainConnections();
     (void)co_await SleepFor(context_.runtime, context, kReconnectionTime);

@@ -7,6 +7,7 @@
 
 #include "lakestream/catalog.h"
 #include "server/cluster/membership.h"
+#include "server/cluster/recent_members.h"
 #include "server/core/limits.h"
 #include "server/core/router.h"
 #include "server/core/service.h"
@@ -63,6 +64,7 @@ class Gateway {
   S& Add(Others&... others);
 
   const std::vector<Endpoint> advertised_;
+  RecentMembers recent_members_;
   Membership membership_;
   Limits limits_;
   GatewayContext context_;

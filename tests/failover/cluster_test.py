@@ -35,6 +35,13 @@ class ClusterTestCase(GatewayTest):
     def joins(self, gateway, others):
         p.await_cluster([gateway.start(), *others])
 
+    def replace_the_only_gateway(self, clients):
+        (a,) = self.cluster(1)
+        running, b = pumps.Pumps(self, clients, [a]), self.member()
+        running.follow("join", lambda: self.joins(b, [a]))
+        running.follow("SIGTERM", a.stop)
+        running.judge(b, may_reread=True)
+
 
 class Cluster(ClusterTestCase):
     def test_older_clients_follow_a_join_a_departure_and_a_restart(self):
@@ -45,8 +52,14 @@ class Cluster(ClusterTestCase):
         running.follow("restart", lambda: self.restart_in_reverse([b, c]))
         running.judge(b, may_reread=True)
 
+    def test_a_consumer_follows_when_its_only_gateway_is_replaced(self):
+        self.replace_the_only_gateway(["java-3.9.1", "python-3.0.12"])
+
 
 class MatrixDeep(ClusterTestCase):
+    def test_the_only_gateway_is_replaced(self):
+        self.replace_the_only_gateway(pumps.ALL)
+
     def test_joins_and_departures(self):
         a, b = self.cluster(2)
         running, c = pumps.Pumps(self, pumps.ALL, [a, b]), self.member()

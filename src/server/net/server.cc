@@ -117,6 +117,8 @@ class Server::Impl {
 
   void AnswerProbes(std::function<bool(std::string_view)> on_probe) { environment_.on_probe = std::move(on_probe); }
 
+  bool HasConnections() { return !AllConnections().empty(); }
+
   void DrainConnections() {
     for (const auto& connection : AllConnections()) connection->Drain();
   }
@@ -324,6 +326,7 @@ std::unique_ptr<Transport> Server::Wrap(std::size_t listener, int fd) const {
   return impl_->Wrap(impl_->listener(listener), fd);
 }
 void Server::AnswerProbes(std::function<bool(std::string_view)> on_probe) { impl_->AnswerProbes(std::move(on_probe)); }
+bool Server::HasConnections() const { return impl_->HasConnections(); }
 void Server::DrainConnections() { impl_->DrainConnections(); }
 void Server::Start() { impl_->Start(); }
 void Server::StopAccepting() { impl_->StopAccepting(); }

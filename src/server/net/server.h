@@ -35,6 +35,7 @@ class Server final : public Connections {
   void Start();
   /// Closes each connection after its running requests. New ones are still accepted.
   void DrainConnections();
+  bool HasConnections() const;
   void StopAccepting();
   /// Lets running requests finish and sends their responses, until the context's deadline; then closes all connections
   /// and waits for the handlers. Required before destruction.

@@ -35,7 +35,7 @@ struct ShareContext {
   LogThrottle dead_letter_reports{std::chrono::seconds(10)};
   Signal letters_unattended{runtime.executor};  ///< dead letters may wait in a record that no gateway holds
 
-  std::atomic<bool> closes_connections = false;  ///< the gateway does, to send its clients to a standby
+  std::atomic<bool> closes_connections = false;  ///< the gateway does, to send its clients to a successor
   std::atomic<std::int64_t> writes = 0;
   std::atomic<std::int64_t> store_failures = 0;
   std::atomic<std::int64_t> dead_letter_failures = 0;
