@@ -24,9 +24,10 @@ void RecentMembers::Note(const ClusterView& view, MonotonicTime now) {
 bool RecentMembers::OthersMayBeUnknown(MonotonicTime now) const {
   const MutexLock lock(mutex_);
   if (others_.empty()) return false;
-  return std::ranges::any_of(earlier_, [now, &others = others_](const auto& one) {
-    return now < one.second && std::ranges::find_first_of(one.first, others) == one.first.end();
-  });
+  for (const auto& [known, until] : earlier_) {
+    if (now < until && std::ranges::find_first_of(known, others_) == known.end()) return true;
+  }
+  return false;
 }
 
 }  // namespace lakestream::server
