@@ -642,10 +642,13 @@ class Failover(GatewayTableTestCase):
         settings = {"table.root": minio.url("tables", proxy.endpoint)}
         gateways = [self.serve(settings=settings) for _ in range(2)]
         await_cluster(gateways)
-        topics = [f"t{n}" for n in range(4)]
-        for topic in topics:
-            create_topic(self.connect(gateways[0]), topic, 2, table_configs())
-        wait_until(lambda: sorted(metric(gateway, "tables") for gateway in gateways) in ([1, 3], [2, 2]))
+        topics = []
+        # Owners are hashed from log IDs, so the first tables may all fall to one gateway.
+        while len(topics) < 4 or not all(metric(gateway, "tables") for gateway in gateways):
+            self.assertLess(len(topics), 20, "one gateway gets all tables")
+            topics.append(f"t{len(topics)}")
+            create_topic(self.connect(gateways[0]), topics[-1], 2, table_configs())
+            wait_until(lambda: sum(metric(gateway, "tables") for gateway in gateways) == len(topics))
         options = {"enable.idempotence": True, "reconnect.backoff.max.ms": 100, "log_level": 0}
         producer = Producer({"bootstrap.servers": ",".join(gateway.address for gateway in gateways), **options})
         chance, sent, failures = random.Random(2), 0, []
