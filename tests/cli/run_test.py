@@ -110,7 +110,8 @@ class Run(TestCase):
         # The collector notices that these clocks are ahead of the disk's; that is its business alone.
         self.assertFalse([line for jobs in both for line in jobs.lines
                           if ("level=warning" in line or "level=error" in line)
-                          and not ("the clocks of the stores do not agree" in line and "job=collection" in line)])
+                          and not ("the clocks of the stores do not agree" in line
+                                   and ("job=collection" in line or "blocked (collection," in line))])
         for jobs in both:
             jobs.stop()
             self.assertEqual(jobs.process.returncode, 0, jobs.lines)
