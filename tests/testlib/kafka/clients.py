@@ -181,14 +181,11 @@ def commits_are_read_from_the_offsets_topic(s):
     kcat(s.address, "-L", "-t", "__consumer_offsets")
     s.fill(10, partitions=1)
     kcat(s.address, "-G", s.name, "-X", "auto.offset.reset=earliest", "-e", "-q", s.name)
-    options = ("--topic", "__consumer_offsets", "--from-beginning")
+    # Without --partition the tool joins a group, which counts toward its timeout.
+    options = ("--topic", "__consumer_offsets", "--partition", 0, "--offset", "earliest", "--timeout-ms", 5000)
     formatter = ("--formatter", "org.apache.kafka.tools.consumer.OffsetsMessageFormatter")
-    # The tool ends only by its timeout, which on a busy machine can expire before it has joined its group.
-    for timeout_ms in (5000, 30_000):
-        printed = s.tool("consumer.ConsoleConsumer", *options, "--timeout-ms", timeout_ms, *formatter)
-        if offsets := re.findall(rf'"group":"{s.name}".*?"offset":(\d+)', printed):
-            break
-    expect(offsets[-1:], ["10"])
+    printed = s.tool("consumer.ConsoleConsumer", *options, *formatter)
+    expect(re.findall(rf'"group":"{s.name}".*?"offset":(\d+)', printed)[-1:], ["10"])
 
 
 def quotas_are_listed(s):
