@@ -22,7 +22,13 @@ def main() -> int:
         parser.error("a command is required")
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
 
-    with (OxiaCluster if args.cluster else Oxia)(args.shards, sorting=args.sorting) as server:
+    server: Oxia
+    if args.cluster:
+        # The conformance suite expects a definite result of each write, which an election can prevent.
+        server = OxiaCluster(args.shards, sorting=args.sorting, balance_seconds=86_400)
+    else:
+        server = Oxia(args.shards, sorting=args.sorting)
+    with server:
         environment = {**os.environ, "LAKESTREAM_TEST_OXIA_URL": server.url}
         status = subprocess.run(command, env=environment, check=False).returncode
         return status if status >= 0 else 128 - status

@@ -40,7 +40,8 @@ class OxiaBackend final : public MetadataBackend {
     const std::unique_ptr<MetadataStore> store = OpenTestServer(runtime);
     const std::string last = "\xf4\x8f\xbf\xbf";
     for (const Partition& shard : store->ShardPartitions()) {
-      EXPECT_TRUE(Wait(store->DeleteRange(OpContext(), shard, std::string(1, '\0'), last)).ok());
+      const Status emptied = Wait(store->DeleteRange(OpContext(), shard, std::string(1, '\0'), last));
+      EXPECT_TRUE(emptied.ok()) << emptied.ToString();
       const KeyRange rest{shard, last, last + std::string(64, '/')};
       const Result<KeyPage> page = Wait(store->List(OpContext(), rest, "", 10'000));
       for (const std::string& key : page->keys) EXPECT_TRUE(Wait(store->Delete(OpContext(), shard, key)).ok());

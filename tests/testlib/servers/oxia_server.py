@@ -197,7 +197,7 @@ class OxiaCluster(Oxia):
 
     `partitionable` routes the traffic between them through proxies, which cut_off needs. `oidc` is the URL of a token
     issuer and one valid token; the servers then require tokens. With `replication_factor` 1, shard N is on node N
-    alone and fails with it.
+    alone and fails with it. Every `balance_seconds`, the coordinator may move a leader, which interrupts its writes.
     """
 
     def __init__(
@@ -207,11 +207,13 @@ class OxiaCluster(Oxia):
         partitionable: bool = False,
         oidc: tuple[str, str] | None = None,
         replication_factor: int | None = None,
+        balance_seconds: int = 30,
         **options: Any,
     ) -> None:
         super().__init__(shards, **options)
         self.replicas = replicas
         self._replication_factor = replication_factor or replicas
+        self._balance_seconds = balance_seconds
         self._network = self._stack.enter_context(PeerNetwork(self._pids)) if partitionable else None
         if oidc:
             self._server_flags += ["-issuer", oidc[0]]
@@ -231,7 +233,8 @@ class OxiaCluster(Oxia):
         namespace = {"name": "default", "initialShardCount": self.shards, "replicationFactor": self._replication_factor}
         namespace |= {"keySorting": self.sorting, "notificationsEnabled": self.notifications}
         config = self.directory / "cluster.json"
-        config.write_text(json.dumps({"namespaces": [namespace], "servers": servers}))
+        balancer = {"scheduleInterval": self._balance_seconds * 10**9}
+        config.write_text(json.dumps({"namespaces": [namespace], "servers": servers, "loadBalancer": balancer}))
         self._commands[COORDINATOR] = ["coordinator", "-addr", self._address(), "-admin", self._address()]
         self._commands[COORDINATOR] += ["-cluster", str(config)]
         if self._replication_factor == 1:
