@@ -183,7 +183,8 @@ TEST_P(EventTest, SleepEndsEarlyByDeadlineOrCancellation) {
 
 TEST_P(EventTest, ASleepThatEndsExactlyAtTheDeadlineIsOk) {
   const auto body = [](Runtime& runtime) -> Task<void> {
-    const MonotonicTime until = runtime.Now() + milliseconds(2);
+    // Far enough ahead that the deadline has not passed before the sleep begins, even under emulation.
+    const MonotonicTime until = runtime.Now() + seconds(1);
     CO_ASSERT_OK(co_await SleepUntil(runtime, OpContext().WithDeadline(until), until));
   };
   Run(body(runtime()));
