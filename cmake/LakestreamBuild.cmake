@@ -47,9 +47,9 @@ if(LAKESTREAM_MOLD AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
   add_link_options(-fuse-ld=mold)
 endif()
 
-# Multiplies the time limits of tests.
+# Multiplies the time limits of tests under a sanitizer or an emulator.
 set(LAKESTREAM_SLOWDOWN 1)
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize" OR CMAKE_CROSSCOMPILING)
   set(LAKESTREAM_SLOWDOWN 5)
 endif()
 
