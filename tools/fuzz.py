@@ -22,8 +22,7 @@ ROOT = Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build" / "fuzz"
 MIN_EXECUTIONS = 10_000
 MAX_INPUT_BYTES = 8 * 1024  # what is longer in a corpus is cut; the test Fuzz.TARGET takes it whole
-# A slow target may take so many times its seconds to come to MIN_EXECUTIONS.
-PATIENCE = 10
+EXTRA_SECONDS = 600  # for a slow target to reach MIN_EXECUTIONS
 SHOWN_BYTES = 8 * 1024  # of an input that crashes
 SANITIZERS = {
     "ASAN_OPTIONS": "detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=16",
@@ -102,13 +101,11 @@ def run_target(target, seconds, keep, more=()):
     command = [str(BUILD / "bin" / f"{target}_fuzz"), f"-max_len={MAX_INPUT_BYTES}", "-rss_limit_mb=512",
                "-malloc_limit_mb=64", "-timeout=20", f"-artifact_prefix={crashes}/", "-verbosity=0", "-print_funcs=0", *more,
                *(str(c) for c in corpora if c.is_dir())]  # fmt: skip
-    while not outcome.problems:
-        left = seconds - (time.time() - began)
-        if left < 1 and outcome.executions >= MIN_EXECUTIONS:
+    # Every run first replays the corpus, so many short runs of a slow target would try no new input.
+    for limits in ([f"-max_total_time={max(seconds, 1)}"], [f"-max_total_time={EXTRA_SECONDS}", f"-runs={MIN_EXECUTIONS}"]):
+        if outcome.problems or outcome.executions >= MIN_EXECUTIONS:
             break
-        if left < -(PATIENCE - 1) * seconds:
-            break
-        done = subprocess.run([*command, f"-max_total_time={max(int(left), seconds // 4, 1)}"], cwd=BUILD,
+        done = subprocess.run([*command, *limits], cwd=BUILD,
                               env=environment(), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, errors="replace", check=False)  # fmt: skip
         outcome.output = done.stdout
