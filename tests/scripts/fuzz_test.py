@@ -45,8 +45,13 @@ class Targets(unittest.TestCase):
         self.assertIn("10000 are wanted", output)
 
     def test_a_slow_target_gets_more_time(self):
-        outcome, _ = self.run_target(COUNTS.format(4000, 3) + "; sleep 1")
-        self.assertEqual((outcome.problems, outcome.executions), ([], 12_000))
+        runs = 'runs=4000; for argument in "$@"; do case $argument in -runs=*) runs=${argument#*=} ;; esac; done; '
+        outcome, _ = self.run_target(runs + COUNTS.format("'$runs'", 3))
+        self.assertEqual((outcome.problems, outcome.executions), ([], 14_000))
+
+    def test_replays_of_the_corpus_do_not_add_up_to_a_pass(self):
+        _, output = self.run_target(COUNTS.format(176, 3))
+        self.assertIn("10000 are wanted", output)
 
     def test_a_decoder_that_accepts_nothing_fails(self):
         _, output = self.run_target(COUNTS.format(20_000, 0) + "; sleep 1")
