@@ -62,10 +62,12 @@ class FaultsTestCase(GatewayTest):
     def start_metadata(self):
         """Returns its lines of the configuration."""
         self.oxia = self.enterContext(OxiaCluster(shards=3))
+        self.metadata_logs = lambda: f"Leaders: {[self.oxia.leader(shard) for shard in range(3)]}\n{self.oxia.logs()}"
         return f'metadata = "{self.oxia.url}"\n'
 
     def setUp(self):
         super().setUp()
+        self.metadata_logs = lambda: ""
         self.minio = self.enterContext(Minio())
         self.proxy = self.enterContext(S3Proxy(self.minio.endpoint))
         configuration = self.tmp / "lakestream.toml"
@@ -84,12 +86,15 @@ class FaultsTestCase(GatewayTest):
         self.consumer = Tool(self.tmp, "VerifiableConsumer", CONSUMER, *common, "--group-id", "g", "--verbose")
         self.addCleanup(self.consumer.kill)
         self.acks = self.producer.events["producer_send_success"]
+        wait_until(lambda: self.producer.check_running() or self.acks, TIMEOUT)
         self.await_progress()
 
     def await_progress(self):
         """Waits until every partition has acknowledged records that are not yet sent."""
         seen = len(self.acks)
-        beyond = max((int(ack.value) for ack in self.acks[:seen]), default=0) + RECORDS_PER_SECOND
+        # The producer's reports can lag by seconds, so only its rate tells how much it may have sent.
+        elapsed = time.time() - self.producer.events["startup_complete"][0].timestamp / 1000
+        beyond = (elapsed + 1) * RECORDS_PER_SECOND
 
         def everywhere():
             self.producer.check_running()
@@ -99,7 +104,8 @@ class FaultsTestCase(GatewayTest):
         try:
             wait_until(everywhere, TIMEOUT)
         except AssertionError as error:
-            raise AssertionError("\n".join([str(error), *(g.log()[-3000:] for g in self.gateways)])) from None
+            logs = [gateway.log()[-3000:] for gateway in self.gateways]
+            raise AssertionError("\n".join([str(error), *logs, self.metadata_logs()])) from None
 
     def fault(self, name, inject, repair=None):
         """The cluster has to recover before `repair` is called."""
