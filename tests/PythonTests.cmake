@@ -8,12 +8,24 @@ function(lakestream_provide_testlib)
 endfunction()
 cmake_language(DEFER CALL lakestream_provide_testlib)
 
+# Such a folder states its time limits for the release build.
+function(lakestream_scale_timeouts)
+  get_directory_property(tests TESTS)
+  foreach(test IN LISTS tests)
+    get_test_property(${test} TIMEOUT seconds)
+    if(seconds)
+      math(EXPR seconds "${seconds} * ${LAKESTREAM_SLOWDOWN}")
+      set_tests_properties(${test} PROPERTIES TIMEOUT ${seconds})
+    endif()
+  endforeach()
+endfunction()
+cmake_language(DEFER CALL lakestream_scale_timeouts)
+
 # Registers each class "Name(SomeTestCase)" of each *_test.py in this folder as the test PREFIX.Name, which runs
 # "FILE ARGUMENTS... Name". A name that ends in "TestCase" is a shared base, and one that ends in "Deep" belongs to the
 # deep tier.
 function(lakestream_python_tests prefix)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "ARGUMENTS;ENVIRONMENT")
-  math(EXPR timeout "300 * ${LAKESTREAM_SLOWDOWN}")
   file(GLOB files CONFIGURE_DEPENDS *_test.py)
   foreach(file IN LISTS files)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
@@ -24,7 +36,7 @@ function(lakestream_python_tests prefix)
         continue()
       endif()
       add_test(NAME ${prefix}.${part} COMMAND Python3::Interpreter ${file} ${arg_ARGUMENTS} ${part})
-      set_tests_properties(${prefix}.${part} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77
+      set_tests_properties(${prefix}.${part} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
         ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;${arg_ENVIRONMENT}")
       if(part MATCHES "Deep$")
         set_tests_properties(${prefix}.${part} PROPERTIES TIMEOUT 3600 LABELS deep)

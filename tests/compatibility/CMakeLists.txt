@@ -3,11 +3,10 @@ include(../PythonTests.cmake)
 
 lakestream_runs(lakestream)
 
-math(EXPR timeout "300 * ${LAKESTREAM_SLOWDOWN}")
 foreach(part Release646c76b SharedRoots)
   add_test(NAME compatibility.${part}
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/compatibility_test.py $<TARGET_FILE:lakestream> ${part})
-  set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT ${timeout} ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endforeach()
 
 lakestream_test(legacy
