@@ -147,17 +147,22 @@ class FaultsTestCase(GatewayTest):
 
         self.fault("gateway paused", freeze_while_uploading, gateway.resume)
 
+    def oxia_leader(self, choice):
+        self.oxia.wait_until_online()
+        return self.oxia.wait_for_leader(choice % 3)
+
     def kill_oxia_leader(self, choice):
-        node = self.oxia.wait_for_leader(choice % 3)
+        node = self.oxia_leader(choice)
         self.fault("Oxia leader killed", lambda: self.oxia.kill(node), lambda: self.oxia.restart(node))
 
     def pause_oxia_leader(self, choice):
-        node = self.oxia.wait_for_leader(choice % 3)
+        node = self.oxia_leader(choice)
 
         # Oxia 0.15 can deadlock a leader that is deposed while a session expires, and the node then never rejoins.
         def resume_and_restart():
             self.oxia.resume(node)
             self.await_progress()
+            self.oxia.wait_until_online()
             self.oxia.restart(node)
 
         self.fault("Oxia leader paused", lambda: self.oxia.pause(node), resume_and_restart)

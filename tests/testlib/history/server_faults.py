@@ -120,6 +120,7 @@ class FaultLoop(history_loop.Loop):
         the next fault would cost the quorum. Clients first run beside the returned server for a while."""
         self.await_progress()
         time.sleep(1)
+        self.cluster.wait_until_online()
         self.cluster.restart(leader)
         self.await_progress()
 
@@ -155,6 +156,7 @@ class FaultLoop(history_loop.Loop):
             if self.options.rounds > 1 or fault != self.options.faults[-1]:
                 # A second failure before the first server has rejoined would be a loss of the quorum.
                 self.cluster.wait_until_ready()
+                self.cluster.wait_until_online()
         self.await_progress()
 
     def finish(self):

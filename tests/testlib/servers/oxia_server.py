@@ -236,7 +236,7 @@ class OxiaCluster(Oxia):
         balancer = {"scheduleInterval": self._balance_seconds * 10**9}
         config.write_text(json.dumps({"namespaces": [namespace], "servers": servers, "loadBalancer": balancer}))
         self._commands[COORDINATOR] = ["coordinator", "-addr", self._address(), "-admin", self._address()]
-        self._commands[COORDINATOR] += ["-cluster", str(config)]
+        self._commands[COORDINATOR] += ["-cluster", str(config), "-log", "info"]
         if self._replication_factor == 1:
             self._place_shards(servers)
 
@@ -275,6 +275,23 @@ class OxiaCluster(Oxia):
 
         self._wait_until(elected, f"a leader of shard {shard}")
         return found
+
+    def wait_until_online(self) -> None:
+        """Waits until the coordinator has noticed that every node is back, which takes about ten seconds.
+
+        Until then, Oxia 0.15 can elect such a node, but would never replace it if it failed again.
+        """
+        failure = "Failed to check storage data server health"
+        events = (failure, "Storage data server is back online", "Started data server controller")
+
+        def online() -> bool:
+            time.sleep(0.1)
+            lines = (self.directory / "coordinator/server.log").read_text(errors="replace").splitlines()
+            reports = [line for line in lines if any(event in line for event in events)]
+            latest = {node: line for line in reports for node in range(self.replicas) if f"node-{node}" in line}
+            return len(latest) == self.replicas and not any(failure in line for line in latest.values())
+
+        self._wait_until(online, "the coordinator to notice every node")
 
     def cut_off(self, node: int) -> None:
         """Holds all traffic between the node and the rest of the cluster. Clients still reach it."""
