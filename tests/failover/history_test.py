@@ -1,6 +1,7 @@
 """Consumers skip nothing when offsets are assigned again (docs/adr/0060-leaders.md)."""
 
 import contextlib
+import itertools
 import signal
 import time
 import unittest
@@ -24,6 +25,7 @@ class HistoryTestCase(ClientTestCase):
 
     def begin(self, names, gateways=2, program=LAKESTREAM):
         self.names, self.running, self.read, self.written = names, {}, {name: [] for name in names}, 0
+        self.first_after_restore = []
         self.gateways = [Gateway({}, self.tmp / "data", port=port) for port in free_ports(gateways)]
         for gateway in self.gateways:
             self.addCleanup(gateway.close)
@@ -59,9 +61,20 @@ class HistoryTestCase(ClientTestCase):
         for name in self.names:
             self.end = client.produce(name, values).base_offset + count
 
+    def without_lost_reads(self, read):
+        """Java 4 can rebalance when all gateways restart. A restore then takes its group back to an older generation,
+        so it loses its partition, and repeats what it has read since that restore."""
+        kept = []
+        for previous, value in itertools.pairwise([None, *read]):
+            if previous == pumps.LOST and value in self.first_after_restore:
+                del kept[value:]
+            if value != pumps.LOST:
+                kept.append(value)
+        return kept
+
     def problem_of(self, name):
         read = [value for life in self.read[name] for value in life]
-        if read != list(range(self.written)):
+        if self.without_lost_reads(read) != list(range(self.written)):
             return f"of {self.written} records, it has read {read}"
         try:
             offsets = pumps.committed_by(self.gateways[0], name)
@@ -86,6 +99,7 @@ class HistoryTestCase(ClientTestCase):
         self.advance(5)
 
     def restore(self, records):
+        self.first_after_restore.append(self.written)
         with self.consumers_away(WITHOUT_VALIDATION):
             for gateway in self.gateways:
                 gateway.stop()

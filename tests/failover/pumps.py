@@ -3,6 +3,7 @@
 A pump gets the bootstrap addresses, a topic, a client ID or "", and "pattern" or "name". Its group is named after the
 topic. For the input line "TAG COUNT" it writes TAG to the first COUNT partitions, and prints "acked PARTITION TAG" or
 "failed PARTITION TAG WHY". Its consumer prints "read PARTITION TAG OFFSET". For "groups" it prints "groups COUNT".
+Java's consumer prints "lost" when it loses its partitions without a chance to commit.
 """
 
 import collections
@@ -29,6 +30,7 @@ MAIN = ["librdkafka-2.6.1", "librdkafka-2.16.1", "java-3.9.1", "java-4.4.0", "fr
 # They have no idempotence by default, and give up on a record after a few attempts.
 MAY_FAIL = ("sarama", "python-2.0.2")
 PATIENCE = 150
+LOST = "lost"
 
 
 def launch(name):
@@ -71,6 +73,8 @@ class Pump:
         for kind, *words in map(str.split, self.process.stdout):
             if kind == "groups":
                 self.groups = int(words[0])
+            elif kind == LOST:
+                self.tags_read.append(LOST)
             elif kind == "failed":
                 self.failed.append(" ".join(words))
             else:

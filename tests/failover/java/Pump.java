@@ -1,18 +1,34 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Properties;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /** The pump for Java's client; pumps.py describes the protocol. */
 public class Pump {
+  static class LossReporter implements ConsumerRebalanceListener {
+    @Override
+    public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
+
+    @Override
+    public void onPartitionsRevoked(Collection<TopicPartition> partitions) {}
+
+    @Override
+    public void onPartitionsLost(Collection<TopicPartition> partitions) {
+      System.out.println("lost");
+    }
+  }
+
   static void consume(Properties common, String topic, boolean pattern) {
     var settings = new Properties();
     settings.putAll(common);
@@ -20,9 +36,9 @@ public class Pump {
     settings.put("auto.offset.reset", "earliest");
     try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
       if (pattern) {
-        consumer.subscribe(Pattern.compile(topic));
+        consumer.subscribe(Pattern.compile(topic), new LossReporter());
       } else {
-        consumer.subscribe(List.of(topic));
+        consumer.subscribe(List.of(topic), new LossReporter());
       }
       while (true) {
         for (var record : consumer.poll(Duration.ofMillis(200))) {
