@@ -63,10 +63,10 @@ class HistoryTestCase(ClientTestCase):
 
     def without_lost_reads(self, read):
         """Java 4 can rebalance when all gateways restart. A restore then takes its group back to an older generation,
-        so it loses its partition, and repeats what it has read since that restore."""
+        so it loses its partition, and repeats what it has read since that restore. An earlier fault stays."""
         kept = []
         for previous, value in itertools.pairwise([None, *read]):
-            if previous == pumps.LOST and value in self.first_after_restore:
+            if previous == pumps.LOST and value in self.first_after_restore and kept == list(range(len(kept))):
                 del kept[value:]
             if value != pumps.LOST:
                 kept.append(value)
