@@ -89,7 +89,7 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
   Add<ProduceService>(topics, partitions);
   Add<TransactionApis>(topics, transactions);
   FetchService& fetch = Add<FetchService>(topics, partitions);
-  GroupsService& groups = Add<GroupsService>(topics, transactions);
+  GroupsService& groups = Add<GroupsService>(topics, transactions, partitions);
   shares_ = &Add<ShareService>(fetch, groups);
   Add<QuotasService>();
   monitor_ = &Add<MonitorService>(topics, partitions, groups);

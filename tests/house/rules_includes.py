@@ -41,8 +41,9 @@ SERVER_LAYERS = [
     {'cluster', 'net', 'oauth', 'group_state'},
     {'http', 'topics'},
     {'security', 'transactions'},
-    {'sequencer', 'groups', 'quotas', 'registry', 'backups'},
+    {'sequencer', 'quotas', 'registry', 'backups'},
     {'partition', 'tables'},
+    {'groups'},
     {'produce', 'fetch', 'monitor'},
     {'transaction_apis', 'shares', 'console'},
 ]

@@ -1,5 +1,6 @@
 #include "log/catalog/first_epoch.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -15,19 +16,19 @@
 #include "meta/record_update.h"
 
 namespace lakestream {
-namespace {
 
-Task<Result<bool>> TopicWasDeleted(MetadataStore& meta, OpContext context, StreamIdentifier id) {
+Task<Result<std::optional<std::int64_t>>> LastTopicDeletion(MetadataStore& meta, OpContext context,
+                                                            StreamIdentifier id) {
   KeyBounds bounds;
   bounds.first = StreamTombstoneKey(id.ns, TopicStreamName(TopicOfStreamName(id.name), ""));
   bounds.end = bounds.first + "\x7f";
-  LS_CO_FOR_EACH(const std::string& key, IterateKeys(meta, context, InAllShards(bounds), 1)) {
-    if (key.size() == bounds.first.size() + kTopicIdLength) co_return true;
+  std::optional<std::int64_t> latest;
+  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta, context, InAllShards(bounds))) {
+    if (record.key.size() == bounds.first.size() + kTopicIdLength)
+      latest = std::max(latest.value_or(0), record.created_ms);
   }
-  co_return false;
+  co_return latest;
 }
-
-}  // namespace
 
 Task<Result<std::int32_t>> ChooseFirstEpoch(MetadataStore& meta, OpContext context, StreamIdentifier id) {
   if (!IsTopicStreamName(id.name)) co_return 0;
@@ -41,7 +42,7 @@ Task<Result<std::int32_t>> ChooseFirstEpoch(MetadataStore& meta, OpContext conte
     const bool reliable = record->epoch >= record->histories_since;
     // Any raise will do, so concurrent creations share one.
     if (used && record->epoch > *used && reliable) co_return record->epoch;
-    LS_CO_ASSIGN(const bool deleted, co_await TopicWasDeleted(meta, context, id));
+    LS_CO_ASSIGN(const std::optional<std::int64_t> deleted, co_await LastTopicDeletion(meta, context, id));
     if (!deleted) {
       // A restore may have lost a topic of this name, and has raised the counter already.
       const std::string restore_key(kRestoreKey);

@@ -53,6 +53,9 @@ struct ClientSession {
   MonotonicTime muted_until = MonotonicTime::min();
   /// When the client first named its software in ApiVersions. It sends other requests only after the response.
   std::optional<MonotonicTime> introduced_at;
+  /// The group that the client last named, and when it began to consume for it (groups/commit_rules.h).
+  std::size_t group_hash = 0;
+  std::optional<std::int64_t> group_started_ms;
   bool asked_for_coordinator = false;
   bool has_fetched = false;
   ClientSoftware software = ClientSoftware::kOther;  ///< as named there

@@ -130,6 +130,7 @@ ErrorCode ConsumerGroup::Admit(Step& step, const std::string& member_id, const M
   Members& members = state_.members;
   auto it = members.find(member_id);
   if (it != members.end() && it->second.client.instance_id != client.instance_id) return ErrorCode::kFencedInstanceId;
+  const std::int64_t started_ms = (it != members.end() ? it->second.client : client).started_ms;
   if (it == members.end() && client.instance_id) it = FindInstance(members, *client.instance_id);
 
   if (it == members.end()) {
@@ -149,6 +150,7 @@ ErrorCode ConsumerGroup::Admit(Step& step, const std::string& member_id, const M
     for (auto& [partition, since] : it->second.assigned) since = 0;
   }
   it->second.client = client;
+  it->second.client.started_ms = started_ms;
   if (!classic) it->second.classic_protocols.clear();
   step.changed = true;
   return ErrorCode::kNone;

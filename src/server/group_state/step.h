@@ -83,6 +83,7 @@ struct MemberClient {
   std::optional<std::string> instance_id;  ///< set for a static member
   std::string id;
   std::string host;
+  std::int64_t started_ms = 0;  ///< when the application began to consume, or 0; not stored
 };
 
 /// One of the protocols (for consumers, assignors) that a classic member offers.

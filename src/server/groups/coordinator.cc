@@ -47,8 +47,9 @@ std::string UserOf(const RequestContext& context) {
 }
 
 Coordinator::Coordinator(GatewayContext& gateway, TopicsService& topics, Transactions& transactions,
-                         const GroupConfig& config)
+                         Partitions& partitions, const GroupConfig& config)
     : gateway_(gateway),
+      partitions_(partitions),
       configs_(topics.group_configs()),
       shared_{gateway.runtime,
               topics.cache(),

@@ -12,8 +12,13 @@
 #include "server/core/service.h"
 #include "server/group_state/group_configs.h"
 #include "server/group_state/group_deletion.h"
+#include "server/groups/commit_rules.h"
 #include "server/groups/group_slot.h"
 #include "server/topics/topics_service.h"
+
+namespace lakestream::server {
+class Partitions;
+}  // namespace lakestream::server
 
 namespace lakestream::server::groups {
 
@@ -25,7 +30,8 @@ std::string UserOf(const RequestContext& context);
 /// Thread safety: any thread.
 class Coordinator {
  public:
-  Coordinator(GatewayContext& gateway, TopicsService& topics, Transactions& transactions, const GroupConfig& config);
+  Coordinator(GatewayContext& gateway, TopicsService& topics, Transactions& transactions, Partitions& partitions,
+              const GroupConfig& config);
 
   void Start();
   /// Releases all slots, so that their next owners need not wait for this gateway's session to end.
@@ -47,6 +53,8 @@ class Coordinator {
 
   GatewayContext& gateway() { return gateway_; }
   TopicCache& topics() { return shared_.topics; }
+  Partitions& partitions() { return partitions_; }
+  LoweringTimes& lowering_times() { return lowering_times_; }
   GroupConfigs& configs() { return configs_; }
   /// The defaults if the configs cannot be read, which must not stop heartbeats.
   Task<GroupRulesPtr> RulesOf(const RequestContext& request, std::string group_id);
@@ -91,6 +99,8 @@ class Coordinator {
   SlotState& StateOf(int index) LS_REQUIRES(mutex_) { return slots_[static_cast<std::size_t>(index)]; }
 
   GatewayContext& gateway_;
+  Partitions& partitions_;
+  LoweringTimes lowering_times_;
   GroupConfigs& configs_;
   SlotContext shared_;
   std::vector<Refill> refills_ = std::vector<Refill>(kSlots);  ///< by slot; used only by RefillOffsetsTopic

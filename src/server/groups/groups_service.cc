@@ -52,9 +52,11 @@ Task<Status> AwaitBorrowedSlot(groups::Coordinator& coordinator, const RequestCo
 
 }  // namespace
 
-GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions)
+GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions,
+                             Partitions& partitions)
     : coordinator_(std::make_unique<groups::Coordinator>(
-          gateway, topics, transactions, ReadGroupConfig(gateway.settings, *topics.group_configs().defaults()))) {}
+          gateway, topics, transactions, partitions,
+          ReadGroupConfig(gateway.settings, *topics.group_configs().defaults()))) {}
 
 GroupsService::~GroupsService() = default;
 

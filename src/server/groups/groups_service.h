@@ -13,6 +13,7 @@
 
 namespace lakestream::server {
 
+class Partitions;
 class RequestContext;
 class TopicsService;
 class Transactions;
@@ -23,7 +24,7 @@ class Coordinator;
 /// Consumer groups of both protocols and their committed offsets, the members of share groups, and their admin APIs.
 class GroupsService final : public Service {
  public:
-  GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions);
+  GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions, Partitions& partitions);
   ~GroupsService() override;
 
   using OffsetsVisitor = std::function<Task<Status>(const GroupOffsets&)>;

@@ -8,6 +8,7 @@
 #include "server/group_state/assignors.h"
 #include "server/group_state/group_bytes.h"
 #include "server/groups/cached_topics.h"
+#include "server/groups/commit_batch.h"
 #include "server/groups/handlers.h"
 
 namespace lakestream::server::groups {
@@ -101,7 +102,7 @@ MemberClient ClientOf(const RequestContext& context, std::optional<std::string> 
 
 std::string NewMemberId(Random& random, const MemberClient& client) {
   const std::string& name = client.instance_id ? *client.instance_id : client.id;
-  return (name.size() <= kMaxMemberIdPrefix ? name : "member") + "-" + random.Uuid();
+  return (name.size() <= kMaxMemberIdPrefix ? name : "member") + "-" + WithStartTime(random.Uuid(), client.started_ms);
 }
 
 ErrorCode CheckJoin(const GroupConfig& config, const wire::JoinGroupRequest& request) {
@@ -124,6 +125,8 @@ Task<wire::JoinGroupResponse> JoinGroup(Coordinator& coordinator, RequestContext
   JoinParams join;
   join.member_id = request.member_id;
   join.client = ClientOf(context, request.group_instance_id);
+  join.client.started_ms =
+      NoteClientStart(coordinator, context, request.group_id, join.member_id, join.member_id.empty());
   if (join.member_id.empty()) join.new_member_id = NewMemberId(coordinator.gateway().runtime.random, join.client);
   join.session_timeout_ms = request.session_timeout_ms;
   join.rebalance_timeout_ms =
@@ -149,6 +152,7 @@ Task<wire::JoinGroupResponse> JoinGroup(Coordinator& coordinator, RequestContext
 
 Task<wire::SyncGroupResponse> SyncGroup(Coordinator& coordinator, RequestContext& context,
                                         wire::SyncGroupRequest request) {
+  NoteClientStart(coordinator, context, request.group_id, request.member_id);
   Outcome outcome = CheckMemberAccess(context, request.group_id);
   if (std::get<ErrorCode>(outcome) == ErrorCode::kNone) {
     GroupOperation operation;
@@ -169,6 +173,7 @@ Task<wire::HeartbeatResponse> Heartbeat(Coordinator& coordinator, RequestContext
   wire::HeartbeatResponse response;
   response.error_code = CheckMemberAccess(context, request.group_id);
   if (response.error_code != ErrorCode::kNone) co_return response;
+  NoteClientStart(coordinator, context, request.group_id, request.member_id);
   const MemberRef from{request.member_id, request.group_instance_id, request.generation_id};
   const CachedTopics topics(coordinator.topics(), context);
   GroupOperation operation;
@@ -186,6 +191,8 @@ Task<wire::LeaveGroupResponse> LeaveGroup(Coordinator& coordinator, RequestConte
   response.error_code = CheckMemberAccess(context, request.group_id);
   if (response.error_code != ErrorCode::kNone) co_return response;
   if (context.version() < 3) request.members.emplace_back().member_id = request.member_id;
+  if (request.members.size() == 1)
+    NoteClientStart(coordinator, context, request.group_id, request.members[0].member_id);
   GroupOperation operation;
   operation.apply = [&](Group& group, Step& step) {
     if (request.members.size() > group.size() + kMaxUnknownLeavers) {
@@ -270,7 +277,8 @@ Task<wire::ConsumerGroupHeartbeatResponse> ConsumerGroupHeartbeat(Coordinator& c
   if (request.member_epoch == 0) (void)co_await coordinator.topics().Refresh(context.op());
 
   const GroupRulesPtr rules = co_await coordinator.RulesOf(context, request.group_id);
-  const MemberClient client = ClientOf(context, request.instance_id);
+  MemberClient client = ClientOf(context, request.instance_id);
+  client.started_ms = NoteClientStart(coordinator, context, request.group_id, "", request.member_epoch == 0);
   const CachedTopics topics(coordinator.topics(), context);
   GroupOperation operation;
   operation.by_consumer = true;

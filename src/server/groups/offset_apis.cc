@@ -11,6 +11,7 @@
 #include "server/cluster/membership.h"
 #include "server/core/admin_log.h"
 #include "server/group_state/group_bytes.h"
+#include "server/groups/commit_batch.h"
 #include "server/groups/handlers.h"
 #include "server/topics/partition_epochs.h"
 #include "server/topics/topic_cache.h"
@@ -60,26 +61,6 @@ Task<ErrorCode> AuthorizeAndRefresh(Coordinator& coordinator, const RequestConte
   co_return refreshed.ok() ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 
-// What is stored for a commit. A consumer may commit a position from before a restore or a re-creation, and not every
-// client that continues from there validates it. So it is moved back here, and then its epoch follows from its offset.
-template <class Partition>
-CommittedOffset PositionOf(Coordinator& coordinator, const RequestContext& context, const Topic& topic,
-                           const Partition& given, bool by_member) {
-  const Membership& membership = coordinator.gateway().membership;
-  const std::int32_t epoch = given.committed_leader_epoch;
-  const bool foreign = epoch > topic.latest_epoch && epoch > membership.view()->leader_epoch;
-  CommittedOffset position;
-  position.offset = given.committed_offset;
-  position.leader_epoch = epoch < 0 || foreign ? -1 : 0;
-  // Other clients may not send the epoch of what they have read. sarama repeats the one with which it started.
-  if (epoch >= topic.latest_epoch || context.software() == ClientSoftware::kOther) return position;
-  const PartitionEpochs epochs(topic, *topic.LogOf(given.partition_index), membership);
-  // A tool may have copied the epoch from another cluster, unless this partition has batches with it.
-  const bool own = by_member || (epochs.Floor(epoch) == epoch && epochs.At(Offset(0)) <= epoch);
-  if (own && epochs.Diverges(Offset(position.offset), epoch)) position.offset = epochs.EndOf(epoch)->value();
-  return position;
-}
-
 // Despite the setting's name, Kafka counts UTF-16 code units.
 bool MetadataTooLong(std::string_view metadata, std::size_t limit) {
   if (metadata.size() <= limit) return false;
@@ -98,7 +79,8 @@ Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestC
     expire_ms = now_ms + std::min(request.retention_time_ms, std::numeric_limits<std::int64_t>::max() - now_ms);
   }
   wire::OffsetCommitResponse response;
-  Group::Commits commits;
+  CommitBatch batch(coordinator, context, request.group_id, request.member_id);
+  Group::Commits& commits = batch.commits();
   for (auto& topic : request.topics) {
     RequestedTopic found{nullptr, refused};
     if (refused == ErrorCode::kNone) {
@@ -115,10 +97,8 @@ Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestC
       }
       out.partitions.push_back({partition.partition_index, error});
       if (error != ErrorCode::kNone) continue;
-      CommittedOffset position = PositionOf(coordinator, context, *found.topic, partition, !request.member_id.empty());
-      position.expire_ms = expire_ms;
-      position.metadata = std::move(metadata);
-      commits.emplace_back(TopicPartition{found.topic->id, partition.partition_index}, std::move(position));
+      batch.Add(found.topic, partition.partition_index,
+                {partition.committed_offset, partition.committed_leader_epoch, 0, expire_ms, std::move(metadata)});
     }
   }
   if (commits.empty()) co_return response;
@@ -132,8 +112,12 @@ Task<wire::OffsetCommitResponse> OffsetCommit(Coordinator& coordinator, RequestC
     verdict = group.Commit(step, from, context.version() >= 9, std::move(commits));
   };
   // Commits that a client pipelines are applied in order and share a write.
-  operation.applied = [&] { context.Proceed(); };
-  const ErrorCode error = co_await coordinator.Run(context, request.group_id, std::move(operation));
+  operation.applied = [&] {
+    if (verdict == ErrorCode::kNone) batch.ReportLowered();
+    context.Proceed();
+  };
+  ErrorCode error = co_await batch.LowerOldPositions();
+  if (error == ErrorCode::kNone) error = co_await coordinator.Run(context, request.group_id, std::move(operation));
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) {
       if (partition.error_code == ErrorCode::kNone) partition.error_code = error != ErrorCode::kNone ? error : verdict;
@@ -155,6 +139,7 @@ Task<wire::TxnOffsetCommitResponse> TxnOffsetCommit(Coordinator& coordinator, Re
   commit.producer = {request.producer_id, request.producer_epoch};
   commit.enlist = context.version() >= 5;
   wire::TxnOffsetCommitResponse response;
+  CommitBatch batch(coordinator, context, request.group_id, request.member_id);
   for (auto& topic : request.topics) {
     RequestedTopic found{nullptr, error};
     if (error == ErrorCode::kNone) found = FindTopic(coordinator, context, AclOperation::kRead, topic.name, Uuid());
@@ -168,13 +153,15 @@ Task<wire::TxnOffsetCommitResponse> TxnOffsetCommit(Coordinator& coordinator, Re
       }
       out.partitions.push_back({partition.partition_index, own});
       if (own != ErrorCode::kNone) continue;
-      CommittedOffset position = PositionOf(coordinator, context, *found.topic, partition, !request.member_id.empty());
-      position.metadata = std::move(metadata);
-      commit.commits.emplace_back(TopicPartition{found.topic->id, partition.partition_index}, std::move(position));
+      batch.Add(found.topic, partition.partition_index,
+                {partition.committed_offset, partition.committed_leader_epoch, 0, -1, std::move(metadata)});
     }
   }
-  if (commit.commits.empty()) co_return response;
-  error = co_await coordinator.CommitInTransaction(context, std::move(commit));
+  if (batch.commits().empty()) co_return response;
+  error = co_await batch.LowerOldPositions();
+  commit.commits = std::move(batch.commits());
+  if (error == ErrorCode::kNone) error = co_await coordinator.CommitInTransaction(context, std::move(commit));
+  if (error == ErrorCode::kNone) batch.ReportLowered();
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) {
       if (partition.error_code == ErrorCode::kNone) partition.error_code = error;
@@ -295,6 +282,7 @@ Task<FetchGroupResponse> FetchGroup(Coordinator& coordinator, RequestContext& co
                                     OffsetFetchState& state) {
   FetchGroupResponse response;
   response.group_id = request.group_id;
+  NoteClientStart(coordinator, context, request.group_id, "", request.member_epoch < 0);
   ErrorCode error = ErrorCode::kGroupAuthorizationFailed;
   if (AllowedOnGroup(context, AclOperation::kDescribe, request.group_id)) {
     if (!state.refreshed) state.refreshed = co_await coordinator.topics().Refresh(context.op());

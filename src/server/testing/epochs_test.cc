@@ -117,18 +117,48 @@ class GatewayEpochs : public GatewayTest {
     return {found.offset, found.leader_epoch};
   }
 
-  /// Returns what the group's next consumer gets.
-  Position Commit(Position position, const std::string& software, const ConsumerMember* member = nullptr) {
+  /// What the group's next consumer gets.
+  Position Stored() {
+    const wire::OffsetFetchRequest all{.group_id = "g", .topics = std::nullopt};
+    const auto found = As().Call(all, 7).topics.at(0).partitions.at(0);
+    return {found.committed_offset, found.committed_leader_epoch};
+  }
+
+  Position Commit(Position position, Client& client, const std::string& member_id = "", std::int32_t generation = -1) {
     wire::OffsetCommitRequest request = CommitOf("g", topic_, {{0, position.first}});
     request.topics[0].partitions[0].committed_leader_epoch = position.second;
-    if (member != nullptr) {
-      request.member_id = member->id;
-      request.generation_id_or_member_epoch = member->epoch;
-    }
-    Require(ErrorOf(As(software).Call(request, 9)));
-    const wire::OffsetFetchRequest all{.group_id = "g", .topics = std::nullopt};
-    const auto found = As(software).Call(all, 7).topics.at(0).partitions.at(0);
-    return {found.committed_offset, found.committed_leader_epoch};
+    request.member_id = member_id;
+    request.generation_id_or_member_epoch = generation;
+    Require(ErrorOf(client.Call(request, 9)));
+    return Stored();
+  }
+
+  Position Commit(Position position, const std::string& software) {
+    Client client = As(software);
+    return Commit(position, client);
+  }
+
+  // These commit with the epoch 0 on a new connection, and return the stored offset.
+  std::int64_t CommitAs(ClassicMember& member, std::int64_t offset) {
+    Client client = As();
+    return Commit({offset, 0}, client, member.id, member.generation).first;
+  }
+  std::int64_t CommitAs(ConsumerMember& member, std::int64_t offset) {
+    Client client = As();
+    return Commit({offset, 0}, client, member.id, member.epoch).first;
+  }
+
+  ClassicMember Join(Client client) {
+    Advance(1ms);
+    ClassicMember member{.client = std::move(client)};
+    Require(member.Join());
+    Require(member.Sync());
+    return member;
+  }
+
+  void Restart() {
+    gateway_.Stop();
+    gateway_.Start();
   }
 
   TestGateway& gateway_ = Add();
@@ -268,22 +298,103 @@ TEST_F(GatewayEpochs, TheCommitOfALostPositionIsMovedBack) {
   Write(3);
   for (const char* software : {"librdkafka", "apache-kafka-java", "kgo", "kafka-python"}) {
     EXPECT_EQ(Commit({4, 0}, software), Position(2, epoch));
-    EXPECT_EQ(Commit({1, 0}, software), Position(1, 0));
     EXPECT_EQ(Commit({4, epoch}, software), Position(4, epoch));
     EXPECT_EQ(Commit({4, -1}, software), Position(4, -1));
+    EXPECT_EQ(Commit({1, 0}, software), Position(1, 0));
   }
   EXPECT_EQ(Commit({4, 0}, "sarama"), Position(4, epoch));
-  EXPECT_EQ(Commit({4, 2}, "kgo"), Position(4, epoch)) << "copied from another cluster";
   EXPECT_EQ(Commit({1, 2}, "kgo"), Position(1, 0));
+  EXPECT_EQ(Commit({4, 2}, "kgo"), Position(4, epoch)) << "copied from another cluster";
+  EXPECT_EQ(Logged("lowered a committed offset.*group=g topic=t partition=0 offset=4 leader_epoch=0 stored=2"), 4);
 }
 
-TEST_F(GatewayEpochs, OnlyAMembersCommitIsTakenForOneOfTheDeletedTopic) {
+TEST_F(GatewayEpochs, AToolsCommitIsNotTakenForOneOfTheDeletedTopic) {
   const std::int32_t epoch = Recreate();
-  Write(3);
   EXPECT_EQ(Commit({2, 0}, "librdkafka"), Position(2, epoch));
-  ConsumerMember member{.client = As()};
-  Require(member.Heartbeat().error_code);
-  EXPECT_EQ(Commit({2, 0}, "librdkafka", &member), Position(0, epoch));
+}
+
+TEST_F(GatewayEpochs, AMemberThatStartedAfterTheDeletionIsBelievedByEveryCoordinator) {
+  Require(As().DeleteTopic("t"));
+  ClassicMember member = Join(As());
+  As().CreateTopic("t");
+  Write(3);
+  Restart();
+  EXPECT_EQ(CommitAs(member, 3), 3);
+  EXPECT_EQ(Logged("lowered"), 0);
+  EXPECT_EQ(CommitAs(member, 4), 3) << "beyond the end";
+  Recreate();
+  Write(3);
+  EXPECT_EQ(CommitAs(member, 3), 0);
+}
+
+TEST_F(GatewayEpochs, AMemberThatStartedAfterARestoreIsBelievedOnLaterTopics) {
+  Restore(BackUp());
+  ClassicMember member = Join(As());
+  Restart();
+  topic_ = "new";
+  As().CreateTopic(topic_);
+  Write(3);
+  EXPECT_EQ(CommitAs(member, 3), 3);
+}
+
+TEST_F(GatewayEpochs, MembersOfTheConsumerProtocolAreToldApartToo) {
+  ConsumerMember older{.client = As(), .id = "older"};
+  Require(older.Heartbeat().error_code);
+  Recreate();
+  Write(3);
+  Advance(1ms);
+  ConsumerMember rejoined{.client = As(), .id = "older"};
+  Require(rejoined.Heartbeat().error_code);
+  EXPECT_EQ(CommitAs(rejoined, 2), 0);
+  ConsumerMember newer{.client = As(), .id = "newer"};
+  Require(newer.Heartbeat().error_code);
+  EXPECT_EQ(CommitAs(newer, 1), 1);
+  Restart();
+  EXPECT_EQ(CommitAs(newer, 3), 3);
+}
+
+TEST_F(GatewayEpochs, AMemberThatARestoreHasLostIsNotNewWhenItJoinsAgain) {
+  const auto backup = BackUp();
+  const ClassicMember before = Join(As());
+  Restore(backup);
+  Write(3);
+  ClassicMember lost{.client = As(), .id = before.id, .generation = before.generation};
+  ASSERT_EQ(lost.Heartbeat(), kUnknownMemberId);
+  ClassicMember again = Join(std::move(lost.client));
+  ASSERT_NE(again.id, before.id);
+  Restart();
+  EXPECT_EQ(CommitAs(again, 4), 2);
+}
+
+TEST_F(GatewayEpochs, AConsumerWithoutMembershipIsNewIfItFirstAsksForItsOffsets) {
+  Restore(BackUp());
+  Write(3);
+  Advance(1ms);
+  const wire::OffsetFetchRequest ask{.group_id = "g", .topics = std::nullopt};
+  Client older = As();
+  EXPECT_EQ(Commit({4, 0}, older).first, 2);
+  older.Call(ask, 7);
+  EXPECT_EQ(Commit({4, 0}, older).first, 2);
+  Client newer = As();
+  newer.Call(ask, 7);
+  EXPECT_EQ(Commit({3, 0}, newer).first, 3);
+  EXPECT_EQ(Commit({5, 0}, "librdkafka").first, 5) << "after a reconnection";
+}
+
+TEST_F(GatewayEpochs, ACommitIsLoweredNeitherBelowTheLogStartNorForEver) {
+  ClassicMember member = Join(As());
+  Recreate();
+  Write(5);
+  As().Call(wire::DeleteRecordsRequest{.topics = {{"t", {{0, 2}}}}}, 2);
+  Advance(2min);
+  for (int minute = 0; minute < 5; ++minute) {
+    EXPECT_EQ(CommitAs(member, 4), 2);
+    Advance(1min);
+  }
+  EXPECT_EQ(CommitAs(member, 4), 4);
+  Restart();
+  EXPECT_EQ(CommitAs(member, 5), 5);
+  EXPECT_EQ(Logged("lowered"), 5);
 }
 
 TEST_F(GatewayEpochs, WhatWasReadBesideAnEarlierReleaseIsNotRepeated) {

@@ -5,6 +5,8 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "format/restore_record.h"
+#include "log/catalog/first_epoch.h"
 #include "log/fields/log_fields.h"
 #include "server/cluster/membership.h"
 
@@ -39,7 +41,7 @@ std::optional<Offset> PartitionEpochs::EndOf(std::int32_t epoch) const {
   return end;
 }
 
-Task<Status> LoadEpochs(MetadataStore& metadata, OpContext context, std::int32_t first_epoch, bool restored,
+Task<Status> LoadEpochs(MetadataStore& metadata, OpContext context, std::int32_t first_epoch, std::string restore,
                         Topic* topic) {
   const auto add = [topic](LogId log, std::int32_t epoch, Offset offset) {
     if (epoch == 0) return;
@@ -48,7 +50,13 @@ Task<Status> LoadEpochs(MetadataStore& metadata, OpContext context, std::int32_t
     topic->latest_epoch = std::max(topic->latest_epoch, epoch);
   };
   for (const LogId log : topic->stream.logs) add(log, first_epoch, Offset(0));
-  if (!restored) co_return OkStatus();
+  topic->reassigned_ms = TimeOfRestore(restore);
+  if (first_epoch > 0) {
+    LS_CO_ASSIGN(const std::optional<std::int64_t> deleted_ms,
+                 co_await LastTopicDeletion(metadata, context, topic->stream.id));
+    topic->reassigned_ms = std::max(topic->reassigned_ms, deleted_ms.value_or(0));
+  }
+  if (restore.empty()) co_return OkStatus();
 
   const LogQuery query(RestorePointsKey);
   LS_CO_ASSIGN(const std::vector<LogFields> logs, co_await ReadLogFields(metadata, context, topic->stream.logs, query));

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 
 #include "lakestream/status.h"
 #include "lakestream/task.h"
@@ -36,6 +37,8 @@ class PartitionEpochs {
   std::int32_t Floor(std::int32_t epoch) const;
   /// The first offset that has been assigned again since `epoch`. Nothing if there is none, or `epoch` is negative.
   std::optional<Offset> EndOf(std::int32_t epoch) const;
+  /// Where the highest epoch starts.
+  Offset LatestStart() const { return starts_.empty() ? Offset(0) : starts_.back().offset; }
   /// Whether a client that reached `position` in `epoch` has passed records that it has not seen.
   bool Diverges(Offset position, std::int32_t epoch) const { return position > EndOf(epoch).value_or(position); }
 
@@ -44,8 +47,9 @@ class PartitionEpochs {
   std::int32_t histories_since_ = 0;
 };
 
-/// Sets the topic's `epochs` and `latest_epoch`. It reads the store only if the deployment has been `restored`.
-Task<Status> LoadEpochs(MetadataStore& metadata, OpContext context, std::int32_t first_epoch, bool restored,
+/// Sets the topic's `epochs`, `latest_epoch` and `reassigned_ms`. `restore` is the value under kRestoreKey, if any.
+/// It reads the store only after a restore or a re-creation.
+Task<Status> LoadEpochs(MetadataStore& metadata, OpContext context, std::int32_t first_epoch, std::string restore,
                         Topic* topic);
 
 }  // namespace lakestream::server

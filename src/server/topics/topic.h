@@ -49,6 +49,8 @@ struct Topic {
   /// Those above 0, in rising order. Read them through PartitionEpochs.
   std::map<LogId, std::vector<EpochStart>> epochs = {};
   std::int32_t latest_epoch = 0;  ///< the highest of them
+  /// If there are any, the time of the last restore or of the deletion of a topic with this name, whichever is later.
+  std::int64_t reassigned_ms = 0;
 
   /// Clients cannot produce to an internal topic.
   bool internal() const { return name == kOffsetsTopic; }

@@ -338,7 +338,7 @@ Task<Status> TopicCache::Impl::LoadTopic(OpContext context, std::string stored_n
   }
   if (IsPlacedEvenly(loaded->properties)) topic->placement = std::make_shared<const Placement>(loaded->logs);
   topic->stream = *std::move(loaded);
-  stream->failure = co_await LoadEpochs(metadata_, context, stream->first_epoch, !restore_.empty(), topic.get());
+  stream->failure = co_await LoadEpochs(metadata_, context, stream->first_epoch, restore_, topic.get());
   if (stream->failure.ok()) {
     stream->topic = std::move(topic);
   } else {
