@@ -4,8 +4,8 @@
 #include <cstdlib>
 
 #include "base/try.h"
+#include "base/words.h"
 #include "cli/kafka_image.h"
-#include "cli/words.h"
 
 namespace lakestream {
 namespace {

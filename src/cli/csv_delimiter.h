@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "cli/words.h"
+#include "base/words.h"
 #include "codec/utf8.h"
 #include "lakestream/status.h"
 

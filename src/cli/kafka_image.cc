@@ -8,8 +8,8 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "base/words.h"
 #include "cli/setting_files.h"
-#include "cli/words.h"
 #include "codec/byte_order_mark.h"
 #include "model/config_value.h"
 #include "server/core/jaas.h"

@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/words.h"
 #include "cli/kafka_image.h"
 #include "cli/setting_files.h"
-#include "cli/words.h"
 #include "model/config_value.h"
 #include "server/core/refusals.h"
 

@@ -5,8 +5,8 @@
 #include <limits>
 
 #include "base/try.h"
+#include "base/words.h"
 #include "cli/time_argument.h"
-#include "cli/words.h"
 #include "codec/base64.h"
 
 namespace lakestream {

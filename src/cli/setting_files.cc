@@ -5,8 +5,8 @@
 #include <fstream>
 
 #include "base/try.h"
+#include "base/words.h"
 #include "cli/java_properties.h"
-#include "cli/words.h"
 #include "codec/byte_order_mark.h"
 #include "model/config_value.h"
 #include "server/core/kafka_settings.h"

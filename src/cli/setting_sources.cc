@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/try.h"
+#include "base/words.h"
 #include "cli/command.h"
 #include "cli/kafka_image.h"
 #include "cli/setting_files.h"
-#include "cli/words.h"
 #include "server/core/refusals.h"
 #include "server/core/settings.h"
 #include "server/core/settings_table.h"

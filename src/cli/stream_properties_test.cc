@@ -1,4 +1,4 @@
-#include "cli/stream_properties.h"
+#include "topic/config/property_text.h"
 
 #include <gtest/gtest.h>
 
@@ -46,6 +46,22 @@ TEST(TypedProperties, BadValuesAreRefused) {
                             "retention.ms=9223372036854775808", "lakestream.retention.records=1k", "=x", "x"}) {
     EXPECT_EQ(ParseProperties({given}).status().code(), StatusCode::kInvalidArgument) << given;
   }
+}
+
+TEST(ConfigWords, AValueIsShownAsItWasMeant) {
+  const auto words = [](const char* name, const char* typed) {
+    return ConfigInWords(name, ParseConfig(name, typed).value());
+  };
+  EXPECT_EQ(words("retention.ms", "7"), "7 milliseconds");
+  EXPECT_EQ(words("retention.ms", "0"), "0 milliseconds");
+  EXPECT_EQ(words("retention.ms", "604800"), "10 minutes 4 seconds 800 milliseconds");
+  EXPECT_EQ(words("retention.ms", "36h"), "1 day 12 hours");
+  EXPECT_EQ(words("retention.ms", "unlimited"), "");
+  EXPECT_EQ(words("retention.bytes", "50"), "50 bytes");
+  EXPECT_EQ(words("retention.bytes", "50GB"), "50 GB");
+  EXPECT_EQ(words("retention.bytes", "500MiB"), "500 MiB");
+  EXPECT_EQ(words("share.record.lock.duration.ms", "45s"), "45 seconds");
+  EXPECT_EQ(words("lakestream.retention.records", "7"), "");
 }
 
 }  // namespace

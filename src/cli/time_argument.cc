@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "base/try.h"
+#include "base/words.h"
 #include "cli/tree_text.h"
-#include "cli/words.h"
 
 namespace lakestream {
 namespace {

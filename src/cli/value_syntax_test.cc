@@ -2,7 +2,7 @@
 
 #include "base/byte_size.h"
 #include "base/time.h"
-#include "cli/words.h"
+#include "base/words.h"
 
 namespace lakestream {
 namespace {

@@ -109,6 +109,10 @@ const TopicConfigDefinition* FindTopicConfig(std::string_view name) {
 
 Result<std::string> NormalizeTopicConfig(const TopicConfigDefinition& definition, std::string_view value) {
   Result<std::string> normal = NormalizeConfig(definition.syntax, value);
+  if (!normal.ok() && (definition.name.ends_with(".ms") || definition.name.ends_with(".bytes"))) {
+    const char* const unit = definition.name.ends_with(".ms") ? ", in milliseconds" : ", in bytes";
+    return InvalidArgument(std::string(normal.status().message()) + unit);
+  }
   if (normal.ok() && definition.name == "lakestream.table.partitioning") LS_TRY(ParsePartitioning(*normal).status());
   if (normal.ok() && definition.name == "lakestream.table.types") LS_TRY(ParseTableTypes(*normal).status());
   // Kafka takes any negative limit as "none"; maintenance takes only -1.

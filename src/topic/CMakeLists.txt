@@ -7,4 +7,5 @@ lakestream_test(topic
   DEPS topic meta_memory objstore_memory runtime_sim)
 
 add_subdirectory(cleaning)
+add_subdirectory(config)
 add_subdirectory(salvage)

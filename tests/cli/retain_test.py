@@ -59,6 +59,23 @@ class Retain(TestCase):
         self.assertEqual(self.ends(), [6, 7])
         self.assertIn(b"nothing is damaged", self.ok("fsck", "--deep"))
 
+    def test_a_limit_that_deletes_at_once_is_announced(self):
+        def warning(*arguments):
+            result = self.command("stream", "set", *arguments)
+            self.assertEqual(result.returncode, 0)
+            return result.stderr.decode()
+
+        self.fill("raw", 3)
+        self.fill("topic", 3, "kafka")
+        self.assertEqual(warning("topic", "retention.ms=7d"), "")
+        time.sleep(0.01)
+        self.assertIn("delete 3 of the 3 records; retention.ms is now 7 milliseconds", warning("topic", "retention.ms=7"))
+        self.assertEqual(warning("topic", "retention.ms=8"), "")
+        self.ok("compact", "--now")
+        self.assertIn("delete 2 of the 3 records; retention.bytes is now 5 bytes", warning("raw", "retention.bytes=5"))
+        self.assertEqual(self.ok("read", "raw").count(b"\n"), 3)
+        self.assertIn("trimmed 2 records", self.retain("raw"))
+
     def test_files_that_cannot_be_removed_may_be_gone(self):
         self.fill(appends=3)
         self.ok("compact", "--now")

@@ -28,7 +28,7 @@ class Pages(BrowserTestCase):
         self.assertNotIn("bill", browser.text())
         browser.expect_no_problems()
         browser.click("Create a topic here")
-        browser.fill(name="bad name", partitions=5, configs="retention.ms=7200000\nlakestream.table=json")
+        browser.fill(name="bad name", partitions=5, configs="retention.ms=2h\nlakestream.table=json")
         browser.click("Create")
         browser.expect("ASCII letters")
         browser.fill(name="t")

@@ -203,10 +203,12 @@ class CompactedLifecycle(KeyCompactionTestCase):
         # The size counts survivors, which are fewer than the bytes that were appended.
         history += self.more(2)
         size = self.clean()["input_bytes"]
-        self.server.run("stream", "set", "t", f"retention.bytes={size}")
+        self.assertEqual(self.server.run("stream", "set", "t", f"retention.bytes={size}").stderr, "")
         self.server.run("retain")
         self.assertEqual(self.client.offset("t", EARLIEST).offset, start)
-        self.server.run("stream", "set", "t", "cleanup.policy=delete", "retention.bytes=1")
+        warning = self.server.run("stream", "set", "t", "cleanup.policy=delete", "retention.bytes=1").stderr
+        deleted = offsets(history[-1:])[0] - start
+        self.assertIn(f"the records at {deleted} of the {deleted + 1} offsets", warning)
         self.server.run("retain")
         self.assertEqual(self.read(), offsets(history[-1:]))
         wait_until(lambda: self.server.run("gc") and not self.segments())

@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <vector>
 
+#include "base/words.h"
 #include "cli/command.h"
 #include "cli/exit_code.h"
-#include "cli/words.h"
 
 namespace lakestream {
 

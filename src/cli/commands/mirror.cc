@@ -9,7 +9,6 @@
 #include "cli/counted.h"
 #include "cli/environment.h"
 #include "cli/setting_files.h"
-#include "cli/stream_properties.h"
 #include "cli/tree_text.h"
 #include "codec/utf8.h"
 #include "format/cluster_id.h"
@@ -20,6 +19,7 @@
 #include "mirror/topics.h"
 #include "runtime/thread_runtime.h"
 #include "runtime/wait.h"
+#include "topic/config/property_text.h"
 
 namespace lakestream {
 namespace {

@@ -13,7 +13,6 @@
 #include "cli/command.h"
 #include "cli/counted.h"
 #include "cli/exit_code.h"
-#include "cli/stream_properties.h"
 #include "cli/tree_text.h"
 #include "codec/utf8.h"
 #include "format/json.h"
@@ -21,6 +20,7 @@
 #include "format/topic_record.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_lister.h"
+#include "topic/config/property_text.h"
 
 namespace lakestream {
 namespace {

@@ -10,12 +10,14 @@
 #include "cli/command.h"
 #include "cli/counted.h"
 #include "cli/exit_code.h"
-#include "cli/stream_properties.h"
 #include "format/json.h"
 #include "iceberg/topic_deletion.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_lister.h"
+#include "model/topic_config_table.h"
 #include "runtime/wait.h"
+#include "topic/config/deletion_preview.h"
+#include "topic/config/property_text.h"
 
 namespace lakestream {
 namespace {
@@ -52,6 +54,23 @@ Status Grow(Environment& environment, const StreamGrowOptions& options) {
   return OkStatus();
 }
 
+/// Empty if the change deletes nothing at once. Call it before the change, while the records still exist.
+std::string DeletionWarning(Environment& environment, Deployment& deployment, const StreamMetadata& stream,
+                            const PropertyChange& change) {
+  std::map<std::string, std::string> after = stream.properties;
+  std::string meanings;
+  for (const std::string& name : change.remove) after.erase(name);
+  for (const auto& [name, value] : change.set) {
+    after[name] = value;
+    const std::string words = ConfigInWords(name, value);
+    if (!words.empty() && model::FindTopicConfig(name) != nullptr) {
+      meanings += fmt::format("; {} is now {}", name, words);
+    }
+  }
+  const std::string deleted = Wait(PreviewDeletion(environment.runtime(), deployment, OpContext(), stream, after));
+  return deleted.empty() ? deleted : "retention will now delete " + deleted + meanings;
+}
+
 Status Set(Environment& environment, const StreamSetOptions& options) {
   LS_ASSIGN(const StreamIdentifier id, StreamIdentifier::Parse(options.name));
   LS_TRY(ParseProperties(options.set).status());
@@ -64,7 +83,9 @@ Status Set(Environment& environment, const StreamSetOptions& options) {
   const StreamKind kind = KindOfStream(environment.catalog(), binding.ok() ? *binding : Binding::kRaw);
   LS_ASSIGN(change.set, ParseProperties(options.set, kind != StreamKind::kRaw));
   if (kind != StreamKind::kRaw) LS_TRY(CheckTopicChange(stream.properties, change));
-  const std::vector<std::string> warnings = PrepareChange(kind, stream.properties, change);
+  std::vector<std::string> warnings = PrepareChange(kind, stream.properties, change);
+  const std::string deletion = DeletionWarning(environment, *deployment, stream, change);
+  if (!deletion.empty()) warnings.push_back(deletion);
   LS_ASSIGN(const StreamProperties now,
             environment.catalog().SetStreamProperties(stream.id.ToString(), change).Get());
   if (now.changed) environment.NoteChanged("the properties were changed");

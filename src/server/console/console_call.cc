@@ -46,6 +46,8 @@ bool ConsoleCall::MatchesSearch(std::string_view candidate) const {
 Task<Result<TopicPtr>> ConsoleCall::FindTopic(AclOperation operation) const {
   const std::string wanted = arguments.Text("topic");
   if (!context.Allowed(operation, ResourceType::kTopic, wanted)) {
+    if (operation == AclOperation::kAlterConfigs)
+      co_return PermissionDenied("Your ACLs do not allow changing this topic's configs.");
     co_return PermissionDenied(operation == AclOperation::kRead ? "Your ACLs do not allow reading this topic."
                                                                 : "Your ACLs do not allow describing this topic.");
   }

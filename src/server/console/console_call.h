@@ -117,6 +117,8 @@ Task<Result<JsonValue>> ViewTopics(const ConsoleCall& call);
 Task<Result<JsonValue>> ViewPartitions(const ConsoleCall& call);
 Task<Result<JsonValue>> ViewRecords(const ConsoleCall& call);
 Task<Result<JsonValue>> ViewEncoded(const ConsoleCall& call);
+Task<Result<JsonValue>> ViewConfigValue(const ConsoleCall& call);
+Task<Result<JsonValue>> ViewConfigDeletion(const ConsoleCall& call);
 Task<Result<JsonValue>> ViewGroups(const ConsoleCall& call);
 Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call);
 /// For the name of a Kafka API.

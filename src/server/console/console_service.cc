@@ -40,6 +40,8 @@ constexpr ConsoleView kConsoleViews[] = {
     {"groups", ViewGroups, &ConsoleState::lists},
     {"group", ViewGroup, &ConsoleState::lists},
     {"records", ViewRecords, &ConsoleState::scans},
+    {"config_value", ViewConfigValue},
+    {"config_deletion", ViewConfigDeletion, &ConsoleState::scans},
     {"encoded", ViewEncoded, &ConsoleState::scans},
 };
 

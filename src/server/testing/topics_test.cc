@@ -20,6 +20,15 @@ class GatewayTopics : public GatewayTest {
   }
 };
 
+TEST_F(GatewayTopics, ARefusedLimitNamesItsUnit) {
+  Client client = Start().Connect();
+  for (const auto& [name, unit] : Configs{{"retention.ms", "in milliseconds"}, {"retention.bytes", "in bytes"}}) {
+    const wire::CreateTopicsRequest request{.topics = {{"t", 1, 1, {}, {{name, "7d"}}}}};
+    EXPECT_TRUE(client.Call(request, 7).topics.at(0).error_message.value_or("").ends_with(unit));
+  }
+  client.CreateTopic("t", 1, {{"retention.ms", "7"}});
+}
+
 TEST_F(GatewayTopics, DeletionCanBeDisabled) {
   Client client = Start({{"delete.topic.enable", "false"}}).Connect();
   client.CreateTopic("t");

@@ -1,10 +1,12 @@
 // The configs of a topic or a group.
 
-import { change, kafka } from "./api.js";
+import { change, kafka, view } from "./api.js";
+import { inWords, parseConfig } from "./config_input.js";
 import { openDialog } from "./dialog.js";
 import { h } from "./dom.js";
 import { bytes, duration } from "./format.js";
 import { table } from "./table.js";
+import { confirmDeletion } from "./topic_changes.js";
 import { topicHeading } from "./topics.js";
 import { badge, button, field, toast } from "./widgets.js";
 
@@ -25,12 +27,18 @@ function friendly({ name, value, documentation }) {
   const meaning = number < 0 ? /-1 for ([^.;]+)/.exec(documentation ?? "")?.[1] : undefined;
   if (meaning === "no limit" || number >= 2 ** 62) return "unlimited";
   if (meaning) return meaning;
-  if (number < 1000 || name.endsWith(".records")) return "";
+  if (number < 0 || name.endsWith(".records")) return "";
   return name.endsWith(".ms") ? duration(number / 1000) : bytes(number);
 }
 
 /** @param {Config} config */
 const describe = (config) => (config.documentation ?? "").replace(/\[([^\]]*)\]\([^)]*\)/g, "$1").replaceAll("`", "");
+
+/** @param {string} name */
+function unitHint(name) {
+  if (name.endsWith(".ms")) return " Type milliseconds, or a duration such as 7d or 1h30m.";
+  return name.endsWith(".bytes") ? " Type bytes, or a size such as 10GB or 512MiB." : "";
+}
 
 /**
  * @param {"topic" | "group"} kind
@@ -43,15 +51,27 @@ function edit(kind, name, config, reload) {
   const reset = h("input", { name: "reset", type: "checkbox" });
   reset.addEventListener("change", () => (value.disabled = reset.checked));
   const content = [
-    field("Value", value, describe(config)),
+    field("Value", value, describe(config) + unitHint(config.name)),
+    inWords(value, () => [[config.name, value.value]]),
     config.config_source === OWN_SOURCE[kind] && h("label", "check", reset, "Use the default instead"),
   ];
   openDialog(config.name, content, "Save", async () => {
-    const entry = { name: config.name, config_operation: reset.checked ? DELETE : SET, value: value.value };
+    const parsed = reset.checked ? { value: "", words: "its default" } : await parseConfig(config.name, value.value);
+    const entry = { name: config.name, config_operation: reset.checked ? DELETE : SET, value: parsed.value };
     const resource = { resource_type: RESOURCE_TYPE[kind], resource_name: name, configs: [entry] };
-    await change("IncrementalAlterConfigs", { resources: [resource] });
-    toast(`Saved ${config.name}.`);
-    reload();
+    const save = async () => {
+      await change("IncrementalAlterConfigs", { resources: [resource] });
+      toast(`Saved ${config.name}.`);
+      reload();
+    };
+    const question = { topic: name, name: config.name, value: entry.value, reset: entry.config_operation === DELETE };
+    const deleted = kind === "topic" && await view("config_deletion", question);
+    // The user may have cancelled while the records were counted.
+    if (!value.isConnected) return;
+    if (!deleted) return save();
+    const warning = h("p", {}, `Setting ${config.name} of `, h("strong", {}, name), " to ",
+      h("strong", {}, parsed.words || parsed.value), ` deletes ${deleted}. This cannot be undone.`);
+    confirmDeletion(name, "Delete records?", warning, save);
   });
 }
 

@@ -1,6 +1,7 @@
 // Creating, growing, emptying and deleting a topic.
 
 import { Failure, change, readPartitions } from "./api.js";
+import { inWords, parseConfig } from "./config_input.js";
 import { openDialog, parsePairs } from "./dialog.js";
 import { h } from "./dom.js";
 import { plural } from "./format.js";
@@ -12,18 +13,20 @@ const TIMEOUT = { timeout_ms: 30000 };
 export function createTopic() {
   const name = h("input", { name: "name", required: true, autocomplete: "off", spellcheck: "false" });
   const partitions = h("input", { name: "partitions", type: "number", min: 1, max: 2 ** 31 - 1 });
-  const configs = h("textarea", { name: "configs", rows: 3, placeholder: "retention.ms=86400000" });
+  const configs = h("textarea", { name: "configs", rows: 3, placeholder: "retention.ms=7d" });
   const content = [
     field("Name", name),
     field("Partitions", partitions, "Leave it empty for the gateway's default."),
     field("Configs", configs, "One NAME=VALUE on each line."),
+    inWords(configs, () => parsePairs(configs.value)),
   ];
   openDialog("Create a topic", content, "Create", async () => {
     const topic = {
       name: name.value,
       num_partitions: Number(partitions.value || -1),
       replication_factor: -1,
-      configs: parsePairs(configs.value).map(([key, value]) => ({ name: key, value })),
+      configs: await Promise.all(parsePairs(configs.value).map(async ([key, value]) =>
+        ({ name: key, value: value && (await parseConfig(key, value)).value }))),
     };
     await change("CreateTopics", { topics: [topic], ...TIMEOUT });
     toast(`Created ${topic.name}.`);
@@ -53,7 +56,7 @@ export function addPartitions(topic) {
  * @param {Child} content
  * @param {() => Promise<void>} submit
  */
-function confirmDeletion(topic, title, content, submit) {
+export function confirmDeletion(topic, title, content, submit) {
   const typed = h("input", { name: "name", autocomplete: "off", spellcheck: "false" });
   openDialog(title, [content, field("Type the topic's name to confirm", typed)], "Delete", async () => {
     if (typed.value !== topic) throw new Failure("That is not the topic's name. Nothing was deleted.");

@@ -149,6 +149,8 @@ interface Responses {
   cluster: Cluster;
   history: string[];
   encoded: string;
+  config_value: { problem: string; value: string; words: string };
+  config_deletion: string;
   topics: { total: number; partitions: number; bytes?: number; topics: TopicRow[]; left_tables?: LeftTables };
   partitions: { total: number; table: string; table_upsert: boolean; fillers: boolean; partitions: PartitionRow[] };
   records: RecordWindow[];

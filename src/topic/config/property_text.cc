@@ -1,12 +1,13 @@
-#include "cli/stream_properties.h"
+#include "topic/config/property_text.h"
 
-#include <algorithm>
+#include <initializer_list>
 #include <optional>
+#include <utility>
 
 #include "base/byte_size.h"
 #include "base/time.h"
 #include "base/try.h"
-#include "cli/words.h"
+#include "base/words.h"
 #include "model/default_retention.h"
 #include "model/topic_config_table.h"
 
@@ -15,8 +16,8 @@ namespace {
 
 using model::kCleanupPolicyProperty;
 using model::kRetentionBytesProperty;
-using model::kRetentionMsProperty;
 using model::kRetentionRecordsProperty;
+using Use = model::TopicConfigDefinition::Use;
 
 /// Keeps the order, so that a value that is already valid stays as it is.
 Result<std::string> CanonicalPolicy(std::string_view value) {
@@ -69,12 +70,44 @@ Result<std::string> CanonicalTopicConfig(const model::TopicConfigDefinition& def
   return model::NormalizeConfig(syntax, number ? std::to_string(*number) : std::string(value));
 }
 
+/// Exact, with the largest unit first. A unit in lower case has a plural.
+std::string InUnits(std::int64_t amount, std::initializer_list<std::pair<std::int64_t, std::string_view>> units) {
+  std::string text;
+  for (const auto& [size, unit] : units) {
+    const std::int64_t count = amount / size;
+    amount %= size;
+    if (count == 0 && (size > 1 || !text.empty())) continue;
+    text.append(text.empty() ? "" : " ").append(std::to_string(count)).append(" ").append(unit);
+    if (count != 1 && !unit.ends_with('B')) text += 's';
+  }
+  return text;
+}
+
 }  // namespace
 
+Result<std::string> ParseConfig(std::string_view name, std::string_view value) {
+  if (const model::TopicConfigDefinition* const config = model::FindTopicConfig(name)) {
+    return config->use == Use::kRetention ? CanonicalValue(name, Trimmed(value))
+                                          : CanonicalTopicConfig(*config, Trimmed(value));
+  }
+  if (!name.ends_with(".ms")) return std::string(value);
+  return CanonicalTopicConfig({name, "", "", {model::ConfigType::kLong, INT64_MIN}}, Trimmed(value));
+}
+
+std::string ConfigInWords(std::string_view name, std::string_view value) {
+  const std::int64_t number = ParseWholeNumber(value).value_or(-1);
+  if (number < 0 || number == INT64_MAX) return "";
+  if (name.ends_with(".ms")) {
+    return InUnits(
+        number, {{86'400'000, "day"}, {3'600'000, "hour"}, {60'000, "minute"}, {1000, "second"}, {1, "millisecond"}});
+  }
+  if (!name.ends_with(".bytes")) return "";
+  if (number % 1000 == 0 && number % (1 << 20) != 0)
+    return InUnits(number, {{1'000'000'000, "GB"}, {1'000'000, "MB"}, {1000, "kB"}, {1, "byte"}});
+  return InUnits(number, {{1 << 30, "GiB"}, {1 << 20, "MiB"}, {1 << 10, "KiB"}, {1, "byte"}});
+}
+
 Result<std::map<std::string, std::string>> ParseProperties(const std::vector<std::string>& assignments, bool topic) {
-  const std::vector<std::string> settings = {std::string(kRetentionMsProperty), std::string(kRetentionBytesProperty),
-                                             std::string(kRetentionRecordsProperty),
-                                             std::string(kCleanupPolicyProperty)};
   std::map<std::string, std::string> properties;
   for (const std::string& assignment : assignments) {
     const std::size_t equals = assignment.find('=');
@@ -83,14 +116,12 @@ Result<std::map<std::string, std::string>> ParseProperties(const std::vector<std
     }
     const std::string name = assignment.substr(0, equals);
     const std::string value = assignment.substr(equals + 1);
-    const bool retention = std::find(settings.begin(), settings.end(), name) != settings.end();
-    const model::TopicConfigDefinition* const config = topic ? model::FindTopicConfig(name) : nullptr;
-    if (!retention && config == nullptr) {
+    const model::TopicConfigDefinition* const config = model::FindTopicConfig(name);
+    if (config == nullptr || (!topic && config->use != Use::kRetention)) {
       properties[name] = value;
       continue;
     }
-    const Result<std::string> canonical =
-        retention ? CanonicalValue(name, Trimmed(value)) : CanonicalTopicConfig(*config, Trimmed(value));
+    const Result<std::string> canonical = ParseConfig(name, value);
     if (!canonical.ok()) {
       return InvalidArgument("invalid property value: " + CauseOf(canonical.status()))
           .With("property", name)

@@ -1,0 +1,1 @@
+list(APPEND command_deps topic_config)
