@@ -7,12 +7,13 @@ import time
 import unittest
 
 from testlib import earlier_release
-from testlib.common import free_ports
+from testlib.common import free_ports, wait_until
 from testlib.kafka import producing as p
 from testlib.kafka.kafka_calls import ClientTestCase
 from testlib.launcher import LAKESTREAM, Gateway
 
 import pumps
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 ALL = [*pumps.ALL, "python-3.0.5"]
 # The manual says to restart these.
@@ -131,6 +132,72 @@ class History(HistoryTestCase):
         self.back_up()
         self.restore(8)
         self.recreate(20)
+
+
+class CommitsWithTheEpochZero(ClientTestCase):
+    """The application passes the offsets and the epoch itself."""
+
+    def setUp(self):
+        super().setUp()
+        self.server = Gateway({"group.initial.rebalance.delay.ms": 0}, self.tmp / "data", port=free_ports(1)[0])
+        self.addCleanup(self.server.close)
+        self.server.start()
+        self.connect(self.server).create("t")
+        self.server.run("backup", self.tmp / "backup")
+
+    def restore_and_write(self):
+        self.server.stop()
+        self.server.restore(self.tmp / "backup")
+        self.server.start()
+        self.connect(self.server).produce("t", [b"new"] * 20)
+
+    def consumer(self, group, protocol):
+        settings = {
+            "bootstrap.servers": self.server.address,
+            "group.id": group,
+            "group.protocol": protocol or "classic",
+        }
+        consumer = Consumer(settings | {"auto.offset.reset": "earliest", "enable.auto.commit": False, "log_level": 0})
+        self.addCleanup(consumer.close)
+        if not protocol:
+            consumer.assign([TopicPartition("t", 0)])
+        return consumer
+
+    def commit(self, consumer, offset, producer=None):
+        offsets = [TopicPartition("t", 0, offset, leader_epoch=0)]
+        if producer:
+            producer.begin_transaction()
+            producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata())
+            producer.commit_transaction()
+        else:
+            consumer.commit(offsets=offsets, asynchronous=False)
+        return consumer.committed([TopicPartition("t", 0)], pumps.PATIENCE)[0].offset
+
+    def producer(self):
+        producer = Producer({"bootstrap.servers": self.server.address, "transactional.id": "x", "log_level": 0})
+        producer.init_transactions(pumps.PATIENCE)
+        return producer
+
+    def test_those_of_a_later_application_are_stored(self):
+        self.restore_and_write()
+        producer = self.producer()
+        ways = [(None, None), *itertools.product(("classic", "consumer"), (None, producer))]
+        for number, (protocol, sender) in enumerate(ways):
+            consumer = self.consumer(f"g{number}", protocol)
+            if protocol:
+                consumer.subscribe(["t"])
+            self.assertEqual(len(consumer.consume(20, pumps.PATIENCE)), 20)
+            self.assertEqual(self.commit(consumer, 20, sender), 20, (protocol, sender))
+
+    def test_an_old_position_is_lowered_after_its_consumer_has_joined_again(self):
+        self.connect(self.server).produce("t", [b"old"] * 10)
+        consumer, assignments = self.consumer("g", "classic"), []
+        consumer.subscribe(["t"], on_assign=lambda *_: assignments.append(consumer.memberid()))
+        self.assertEqual(len(consumer.consume(10, pumps.PATIENCE)), 10)
+        self.restore_and_write()
+        wait_until(lambda: not consumer.poll(0.1) and len(set(assignments)) == 2, pumps.PATIENCE)
+        self.assertEqual([self.commit(consumer, 10), self.commit(consumer, 10, self.producer())], [0, 0])
+        self.assertEqual(self.server.log().count("lowered a committed offset"), 2)
 
 
 class HistoryMatrixDeep(HistoryTestCase):
