@@ -34,7 +34,8 @@ void FillStandardDescriptors() {
 /// What reading a memory-mapped file gives where the file was cut or the disk cannot read it.
 void OnBusError(int) {
   constexpr std::string_view kLine =
-      "lakestream: a metadata file was truncated or cannot be read from disk; restore it from a backup\n";
+      "lakestream: a metadata file was truncated or cannot be read from disk; \"lakestream restore\" recovers the "
+      "state of a backup\n";
   [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, kLine.data(), kLine.size());
   _exit(kExitCorrupt);
 }

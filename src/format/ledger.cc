@@ -187,7 +187,10 @@ Result<Ledger> DecodeLedger(ByteSpan value, std::string_view key) {
     ledger.aborts[user] = in.Number("count", 1, std::ssize(ledger.hidden));
   }
   const Status status = in.Finish();
-  if (status.code() == StatusCode::kCorrupt) return status.With("remedy", "restore a backup, or delete the topic");
+  if (status.code() == StatusCode::kCorrupt)
+    return status.With("remedy",
+                       "restore a backup, which takes the whole deployment back to its time, or delete this topic with "
+                       "all its records");
   LS_TRY(status);
   return ledger;
 }

@@ -42,7 +42,9 @@ void PrintSalvage(Output& out, const SalvageReport& report) {
   if (report.duplicates > 0)
     out.Write("dropped " + Counted(report.duplicates, "repeated batch", "repeated batches") + "\n");
   for (const std::string& hold : report.holds) {
-    out.Write(fmt::format("when you have checked the result, run \"lakestream hold release {}\"\n", hold));
+    out.Write(fmt::format(
+        "when you have checked the result, run \"lakestream hold release {}\", which deletes what was not salvaged\n",
+        hold));
   }
 }
 

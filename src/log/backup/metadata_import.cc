@@ -20,7 +20,8 @@ class BucketImporter final : public MetadataImporter {
   Task<Status> CheckEmpty() override {
     LS_CO_ASSIGN(const JournalInspection journal, co_await InspectJournal(runtime_, target_));
     if (journal.state == JournalState::kDamaged)
-      co_return journal.damage.With("remedy", "restore --latest, or empty it");
+      co_return journal.damage.With(
+          "remedy", "run restore --latest, which keeps what is intact, or move the metadata's prefix away");
     if (journal.state != JournalState::kInUse) co_return OkStatus();
     co_return AlreadyExists("there is metadata here; move it away first").With("metadata", location_);
   }

@@ -122,7 +122,7 @@ class Migration {
       if (!owner.ok() || owner->Location() != old_.migrated_to) continue;
       co_return PreconditionFailed(
           "the metadata has been migrated already, or partly; repeat that migration, or delete its marker to abandon "
-          "it")
+          "it, which loses whatever has been written through the new metadata")
           .With("to", old_.migrated_to)
           .With("marker", root.url().Location() + "/" + key);
     }

@@ -62,7 +62,8 @@ class Move {
       report.bytes += copies_[i]->bytes();
       const Status unmarked = co_await source_.roots()[i]->DeleteMarker(context_, marker_key);
       if (unmarked.ok()) continue;
-      co_return Indeterminate("the move is complete, but the old root still has its owner marker; delete it")
+      co_return Indeterminate(
+          "the move is complete, but the old root still has its owner marker; delete that marker in the old root")
           .With("marker", marker_key)
           .With("cause", unmarked.message());
     }

@@ -216,7 +216,8 @@ class Restore {
       report_.damage += damage;
     }
     if ((report_.damage > 0 || report_.lost_journal_entries > 0) && !copy_->accept_damage) {
-      co_return Corrupt("the copy is incomplete, and was not changed; finish copying, or pass --force to adopt what is there")
+      co_return Corrupt("the copy is incomplete, and was not changed; finish copying, or pass --force to adopt "
+                        "what is there and give up the missing records")
           .With("places", report_.damage)
           .With("lost_journal_entries", report_.lost_journal_entries);
     }

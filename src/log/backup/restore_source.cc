@@ -42,7 +42,8 @@ Status CheckReplaceable(const JournalInspection& journal, const DeploymentOption
   if (!journal.holder || force) return OkStatus();
   return PreconditionFailed(
              "the journal's holder may be alive, and then has everything; run \"lakestream fsck\" on its machine, "
-             "which makes it repair the journal, or pass --force if it is gone")
+             "which makes it repair the journal, or pass --force if it is gone, which loses the changes after the "
+             "damage")
       .With("holder", *journal.holder);
 }
 
@@ -53,7 +54,7 @@ Status CheckUsable(const LatestBackup& latest, bool force, bool is_copy) {
   if (!latest.last_activity || force || is_copy) return OkStatus();
   return PreconditionFailed(
              "the deployment has written to its bucket recently, and may still be running; stop all its processes, "
-             "and pass --force")
+             "and pass --force, which takes its metadata back to the backup's time")
       .With("seconds_ago", ToMillis(*latest.last_activity) / 1000);
 }
 
@@ -75,7 +76,8 @@ Task<Result<RestoreSource>> FetchLatest(Runtime& runtime, OpContext context, Dep
       co_return source;
     }
     if (source.replaces_journal && latest.status().code() == StatusCode::kNotFound) {
-      co_return intact.status().With("remedy", "empty the metadata's prefix, and restore a backup");
+      co_return intact.status().With("remedy",
+                                     "move the metadata's prefix away, but not the two roots, and restore a backup");
     }
   }
   LS_CO_TRY(latest.status());

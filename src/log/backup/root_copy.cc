@@ -61,7 +61,10 @@ Task<Status> RootCopy::CopyObject(OpContext context, std::string key) {
   if (existing.ok()) {
     const bool same_sum = !source.crc32c || !existing->crc32c || source.crc32c == existing->crc32c;
     if (same_sum && source.size == existing->size) co_return OkStatus();
-    co_return Corrupt("the target has a different object under this key; delete it there").With("key", key);
+    co_return Corrupt(
+        "the target has a different object under this key; choose an empty target, or delete that object there if no "
+        "deployment uses it")
+        .With("key", key);
   }
   if (existing.status().code() != StatusCode::kNotFound) co_return existing.status();
   const Result<std::unique_ptr<ObjectUpload>> upload = co_await target_.StartUpload(context, key, PutMode::kCreate);

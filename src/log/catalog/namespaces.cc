@@ -14,7 +14,8 @@ namespace lakestream {
 namespace {
 
 Status NotEmpty(const std::string& ns) {
-  return PreconditionFailed("the namespace has streams; drop them first").With("namespace", ns);
+  return PreconditionFailed("the namespace has streams; drop them first, which deletes their records")
+      .With("namespace", ns);
 }
 
 }  // namespace

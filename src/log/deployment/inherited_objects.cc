@@ -138,7 +138,7 @@ Task<Result<std::string>> AuditInheritedObjects(Runtime& runtime, MetadataStore&
   if (!suspect.empty()) {
     const std::string reason =
         "the roots hold objects that may belong to another deployment; release this hold if no other deployment uses "
-        "them";
+        "them, which deletes those objects";
     const Status added = co_await AddHold(runtime, meta, context, std::string(kSharedRootsHold), reason);
     if (added.code() != StatusCode::kAlreadyExists) LS_CO_TRY(added);
   }
@@ -163,7 +163,7 @@ Task<Status> CollectedObjectStore::Delete(OpContext context, std::vector<std::st
     if (!suspect.empty()) {
       co_return PreconditionFailed(
           "nothing was deleted because the roots hold objects that may belong to another deployment; if no other "
-          "deployment uses them, run \"lakestream hold release shared-roots\"")
+          "deployment uses them, run \"lakestream hold release shared-roots\", which deletes those objects")
           .With("object", suspect);
     }
   }

@@ -156,7 +156,8 @@ Task<Status> OwnedObjectStore::CheckSoleOwner(OpContext context) {
   if (others.empty()) co_return co_await CheckNoNesting(context, own_key);
   const Status shared = PreconditionFailed(
       "the root is shared with another deployment, so nothing is deleted from it; separate the two with "
-      "\"lakestream move\", or delete the marker if the other deployment no longer exists");
+      "\"lakestream move\", or delete the marker if the other deployment no longer exists, after which its objects are "
+      "deleted");
   co_return co_await root_.Blame(context, shared, others.front());
 }
 

@@ -133,7 +133,7 @@ Task<Status> CheckRootIsFree(Root& root, OpContext context, std::string own_key)
   if (!marker.empty()) {
     const Status taken = PreconditionFailed(
         "the root belongs to another deployment; choose a different root, or delete the marker if that deployment "
-        "no longer exists");
+        "no longer exists and will not be restored, since only the marker protects its objects");
     co_return co_await root.Blame(context, taken, marker);
   }
   co_return co_await root.CheckNotNested(context, own_key);

@@ -41,7 +41,7 @@ Task<void> CheckDiskSpace(Runtime& runtime, MetadataStore& meta, DeploymentUrls 
   if (meta.capabilities().staging && room_on(fullest).bytes < kMinRoomToStage) {
     list.Add("staging_room", Health::kWarning,
              fmt::format("the volume of {} has too little room for staging, so appends are slower", fullest.directory),
-             "free at least 128 MiB beyond the reserve");
+             "free at least 128 MiB beyond the reserve, but delete no file of the deployment by hand");
   }
   list.Add("disk", Health::kOk, fmt::format("{} MiB are free beyond the reserve", room_on(fullest).bytes >> 20));
 }

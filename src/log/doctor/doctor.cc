@@ -308,14 +308,16 @@ class Doctor {
   Task<void> CheckMaintenanceCanRun() {
     if (!stores_->record().maintenance) {
       co_return deployment_.Add("maintenance", Health::kWarning, "turned off, so Lakestream reclaims no space",
-                                "unless Ursa still does it, run \"lakestream adopt --maintenance on\"");
+                                "unless Ursa still does it, run \"lakestream adopt --maintenance on\", after which "
+                                "expired records and unreferenced objects are deleted");
     }
     const Result<std::vector<CollectionHold>> holds = co_await ListHolds(stores_->metadata(), Context());
     if (!holds.ok()) co_return deployment_.Fail("maintenance", holds.status(), "run \"lakestream fsck\"");
     if (holds->empty()) co_return deployment_.Add("maintenance", Health::kOk, "allowed, and there is no hold");
     deployment_.Add("maintenance", Health::kWarning,
                     "no object is deleted while there is the hold " + holds->front().name,
-                    "see \"lakestream hold list\", and release holds that are no longer needed");
+                    "see \"lakestream hold list\", and release holds that are no longer needed; that deletes the "
+                    "objects which they keep, such as the records that a restore left to salvage");
   }
 
   Task<Status> CheckOwnership(std::size_t i) {
@@ -334,7 +336,8 @@ class Doctor {
     } else if (!others.empty()) {
       list.Add("owner", Health::kWarning,
                "another deployment has the marker " + others.front() + ", so nothing is deleted",
-               "separate the two with \"lakestream move\", or delete the marker if that deployment no longer exists");
+               "separate the two with \"lakestream move\", or delete the marker if that deployment no longer exists, "
+               "after which its objects are deleted");
     } else {
       LS_CO_TRY(co_await root.CheckNotNested(ListingContext(), own));
       list.Add("owner", Health::kOk, "owned by this deployment alone");

@@ -13,11 +13,13 @@ namespace {
 std::string_view ObstacleRemedy(ObstacleCause cause) {
   switch (cause) {
     case ObstacleCause::kDamaged: return "run \"lakestream fsck\"";
-    case ObstacleCause::kHeld: return "see \"lakestream hold list\"; the work continues once all holds are released";
+    case ObstacleCause::kHeld:
+      return "see \"lakestream hold list\"; the work continues once all holds are released, which deletes the objects "
+             "that they keep";
     case ObstacleCause::kLate: return "see the log of the processes that run maintenance";
     case ObstacleCause::kFailed: break;
   }
-  return "remove the cause; the job keeps trying";
+  return "correct the reported error; the job keeps trying";
 }
 
 }  // namespace

@@ -8,7 +8,8 @@ namespace {
 void CheckPromotion(const PostgresReport& server, const PostgresOptions& options, Checklist& list) {
   if (!server.writable.ok()) {
     list.Add("failover", Health::kFailed, "PostgreSQL was promoted or recovered and may have lost commits",
-             "stop all processes and run \"lakestream restore --in-place --to CONFIG\"");
+             "stop all processes and run \"lakestream restore --in-place --to CONFIG\", which accepts the loss of "
+             "those commits");
   } else if (!server.has_timeline && server.standbys > 0) {
     list.Add("failover", Health::kWarning, "the server withholds its timeline, so a promotion looks like a restart",
              "grant EXECUTE on pg_current_wal_lsn and pg_walfile_name, or promote only synchronous standbys");
@@ -16,8 +17,9 @@ void CheckPromotion(const PostgresReport& server, const PostgresOptions& options
     list.Add("failover", Health::kWarning, "postgres.synchronous_failover is set, but commits wait for no standby",
              "set synchronous_standby_names; until then, a promotion after a crash stops all writes");
   } else if (server.synchronous && server.standbys == 0) {
-    list.Add("failover", Health::kFailed, "commits wait for a standby, but none is connected",
-             "start the standby, or clear synchronous_standby_names");
+    list.Add(
+        "failover", Health::kFailed, "commits wait for a standby, but none is connected",
+        "start the standby, or clear synchronous_standby_names, after which a failover can lose acknowledged records");
   } else if (options.synchronous_failover) {
     list.Add("failover", Health::kOk, "writes continue after the promotion of a synchronous standby");
   } else if (server.standbys > 0) {

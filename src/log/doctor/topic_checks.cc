@@ -55,7 +55,7 @@ Task<void> CheckTopics(MetadataStore& meta, OpContext context, const DeploymentR
                   fmt::join(off->first, ", "),
                   off->count > kTopicsNamed ? fmt::format(" and {} more", off->count - kTopicsNamed) : ""),
       "a tool may have sent that value back; to compact one, run \"lakestream stream set NAME "
-      "lakestream.cleaning=true\"");
+      "lakestream.cleaning=true\", which deletes all but the latest record of each key");
 }
 
 }  // namespace lakestream

@@ -43,10 +43,16 @@ Task<Status> CheckTransactionRecord(FsckJob& job, const MetadataRecord& record) 
     if (stands) damage = Corrupt("a page of aborted transactions is missing");
   }
   if (damage.ok()) co_return OkStatus();
-  std::string_view remedy = "restore a backup, or delete the topic";
-  if (record.key.starts_with(kTransactionPrefix)) remedy = "lakestream restore --discard-transaction";
-  if (record.key.starts_with(kPendingOffsetsPrefix)) remedy = "lakestream group delete";
-  if (of_share_group) remedy = "reset the share group's offsets";
+  std::string_view remedy =
+      "restore a backup, which takes the whole deployment back to its time, or delete this topic with all its records";
+  if (record.key.starts_with(kTransactionPrefix))
+    remedy = "lakestream restore --discard-transaction, which aborts what is still open of this ID's transaction";
+  if (record.key.starts_with(kPendingOffsetsPrefix))
+    remedy = "lakestream group delete, which deletes all committed offsets of this record's group";
+  if (of_share_group)
+    remedy =
+        "reset the share group's offsets of this partition; the earliest offset repeats records, and the latest skips "
+        "them";
   if (damage.code() == StatusCode::kUnimplemented) remedy = "upgrade";
   job.Report(Finding(FindingKind::kUnreadableRecord)
                  .With("record", record.key)

@@ -73,7 +73,8 @@ Task<Status> AddHold(Runtime& runtime, MetadataStore& meta, OpContext context, s
       return AlreadyExists("a hold with this name already exists").With("hold", name);
     }
     if (holds.size() >= kMaxCollectionHolds) {
-      return ResourceExhausted("there are too many holds; release some").With("holds", holds.size());
+      return ResourceExhausted("there are too many holds; release some, which deletes the objects that only they keep")
+          .With("holds", holds.size());
     }
     CollectionHold hold;
     hold.name = name;

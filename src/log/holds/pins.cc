@@ -76,7 +76,9 @@ Task<Status> BeginPin(MetadataStore& meta, OpContext context, std::shared_ptr<Me
   LS_CO_TRY(alive.status());
   const HoldsChange add = [&pin](CollectionHolds& record) -> Status {
     if (record.pins.size() >= kMaxBackupPins) {
-      return ResourceExhausted("too many backups are pinned; release some with \"lakestream pin release\"")
+      return ResourceExhausted(
+                 "too many backups are pinned; release some with \"lakestream pin release NAME\", after which those "
+                 "backups may not be restorable")
           .With("limit", kMaxBackupPins);
     }
     record.pins.push_back(pin);

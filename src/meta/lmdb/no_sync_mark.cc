@@ -97,7 +97,7 @@ Result<std::unique_ptr<NoSyncMark>> NoSyncMark::Acquire(const std::string& direc
   if (found != MarkText(kSyncedState) && found != MarkText(boot)) {
     return PreconditionFailed(
                "the machine went down before this --no-sync deployment was synced, so its data cannot be trusted; "
-               "delete the deployment and create it again")
+               "delete the deployment with all its records, and create it again")
         .With("metadata", directory);
   }
   // Also if it names this boot: the process that wrote that may not have synced it yet.

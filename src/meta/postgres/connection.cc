@@ -119,7 +119,7 @@ Status StatusOfSqlState(std::string_view state) {
 Status HistoryChanged() {
   const Status refusal = Fenced(
       "PostgreSQL was promoted or recovered and may have lost commits, so writing could reuse offsets; stop all "
-      "processes and run \"lakestream restore --in-place --to CONFIG\"");
+      "processes and run \"lakestream restore --in-place --to CONFIG\", which accepts that loss");
   return refusal.Because(StatusReason::kNone, std::chrono::seconds(1));
 }
 

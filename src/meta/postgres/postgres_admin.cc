@@ -271,7 +271,7 @@ Status CheckImport(const PostgresReport& server, ImportMode mode) {
     return PreconditionFailed("the PostgreSQL store does not refuse writes, so there is nothing to recover from");
   }
   if (mode == ImportMode::kIntoEmpty && server.has_records) {
-    return AlreadyExists("there is metadata here; drop or rename the PostgreSQL schema first, or choose another");
+    return AlreadyExists("there is metadata here; rename the PostgreSQL schema first, or choose another");
   }
   if (!server.has_schema && !server.may_create) {
     return PermissionDenied("the PostgreSQL role may not create the schema; grant it CREATE on the database");

@@ -57,7 +57,7 @@ Result<std::unique_ptr<NewFolder>> NewFolder::Begin(std::string path) {
   std::unique_ptr<NewFolder> folder(new NewFolder(std::move(path)));
   std::error_code error;
   if (std::filesystem::exists(std::filesystem::symlink_status(folder->path_, error))) {
-    return AlreadyExists("the destination already exists; choose another path or remove it").With("path", folder->path_);
+    return AlreadyExists("the destination already exists; choose another path").With("path", folder->path_);
   }
   if (::mkdir(folder->partial_.c_str(), 0777) != 0 && errno != EEXIST) {
     return ErrnoStatus(errno, "the folder could not be made", folder->partial_);
@@ -109,7 +109,7 @@ Status NewFolder::Finish() {
   // A file system without that call: a folder that is not empty is not replaced there either.
   if (renamed != 0 && errno == EINVAL) renamed = ::rename(partial_.c_str(), path_.c_str());
   if (renamed != 0) {
-    if (errno == EEXIST || errno == ENOTEMPTY) return AlreadyExists("the destination already exists; choose another path or remove it").With("path", path_);
+    if (errno == EEXIST || errno == ENOTEMPTY) return AlreadyExists("the destination already exists; choose another path").With("path", path_);
     return ErrnoStatus(errno, "the folder could not be given its name", path_);
   }
   finished_ = true;

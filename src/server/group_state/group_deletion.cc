@@ -18,7 +18,9 @@ std::string SlotRequestKey(int slot) { return std::string(kSlotRequestPrefix) + 
 Task<Status> CheckDeletable(const GroupStore& store, OpContext context, GroupKey key, bool force) {
   LS_CO_ASSIGN(const std::size_t members, co_await store.CountMembers(context, key));
   if (members == 0 || force) co_return OkStatus();
-  co_return PreconditionFailed("the group has members; stop them, or use --force").With("members", members);
+  co_return PreconditionFailed(
+      "the group has members; stop them, or use --force, which deletes their committed offsets while they run")
+      .With("members", members);
 }
 
 Task<Status> CreateOnceFree(Runtime& runtime, MetadataStore& metadata, OpContext context, Partition partition,

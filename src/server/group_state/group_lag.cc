@@ -96,8 +96,9 @@ JsonValue DescribeProblems(const GroupLag& lag, const LagCauses& causes) {
                            CountedNoun(lag.behind_transaction, "partition") + "." + ids);
   }
   if (lag.out_of_range > 0) {
-    add("out_of_range", "The offset is beyond the end of " + CountedNoun(lag.out_of_range, "partition") +
-                            ". Reset it, or the group may skip records.");
+    add("out_of_range",
+        "The offset is beyond the end of " + CountedNoun(lag.out_of_range, "partition") +
+            ". Reset only those partitions, to their first unread record, or the group may skip records.");
   }
   if (lag.deleted > 0) {
     add("deleted_unread",

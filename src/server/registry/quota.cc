@@ -48,12 +48,13 @@ Status ProposeChange(RegistryCall& call, schema::RegistryChange change) {
   const std::string owner = OwnerOf(call);
   if (Exceeds(call.state, change.subject, &owner, kUserLimit) && !call.context.AllowedOnCluster(AclOperation::kAlter)) {
     return call.Refuse(RegistryError::kNotPermitted,
-                       "a user may store 5,000 versions and references and 32 MiB; delete some permanently");
+                       "a user may store 5,000 versions and references and 32 MiB; permanently delete some that no "
+                       "record uses, since such a record could not be decoded");
   }
   if (Exceeds(call.state, change.subject, nullptr, kRegistryLimit)) {
-    return call.Refuse(
-        RegistryError::kNotPermitted,
-        "the registry holds at most 100,000 versions and references and 512 MiB; delete some permanently");
+    return call.Refuse(RegistryError::kNotPermitted,
+                       "the registry holds at most 100,000 versions and references and 512 MiB; permanently delete "
+                       "some that no record uses, since such a record could not be decoded");
   }
   call.change = std::move(change);
   return OkStatus();

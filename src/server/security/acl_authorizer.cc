@@ -37,7 +37,7 @@ std::set<std::string> ReadSuperUsers(Settings& settings) {
 Result<AclSet> DecodeStoredAcls(std::string_view value) {
   Result<AclSet> acls = DecodeAcls(value);
   if (acls.status().code() != StatusCode::kCorrupt) return acls;
-  return acls.status().With("repair", "lakestream user reset-acls");
+  return acls.status().With("repair", "lakestream user reset-acls, which deletes all ACLs");
 }
 
 Result<std::shared_ptr<const AclIndex>> BuildAclIndex(std::string_view value) {

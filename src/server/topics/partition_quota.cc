@@ -96,7 +96,7 @@ Status PartitionQuota::Claim::Add(const RequestContext& request, const std::stri
   const auto refuse = [&](const char* why) {
     state.reached.Reached(request.session().client->user);
     return ResourceExhausted("The deployment is limited to " + std::to_string(state.limit) + " partitions" + why +
-                             ". Delete topics, or raise the gateways' max.partitions.");
+                             ". Raise the gateways' max.partitions, or delete topics with their records.");
   };
   if (more > 0 && left < 0) return refuse(", and large topic configs count as partitions");
   if (more > 0 && left < state.reserve() && !request.AllowedOnCluster(AclOperation::kCreate)) {

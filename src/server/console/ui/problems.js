@@ -113,7 +113,7 @@ export function findProblems(cluster, now, earlier) {
   }
   if (cluster.not_ready) {
     add("bad", "Records cannot be stored.", cluster.not_ready.startsWith("resource_exhausted")
-      ? "A store is full. Add space, delete topics or shorten their retention."
+      ? "A store is full. Add space, delete topics, or shorten their retention, which deletes their oldest records."
       : "“lakestream doctor” checks the stores and the gateways' addresses.", cluster.not_ready);
   }
   const unpacked = now.sum("writer_unpacked_age_seconds");
@@ -141,7 +141,8 @@ export function findProblems(cluster, now, earlier) {
   const low = now.select("disk_free_bytes").find((free, i) => free.value < 0.15 * sizes[i].value);
   if (low) {
     add("warn", `Only ${bytes(low.value)} of the disk is free.`,
-      "Shorten the retention of large topics, or enlarge the disk. “lakestream cost” shows what takes the space.");
+      "Enlarge the disk, or shorten the retention of large topics, which deletes their oldest records. " +
+      "“lakestream cost” shows what takes the space.");
   }
   for (const job of maintenanceJobs(now)) {
     const failures = rise(60, "job_passes_total", new RegExp(`name="${job.name}",outcome="failed"`));
@@ -152,7 +153,8 @@ export function findProblems(cluster, now, earlier) {
   const oldest = now.sum("gateway_transaction_oldest_age_seconds");
   if (oldest > 600) {
     add("warn", `A transaction has been open for ${duration(oldest)}, and holds back readers of committed records.`,
-      "Find its producer under Transactions. “kafka-transactions.sh forceTerminateTransaction” aborts it.");
+      "Find its producer under Transactions. “kafka-transactions.sh forceTerminateTransaction” aborts it, " +
+      "which discards its records.");
   }
   if (now.sum("gateway_acl_age_seconds") > 30) {
     add("warn", "The gateway cannot refresh its ACLs, and enforces old ones.", "Check the metadata store.");
