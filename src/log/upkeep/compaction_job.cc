@@ -30,7 +30,8 @@ CompactionJob::CompactionJob(JobParts shared, MaintenanceParts& parts, Membershi
       members_(members),
       collection_(collection),
       sweeper_(*compactor_, table) {
-  if (parts.local_wal != nullptr) survey_.emplace(runtime, meta, *parts.local_wal);
+  const std::int64_t max_dead_bytes = compactor_->options().plan.decent_bytes / 16;  // 1 MiB by default
+  if (parts.local_wal != nullptr) survey_.emplace(runtime, meta, *parts.local_wal, max_dead_bytes);
 }
 
 /// Leaves logs with short-lived records to retention, unless they would pin mostly other logs' bytes. The disk must
@@ -99,7 +100,7 @@ void CompactionJob::Note(const NamedLog& log, const CompactionOutcome& outcome, 
       visit.due_ms = outcome.decision.look_again_ms.value_or(model::kNeverDue);
     if (outcome.deferred()) visit.not_before_ms = now_ms + kDeferredVisitPauseMs;
   });
-  if (outcome.deferred() && expedited_.erase(outcome.log) > 0) sweeper_.Urge();
+  if (outcome.deferred() && expedited_.erase(outcome.log) > 0) sweeper_.Urge(outcome.log);
   if (outcome.kind == Kind::kCompacted) ++tally.succeeded;
   if (failed && !outcome.again_at_once) tally.NoteStatus(outcome.status);
   if (failed) {
@@ -169,7 +170,7 @@ Task<Result<model::PassEnd>> CompactionJob::Pass(OpContext context, SweepShare s
   CompactionRound round;
   Status passed;
   for (std::size_t from = 0; from < due.size() && passed.ok(); from += LogGroups::kMost) {
-    passed = co_await CompactGroup(*compactor_, context, GroupAt(due, from), false, visited, round);
+    passed = co_await CompactGroup(*compactor_, context, GroupAt(due, from), nullptr, visited, round);
   }
   if (passed.ok() && sweeps()) {
     passed = co_await sweeper_.Pass(context, share, swept, round);

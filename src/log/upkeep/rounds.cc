@@ -6,14 +6,30 @@
 #include <vector>
 
 #include "base/try.h"
+#include "log/upkeep/job_pass.h"
 #include "log/upkeep/sweeper.h"
 
 namespace lakestream {
 namespace {
 
+/// A log whose end cannot be read gets no limit, and its pass reports the cause.
+Task<LogEndOffsets> ReadEndOffsets(const CompactorParts& parts, OpContext context, const std::vector<NamedLog>& named) {
+  std::vector<LogId> logs;
+  for (const NamedLog& log : named) logs.push_back(log.log());
+  const LogQuery query(LastIndexKey);
+  const std::vector<Result<LogFields>> fields =
+      co_await ReadLogFieldsByShard(parts.runtime, parts.meta, context, logs, query, kJobShardTimeout);
+  LogEndOffsets ends;
+  for (std::size_t i = 0; i < logs.size(); ++i) {
+    const Result<Offset> end = fields[i].ok() ? fields[i]->end() : fields[i].status();
+    ends.emplace(logs[i], end.ok() ? *end : Offset(INT64_MAX));
+  }
+  co_return ends;
+}
+
 /// With ranges of any size, all logs are due. Their ordinary passes then make up for a sweep that has failed.
-Task<Status> SweepIfDue(Compactor& compactor, OpContext context, const std::vector<NamedLog>* logs, CompactionTold told,
-                        CompactionRound& round) {
+Task<Status> SweepIfDue(Compactor& compactor, OpContext context, const std::vector<NamedLog>* logs,
+                        const LogEndOffsets& ends, CompactionTold told, CompactionRound& round) {
   std::vector<StreamCache::StreamPtr> streams;
   for (const NamedLog& log : *logs) {
     if (log.partition == 0) streams.push_back(log.stream);
@@ -22,11 +38,21 @@ Task<Status> SweepIfDue(Compactor& compactor, OpContext context, const std::vect
   SummaryTable table(compactor.parts().runtime, compactor.parts().meta, Duration::zero());
   const TableScope all;
   Sweeper sweeper(compactor, table);
-  if (at_once) sweeper.Urge();
+  for (const NamedLog& log : *logs) {
+    if (at_once) sweeper.Urge(log.log());
+  }
+  // Otherwise a fast producer would make another sweep due during each one.
+  const auto ignore_later_records = [&ends](LogRow& row) {
+    std::optional<model::PlanRecord>& oldest = row.facts.summary.oldest;
+    if (oldest && oldest->start >= ends.at(row.log())) oldest.reset();
+  };
   Status status;
   do {
     round.more = false;
-    if (!sweeper.running()) co_await table.Refresh(context, streams, all);
+    if (!sweeper.running()) {
+      co_await table.Refresh(context, streams, all);
+      table.ForEach(ignore_later_records);
+    }
     status = co_await sweeper.Pass(context, SweepShare(), told, round);
   } while (status.ok() && round.more);
   round.more = false;
@@ -93,8 +119,8 @@ void AddTo(RetentionRound* sum, const RetentionRound& round) {
   sum->failed += round.failed;
 }
 
-Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<NamedLog> group, bool drain,
-                          CompactionTold told, CompactionRound& round) {
+Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<NamedLog> group,
+                          const LogEndOffsets* drain_to, CompactionTold told, CompactionRound& round) {
   round.logs += static_cast<std::int64_t>(group.size());
   std::vector<LogId> logs;
   std::unordered_map<LogId, const NamedLog*> named;
@@ -105,7 +131,8 @@ Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<N
   while (!logs.empty()) {
     std::vector<LogId> more;
     const CompactionObserver observer = [&](const CompactionOutcome& outcome) {
-      if (outcome.has_more()) more.push_back(outcome.log);
+      const Offset reached = outcome.kind == CompactionOutcome::Kind::kCompacted ? outcome.range.end : outcome.trimmed_to;
+      if (outcome.has_more() && (drain_to == nullptr || reached <= drain_to->at(outcome.log))) more.push_back(outcome.log);
       round.files += static_cast<std::int64_t>(outcome.files.size());
       told(*named.at(outcome.log), outcome);
     };
@@ -113,7 +140,7 @@ Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<N
     LS_CO_ASSIGN(const CompactionTotals totals, co_await pass);
     round.totals.Add(totals);
     round.more = round.more || !more.empty();
-    if (drain) logs = std::move(more);
+    if (drain_to != nullptr) logs = std::move(more);
   }
   co_return OkStatus();
 }
@@ -126,6 +153,8 @@ Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups group
     if (group.empty()) break;
     logs.insert(logs.end(), group.begin(), group.end());
   }
+  const LogEndOffsets ends = co_await ReadEndOffsets(compactor.parts(), context, logs);
+  const LogEndOffsets* const drain_to = drain ? &ends : nullptr;
   // Every other outcome of a sweep is repeated by the pass that follows it.
   std::set<LogId> failed;
   const CompactionTold swept = [&](const NamedLog& log, const CompactionOutcome& outcome) {
@@ -135,13 +164,13 @@ Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups group
   };
   const CompactorOptions& options = compactor.options();
   if (options.plan.small_range_cost > 0 || logs.size() > options.sort.unsorted_logs) {
-    LS_CO_TRY(co_await SweepIfDue(compactor, context, &logs, swept, round));
+    LS_CO_TRY(co_await SweepIfDue(compactor, context, &logs, ends, swept, round));
   }
   round.totals.waiting = 0;
   round.logs += static_cast<std::int64_t>(std::erase_if(logs, [&](const NamedLog& log) { return failed.contains(log.log()); }));
   for (std::size_t from = 0; from < logs.size(); from += LogGroups::kMost) {
     std::vector<NamedLog> group(logs.data() + from, logs.data() + std::min(logs.size(), from + LogGroups::kMost));
-    LS_CO_TRY(co_await CompactGroup(compactor, context, std::move(group), drain, told, round));
+    LS_CO_TRY(co_await CompactGroup(compactor, context, std::move(group), drain_to, told, round));
   }
   co_return OkStatus();
 }

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <unordered_map>
 #include <vector>
 
 #include "lakestream/status.h"
@@ -31,13 +32,15 @@ void AddTo(CompactionRound* sum, const CompactionRound& round);
 /// Called once for each outcome, one call at a time.
 using CompactionTold = std::function<void(const NamedLog&, const CompactionOutcome&)>;
 
-/// Makes the sweeps that are due, and then a pass, which `drain` repeats for logs that have more to do. Errors: those
-/// of LogGroups::Next and Compactor::Pass, with outcomes for the finished logs. The arguments outlive the task.
+/// Makes the sweeps that are due, and then a pass, which `drain` repeats for logs that have more to do, until they
+/// have passed the ends that they had at the start. Errors: those of
+/// LogGroups::Next and Compactor::Pass, with outcomes for the finished logs. The arguments outlive the task.
 Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups groups, bool drain,
                         CompactionTold told, CompactionRound& round);
-/// The pass for one group.
-Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<NamedLog> group, bool drain,
-                          CompactionTold told, CompactionRound& round);
+using LogEndOffsets = std::unordered_map<LogId, Offset>;
+/// The pass for one group. Unless `drain_to` is null, it is repeated as with `drain`.
+Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<NamedLog> group,
+                          const LogEndOffsets* drain_to, CompactionTold told, CompactionRound& round);
 
 struct RetentionRound {
   std::int64_t logs = 0;

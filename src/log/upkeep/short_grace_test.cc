@@ -139,7 +139,8 @@ TEST_F(ShortGraceTest, SpaceIsFreedInTheShareOfAMemberThatMakesNoSurvey) {
   node.Spawn(RunPeer());
   Start();
   const std::vector<LogId> stay = Create("stay", 16);
-  Append(stay, Create("bulk", 1).front());
+  const LogId bulk = Create("bulk", 1).front();
+  for (int i = 0; i < 5; ++i) Append(stay, bulk);
   Wait(1min);
   const LogShare of_peer = peer.CompactionShare();
   const auto in_its_share = std::ranges::count_if(stay, [&](LogId log) { return of_peer.Contains(log); });
@@ -163,7 +164,9 @@ TEST_F(ShortGraceTest, StorageLevelsOffAtTheRetentionPlusFiveMinutes) {
   // One minute of retention and five more, at six entries a minute.
   EXPECT_LT(peak, kBulkBytes * 6 * 6);
   Wait(6min);
-  // The last index record is kept, with its object or as a compacted file.
+  // The last index record is kept, and each of the other logs may keep 1 MiB until its ordinary turn.
+  EXPECT_LT(StoredBytes(), 3 * kBulkBytes + (2 << 20));
+  Wait(70min);
   EXPECT_LT(StoredBytes(), 3 * kBulkBytes);
 }
 
@@ -211,6 +214,42 @@ TEST_F(ShortGraceTest, SlowLogsAreNotCompactedEarlyForDataThatTheyDoNotShare) {
   EXPECT_LT(UsageOf(wal).objects, 60U + 10U);
 }
 
+TEST_F(ShortGraceTest, AFewDeadBytesCauseNoFilesWhileOtherLogsAreRepackedForMany) {
+  on_disk.plan.defer_shared = true;
+  Start();
+  std::vector<LogId> quiet = Create("quiet", 30);
+  quiet.push_back(Create("brief", 1, {{"retention.ms", "1000"}}).front());
+  const std::vector<LogId> neighbor = Create("neighbor", 1);
+  const LogId bulk = Create("bulk", 1, {{"retention.ms", "1000"}}).front();
+  for (int step = 0; step < 60; ++step) {
+    Append(quiet);
+    Append(neighbor, bulk);
+    Wait(30s);
+  }
+  const Result<ListPage> files = sim.Run(compacted.List(OpContext(), "", "", 10'000));
+  for (const ObjectInfo& file : files->objects) ASSERT_EQ(file.key.find("quiet"), std::string::npos) << file.key;
+  // Seven, and two for each of the 6 MB.
+  EXPECT_LE(jobs->stats().compaction.files, 7 + 12);
+  EXPECT_LT(UsageOf(wal).bytes, 2U << 20);
+}
+
+TEST_F(ShortGraceTest, TheLastLogThatKeepsAnObjectIsChargedAllOfItsDeadBytes) {
+  const std::vector<LogId> logs = Create("stay", 3);
+  const LogId bulk = Create("bulk", 1).front();
+  Append({bulk, logs[0], logs[1], logs[2]});
+  Append({logs[0]}, bulk);
+  Append({logs[0], logs[1]}, bulk);
+  Drop("bulk");
+  Wait(1min);
+  const auto due_at_price = [&](std::int64_t bytes) {
+    WalSurvey survey(runtime, meta, wal, 64 * bytes);
+    return sim.Run(survey.Run(OpContext(), ToMillis(runtime.clock.Wall())))->size();
+  };
+  EXPECT_EQ(due_at_price(160'000), 0U);
+  EXPECT_EQ(due_at_price(140'000), 1U);
+  EXPECT_EQ(due_at_price(90'000), 2U);
+}
+
 TEST_F(ShortGraceTest, TooManyReferencedObjectsMakeTheirLogsDue) {
   const std::vector<LogId> logs = Create("many", 3);
   for (int i = 0; i < 20; ++i) {
@@ -219,9 +258,9 @@ TEST_F(ShortGraceTest, TooManyReferencedObjectsMakeTheirLogsDue) {
   }
   Append({logs[2]});
   const std::int64_t now_ms = ToMillis(runtime.clock.Wall());
-  WalSurvey roomy(runtime, meta, wal, 41);
+  WalSurvey roomy(runtime, meta, wal, 1 << 20, 41);
   EXPECT_TRUE(sim.Run(roomy.Run(OpContext(), now_ms))->empty());
-  WalSurvey crowded(runtime, meta, wal, 40);
+  WalSurvey crowded(runtime, meta, wal, 1 << 20, 40);
   const std::map<LogId, std::int64_t> due = *sim.Run(crowded.Run(OpContext(), now_ms));
   EXPECT_EQ(due.size(), 2U);
   EXPECT_FALSE(due.contains(logs[2]));

@@ -17,6 +17,20 @@ MonotonicTime Sweeper::AfterBackoff(int failures) const {
   return runtime_.Now() + std::min(options.retry_first * (1 << std::min(failures, 16)), options.retry_most);
 }
 
+/// Urged logs join the sweep that is due, if there is one. Any other log would get a small file for nothing.
+model::SweepChoice Sweeper::Choose(const std::vector<model::WaitingLog>& waiting, model::SweepSituation situation) {
+  model::SweepChoice due = model::ChooseSweep(waiting, compactor_.options().plan, situation);
+  if (urged_.empty()) return due;
+  situation.urged = true;
+  model::SweepChoice choice = model::ChooseSweep(waiting, compactor_.options().plan, situation);
+  if (choice.kind == model::SweepKind::kRetry) return choice;
+  urged_.insert(due.logs.begin(), due.logs.end());
+  std::erase_if(choice.logs, [this](LogId log) { return !urged_.contains(log); });
+  if (due.of_all() && !due.logs.empty()) choice.kind = model::SweepKind::kAll;
+  urged_.clear();
+  return choice;
+}
+
 void Sweeper::BeginIfDue(const SweepShare& share) {
   const CompactorOptions& options = compactor_.options();
   const std::int64_t now_ms = ToMillis(runtime_.clock.Wall());
@@ -26,7 +40,8 @@ void Sweeper::BeginIfDue(const SweepShare& share) {
   table_.ForEach([&](LogRow& row) {
     std::optional<model::WaitingLog> log = row.facts.summary.Waiting();
     if (log) rate_of_all += log->BytesPerSecond(now_ms);
-    const bool takes = log && !row.lifetime_ms && !table_.IsHeld(row) && (urged_ || share.Takes(row.facts.writer));
+    const bool urged = urged_.contains(row.log());
+    const bool takes = log && !row.lifetime_ms && !table_.IsHeld(row) && (urged || share.Takes(row.facts.writer));
     if (!takes || row.swept.through_ms > now_ms) row.swept = LogRow::Swept();
     if (!takes || row.stale) return;
     // Whatever made a sweep leave a record that was due, it must not cause sweeps of all logs.
@@ -41,11 +56,10 @@ void Sweeper::BeginIfDue(const SweepShare& share) {
       .now_ms = now_ms,
       .just_swept = began_ < swept_all_until_,
       .max_bytes = truncated_ ? 0 : std::max(options.sort.root_bytes, options.sort.scratch_bytes),
-      .urged = urged_,
       .just_retried = choice_.kind == model::SweepKind::kRetry};
-  choice_ = model::ChooseSweep(waiting, options.plan, situation);
-  if (choice_.kind != model::SweepKind::kRetry) urged_ = false;
-  if (choice_.of_all() && truncated_) {
+  const std::set<LogId> urged_logs = urged_;
+  choice_ = Choose(waiting, situation);
+  if (choice_.kind == model::SweepKind::kAll && truncated_) {
     choice_.due_through_ms = std::max(choice_.due_through_ms, truncated_->due_through_ms);
     truncated_.reset();
   }
@@ -56,6 +70,7 @@ void Sweeper::BeginIfDue(const SweepShare& share) {
   for (const LogId log : request.logs) {
     table_.Update(log, [&](LogRow& row) {
       members_[log].named = row.named;
+      members_[log].urged = urged_logs.contains(log);
       row.swept.last_ms = row.facts.summary.last ? row.facts.summary.last->created_ms : 0;
       request.halvings = std::min(request.halvings, failures_ + std::max(0, row.swept.failures - 1));
     });
@@ -84,7 +99,8 @@ bool Sweeper::End(const Status& status, std::size_t sweepers) {
   const bool complete = status.ok() && !truncated;
   // The next window differs only if something was compacted or set aside.
   bool progressed = compacted_ > 0;
-  for (const auto& entry : std::exchange(members_, {})) {
+  const std::map<LogId, Member> members = std::exchange(members_, {});
+  for (const auto& entry : members) {
     const std::optional<Outcome> outcome = entry.second.outcome;
     const bool failed = outcome == Outcome::kStuck || outcome == Outcome::kWaiting ||
                         (status.ok() && sweep->skipped().contains(entry.first)) ||
@@ -108,17 +124,20 @@ bool Sweeper::End(const Status& status, std::size_t sweepers) {
   if (seconds > kMinJudgedSweepSeconds && seconds > covered_seconds_ * 2 / 3) too_slow_ = true;
   if (seconds * static_cast<double>(sweepers) < covered_seconds_ / 3) too_slow_ = false;
   const bool has_rest = truncated && progressed;
-  if (choice_.of_all() || (choice_.kind == model::SweepKind::kKeyed && !has_rest)) {
+  const bool of_all = choice_.kind == model::SweepKind::kAll;
+  if (of_all || (choice_.kind == model::SweepKind::kKeyed && !has_rest)) {
     swept_all_until_ = began_ + compactor_.options().plan.old_after;
   }
-  if (choice_.of_all() && has_rest) truncated_ = choice_;
-  urged_ |= has_rest && choice_.kind == model::SweepKind::kUrged;
-  if (choice_.kind == model::SweepKind::kBusy) return progressed || urged_;
-  return has_rest || truncated_ || urged_;
+  if (of_all && has_rest) truncated_ = choice_;
+  for (const auto& [log, member] : members) {
+    if (has_rest && member.urged) Urge(log);
+  }
+  if (choice_.kind == model::SweepKind::kBusy) return progressed || !urged_.empty();
+  return has_rest || truncated_ || !urged_.empty();
 }
 
 Task<Status> Sweeper::Pass(OpContext context, SweepShare share, CompactionTold told, CompactionRound& round) {
-  if (sweep_ == nullptr && (urged_ || runtime_.Now() >= retry_at_)) BeginIfDue(share);
+  if (sweep_ == nullptr && (!urged_.empty() || runtime_.Now() >= retry_at_)) BeginIfDue(share);
   if (sweep_ == nullptr) co_return OkStatus();
   const CompactionObserver observer = [&](const CompactionOutcome& outcome) {
     Member& member = members_.at(outcome.log);

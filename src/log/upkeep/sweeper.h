@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "log/compactor/sweep.h"
 #include "log/upkeep/rounds.h"
@@ -21,8 +22,8 @@ class Sweeper {
   /// Does one step of the running sweep, or of one that is due, and sets `round.more` if another should follow at once.
   /// Refresh the table first. Errors: as Sweep::Step.
   Task<Status> Pass(OpContext context, SweepShare share, CompactionTold told, CompactionRound& round);
-  /// Makes the next sweep take all logs, whatever is due and whoever has their share.
-  void Urge() { urged_ = true; }
+  /// Makes the next sweep take this log, whether or not it is due and whoever has its share.
+  void Urge(LogId log) { urged_.insert(log); }
   /// Abandons the running sweep.
   Task<void> Stop();
 
@@ -34,8 +35,10 @@ class Sweeper {
   struct Member {
     NamedLog named;
     std::optional<CompactionOutcome::Kind> outcome;  ///< the latest
+    bool urged = false;
   };
 
+  model::SweepChoice Choose(const std::vector<model::WaitingLog>& waiting, model::SweepSituation situation);
   void BeginIfDue(const SweepShare& share);
   MonotonicTime AfterBackoff(int failures) const;
   /// Returns whether another sweep should follow at once.
@@ -47,7 +50,7 @@ class Sweeper {
   MonotonicTime retry_at_ = MonotonicTime::min();         ///< after a sweep that failed as a whole
   MonotonicTime swept_all_until_ = MonotonicTime::min();  ///< the last sweep of all logs counts as recent until then
   std::optional<model::SweepChoice> truncated_;           ///< that sweep, if it has left a rest
-  bool urged_ = false;
+  std::set<LogId> urged_;
   bool too_slow_ = false;
   bool overloaded_ = false;
   int failures_ = 0;

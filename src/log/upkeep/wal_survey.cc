@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "base/try.h"
@@ -28,6 +27,12 @@ constexpr double kObjectsPerMember = 0.125;
 constexpr std::uint64_t kFirstHeaderBytes = 4096;
 constexpr std::size_t kMaxCachedSections = 4'000'000;
 constexpr std::size_t kSurveyedObjectsPerTurn = 64;
+/// Nothing merges small files, so each range that a log has got in the last day doubles the dead bytes for which it
+/// gets another. By default they begin at 16 KiB, which two ranges with their companions take on a disk.
+constexpr int kMaxPriceDoublings = 6;
+constexpr std::int64_t kRecentRangeMs = 86'400'000;
+/// The next survey finds the logs that would need more rounds.
+constexpr int kMaxChargingRounds = 8;
 
 }  // namespace
 
@@ -36,8 +41,20 @@ struct WalSurvey::Scan {
     bool trimmed = false;
     std::int64_t first_created_ms = 0;
     std::string first_object;
-    double objects = 0;  ///< a shared object counts by this log's share of its bytes
-    bool starts_within_pack = false;
+    double objects = 0;                 ///< a shared object counts by this log's share of its bytes
+    std::int64_t first_pack_bytes = 0;  ///< referenced in `first_object`, if that is a pack
+    std::int64_t first_raw_ms = std::numeric_limits<std::int64_t>::max();
+    int recent_ranges = 0;
+    double charged_bytes = 0;  ///< its share of the dead bytes in the objects that it keeps
+    bool due = false;
+    std::int64_t through_ms = 0;  ///< the time of the last of those objects
+
+    /// The dead bytes that justify compacting it, as a fraction of the most.
+    double price() const { return 1.0 / (1 << std::max(0, kMaxPriceDoublings - recent_ranges)); }
+  };
+  struct PartlyDeadObject {
+    std::int64_t dead_bytes = 0;
+    std::vector<Log*> keepers;
   };
   struct SharedObject {
     std::int64_t created_ms = 0;  ///< of its latest record
@@ -46,7 +63,7 @@ struct WalSurvey::Scan {
   };
 
   /// Records that cannot be decoded are left to garbage collection and fsck, which report them.
-  void Add(const MetadataRecord& record) {
+  void Add(const MetadataRecord& record, std::int64_t now_ms) {
     const Result<IndexKey> key = IndexKey::Decode(record.key);
     if (!key.ok()) return;
     const Result<EntryIndexValue> index = DecodeEntryIndex(record.value.span(), record.key);
@@ -57,9 +74,13 @@ struct WalSurvey::Scan {
       log = Log{key->end.value() > index->message_count, record.created_ms,
                 std::string(ObjectOfLocation(index->location)), 0};
     }
-    if (index->file_type != FileType::kRaw) return;
+    if (index->file_type != FileType::kRaw) {
+      if (record.created_ms > now_ms - kRecentRangeMs) ++log.recent_ranges;
+      return;
+    }
+    log.first_raw_ms = std::min(log.first_raw_ms, record.created_ms);
     if (const std::optional<PackMember> member = PackMember::Parse(index->location)) {
-      if (is_first) log.starts_within_pack = member->frame_offset() > 0;
+      if (member->pack == log.first_object) log.first_pack_bytes += index->entry_size_bytes;
       return AddMember(log, *member, *index, record.created_ms);
     }
     if (index->entry_size_bytes >= index->file_size) {
@@ -93,12 +114,41 @@ struct WalSurvey::Scan {
     return log.trimmed && log.first_created_ms >= object.created_ms - spread_ms && log.first_object != name;
   }
 
-  /// True if the log was trimmed and the pack may hold some of what it lost, ahead of its first record.
-  bool MayBePartlyDead(LogId id, const std::string& name) const {
-    const auto found = logs.find(id);
-    if (found == logs.end()) return false;
-    const Log& log = found->second;
-    return log.trimmed && log.starts_within_pack && log.first_object == name;
+  void NoteDeadBytes(const std::string& name, const SharedObject& object, const Sections& sections) {
+    PartlyDeadObject found;
+    for (const auto& [id, bytes] : sections) {
+      if (IsDead(id, name, object)) {
+        found.dead_bytes += bytes;
+        continue;
+      }
+      Log& log = logs.at(id);
+      // A pack may hold trimmed entries ahead of the log's first record.
+      if (log.trimmed && log.first_object == name && name.ends_with(kPackSuffix)) {
+        found.dead_bytes += bytes - log.first_pack_bytes;
+      }
+      if (log.first_raw_ms <= object.created_ms) found.keepers.push_back(&log);
+    }
+    if (found.dead_bytes <= 0) return;
+    for (Log* log : found.keepers) log->through_ms = std::max(log->through_ms, object.created_ms);
+    partly_dead.push_back(std::move(found));
+  }
+
+  /// Divides each object's dead bytes among the logs that would still keep it, in proportion to their prices, and makes
+  /// those due whose share reaches their price. Returns whether there were any, which raises the others' shares.
+  bool ChargeKeepers(std::int64_t max_dead_bytes) {
+    for (PartlyDeadObject& object : partly_dead) {
+      std::erase_if(object.keepers, [](const Log* log) { return log->due; });
+      double prices = 0;
+      for (const Log* log : object.keepers) prices += log->price();
+      for (Log* log : object.keepers)
+        log->charged_bytes += static_cast<double>(object.dead_bytes) * log->price() / prices;
+    }
+    bool found = false;
+    for (auto& [id, log] : logs) {
+      if (std::exchange(log.charged_bytes, 0) > log.price() * static_cast<double>(max_dead_bytes))
+        found = log.due = true;
+    }
+    return found;
   }
 
   /// The logs that reference at least half of the average, if all together reference too many objects.
@@ -119,17 +169,18 @@ struct WalSurvey::Scan {
 
   std::map<LogId, Log> logs;
   std::map<std::string, SharedObject> shared;
+  std::vector<PartlyDeadObject> partly_dead;
 };
 
-Task<Result<std::vector<LogId>>> WalSurvey::ReadLogsOf(OpContext context, std::string object,
-                                                       std::int64_t payload_bytes) {
+Task<Result<WalSurvey::Sections>> WalSurvey::ReadSections(OpContext context, std::string object,
+                                                          std::int64_t payload_bytes) {
   if (object.ends_with(kPackSuffix)) {
     LS_CO_ASSIGN(const WalContents pack, co_await FetchWalContents(wal_, context, object, 0));
-    std::set<LogId> logs;
+    std::map<LogId, std::int64_t> logs;
     for (const WalContents::Object& member : pack.objects) {
-      for (const WalSection& section : member.header.index.sections) logs.insert(section.log);
+      for (const WalSection& section : member.header.index.sections) logs[section.log] += section.PayloadBytes();
     }
-    co_return std::vector<LogId>(logs.begin(), logs.end());
+    co_return Sections(logs.begin(), logs.end());
   }
   ByteRange range{0, kFirstHeaderBytes};
   LS_CO_ASSIGN(Buffer bytes, co_await wal_.Get(context, object, range));
@@ -142,16 +193,16 @@ Task<Result<std::vector<LogId>>> WalSurvey::ReadLogsOf(OpContext context, std::s
   if (size > bytes.size()) co_return Corrupt("the WAL object is truncated");
   LS_CO_ASSIGN(const WalHeader header,
                DecodeWalHeader(bytes.span(), size + static_cast<std::uint64_t>(payload_bytes), object));
-  std::vector<LogId> logs;
+  Sections logs;
   logs.reserve(header.index.sections.size());
-  for (const WalSection& section : header.index.sections) logs.push_back(section.log);
+  for (const WalSection& section : header.index.sections) logs.emplace_back(section.log, section.PayloadBytes());
   co_return logs;
 }
 
 Task<Result<std::map<LogId, std::int64_t>>> WalSurvey::Run(OpContext context, std::int64_t now_ms, bool disk_is_tight) {
   Scan scan;
-  const PageConsumer add = [&scan](const std::vector<MetadataRecord>& page) {
-    for (const MetadataRecord& record : page) scan.Add(record);
+  const PageConsumer add = [&scan, now_ms](const std::vector<MetadataRecord>& page) {
+    for (const MetadataRecord& record : page) scan.Add(record, now_ms);
     return true;
   };
   LS_CO_TRY(co_await ScanOnPool(runtime_, IterateRecords(meta_, context, InAllShards(MarkedIndexKeys())), add));
@@ -159,8 +210,8 @@ Task<Result<std::map<LogId, std::int64_t>>> WalSurvey::Run(OpContext context, st
   for (const auto& [id, log] : scan.logs) {
     if (disk_is_tight && log.objects > 0) due[id] = now_ms;
   }
-  std::unordered_map<std::string, std::vector<LogId>> known;
-  known.swap(logs_of_);
+  std::unordered_map<std::string, Sections> known;
+  known.swap(sections_of_);
   std::size_t cached_sections = 0;
   while (!scan.shared.empty()) {
     if (scan.shared.size() % kSurveyedObjectsPerTurn == 0) co_await Yield(runtime_);
@@ -168,22 +219,22 @@ Task<Result<std::map<LogId, std::int64_t>>> WalSurvey::Run(OpContext context, st
     const std::string& name = entry.key();
     const Scan::SharedObject& object = entry.mapped();
     if (object.referenced_bytes >= object.payload_bytes || now_ms - object.created_ms < kMinSurveyedAgeMs) continue;
-    std::vector<LogId> logs = std::move(known[name]);
+    Sections logs = std::move(known[name]);
     if (logs.empty()) {
-      Result<std::vector<LogId>> read = co_await ReadLogsOf(context, name, object.payload_bytes);
+      Result<Sections> read = co_await ReadSections(context, name, object.payload_bytes);
       // The compactor reports an object that cannot be read.
       if (!read.ok()) continue;
       logs = *std::move(read);
     }
-    const auto is_dead = [&](LogId log) { return scan.IsDead(log, name, object); };
-    const auto has_dead_data = [&](LogId log) { return is_dead(log) || scan.MayBePartlyDead(log, name); };
-    if (std::any_of(logs.begin(), logs.end(), has_dead_data)) {
-      for (const LogId log : logs) {
-        if (!is_dead(log)) due[log] = std::max(due[log], object.created_ms);
-      }
-    }
+    scan.NoteDeadBytes(name, object, logs);
     cached_sections += logs.size();
-    if (cached_sections <= kMaxCachedSections) logs_of_.emplace(name, std::move(logs));
+    if (cached_sections <= kMaxCachedSections) sections_of_.emplace(name, std::move(logs));
+  }
+  for (int round = 0; round < kMaxChargingRounds && scan.ChargeKeepers(max_dead_bytes_); ++round) {
+    co_await Yield(runtime_);
+  }
+  for (const auto& [id, log] : scan.logs) {
+    if (log.due) due[id] = std::max(due[id], log.through_ms);
   }
   co_return due;
 }

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "lakestream/types.h"
@@ -14,16 +15,18 @@
 namespace lakestream {
 
 /// Finds the logs that must be compacted early to free a local disk (docs/adr/0027):
-///  - those that keep a WAL object alive which also holds deleted or trimmed entries of another log;
+///  - those that keep a WAL object alive which also holds deleted or trimmed entries, if those bytes are worth the
+///    small files;
 ///  - while the index references too many WAL objects, those that reference the most.
 /// A wrong result only changes when a log is compacted. Thread safety: none.
 class WalSurvey {
  public:
   static constexpr std::int64_t kMaxReferencedObjects = 100'000;
 
-  /// The references outlive this.
-  WalSurvey(Runtime& runtime, MetadataStore& meta, ObjectStore& wal, std::int64_t max_objects = kMaxReferencedObjects)
-      : runtime_(runtime), meta_(meta), wal_(wal), max_objects_(max_objects) {}
+  /// The references outlive this. A log that keeps `max_dead_bytes` on the disk is due however many files it has.
+  WalSurvey(Runtime& runtime, MetadataStore& meta, ObjectStore& wal, std::int64_t max_dead_bytes,
+            std::int64_t max_objects = kMaxReferencedObjects)
+      : runtime_(runtime), meta_(meta), wal_(wal), max_dead_bytes_(max_dead_bytes), max_objects_(max_objects) {}
 
   /// Scans the index. Returns those logs, each with the creation time of the last record to compact. With
   /// `disk_is_tight`, returns all logs that reference WAL objects.
@@ -31,15 +34,18 @@ class WalSurvey {
 
  private:
   struct Scan;
+  /// The logs in an object, each with its payload bytes.
+  using Sections = std::vector<std::pair<LogId, std::int64_t>>;
 
-  Task<Result<std::vector<LogId>>> ReadLogsOf(OpContext context, std::string object, std::int64_t payload_bytes);
+  Task<Result<Sections>> ReadSections(OpContext context, std::string object, std::int64_t payload_bytes);
 
   Runtime& runtime_;
   MetadataStore& meta_;
   ObjectStore& wal_;
+  const std::int64_t max_dead_bytes_;
   const std::int64_t max_objects_;
-  /// The logs in each shared object that the last run examined, so that an object is read only once.
-  std::unordered_map<std::string, std::vector<LogId>> logs_of_;
+  /// Of each shared object that the last run examined, so that an object is read only once.
+  std::unordered_map<std::string, Sections> sections_of_;
 };
 
 }  // namespace lakestream
