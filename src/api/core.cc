@@ -100,6 +100,7 @@ Core::Core(std::unique_ptr<Engine> engine, const OpenOptions& options)
   const MaintenanceOptions& maintenance = options.maintenance;
   if (!maintenance.enabled || read_only_) return;
   UpkeepOptions intervals;
+  intervals.resume_after_fence = true;
   intervals.compact_every = ClampTimeout(maintenance.compaction_interval);
   intervals.retain_every = ClampTimeout(maintenance.retention_interval);
   if (maintenance.gc_interval) intervals.collect_every = ClampTimeout(*maintenance.gc_interval);

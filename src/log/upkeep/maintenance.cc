@@ -8,6 +8,7 @@
 
 #include "base/logging.h"
 #include "base/try.h"
+#include "log/obstacles/obstacle_records.h"
 #include "log/staging/pack_store.h"
 #include "log/upkeep/cleaning_job.h"
 #include "log/upkeep/compaction_job.h"
@@ -22,6 +23,8 @@ constexpr int kCollectedRecordsPerSecond = 20;
 constexpr Duration kPackingInterval = std::chrono::seconds(60);
 constexpr Duration kPackingTimeout = std::chrono::minutes(5);
 constexpr Duration kDiskPoll = std::chrono::seconds(10);
+constexpr Duration kFencePoll = std::chrono::seconds(10);
+constexpr Duration kFenceProbeTimeout = std::chrono::seconds(15);
 
 Task<Status> RunJob(JobLoop* job, OpContext context, std::stop_source* all) {
   Task<Status> run = job->Run(std::move(context));
@@ -123,6 +126,9 @@ struct Maintenance::Impl {
     co_return OkStatus();
   }
 
+  Task<Status> RunUntilFenced(OpContext context);
+  Task<Status> ProbeFence(OpContext context);
+  Task<Status> AwaitEndOfFence(OpContext context);
   Task<Status> Run(OpContext context);
 
   MaintenanceParts parts;
@@ -142,7 +148,7 @@ struct Maintenance::Impl {
   JobLoop* retention_loop = nullptr;
 };
 
-Task<Status> Maintenance::Impl::Run(OpContext context) {
+Task<Status> Maintenance::Impl::RunUntilFenced(OpContext context) {
   co_await members.Refresh(context);
   // Cancellation, or a fatal error in one job, ends all jobs.
   std::stop_source all;
@@ -155,13 +161,53 @@ Task<Status> Maintenance::Impl::Run(OpContext context) {
   if (parts.local_wal != nullptr) running.push_back(WatchDisk(context.WithCancel(all.get_token())));
   Task<std::vector<Status>> run = WhenAll(runtime, std::move(running));
   const std::vector<Status> ended = co_await run;
+  for (const Status& status : ended) LS_CO_TRY(status);
+  co_return OkStatus();
+}
+
+/// Passes both checks that stop a process after a restore (docs/adr/0005): a new session compares the deployment's ID
+/// and epoch, and a write notices a store that has been replaced. The record reports nothing and has expired.
+Task<Status> Maintenance::Impl::ProbeFence(OpContext context) {
+  LS_CO_ASSIGN(const auto session, co_await parts.sessions.OpenSession(context, kFenceProbeTimeout));
+  const std::string key = std::string(kObstaclesKeyPrefix) + "probe";
+  const Buffer value(EncodeObstacles({}, WallTime()));
+  const WriteGuard guard(session);
+  const Result<WriteAnswer> written = co_await parts.meta.Put(context, Partition::OfKey(key), key, value, guard);
+  if (written.ok()) (void)co_await parts.meta.Delete(context, Partition::OfKey(key), key);
+  (void)co_await session->Close(context);
+  co_return written.status();
+}
+
+/// Fails only when the context ends.
+Task<Status> Maintenance::Impl::AwaitEndOfFence(OpContext context) {
+  while (true) {
+    LS_CO_TRY(co_await SleepFor(runtime, context, kFencePoll));
+    const Status probed = co_await ProbeFence(context.WithDeadline(runtime.Now() + kFenceProbeTimeout));
+    if (probed.ok()) co_return OkStatus();
+  }
+}
+
+Task<Status> Maintenance::Impl::Run(OpContext context) {
+  Status ended = co_await RunUntilFenced(context);
+  while (!ended.ok() && options.resume_after_fence) {
+    LogMessage(LogLevel::kError, "maintenance stopped until the metadata store accepts this process again", ended);
+    const Status accepted = co_await AwaitEndOfFence(context);
+    if (!accepted.ok()) break;
+    LogMessage(LogLevel::kInfo, "maintenance has resumed");
+    // The last visits may have taken their logs for deleted.
+    table.ForEach([](LogRow& row) {
+      row.stale = true;
+      for (model::LogVisit& visit : row.visits) visit.changed = true;
+    });
+    ended = co_await RunUntilFenced(context);
+  }
   const OpContext shutdown = OpContext().WithDeadline(runtime.Now() + kShutdownTimeout);
   std::vector<Task<Status>> stopping;
   if (compaction) stopping.push_back(compaction->Stop(shutdown));
   if (cleaning) stopping.push_back(cleaning->Stop(shutdown));
   stopping.push_back(members.Leave(shutdown));
   const std::vector<Status> stopped = co_await WhenAll(runtime, std::move(stopping));
-  for (const Status& status : ended) LS_CO_TRY(status);
+  LS_CO_TRY(ended);
   for (const Status& status : stopped) LS_CO_TRY(status);
   co_return OkStatus();
 }

@@ -24,6 +24,8 @@ struct UpkeepOptions {
   Duration compact_every = std::chrono::seconds(10);
   Duration retain_every = std::chrono::seconds(60);
   std::optional<Duration> collect_every;  ///< none: UsualCollectionPause
+  /// For a process that goes on when it is fenced: the jobs then stop only until the metadata store accepts it again.
+  bool resume_after_fence = false;
 };
 
 /// How often to collect: a tenth of the grace, which garbage has to wait for anyway, from 200 ms to 10 minutes.
