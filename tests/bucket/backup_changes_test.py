@@ -1,5 +1,6 @@
 """Automatic backups copy only what has changed (docs/reference/backup.md)."""
 
+import glob
 import os
 import re
 import secrets
@@ -144,6 +145,25 @@ class ChangesOfPostgres(ChangesOfAFolder):
 
     def metadata(self, name):
         return self.pg.new_url()
+
+    def test_a_backup_that_loses_its_pin_starts_again_without_a_report(self):
+        """The command releases the pin, as another gateway does once it has made a newer copy."""
+
+        def lose_a_pin():
+            store(self.client, "t", wire.batch([b"change"]))
+            deadline = time.monotonic() + 2
+            while not glob.glob(f"{self.tmp}/*/changes") and time.monotonic() < deadline:
+                time.sleep(0.001)
+            self.running.pause()
+            for name in re.findall(r'"(autochanges-[-\d]+)"', self.on(self.original, "pin", "list", "--json"))[-1:]:
+                self.on(self.original, "pin", "release", name)
+            self.running.resume()
+            self.await_backup(self.running)
+            return "pin was released while it ran" in self.running.log()
+
+        wait_until(lose_a_pin, 180)
+        self.assertNotRegex(self.running.log(), "backup failed.*pin was released")
+        self.assertEqual(self.running.metrics()[recovery_case.FAILING], 0)
 
 
 class EarlierReleaseDeep(ChangesTestCase):

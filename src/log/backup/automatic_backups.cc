@@ -273,7 +273,13 @@ Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpCon
   const OpContext writing = context.WithDeadline(runtime.Now() + kAutomaticBackupTimeout);
   LS_CO_TRY(co_await CheckStillOwner(runtime, deployment, writing));
   LS_CO_ASSIGN(BackupFolder folder, co_await BackupFolder::Open(runtime, deployment.options(), deployment.id()));
-  const Status written = co_await WriteNewest(runtime, deployment, writing, folder);
+  Status written = co_await WriteNewest(runtime, deployment, writing, folder);
+  // Another gateway's newer copy ends this backup's pin. The second attempt brings that copy up to date.
+  if (written.code() == StatusCode::kPreconditionFailed) {
+    LogMessage(LogLevel::kInfo, "the automatic backup starts again", written);
+    LS_CO_TRY(co_await CheckStillOwner(runtime, deployment, writing));
+    written = co_await WriteNewest(runtime, deployment, writing, folder);
+  }
   const Status pruned = co_await PruneBackups(runtime, deployment, context.WithDeadline(runtime.Now() + kPruneTimeout),
                                               folder, written.ok());
   if (written.ok() && !pruned.ok() && pruned.code() != StatusCode::kCancelled) {

@@ -41,6 +41,14 @@ std::int64_t RemainsFound(const SweepReport& report) { return report.finished_dr
 void SweepSchedule::Begin(WallTime now) {
   began_ms_ = ToMillis(now);
   found_unclean_.clear();
+  overdue_.reset();
+}
+
+void SweepSchedule::NoteHeld(const StreamIdentifier& id, const MetadataRecord& tombstone) {
+  constexpr std::int64_t kOverdueAfterMs = 120'000;
+  if (overdue_ || began_ms_ - tombstone.created_ms < kOverdueAfterMs) return;
+  overdue_ = id;
+  if (IsTopicStreamName(id.name)) overdue_->name = TopicOfStreamName(id.name);
 }
 
 bool SweepSchedule::IsDue(const MetadataRecord& tombstone) const {
@@ -91,10 +99,11 @@ Task<Status> CatalogSweep::SweepNamespace(OpContext context, std::string ns, std
     if (only && id.name != *only && !topic) continue;
     if (schedule_ != nullptr && !schedule_->IsDue(record)) continue;
     const SweepReport before = report_;
-    Task<Status> sweep = SweepStream(context, std::move(id), record);
+    Task<Status> sweep = SweepStream(context, id, record);
     const Status swept = co_await sweep;
     const bool checked = swept.ok() && report_.dropped_streams > before.dropped_streams;
     if (schedule_ != nullptr && (!checked || RemainsFound(report_) != RemainsFound(before))) schedule_->NoteUnclean(record);
+    if (schedule_ != nullptr && report_.held > before.held) schedule_->NoteHeld(id, record);
     if (first_failure_.ok()) first_failure_ = swept;
   }
   co_return OkStatus();

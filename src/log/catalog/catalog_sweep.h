@@ -25,6 +25,10 @@ class SweepSchedule {
   bool IsDue(const MetadataRecord& tombstone) const;
   /// Makes it due in the next sweep.
   void NoteUnclean(const MetadataRecord& tombstone) { found_unclean_.insert(tombstone.key); }
+  /// A writer's lease keeps the stream's records.
+  void NoteHeld(const StreamIdentifier& id, const MetadataRecord& tombstone);
+  /// One such stream of the last sweep, unless all were dropped so recently that their writers may not have noticed.
+  const std::optional<StreamIdentifier>& overdue() const { return overdue_; }
   /// The sweep has seen every tombstone. Without this call, all that were due remain so.
   void Complete();
   /// The number of streams that the last complete sweep left unclean.
@@ -33,6 +37,7 @@ class SweepSchedule {
  private:
   std::int64_t began_ms_ = 0;
   std::unordered_set<std::string> found_unclean_;
+  std::optional<StreamIdentifier> overdue_;
   // Of the last complete sweep.
   std::optional<std::int64_t> swept_ms_;
   std::int64_t recheck_from_ms_ = 0;

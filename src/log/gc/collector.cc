@@ -10,6 +10,7 @@
 #include "log/gc/collection_pass.h"
 #include "log/gc/explanation.h"
 #include "log/holds/holds.h"
+#include "log/holds/pins.h"
 #include "log/obstacles/obstacles.h"
 
 namespace lakestream {
@@ -33,15 +34,41 @@ struct CollectionObstacle {
   std::optional<ObstacleCause> cause = std::nullopt;
 };
 
-CollectionObstacle ObstacleOfPass(const CollectionReport& report) {
+CollectionObstacle ObstacleOfPass(const CollectionReport& report, const SweepSchedule& sweeps) {
   if (!report.deletion_status.ok()) return {report.deletion_status};
   if (!report.sweep_status.ok()) return {report.sweep_status};
+  if (report.sweep.held > 0 && sweeps.overdue()) {
+    const Status why = Unavailable("a deleted stream keeps its space until a stalled process that writes to it continues or ends");
+    return {why.With("stream", sweeps.overdue()->ToString()), ObstacleCause::kLate};
+  }
   if (!report.holds.empty() && report.wal.garbage.objects + report.compacted.garbage.objects > 0) {
     return {Unavailable("a hold keeps garbage from being deleted").With("hold", report.holds.front()), ObstacleCause::kHeld};
   }
   if (report.running_backup.empty()) return {};
   return {Unavailable("a running backup keeps garbage from being deleted").With("pin", report.running_backup),
           ObstacleCause::kLate};
+}
+
+/// Checks again what the last pass waited for, since the next one may be hours away.
+Task<void> RefreshWaits(CollectorParts parts, OpContext context, SweepSchedule* sweeps, CollectionReport* report) {
+  if (!report->holds.empty()) {
+    const Result<std::vector<CollectionHold>> holds = co_await ListHolds(parts.meta, context);
+    if (holds.ok()) {
+      report->holds.clear();
+      for (const CollectionHold& hold : *holds) report->holds.push_back(hold.name);
+    }
+  }
+  if (!report->running_backup.empty()) {
+    const Result<std::vector<BackupPin>> pins = co_await ListPins(parts.meta, context);
+    const auto runs = [report](const BackupPin& pin) { return pin.name == report->running_backup && pin.running(); };
+    if (pins.ok() && std::ranges::none_of(*pins, runs)) report->running_backup.clear();
+  }
+  if (report->sweep.held > 0 || !report->sweep_status.ok()) {
+    CatalogSweep sweep(CatalogAccess(parts.runtime, parts.meta), sweeps);
+    const Result<SweepReport> swept = co_await sweep.Run(context, std::nullopt);
+    report->sweep_status = swept.status();
+    if (swept.ok()) report->sweep = *swept;
+  }
 }
 
 }  // namespace
@@ -85,15 +112,10 @@ Task<Result<std::optional<CollectionReport>>> Collector::PassIfDue(OpContext con
   if (obstacles_ == nullptr) co_return made;
   if (made.ok() && *made) {
     last_report_ = **made;
-  } else if (made.ok() && !last_report_.holds.empty()) {
-    // The next pass may be hours away.
-    const Result<std::vector<CollectionHold>> holds = co_await ListHolds(parts_.meta, context);
-    if (holds.ok()) {
-      last_report_.holds.clear();
-      for (const CollectionHold& hold : *holds) last_report_.holds.push_back(hold.name);
-    }
+  } else if (made.ok()) {
+    co_await RefreshWaits(parts_, context, sweeps_.get(), &last_report_);
   }
-  const CollectionObstacle obstacle = made.ok() ? ObstacleOfPass(last_report_) : CollectionObstacle{made.status()};
+  const CollectionObstacle obstacle = made.ok() ? ObstacleOfPass(last_report_, *sweeps_) : CollectionObstacle{made.status()};
   obstacles_->Note("collection", std::nullopt, obstacle.why, obstacle.cause);
   co_return made;
 }

@@ -13,6 +13,18 @@
 #include "runtime/when_all.h"
 
 namespace lakestream {
+namespace {
+
+constexpr std::int64_t kRetentionLateAfterMs = 300'000;
+
+/// Whether the first entry that was kept has been over a limit for longer than promised. When it passed a limit on
+/// size is unknown, so its append counts.
+bool IsLongOverLimit(const model::LogSummary& log, const RetentionOutcome& outcome, std::int64_t now_ms) {
+  if (outcome.expires_ms && *outcome.expires_ms <= now_ms) return *outcome.expires_ms < now_ms - kRetentionLateAfterMs;
+  return log.first && log.first->end > outcome.after && log.first->created_ms < now_ms - kRetentionLateAfterMs;
+}
+
+}  // namespace
 
 std::vector<NamedLog> RetentionJob::Choose() {
   constexpr std::size_t kRechecks = 32;
@@ -30,18 +42,22 @@ std::vector<NamedLog> RetentionJob::Choose() {
 
 void RetentionJob::Note(const NamedLog& log, const model::RetentionRules& rules, const RetentionOutcome& outcome) {
   const bool failed = outcome.kind == RetentionOutcome::Kind::kFailed;
-  std::int64_t due_ms = outcome.expires_ms.value_or(model::kNeverDue);
-  if (outcome.held || outcome.obstacle == RetentionObstacle::kDamage) {
-    // Releasing a hold or repairing damage moves no hint of the log, so it is polled in every tenth pass.
-    due_ms = std::min<std::int64_t>(due_ms, ToMillis(runtime.clock.Wall()) + 10 * ToMillis(every_));
-  } else if (failed || outcome.obstacle == RetentionObstacle::kSettleTime ||
-             outcome.obstacle == RetentionObstacle::kTable) {
-    due_ms = model::kDueNow;
-  }
+  // What ends a wait, such as a hold's release, need not change the log. Only its last record waits for an append.
+  const bool waits =
+      outcome.obstacle != RetentionObstacle::kNone && outcome.obstacle != RetentionObstacle::kLastIndexRecord;
+  const bool unfinished = waits || outcome.held || !outcome.status.ok();
+  const std::int64_t due_ms = unfinished ? model::kDueNow : outcome.expires_ms.value_or(model::kNeverDue);
+  bool late = false;
   table.Update(outcome.log, [&](LogRow& row) {
+    late = IsLongOverLimit(row.facts.summary, outcome, ToMillis(runtime.clock.Wall()));
     // Rules that the table has not seen may be changed back before it does.
     if (row.retention == rules) row.visit(LogJobKind::kRetention).due_ms = due_ms;
   });
+  if (outcome.obstacle == RetentionObstacle::kTable && late && !failed) {
+    const Status why = Unavailable(
+        "expired records are kept for the topic's table, which only a gateway writes; see \"lakestream table list\"");
+    return obstacles.Note(kRetentionJobName, outcome.log, WithLog(why, log), ObstacleCause::kLate);
+  }
   if (outcome.held && !failed) {
     const Status why = Unavailable(RetentionObstacleText(RetentionObstacle::kHold));
     return obstacles.Note(kRetentionJobName, outcome.log, WithLog(why, log), ObstacleCause::kHeld);

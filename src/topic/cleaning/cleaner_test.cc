@@ -57,7 +57,7 @@ class DyingStore final : public ForwardingMetadataStore {
   bool keeps_claims = false;
 };
 
-/// Delays the writes of the cleaning and start records.
+/// Delays the writes of the cleaning and start records, or one read until a trim has ended.
 class SlowRecordStore final : public ForwardingMetadataStore {
  public:
   SlowRecordStore(Runtime& runtime, MetadataStore& inner) : ForwardingMetadataStore(inner), runtime_(runtime) {}
@@ -70,6 +70,16 @@ class SlowRecordStore final : public ForwardingMetadataStore {
     co_return co_await inner().CompareAndSet(context, partition, key, value, version, guard);
   }
 
+  Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
+    if (reads_before_trim-- == 0) {
+      Task<Result<SoftTrimOutcome>> trimming = trim();
+      LS_CO_TRY((co_await trimming).status());
+    }
+    co_return co_await inner().Read(context, std::move(requests));
+  }
+
+  std::int64_t reads_before_trim = -1;
+  std::function<Task<Result<SoftTrimOutcome>>()> trim;
   std::int64_t fast_writes = INT64_MAX;
   Duration delay = hours(1);
 
@@ -468,6 +478,21 @@ TEST_F(CleanerTest, ATrimThatTheFirstPassOvertakesRaisesTheStartBeforeTheMarker)
   EXPECT_EQ(State().start.covered, Offset(95));
   EXPECT_EQ(State().marker, Offset(30));
   EXPECT_EQ(State().log_start(), Offset(30));
+}
+
+TEST_F(CleanerTest, ATrimBeforeAnyReadOfAPassIsNoFailure) {
+  for (const int kept : {5, 50}) {
+    int reads = 0;
+    for (bool trimmed = true; trimmed; ++reads) {
+      Append(20, 40);
+      slow_.trim = [&] { return deployment_->SoftTrim(OpContext(), log_, Offset(end_ - kept - 1)); };
+      slow_.reads_before_trim = reads;
+      const Status status = sim_.Run(cleaner_->Visit(OpContext(), log_, kAnyRatio, nullptr)).status();
+      EXPECT_TRUE(status.ok()) << reads << ": " << status.ToString();
+      trimmed = std::exchange(slow_.reads_before_trim, -1) < 0;
+    }
+    EXPECT_GT(reads, 5);
+  }
 }
 
 TEST_F(CleanerTest, APassIsDiscardedIfTheTopicNowKeepsMore) {

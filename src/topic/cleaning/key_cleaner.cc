@@ -24,7 +24,7 @@ namespace {
 constexpr std::int64_t kRoomPollMs = 5'000;
 /// Less than the margin of a tombstone's expiry.
 constexpr std::int64_t kToleratedSkewMs = 500;
-constexpr int kMaxSmallerPasses = 3;
+constexpr int kMaxRepeatedPasses = 3;
 constexpr Duration kCleanupTimeout = std::chrono::seconds(5);
 
 std::string CompactedDirectoryOf(const DeploymentOptions& options) {
@@ -123,13 +123,25 @@ class KeyCleaner final : public LogCleaner {
     co_return co_await EditCleaningRecord(parts_.meta, std::move(context), log, clear);
   }
 
-  /// If a pass runs out of space all the same, a smaller one may not.
+  /// Whether a trim or another process has changed the input of the plan.
+  Task<bool> IsOutdated(OpContext context, const CleaningPlan* plan) {
+    const OpContext brief = context.WithDeadline(runtime_.Now() + kCleanupTimeout);
+    const Result<CleaningState> now = co_await ReadCleaningState(parts_.meta, brief, plan->log);
+    co_return now.ok() && (now->log_start() > plan->start || now->record.segments != plan->record.segments);
+  }
+
+  /// A pass that has lost a race is planned again. If one runs out of space all the same, a smaller one may not.
   Task<Result<CleaningOutcome>> VisitWithRetries(OpContext context, PassChoice limits, const CleaningConsent* consent) {
     for (int attempt = 0;; ++attempt) {
       PassChoice choice = limits;
       const Result<CleaningOutcome> outcome = co_await VisitOnce(context, &choice, consent);
       if (outcome.status().code() == StatusCode::kFenced) unfinished_.erase(choice.plan.log);
-      if (outcome.status().code() != StatusCode::kResourceExhausted || attempt == kMaxSmallerPasses) co_return outcome;
+      if (attempt == kMaxRepeatedPasses) co_return outcome;
+      if (outcome.status().code() == StatusCode::kUnavailable) {
+        const bool outdated = co_await IsOutdated(context, &choice.plan);
+        if (outdated) continue;
+      }
+      if (outcome.status().code() != StatusCode::kResourceExhausted) co_return outcome;
       if (choice.marked) {
         if (choice.plan.budget == 0) co_return outcome;
         limits.max_bytes = 0;
