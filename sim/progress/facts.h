@@ -41,6 +41,7 @@ struct Facts {
   std::map<std::string, Backup> backups;  ///< by pin
   std::vector<ObstacleGroup> obstacles;   ///< as doctor would read them
 
+  bool schema_missing = false;  ///< the metadata store's address leads to an empty database
   std::string locked_object;
   std::string damaged_key;
   LogId damaged_log;

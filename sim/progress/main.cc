@@ -10,12 +10,14 @@
 #include "format/log_records.h"
 #include "sim/mutants/rule.h"
 #include "sim/progress/days.h"
+#include "sim/progress/situations.h"
 
 namespace lakestream::progress {
 namespace {
 
 constexpr std::string_view kUsage = R"(usage: lakestream-progress [--log] [--sparse] COMMAND
   seeds FIRST LAST [DAYS]   every promise must be kept; 4 days, or up to 100
+  situations SEED [NAME]    the same in short, scripted situations
   sabotage [NAME]           each promise must be broken when its job is switched off
   mutants [NAME]            the same for former faults; needs the build of tools/mutants.py
 )";
@@ -113,6 +115,8 @@ int Main(std::vector<std::string_view> arguments) {
   if ((command == "sabotage" || command == "mutants") && given <= 2)
     return RunFaults(command == "mutants", arguments[1]);
   const std::int64_t first = ParseDecimal(arguments[1]).value_or(-1);
+  if (command == "situations" && given <= 3 && first >= 0)
+    return RunSituations(static_cast<std::uint64_t>(first), arguments[2]) ? 0 : 1;
   const std::int64_t last = ParseDecimal(arguments[2]).value_or(-1);
   const std::int64_t days = given == 3 ? Trial().days : ParseDecimal(arguments[3]).value_or(0);
   if (command == "seeds" && given <= 4 && first >= 0 && first <= last && days >= 4 && days <= 100)

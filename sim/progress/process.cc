@@ -66,8 +66,17 @@ class HangingFiles final : public ForwardingObjectStore {
 
 class ProcessMetadata final : public ForwardingMetadataStore {
  public:
-  ProcessMetadata(MetadataStore& inner, const Story& story) : ForwardingMetadataStore(inner), story_(story) {}
+  ProcessMetadata(MetadataStore& inner, const Story& story, const Facts& facts)
+      : ForwardingMetadataStore(inner), story_(story), facts_(facts) {}
 
+  Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
+    if (facts_.schema_missing) return Refuse<std::vector<ReadAnswer>>();
+    return inner().Read(std::move(context), std::move(requests));
+  }
+  Task<Result<ScanPage>> Scan(OpContext context, KeyRange range, std::string cursor, int limit) override {
+    if (facts_.schema_missing) return Refuse<ScanPage>();
+    return inner().Scan(std::move(context), std::move(range), std::move(cursor), limit);
+  }
   Task<Result<WriteAnswer>> Put(OpContext context, Partition partition, std::string key, Buffer value,
                                 WriteGuard guard) override {
     if (story_.sabotage == Sabotage::kReports && key.starts_with(kObstaclesKeyPrefix)) value = Buffer();
@@ -81,7 +90,13 @@ class ProcessMetadata final : public ForwardingMetadataStore {
   }
 
  private:
+  template <class T>
+  static Task<Result<T>> Refuse() {
+    co_return Fenced("the schema has been dropped");
+  }
+
   const Story& story_;
+  const Facts& facts_;
 };
 
 CompactorOptions RepackingOptions(CompactorOptions options, const Story& story) {
@@ -131,7 +146,7 @@ Process::Process(SimScheduler& sim, Stores& stores, const Story& story, Facts& f
   options.create = true;
   options.writer.staging.enabled = story.staging;
   const auto borrow = [](ObjectStore& store) { return std::make_unique<ForwardingObjectStore>(store); };
-  StoreBackends backends{std::make_unique<ProcessMetadata>(impl_->meta, story), borrow(impl_->wal),
+  StoreBackends backends{std::make_unique<ProcessMetadata>(impl_->meta, story, facts), borrow(impl_->wal),
                          borrow(impl_->files)};
   impl_->deployment = *sim.Run(OpenDeployment(impl_->runtime, std::move(options), std::move(backends)));
 }
@@ -151,6 +166,7 @@ void Process::Maintain() {
   const Story& story = impl_->story;
   Deployment& opened = deployment();
   UpkeepOptions intervals;
+  intervals.resume_after_fence = true;
   if (story.sparse && !story.disk) intervals.compact_every = 4min;
   if (story.sabotage == Sabotage::kCollection) intervals.collect_every = kSwitchedOff;
   if (story.sabotage == Sabotage::kRetention) intervals.retain_every = kSwitchedOff;
