@@ -78,6 +78,7 @@ class GracePeriod(SpaceTestCase):
     def test_a_new_folder_has_30_seconds(self):
         self.command("stream", "create", "t")
         self.assertEqual(self.grace(), {"grace_ms": 30_000})
+        self.assertRegex(self.command("grace"), "period is 30s .* unreferenced for 5s")
         self.assertNotIn("lakestream grace", self.command("doctor"))
         self.assertNotIn("lakestream grace", self.gateway().log())
 

@@ -52,7 +52,7 @@ Status BackUp(Environment& environment, const BackupOptions& options) {
     PrintNote("the configuration holds a password, so it is not in the backup");
   }
   if (!report.pin) {
-    environment.Warn("the backup's objects are not pinned, so only the grace period or a hold keeps them: " +
+    environment.Warn("the backup's objects are not pinned, so only garbage collection's wait or a hold keeps them: " +
                      std::string(report.unpinned.message()));
   }
   if (options.json) {

@@ -101,7 +101,7 @@ std::string ReportText(const CollectionReport& report, bool dry_run) {
   const CollectedRoot::Count leftovers = Sum(report, &CollectedRoot::leftovers);
   if (leftovers.objects > 0) text += "removed incomplete uploads: " + CountText(leftovers) + "\n";
   if (report.overtaken) text += "another collector finished a pass first; this one deleted nothing\n";
-  if (report.waiting_anew) text += "the results of earlier passes are lost; all grace periods start again\n";
+  if (report.waiting_anew) text += "the results of earlier passes are lost; all waits start again\n";
   if (report.next) text += "the next object can be deleted after " + TimeText(*report.next) + "\n";
   return text;
 }
@@ -271,8 +271,8 @@ int RunGc(Environment& environment, const GcCommandOptions& options) {
 void DefineGc(Command& root) {
   Command& command = root.Subcommand("gc", "Delete unreferenced objects");
   command.Details(
-      "One pass marks unreferenced objects. A later pass deletes them once the deployment's grace period has passed; see "
-      "\"lakestream grace\".");
+      "One pass marks the unreferenced objects that are older than the grace period. A later pass deletes them after a "
+      "further wait. \"lakestream grace\" prints both times.");
   command.Examples("  lakestream gc --watch\n  lakestream gc --explain wal/2026/11/30/14/0022-...\n");
   GcCommandOptions& options = command.Runs(RunGc);
   command.Flag("--dry-run", &options.dry_run, "Print what would be deleted and change nothing");

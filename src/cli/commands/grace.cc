@@ -7,6 +7,7 @@
 #include "cli/tree_text.h"
 #include "format/json.h"
 #include "log/deployment/short_grace.h"
+#include "log/gc/collector.h"
 #include "runtime/wait.h"
 
 namespace lakestream {
@@ -23,8 +24,12 @@ void PrintGrace(Environment& environment, const Deployment& deployment, const De
   const std::int64_t now_ms = ToMillis(environment.runtime().clock.Wall());
   const std::int64_t current_ms = allowed ? GraceMsAt(record, now_ms) : record.grace_ms;
   JsonValue json = JsonValue::Object();
+  const Duration period = std::chrono::milliseconds(current_ms);
+  const Duration wait = current_ms < record.grace_ms ? WaitOfShortGrace(period) : period;
   json.Add("grace_ms", JsonValue::Int(current_ms));
-  std::string text = "the grace period is " + FormatDuration(std::chrono::milliseconds(current_ms));
+  std::string text = "the grace period is " + FormatDuration(period) +
+                     " (an object is deleted once it is that old, and has then been unreferenced for " +
+                     FormatDuration(wait) + ")";
   if (allowed && record.short_grace_ms && now_ms < record.short_grace_from_ms) {
     json.Add("next_grace_ms", JsonValue::Int(*record.short_grace_ms))
         .Add("next_from_ms", JsonValue::Int(record.short_grace_from_ms));
@@ -55,8 +60,10 @@ int RunGrace(Environment& environment, const GraceOptions& options) {
 }  // namespace
 
 void DefineGrace(Command& root) {
-  Command& command = root.Subcommand("grace", "Show or change how long unreferenced objects are kept");
+  Command& command = root.Subcommand("grace", "Show or change the grace period of garbage collection");
   command.Details(
+      "An object is deleted once it is older than the period, and has then been unreferenced for another period, or "
+      "for 5 seconds if the period is a local folder's default of 30 seconds. "
       "The period can be changed with LMDB metadata and local roots. Running processes follow the change. Earlier "
       "backups rely on the original period, so a shorter one takes effect only after that has passed.");
   command.Examples("  lakestream grace\n  lakestream grace 30s\n  lakestream grace 30s --force\n");
