@@ -43,6 +43,7 @@ struct Facts {
 
   bool schema_missing = false;  ///< the metadata store's address leads to an empty database
   std::string locked_object;
+  std::string locked_file;  ///< a key of the compacted root that cannot be deleted
   std::string damaged_key;
   LogId damaged_log;
   std::int64_t wal_bytes_read = 0;  ///< by maintenance

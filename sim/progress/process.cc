@@ -44,10 +44,11 @@ class WatchedWal final : public ForwardingObjectStore {
   Facts& facts_;
 };
 
-/// An upload takes a second, so that records arrive during a sweep.
+/// An upload takes a second, so that records arrive during a sweep. Also has the locked file.
 class HangingFiles final : public ForwardingObjectStore {
  public:
-  HangingFiles(Runtime& runtime, ObjectStore& inner) : ForwardingObjectStore(inner), runtime_(runtime) {}
+  HangingFiles(Runtime& runtime, ObjectStore& inner, const Facts& facts)
+      : ForwardingObjectStore(inner), runtime_(runtime), facts_(facts) {}
 
   Task<Status> Put(OpContext context, std::string key, BufferChain bytes, PutMode mode) override {
     LS_CO_TRY(co_await inner().Put(std::move(context), key, std::move(bytes), mode));
@@ -56,12 +57,22 @@ class HangingFiles final : public ForwardingObjectStore {
     const Duration takes = hangs ? kSwitchedOff : Duration(1s);
     co_return co_await SleepFor(runtime_, OpContext(), takes);
   }
+  Task<Status> Delete(OpContext context, std::vector<std::string> keys) override {
+    if (std::erase(keys, facts_.locked_file) == 0) return inner().Delete(std::move(context), std::move(keys));
+    return DeleteAndRefuse(std::move(context), std::move(keys));
+  }
 
   bool armed = false;
   bool hangs = false;
 
  private:
+  Task<Status> DeleteAndRefuse(OpContext context, std::vector<std::string> others) {
+    LS_CO_TRY(co_await inner().Delete(std::move(context), std::move(others)));
+    co_return PermissionDenied("the file is locked").With("object", facts_.locked_file);
+  }
+
   Runtime& runtime_;
+  const Facts& facts_;
 };
 
 class ProcessMetadata final : public ForwardingMetadataStore {
@@ -134,7 +145,7 @@ struct Process::Impl {
   MemoryObjectStore wal_view{runtime, stores.wal};
   MemoryObjectStore files_view{runtime, stores.compacted};
   WatchedWal wal{wal_view, story, facts};
-  HangingFiles files{runtime, files_view};
+  HangingFiles files{runtime, files_view, facts};
   std::unique_ptr<Deployment> deployment = nullptr;
   std::unique_ptr<Maintenance> jobs = nullptr;
 };

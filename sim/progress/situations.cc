@@ -63,6 +63,27 @@ class Scene {
     return AtMost("files of 20 partitions", Files("busy"), 80);
   }
 
+  /// A file that cannot be deleted keeps no later record of its topic, and none of another.
+  Status LockedFile() {
+    Logs logs = Create("locked", 1, {{"retention.ms", "20000"}});
+    LS_TRY(Append(logs, 100));
+    LS_TRY(RepackNow("locked"));
+    LS_ASSIGN(const ListPage page, sim_.Run(stores_.compacted.List(OpContext(), "default/", "", 10)));
+    for (const ObjectInfo& object : page.objects) {
+      if (object.key.ends_with(".parquet")) facts_.locked_file = object.key;
+    }
+    logs.push_back(Create("other", 1, {{"retention.ms", "20000"}}).front());
+    for (int i = 0; i < 20; ++i) LS_TRY(Append(logs, 1000));
+    gateway_.Maintain();
+    LS_TRY(sim_.RunFor(6min));
+    LS_TRY(AtMost("WAL bytes, with the last records", WalBytes(), 3000));
+    LS_TRY(ExpectReport("collection failed", facts_.locked_file));
+    const std::string file = std::exchange(facts_.locked_file, "");
+    LS_TRY(sim_.RunFor(5min));
+    if (sim_.Run(stores_.compacted.Head(OpContext(), file)).ok()) return Unavailable("the unlocked file is kept");
+    return ExpectNoReport();
+  }
+
   Status EmptyDatabase() {
     LS_TRY(FenceBeforeExpiry());
     facts_.schema_missing = false;
@@ -252,9 +273,13 @@ struct Situation {
 };
 
 constexpr Situation kSituations[] = {
-    {"purged_neighbor", &Scene::PurgedNeighbor, false}, {"moving_end", &Scene::MovingEnd, true},
-    {"empty_database", &Scene::EmptyDatabase, true},    {"restored_database", &Scene::RestoredDatabase, true},
-    {"stalled_writer", &Scene::StalledWriter, true},    {"unwritten_table", &Scene::UnwrittenTable, true},
+    {"purged_neighbor", &Scene::PurgedNeighbor, false},
+    {"moving_end", &Scene::MovingEnd, true},
+    {"locked_file", &Scene::LockedFile, false},
+    {"empty_database", &Scene::EmptyDatabase, true},
+    {"restored_database", &Scene::RestoredDatabase, true},
+    {"stalled_writer", &Scene::StalledWriter, true},
+    {"unwritten_table", &Scene::UnwrittenTable, true},
     {"released_hold", &Scene::ReleasedHold, true},
 };
 
