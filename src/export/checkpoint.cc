@@ -221,6 +221,7 @@ std::string EncodeExportCheckpoint(const ExportCheckpoint& checkpoint) {
     json.Add("upsert_complete_ms", JsonValue::Int(checkpoint.upsert->complete_ms));
     AddStrings("key_schemas", checkpoint.upsert->key_schemas, json);
     AddStrings("key_forms", checkpoint.upsert->key_forms, json);
+    AddStrings("key_shapes", checkpoint.upsert->key_shapes, json);
     if (checkpoint.upsert->moved_keys) json.Add("moved_keys", JsonValue::Bool(true));
     if (checkpoint.upsert->loading) json.Add("loading", JsonValue::Bool(true));
     JsonValue offsets = JsonValue::Array();
@@ -259,6 +260,7 @@ Result<ExportCheckpoint> DecodeExportCheckpoint(std::string_view text, std::stri
     checkpoint.upsert = UpsertState{{}, *complete_ms};
     LS_TRY(TakeStrings(fields, "key_schemas", checkpoint.upsert->key_schemas));
     LS_TRY(TakeStrings(fields, "key_forms", checkpoint.upsert->key_forms));
+    LS_TRY(TakeStrings(fields, "key_shapes", checkpoint.upsert->key_shapes));
     LS_ASSIGN(checkpoint.upsert->moved_keys, fields.TakeOptionalBool("moved_keys", false));
     LS_ASSIGN(checkpoint.upsert->loading, fields.TakeOptionalBool("loading", false));
     LS_ASSIGN(const std::vector<JsonValue> offsets, fields.TakeArray("recheck_from"));

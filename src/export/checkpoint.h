@@ -34,6 +34,8 @@ struct UpsertState {
   std::int64_t complete_ms = 0;
   /// As KeyFindings::forms. Empty before the first key, and after a commit of release 0.3.0.
   std::vector<std::string> key_forms = {};
+  /// As KeyFindings::shapes. Empty before the first key, and after a commit of release 0.4.0.
+  std::vector<std::string> key_shapes = {};
   bool moved_keys = false;  ///< A key may have a row in several partitions, which no longer stops the table.
   bool loading = false;     ///< The table has never caught up with its topic.
   /// If not empty, the first load has committed tombstones before it had read all partitions. Those from these offsets

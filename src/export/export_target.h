@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "export/checkpoint.h"
 #include "export/table/stored_rows.h"
@@ -26,8 +27,9 @@ struct ExportState {
 struct KeyFindings {
   static constexpr std::size_t kMaxForms = 32;
 
-  bool moved = false;           ///< A key is in several partitions.
-  std::set<std::string> forms;  ///< A hash of each schema that is embedded in a key, and "plain" for other keys.
+  bool moved = false;               ///< A key is in several partitions.
+  std::set<std::string> forms;      ///< A hash of each schema that is embedded in a key, and "plain" for other keys.
+  std::vector<std::string> shapes;  ///< For the format debezium: those of decode/key_shapes.h.
 };
 
 /// `earlier` is what the table had without its checkpoint saying so, and `added` is what a batch brings.

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "codec/base64.h"
+#include "export/decode/key_shapes.h"
 #include "model/cleaning.h"
 
 namespace lakestream {
@@ -13,12 +14,16 @@ namespace {
 constexpr std::string_view kRemedyForGaps = "create it again";
 // A new table of the same topic would meet the same keys.
 constexpr std::string_view kRemedyForKeys = "write the current rows to a new topic";
+constexpr std::string_view kRemedyForSource =
+    "take a snapshot into a new topic by giving Debezium another topic.prefix";
 
 }  // namespace
 
 Status RepeatedKeysWarning(const ExportCheckpoint& checkpoint) {
   const std::optional<UpsertState>& state = checkpoint.upsert;
-  if (!state || (!state->moved_keys && state->key_forms.size() < 2 && state->key_schemas.size() < 2)) return OkStatus();
+  if (!state) return OkStatus();
+  const std::size_t forms = std::max({state->key_forms.size(), state->key_shapes.size(), state->key_schemas.size()});
+  if (!state->moved_keys && forms < 2) return OkStatus();
   return PreconditionFailed(std::string("the upsert table may have several rows for a key, one for each ") +
                             (state->moved_keys ? "partition" : "schema of the key"));
 }
@@ -65,6 +70,11 @@ Status UpsertGuard::CheckKeys(const KeyFindings& earlier, const KeyFindings& add
     if (!known.empty()) LS_TRY(Stop("keys have another embedded schema, which changes their bytes", kRemedyForKeys));
     known.push_back(form);
   }
+  if (state.key_shapes.empty()) state.key_shapes = earlier.shapes;
+  for (const std::string& shape : added.shapes) {
+    if (!AddKeyShape(shape, state.key_shapes) || state.key_shapes.size() == 1) continue;
+    LS_TRY(Stop("keys have other columns or types, which changes their bytes", kRemedyForSource));
+  }
   return OkStatus();
 }
 
@@ -79,7 +89,7 @@ Status UpsertGuard::CheckBlock(const BlockReader::Block& block, std::int64_t now
   if (block.overtaken > 0 && MayMissTombstones(checkpoint, now_ms)) {
     LS_TRY(Stop("compaction by key may have removed tombstones before it had read them", kRemedyForGaps));
   }
-  if (block.rows.truncates) LS_TRY(Stop("the source table was truncated", "take a snapshot into a new topic"));
+  if (block.rows.truncates) LS_TRY(Stop("the source table was truncated", kRemedyForSource));
   if (!block.rows.unapplied.empty()) {
     LS_TRY(
         Stop("an update or a delete has no key", "give the source a primary key and take a snapshot into a new topic"));

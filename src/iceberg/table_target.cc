@@ -40,7 +40,7 @@ class TableBatch final : public ExportBatch {
  public:
   TableBatch(Table& table, const TableTargetOptions& options, const ExportState& state, ExportCheckpoint start)
       : table_(table), options_(options), expected_(EncodeIfPresent(state)), start_(std::move(start)) {
-    if (start_.upsert) upserts_.emplace(table.runtime().random);
+    if (start_.upsert) upserts_.emplace(table.runtime().random, start_.schema.format);
   }
 
   Status Append(RowBlock block) override {
@@ -109,7 +109,9 @@ class TableBatch final : public ExportBatch {
   /// Returns what the checkpoint does not say about the table's earlier keys.
   Result<KeyFindings> ScanKeys() {
     LS_TRY(upserts_->FindReplacedRows(table_, written_));
-    if (!start_.upsert->key_forms.empty() || upserts_->findings().forms.empty()) return KeyFindings();
+    const bool lacks_forms = start_.upsert->key_forms.empty() && !upserts_->findings().forms.empty();
+    const bool lacks_shapes = start_.upsert->key_shapes.empty() && !upserts_->findings().shapes.empty();
+    if (!lacks_forms && !lacks_shapes) return KeyFindings();
     return SurveyKeys(table_);
   }
 

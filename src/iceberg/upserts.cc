@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "export/decode/key_shapes.h"
 #include "iceberg/delete_files.h"
 #include "runtime/wait.h"
 
@@ -24,16 +25,18 @@ Hash128 HashOfIdentity(Hash128 secret, const RowKey& row) {
   return SipHash128(secret, *row.key);
 }
 
-/// Fills KeyFindings::forms. Kafka Connect's JSON converter by default writes a key's schema before its payload, and
-/// Apicurio's writes its ID there.
+/// Fills the forms and shapes of KeyFindings. Kafka Connect's JSON converter by default writes a key's schema before
+/// its payload, and Apicurio's writes its ID there.
 class KeyForms {
  public:
-  explicit KeyForms(KeyFindings& findings) : forms_(findings.forms) {}
+  KeyForms(KeyFindings& findings, ValueFormat format)
+      : forms_(findings.forms), shapes_(format == ValueFormat::kDebezium ? &findings.shapes : nullptr) {}
 
   void Add(std::string_view key) {
     const bool wrapped = key.starts_with(R"({"schema":{)") || key.starts_with(R"({"schemaId":)");
     const std::size_t end = wrapped ? key.find(R"("payload":)") : std::string_view::npos;
     const std::string_view schema = key.substr(0, end == std::string_view::npos ? 0 : end);
+    if (shapes_ != nullptr && schema.empty()) AddKeyShape(ShapeOfKey(key), *shapes_);
     if (last_ == schema || forms_.size() >= KeyFindings::kMaxForms) return;
     last_ = schema;
     forms_.insert(schema.empty() ? "plain" : fmt::format("{:016x}", SipHash128(Hash128(), schema)[0]));
@@ -41,6 +44,7 @@ class KeyForms {
 
  private:
   std::set<std::string>& forms_;
+  std::vector<std::string>* const shapes_;  // null where producers choose their keys freely
   std::optional<std::string> last_;
 };
 
@@ -118,7 +122,7 @@ class KeyScan {
 Result<RowBlock> UpsertBatch::Add(const RowBlock& block) {
   LS_ASSIGN(const std::vector<RowKey> rows, ReadRowKeys(block));
   std::vector<const std::int64_t*> last(rows.size());
-  KeyForms forms(findings_);
+  KeyForms forms(findings_, format_);
   for (std::size_t i = 0; i < rows.size(); ++i) {
     const auto& [partition, offset, key] = rows[i];
     if (!key) continue;
@@ -188,7 +192,7 @@ Result<KeyFindings> SurveyKeys(const Table& table) {
   const std::uint64_t parts = scan.CountParts();
   const Hash128 secret = {table.runtime().random.Next(), table.runtime().random.Next()};
   KeyFindings findings;
-  KeyForms forms(findings);
+  KeyForms forms(findings, table.checkpoint().schema.format);
   std::vector<Hash128> hashes;
   LS_TRY(scan.ForEachLiveKey([&](const RowKey& row) {
     forms.Add(*row.key);

@@ -19,7 +19,7 @@ namespace lakestream::iceberg {
 /// The keys of one commit. Not thread-safe.
 class UpsertBatch {
  public:
-  explicit UpsertBatch(Random& random) : secret_{random.Next(), random.Next()} {}
+  UpsertBatch(Random& random, ValueFormat format) : secret_{random.Next(), random.Next()}, format_(format) {}
 
   /// Returns the block without tombstones and unapplied events, and without rows that a later one of it replaces.
   Result<RowBlock> Add(const RowBlock& block);
@@ -47,6 +47,7 @@ class UpsertBatch {
   bool Replaces(const Hash128& hash, const RowKey& row);
 
   const Hash128 secret_;
+  const ValueFormat format_;
   std::unordered_map<Hash128, LastRecord, FirstWord> last_records_;  // in the first partition that had the key
   std::map<std::pair<Hash128, int>, std::int64_t> moved_offsets_;    // the last in each other partition
   KeyFindings findings_;
