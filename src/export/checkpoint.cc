@@ -42,7 +42,9 @@ void AddTableDetails(const TableColumn& column, JsonValue& json) {
   if (column.is_map) json.Add("map", JsonValue::Bool(true));
   if (column.is_union) json.Add("union", JsonValue::Bool(true));
   AddStrings("records", column.records, json);
-  if (column.settled) json.Add("settled", JsonValue::Bool(true));
+  // Earlier releases would make a decimal with a reduced scale text, unless it is settled.
+  if (column.settled || column.scale_reduced) json.Add("settled", JsonValue::Bool(true));
+  if (!column.settled && column.scale_reduced) json.Add("scale_reduced", JsonValue::Bool(true));
   if (column.placeholder) json.Add("placeholder", JsonValue::Bool(true));
   if (column.fits && (column.type != ColumnType::kString || column.placeholder)) {
     json.Add("fits", JsonValue::Int(*column.fits));
@@ -70,6 +72,8 @@ Status TakeTableDetails(JsonFields& fields, TableColumn& column) {
   LS_TRY(TakeStrings(fields, "records", column.records));
   if (column.is_union && column.type != ColumnType::kStruct) return fields.Fail("a union is not a struct", "union");
   LS_ASSIGN(column.settled, fields.TakeOptionalBool("settled", false));
+  LS_ASSIGN(column.scale_reduced, fields.TakeOptionalBool("scale_reduced", false));
+  if (column.scale_reduced) column.settled = false;
   LS_ASSIGN(column.placeholder, fields.TakeOptionalBool("placeholder", false));
   LS_ASSIGN(column.fits, fields.TakeOptionalInt("fits", 0, INT64_MAX / 2));
   LS_ASSIGN(const std::optional<std::int64_t> misfits, fields.TakeOptionalInt("misfits", 0, INT64_MAX / 2));

@@ -74,11 +74,22 @@ void SetColumnType(TableColumn& column, const TableColumn& like) {
   column.is_union = like.is_union;
   column.records = like.records;
   column.placeholder = like.placeholder;
+  column.scale_reduced = like.scale_reduced;
 }
 
 TableColumn WideDecimalColumn() {
   constexpr int kScale = 18;
   return TableColumn{"", "", ColumnType::kDecimal, {}, kMaxDecimalDigits, kScale};
+}
+
+TableColumn DecimalColumnFor(int precision, int scale) {
+  const int fraction = std::max(scale, 0);
+  const int digits = std::max(precision - scale, 0) + fraction;
+  TableColumn column = WideDecimalColumn();
+  column.precision = std::clamp(digits, 1, kMaxDecimalDigits);
+  column.scale_reduced = digits > kMaxDecimalDigits && fraction > column.scale;
+  if (!column.scale_reduced) column.scale = fraction;
+  return column;
 }
 
 bool HasTypedColumn(const std::vector<TableColumn>& columns) {

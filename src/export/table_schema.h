@@ -82,7 +82,8 @@ struct TableColumn {
   bool is_map = false;       ///< Of a list, whose element is a struct of a key and a value.
   bool is_union = false;     ///< Of a struct, of whose fields at most one has a value.
   bool settled = false;      ///< The type cannot be widened.
-  bool placeholder = false;  ///< JSON text of a field whose values have all been empty, so that it has no type yet.
+  bool placeholder = false;  ///< Text for a field whose values have all been null or empty, so that it has no type yet.
+  bool scale_reduced = false;  ///< Of a decimal: its source has a larger scale, which would leave too few digits.
   /// The field's latest name in a registry's schemas, if that is not `field`.
   std::string label = {};
   std::vector<std::string> aliases = {};  ///< Its other names there.
@@ -121,6 +122,8 @@ inline constexpr std::int64_t kManyMisfits = 100;
 void SetColumnType(TableColumn& column, const TableColumn& like);
 /// The type for numbers that neither int64 nor double holds. It has room for every 64-bit integer.
 TableColumn WideDecimalColumn();
+/// The type for a source's decimal. Beyond 38 digits, it keeps at least as many before the point as the type above.
+TableColumn DecimalColumnFor(int precision, int scale);
 
 /// The type as --type spells it, such as decimal(12,2).
 std::string DescribeType(const TableColumn& column);

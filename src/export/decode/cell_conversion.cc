@@ -192,4 +192,30 @@ bool AppendCell(const Cell& cell, ColumnValues& values) {
   return false;
 }
 
+bool AppendDecimalText(std::string_view text, ColumnValues& values) {
+  if (values.column->type == ColumnType::kDecimal) return values.AppendScalar(text, {'.', true}) == Fit::kExact;
+  NumberText number;
+  if (!ParseNumberText(text, '.', &number) || std::abs(number.exponent) > schema::kMaxWideDecimalDigits) return false;
+  // Spelled as CellText does, so that a column of text has one form of each value.
+  const std::string zeros(static_cast<std::size_t>(std::abs(number.exponent)) + 1, '0');
+  std::string plain = std::string(zeros).append(number.whole).append(number.fraction).append(zeros);
+  plain.insert(static_cast<std::size_t>(std::ssize(zeros) + std::ssize(number.whole) + number.exponent), 1, '.');
+  plain.erase(0, std::min(plain.find_first_not_of('0'), plain.find('.') - 1));
+  plain.resize(plain.find_last_not_of('0') + 1);
+  if (plain.back() == '.') plain.pop_back();
+  if (number.sign == '-') plain.insert(0, 1, '-');
+  return AppendCell({.type = ColumnType::kString, .bytes = plain}, values);
+}
+
+bool AppendDecimalBytes(std::string_view unscaled, std::int64_t scale, ColumnValues& values) {
+  if (unscaled.empty() || scale < -schema::kMaxWideDecimalDigits || scale > schema::kMaxWideDecimalDigits) return false;
+  const std::optional<Int128> narrow = schema::ReadUnscaled(unscaled);
+  if (narrow && scale >= 0) return AppendCell({ColumnType::kDecimal, *narrow, static_cast<int>(scale)}, values);
+  std::string text;
+  schema::JsonWriter writer;
+  writer.Reset(&text);
+  writer.WideDecimal(schema::Type(), unscaled);
+  return writer.problem().empty() && AppendDecimalText(text.append("e").append(std::to_string(-scale)), values);
+}
+
 }  // namespace lakestream

@@ -39,5 +39,9 @@ std::size_t FindBranchFor(ColumnType type, const TableColumn& column);
 /// years 1 to 9999. A string column takes every scalar as text, and a list as its only element. A struct takes it in
 /// its branch, or takes the text {}.
 bool AppendCell(const Cell& cell, ColumnValues& values);
+/// The same for a decimal of up to 1,000 digits, which is written as a number of JSON.
+bool AppendDecimalText(std::string_view text, ColumnValues& values);
+/// The same for the big-endian two's complement of its digits. The scale may be negative.
+bool AppendDecimalBytes(std::string_view unscaled, std::int64_t scale, ColumnValues& values);
 
 }  // namespace lakestream

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cstdlib>
 #include <optional>
 #include <utility>
 
@@ -198,12 +197,8 @@ void ColumnWriter::AppendBytes(std::string_view bytes) {
 }
 
 void ColumnWriter::FinishDecimal() {
-  DecimalParts parts = *std::exchange(decimal_, std::nullopt);
-  if (!parts.unscaled || std::abs(parts.scale) > schema::kMaxWideDecimalDigits) return Misfit();
-  for (; parts.scale < 0; ++parts.scale) {
-    if (__builtin_mul_overflow(*parts.unscaled, 10, &*parts.unscaled)) return Misfit();
-  }
-  Convert({ColumnType::kDecimal, *parts.unscaled, static_cast<int>(parts.scale)});
+  const DecimalParts parts = *std::exchange(decimal_, std::nullopt);
+  if (!AppendDecimalBytes(parts.unscaled, parts.scale, *current_->values)) Misfit();
 }
 
 // Parquet cannot store a null key, and engines fail on a repeated one.
@@ -258,9 +253,12 @@ void ColumnWriter::Decimal(const schema::Type& type, __int128 value) {
 
 void ColumnWriter::WideDecimal(const schema::Type& type, std::string_view bytes) {
   if (!StartValue()) return json_.WideDecimal(type, bytes);
-  if (current_->values != nullptr && current_->values->column->type == ColumnType::kBinary) return Binary(bytes);
+  ColumnValues* const values = Target();
+  if (values == nullptr) return;
+  if (values->column->type == ColumnType::kBinary) return Binary(bytes);
   const std::optional<__int128> value = schema::ReadUnscaled(bytes);
-  return value ? Decimal(type, *value) : Misfit();
+  if (value && type.scale == values->column->scale) return Decimal(type, *value);
+  if (!AppendDecimalBytes(bytes, type.scale, *values)) Misfit();
 }
 
 void ColumnWriter::Time(const schema::Type& type, std::int64_t seconds, std::int64_t nanos) {
@@ -280,7 +278,7 @@ void ColumnWriter::Text(std::string_view text) {
 void ColumnWriter::Binary(std::string_view bytes) {
   if (!StartValue()) return json_.Binary(bytes);
   if (decimal_) {
-    decimal_->unscaled = schema::ReadUnscaled(bytes);
+    decimal_->unscaled = bytes;
     return;
   }
   Charge(static_cast<std::int64_t>(bytes.size() / kBytesPerCell));

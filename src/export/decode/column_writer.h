@@ -60,7 +60,7 @@ class ColumnWriter final : public schema::ValueVisitor {
     const schema::Type* type = nullptr;
     bool at_scale = false;
     std::int64_t scale = 0;
-    std::optional<Int128> unscaled = {};
+    std::string unscaled = {};
   };
 
   void Bind(const schema::Type& type, ColumnValues& values, Slot& slot);

@@ -9,6 +9,7 @@
 
 #include "export/decode/schema_columns.h"
 #include "schema/avro_schema.h"
+#include "schema/value_visitor.h"
 
 namespace lakestream {
 namespace {
@@ -28,7 +29,7 @@ TableColumn ConnectDecimal(int precision, int scale) {
 }
 
 TableColumn ConnectDecimal(schema::DecimalDigits digits) {
-  return ConnectDecimal(digits.precision > 0 ? digits.precision : kMaxDecimalDigits, digits.scale);
+  return ConnectDecimal(digits.precision > 0 ? digits.precision : schema::kMaxWideDecimalDigits, digits.scale);
 }
 
 /// Without its children.
@@ -184,11 +185,7 @@ TableColumn DescribeUntypedRow(const JsonValue& row) {
 TableColumn ColumnForConnectType(TableColumn type) {
   type.name = type.field;
   type.epoch_unit = EpochUnit::kNone;
-  if (type.type == ColumnType::kDecimal) {
-    const int whole = std::max(type.precision - type.scale, 0);
-    type.scale = std::clamp(type.scale, 0, kMaxDecimalDigits);
-    type.precision = std::clamp(whole + type.scale, 1, kMaxDecimalDigits);
-  }
+  if (type.type == ColumnType::kDecimal) SetColumnType(type, DecimalColumnFor(type.precision, type.scale));
   for (TableColumn& child : type.children) child = ColumnForConnectType(std::move(child));
   return type;
 }

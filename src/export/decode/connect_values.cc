@@ -12,7 +12,6 @@
 #include "export/decode/cell_conversion.h"
 #include "export/decode/connect_schema.h"
 #include "export/decode/time_text.h"
-#include "schema/value_visitor.h"
 
 namespace lakestream {
 namespace {
@@ -39,12 +38,7 @@ bool AppendConnectText(std::string_view text, ColumnValues& values) {
 
 bool AppendConnectDecimal(const JsonValue& unscaled, std::int64_t scale, ColumnValues& values) {
   const Result<std::string> bytes = Base64Decode(unscaled.text);
-  std::optional<Int128> number = bytes.ok() ? schema::ReadUnscaled(*bytes) : std::nullopt;
-  if (!number || scale < -kMaxDecimalDigits || scale > schema::kMaxWideDecimalDigits) return false;
-  for (; scale < 0; ++scale) {
-    if (__builtin_mul_overflow(*number, 10, &*number)) return false;
-  }
-  return AppendCell({ColumnType::kDecimal, *number, static_cast<int>(scale)}, values);
+  return bytes.ok() && AppendDecimalBytes(*bytes, scale, values);
 }
 
 template <class Real>
@@ -121,7 +115,7 @@ bool AppendConnectScalar(const JsonValue& value, const TableColumn& type, bool f
       return from_schema ? AppendConnectReal<double>(type.type, text(), values) : AppendConnectText(text(), values);
     case ColumnType::kDecimal:
       if (quoted) return AppendConnectDecimal(value, type.scale, values);
-      if (value.kind != JsonKind::kObject) return AppendConnectText(text(), values);
+      if (value.kind != JsonKind::kObject) return AppendDecimalText(text(), values);
       return AppendConnectDecimal(MemberOrNull(value, "value"), MemberOrNull(value, "scale").integer, values);
     case ColumnType::kBinary: {
       const Result<std::string> bytes = Base64Decode(value.text);

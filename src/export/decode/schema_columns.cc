@@ -110,9 +110,8 @@ class ColumnDesigner {
     if (column.type == ColumnType::kDecimal && type.kind == Kind::kRecord) {
       SetColumnType(column, WideDecimalColumn());
     } else if (column.type == ColumnType::kDecimal) {
-      column.precision =
-          type.logical == Logical::kDecimal ? std::min(type.precision, schema::kMaxDecimalDigits) : kUint64Digits;
-      column.scale = type.scale;
+      SetColumnType(column,
+                    DecimalColumnFor(type.logical == Logical::kDecimal ? type.precision : kUint64Digits, type.scale));
     }
     if (column.type != ColumnType::kStruct && column.type != ColumnType::kList) return column;
     if (std::ssize(path_) >= kMaxNestingDepth || std::ranges::find(path_, &type) != path_.end()) {
@@ -149,10 +148,16 @@ TableColumn JoinScalars(const TableColumn& a, const TableColumn& b) {
   if (both_among({kInt64, kFloat, kDouble})) joined.type = kDouble;
   if (both_among({kDate, kTimestamp})) joined.type = kTimestamp;
   if (!both_among({kInt64, kDecimal})) return joined;
+  const bool reduced = a.scale_reduced || b.scale_reduced;
+  // Earlier releases gave the same source its whole scale, and such a column keeps its type.
+  if (reduced && a.precision == b.precision && std::min(a.scale, b.scale) == WideDecimalColumn().scale) return a;
   const auto whole = [](const TableColumn& c) { return c.type == kInt64 ? kInt64Digits : c.precision - c.scale; };
   const int scale = std::max(a.scale, b.scale);
   const int precision = std::max(whole(a), whole(b)) + scale;
-  return precision > kMaxDecimalDigits ? joined : TableColumn{"", "", kDecimal, {}, precision, scale};
+  if (precision > kMaxDecimalDigits) return joined;
+  joined = DecimalColumnFor(precision, scale);
+  joined.scale_reduced = reduced;
+  return joined;
 }
 
 class ColumnMerger {
@@ -306,6 +311,7 @@ int RateColumn(const Type& nullable, const TableColumn& column, const TableSchem
   if (IsNested(wanted) && wanted != column.type) return column.type == ColumnType::kString ? 1 : 0;
   if (wanted != ColumnType::kList) {
     if (wanted == column.type && column.scale == type.scale) return 2;
+    if (wanted == column.type && column.scale == DecimalColumnFor(type.precision, type.scale).scale) return 1;
     return table.evolves && !IsNested(column.type) ? 1 : 0;
   }
   if (!column.is_map) {
