@@ -171,6 +171,7 @@ bool AppendCell(const Cell& cell, ColumnValues& values) {
     values.FinishCell();
     return true;
   }
+  if (cell.type == kBoolean && TakesBooleanAsNumber(type)) return AppendCell({kInt64, cell.number}, values);
   if (type == kUuid && cell.type == kUuid) {
     std::array<std::int64_t, 2> halves{};
     std::memcpy(halves.data(), cell.bytes.data(), sizeof(halves));

@@ -24,6 +24,11 @@ struct Cell {
 /// Whether a column of integers, dates or times holds this Cell::number.
 bool IsInRange(ColumnType type, Int128 number);
 
+/// Whether AppendCell stores true as 1 and false as 0 in such a column.
+inline bool TakesBooleanAsNumber(ColumnType type) {
+  return type == ColumnType::kInt64 || type == ColumnType::kDouble || type == ColumnType::kDecimal;
+}
+
 /// The value as text that does not depend on which type held it. Times are in ISO 8601.
 std::string CellText(const Cell& cell);
 

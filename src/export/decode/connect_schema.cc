@@ -144,6 +144,7 @@ class ConnectTypeReader {
     // A repeated type also repeats its names.
     for (const std::string& name : names) types_ += static_cast<std::int64_t>(name.size() / sizeof(TableColumn));
     if (IsNested(type.type) && type.children.empty()) type.type = ColumnType::kString;
+    type.placeholder = type.type == ColumnType::kString;
     return type;
   }
 

@@ -7,6 +7,9 @@
 // The types of Kafka Connect and Debezium, whichever converter has written their schema. Each is described as the
 // column that would hold its values. Its `epoch_unit` and `scale` are those of the values, so a scale can be negative.
 // Maps, unions and whatever is nested too deeply are JSON text.
+//
+// Debezium's transform for MongoDB describes a null, and the elements of an empty array, as text. So text in a schema
+// is a `placeholder` until a value confirms it (ConfirmTextTypes).
 
 namespace lakestream {
 

@@ -202,6 +202,21 @@ struct ConnectRowWriter {
 
 }  // namespace
 
+bool ConfirmTextTypes(const JsonValue& value, TableColumn& type) {
+  if (value.kind == JsonKind::kNull || (value.kind == JsonKind::kObject && value.members.empty())) return false;
+  bool confirmed = std::exchange(type.placeholder, false);
+  std::size_t next = 0;
+  for (TableColumn& part : type.children) {
+    if (!part.placeholder && part.children.empty()) continue;
+    if (type.type == ColumnType::kList) {
+      for (const JsonValue& item : value.items) confirmed |= ConfirmTextTypes(item, part);
+    } else if (const JsonMember* const member = FindFromHint(value.members, next, part.field, &JsonMember::name)) {
+      confirmed |= ConfirmTextTypes(member->value, part);
+    }
+  }
+  return confirmed;
+}
+
 std::string_view WithoutUtcMark(std::string_view text, const TableColumn& column) {
   const ColumnType type = column.type;
   const bool local = type == ColumnType::kDate || type == ColumnType::kTime || type == ColumnType::kTimestamp;

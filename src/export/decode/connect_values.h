@@ -14,6 +14,9 @@ namespace lakestream {
 std::string AppendConnectRow(const JsonValue& row, const TableColumn& type, bool from_schema,
                              std::vector<ColumnValues>& columns);
 
+/// Clears `placeholder` in each part of `type` for which `value` has content. Returns whether there was such a part.
+bool ConfirmTextTypes(const JsonValue& value, TableColumn& type);
+
 /// Removes the Z that time.precision.mode=isostring adds even to a date, if `column` has times without a time zone.
 std::string_view WithoutUtcMark(std::string_view text, const TableColumn& column);
 

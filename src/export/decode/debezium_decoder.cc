@@ -60,7 +60,7 @@ void UnwrapScalars(const schema::Type& type, JsonValue& value) {
 }
 
 std::string FieldSignature(const TableColumn& type) {
-  std::string text = type.field + '\0' + DescribeType(type);
+  std::string text = type.field + '\0' + (type.placeholder ? "" : DescribeType(type));
   for (const TableColumn& child : type.children) text.append("<").append(FieldSignature(child)).append(">");
   return text;
 }
@@ -177,7 +177,8 @@ void ChangeEventReader::DescribeRow(bool envelope) {
 }
 
 std::vector<TableColumn> ChangeEventReader::TakeNewColumns() {
-  if (std::exchange(columns_taken_, true)) return {};
+  const bool confirmed = ConfirmTextTypes(row_, row_type_);
+  if (std::exchange(columns_taken_, true) && !confirmed) return {};
   if (taken_.size() > 4 * kMaxTableColumns) taken_.clear();
   const std::size_t known = taken_.size();
   for (const TableColumn& field : row_type_.children) taken_.insert(FieldSignature(field));

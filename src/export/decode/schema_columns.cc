@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "export/decode/cell_conversion.h"
 #include "export/decode/column_shapes.h"
 #include "export/decode/debezium_decoder.h"
 #include "export/decode/field_identity.h"
@@ -160,12 +161,19 @@ TableColumn JoinScalars(const TableColumn& a, const TableColumn& b) {
   return joined;
 }
 
+/// Debezium sends MySQL's BOOLEAN now as a boolean and now as an integer, which need not be 0 or 1.
+TableColumn JoinEventScalars(const TableColumn& a, const TableColumn& b) {
+  if (a.type == ColumnType::kBoolean && TakesBooleanAsNumber(b.type)) return b;
+  return b.type == ColumnType::kBoolean && TakesBooleanAsNumber(a.type) ? a : JoinScalars(a, b);
+}
+
 class ColumnMerger {
  public:
   /// Unless the wanted columns are `distinct` fields, each is merged on its own.
   ColumnMerger(const TableSchema& table, std::int32_t schema_id, bool distinct = true)
       : evolves_(table.evolves),
         native_(table.evolves && table.native_types),
+        events_(table.format == ValueFormat::kDebezium),
         distinct_(distinct),
         schema_id_(schema_id),
         room_(kMaxTableColumns - std::min(CountLeafColumns(table.columns), kMaxTableColumns)) {}
@@ -181,6 +189,7 @@ class ColumnMerger {
     for (TableColumn& column : wanted) {
       auto found = FindColumn(column, columns);
       const auto same = std::ranges::find(columns, column.field, &TableColumn::field);
+      if (events_ && column.placeholder && same != columns.end()) continue;
       const bool wraps = native_ && same != columns.end() && IsNested(same->type);
       if (found == columns.end() && !wraps && CountLeafColumns(column.children) > room_) {
         SetColumnType(column, TextColumnFor(""));
@@ -264,8 +273,9 @@ class ColumnMerger {
     }
     if (column.type == ColumnType::kStruct) LearnShape(wanted, column);
     if (IsNested(column.type)) return Merge(std::move(wanted.children), false, column.children);
-    const TableColumn joined = JoinScalars(column, wanted);
-    const bool same_type = joined.type == column.type && joined.scale == column.scale;
+    const bool first_type = events_ && column.placeholder;
+    const TableColumn joined = first_type ? wanted : (events_ ? JoinEventScalars : JoinScalars)(column, wanted);
+    const bool same_type = !first_type && joined.type == column.type && joined.scale == column.scale;
     if (column.declared || (same_type ? joined.precision == column.precision : column.settled)) return;
     SetColumnType(column, joined);
     changed_ = true;
@@ -273,6 +283,7 @@ class ColumnMerger {
 
   const bool evolves_;
   const bool native_;
+  const bool events_;
   const bool distinct_;
   const std::int32_t schema_id_;
   std::size_t room_;

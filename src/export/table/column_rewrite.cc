@@ -46,6 +46,9 @@ bool ConvertField(const TableField& ids, const TableColumn& column, ValueFormat 
     }
     std::optional<Cell> cell = CellAt(*array, row);
     if (cell && format == ValueFormat::kDebezium) cell->bytes = WithoutUtcMark(cell->bytes, column);
+    // JSON's decoder would refuse the same value in a new row.
+    const bool json_boolean = cell && format == ValueFormat::kJson && cell->type == ColumnType::kBoolean;
+    if (json_boolean && TakesBooleanAsNumber(column.type)) return false;
     if (cell && format == ValueFormat::kJson && !HoldsBytes(column.type) && IsEmptyJson(cell->bytes)) {
       AppendEmptyJson(cell->bytes, values);
     } else if (!cell || !AppendCell(*cell, values)) {
