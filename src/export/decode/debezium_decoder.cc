@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "export/decode/connect_schema.h"
 #include "export/decode/connect_values.h"
+#include "export/decode/event_wrapping.h"
 #include "schema/store/writer_schemas.h"
 
 namespace lakestream {
@@ -19,13 +20,6 @@ constexpr std::string_view kSourceTimeField = "__source_time";
 Result<JsonValue> ParseEventJson(std::string_view text) {
   std::size_t values_left = std::size_t{1} << 19;
   return schema::ParseBoundedJson(text, "value", &values_left);
-}
-
-/// A flattened row can have columns with these names, but its `source` is then no such object.
-bool IsChangeEnvelope(const JsonValue& event) {
-  const JsonValue& source = MemberOrNull(event, "source");
-  return source.kind == JsonValue::Kind::kObject && MemberOrNull(event, "op").kind == JsonValue::Kind::kString &&
-         (source.Find("connector") != nullptr || event.Find("before") != nullptr || event.Find("after") != nullptr);
 }
 
 JsonValue ExtractMember(JsonValue& object, std::string_view name) {
@@ -92,7 +86,15 @@ Status ChangeEventReader::Read(std::string_view value, const schema::WriterSchem
   change_ = RowChange::kInsert;
   const bool framed = writers != nullptr && !schema::FramePrefixOf(value).empty();
   LS_ASSIGN(JsonValue event, framed ? ReadRegistered(value, *writers) : ReadJson(value));
-  const bool envelope = IsChangeEnvelope(event);
+  const auto is_row = [](const TableColumn& field) {
+    return field.type == ColumnType::kStruct && field.field == "after";
+  };
+  const EventWrapping wrapping =
+      WrappingOf(event, !prefix_.empty() && std::ranges::any_of(value_type_.children, is_row));
+  if (wrapping == EventWrapping::kOther) {
+    return InvalidArgument("the change event has an unsupported wrapping; send Debezium's envelope or a flattened row");
+  }
+  const bool envelope = wrapping == EventWrapping::kEnvelope;
   const JsonValue operation = MemberOrNull(event, envelope ? "op" : kOperationField);
   const JsonValue deleted = ExtractMember(event, kDeletedField);
   if (operation.text == "u") change_ = RowChange::kUpdate;
@@ -103,6 +105,9 @@ Status ChangeEventReader::Read(std::string_view value, const schema::WriterSchem
   if (!has_row()) return OkStatus();
   JsonValue source_time = SourceMicros(MemberOrNull(event, "source"));
   row_ = envelope ? ExtractMember(event, "after") : std::move(event);
+  if (envelope && row_.kind == JsonValue::Kind::kString) {
+    return InvalidArgument("the change event has text for a row; MongoDB needs the transform ExtractNewDocumentState");
+  }
   if (row_.kind != JsonValue::Kind::kObject) return InvalidArgument("the value is not a change event with a row");
   if (prefix_.empty() || described_envelope_ != envelope) DescribeRow(envelope);
   if (envelope && row_.Find(kOperationField) == nullptr) row_.Add(kOperationField, operation);
