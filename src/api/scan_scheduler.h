@@ -1,17 +1,17 @@
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <vector>
 
 #include "lakestream/topic_scanner.h"
+#include "model/record_size.h"
 
 namespace lakestream {
 
 /// For ScanRange::bytes_per_record.
 inline double BytesPerRecord(const LogRange& range) {
-  return static_cast<double>(range.cumulative_size) / static_cast<double>(std::max<std::int64_t>(range.end.value(), 1));
+  return model::EstimateRecordBytes(range.first, range.end, range.stored_size, range.cumulative_size);
 }
 
 /// Decides which parts of which partitions a scan reads next. Not thread-safe.

@@ -138,7 +138,7 @@ Status Exporter::RecheckTombstones(Binding binding, ExportCheckpoint& checkpoint
   std::vector<PartitionProgress> start;
   for (std::size_t p = 0; p < ranges.size(); ++p) {
     start.push_back({checkpoint.partitions[p].log, std::max(from[p], ranges[p].first)});
-    ranges[p].end = checkpoint.partitions[p].next;
+    ranges[p] = RangeUntil(ranges[p], checkpoint.partitions[p].next);
   }
   StreamScanner scanner(storage_, binding, ScanOrder::kFastest, std::move(start), ranges);
   const ExportCheckpoint without_header;
@@ -253,7 +253,7 @@ Status Exporter::NoteWhereLogsBegin(const std::vector<LogId>& logs, ExportCheckp
 }
 
 Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const std::vector<PartitionProgress>& start,
-                                                          std::vector<LogRange> ranges) const {
+                                                          const std::vector<LogRange>& ranges) const {
   SchemaRequest request = options_.schema;
   // So that a timestamp gets the unit that the sample suggests.
   request.types.insert(request.types.end(), options_.table_types.begin(), options_.table_types.end());
@@ -266,22 +266,16 @@ Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const
   const std::int64_t filled = std::ranges::count_if(ranges, [](const LogRange& r) { return r.first < r.end; });
   const std::int64_t quota =
       std::max(kSampleRecords / std::max<std::int64_t>(filled, 1), kMinSampleRecordsPerPartition);
-  for (LogRange& range : ranges) {
-    if (range.end - range.first <= quota) continue;
-    range.cumulative_size = range.cumulative_size / range.end.value() * (range.first.value() + quota);
-    range.end = range.first + quota;
-  }
-  StreamScanner scanner(storage_, binding, ScanOrder::kByPartition, start, ranges);
   StreamSample sample{ranges.size() > 1, {}, target_.evolves()};
-  for (std::size_t bytes = 0; std::ssize(sample.records) < kSampleRecords && bytes < kSampleBytes;) {
-    LS_ASSIGN(const bool more, scanner.Next());
-    if (!more) break;
-    const kafka::Record& record = scanner.record();
-    if (!record.value) continue;
+  std::size_t bytes = 0;
+  const auto take = [&](int partition, const kafka::Record& record) {
+    if (!record.value) return true;
     std::string value(FollowsSchemas(untyped.format) ? schema::SchemaHeaderOf(record.headers, false) : "");
     bytes += value.append(*record.value).size();
-    sample.records.push_back({scanner.partition(), record.offset, record.timestamp_ms, std::move(value)});
-  }
+    sample.records.push_back({partition, record.offset, record.timestamp_ms, std::move(value)});
+    return std::ssize(sample.records) < kSampleRecords && bytes < kSampleBytes;
+  };
+  LS_ASSIGN(const bool fills_quota, ScanFirstRecords(storage_, binding, start, ranges, quota, take));
   std::ranges::stable_sort(sample.records, {}, &SampledRecord::partition);
   Result<std::optional<TableSchema>> inferred =
       FollowsSchemas(untyped.format) ? SchemaFromRegistry(sample) : InferTableSchema(request, sample);
@@ -291,8 +285,7 @@ Result<std::optional<TableSchema>> Exporter::ChooseSchema(Binding binding, const
   const bool no_columns = inferred.ok() ? !*inferred : inferred.status().code() == StatusCode::kInvalidArgument;
   if (options_.unattended && no_columns) return std::optional<TableSchema>(std::move(untyped));
   LS_ASSIGN(std::optional<TableSchema> schema, std::move(inferred));
-  const auto fills_quota = [quota](const LogRange& range) { return range.end - range.first == quota; };
-  if (!schema && std::ranges::any_of(ranges, fills_quota)) {
+  if (!schema && (fills_quota || bytes >= kSampleBytes)) {
     return InvalidArgument("the first records of the stream have no fields to infer columns from; export them as text");
   }
   return schema;

@@ -97,7 +97,7 @@ class Exporter {
   Result<ExportCheckpoint> StartingPoint(const StreamMetadata& stream, const std::vector<LogRange>& ranges) const;
   Status NoteWhereLogsBegin(const std::vector<LogId>& logs, ExportCheckpoint& checkpoint) const;
   Result<std::optional<TableSchema>> ChooseSchema(Binding binding, const std::vector<PartitionProgress>& start,
-                                                  std::vector<LogRange> ranges) const;
+                                                  const std::vector<LogRange>& ranges) const;
   Result<std::optional<TableSchema>> SchemaFromRegistry(const StreamSample& sample) const;
   std::shared_ptr<schema::WriterSchemas> NewWriterSchemas() const;
   Status ApplyTableTypes(TableSchema& schema);

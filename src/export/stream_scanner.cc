@@ -43,6 +43,40 @@ Status KeepExportedEnds(const LogStorage& storage, const std::vector<PartitionPr
   return OkStatus();
 }
 
+LogRange RangeUntil(const LogRange& range, Offset end) {
+  const double bytes = BytesPerRecord(range) * static_cast<double>(std::max<std::int64_t>(end - range.first, 0));
+  return LogRange{.first = range.first, .end = end, .stored_size = static_cast<std::int64_t>(bytes)};
+}
+
+// Reads end at offsets, and not every offset has a record. So each pass looks further for the records that are missing.
+Result<bool> ScanFirstRecords(const LogStorage& storage, Binding binding, std::vector<PartitionProgress> start,
+                              const std::vector<LogRange>& ranges, std::int64_t quota,
+                              const std::function<bool(int partition, const kafka::Record&)>& take) {
+  constexpr std::int64_t kGrowth = 16;
+  std::vector<std::int64_t> lacking(ranges.size(), quota);
+  bool filled = false;
+  for (std::int64_t stretch = 1;; stretch = std::min(stretch, INT64_MAX / quota / kGrowth) * kGrowth) {
+    std::vector<LogRange> parts;
+    for (std::size_t p = 0; p < ranges.size(); ++p) {
+      const std::int64_t offsets =
+          std::min(std::max<std::int64_t>(lacking[p], 0) * stretch, ranges[p].end - start[p].next);
+      parts.push_back(RangeUntil(ranges[p], start[p].next + offsets));
+    }
+    StreamScanner scanner(storage, binding, ScanOrder::kByPartition, start, parts);
+    // A pass that has looked much too far ends early.
+    for (std::int64_t surplus = 0; surplus < quota;) {
+      LS_ASSIGN(const bool more, scanner.Next());
+      if (!more) break;
+      surplus = -(--lacking[static_cast<std::size_t>(scanner.partition())]);
+      filled |= surplus == 0;
+      if (surplus <= 0 && !take(scanner.partition(), scanner.record())) return filled;
+    }
+    const std::vector<PartitionProgress>& reached = scanner.progress();
+    if (std::ranges::equal(start, reached, {}, &PartitionProgress::next, &PartitionProgress::next)) return filled;
+    for (std::size_t p = 0; p < ranges.size(); ++p) start[p].next = reached[p].next;
+  }
+}
+
 Status LookUpRecords(const LogStorage& storage, Binding binding, const std::vector<LogId>& logs,
                      std::vector<LogRange> ranges, RecordValues& values) {
   std::vector<PartitionProgress> start;
@@ -51,10 +85,7 @@ Status LookUpRecords(const LogStorage& storage, Binding binding, const std::vect
     const auto first = values.lower_bound({static_cast<int>(p), range.first.value()});
     const auto end = values.lower_bound({static_cast<int>(p), std::max(range.first, range.end).value()});
     start.push_back({logs[p], first == end ? range.end : Offset(first->first.second)});
-    if (first == end) continue;
-    const Offset until(std::prev(end)->first.second + 1);
-    range.cumulative_size = range.cumulative_size / range.end.value() * until.value();
-    range.end = until;
+    if (first != end) range = RangeUntil(range, Offset(std::prev(end)->first.second + 1));
   }
   StreamScanner scanner(storage, binding, ScanOrder::kFastest, std::move(start), ranges);
   for (;;) {

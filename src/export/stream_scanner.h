@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -67,6 +68,15 @@ class StreamScanner {
   std::int64_t superseded_ = 0;
   std::int64_t overtaken_ = 0;
 };
+
+/// The part of `range` below `end`, with sizes from which a scan estimates the same bytes for a record.
+LogRange RangeUntil(const LogRange& range, Offset end);
+
+/// Passes the first `quota` records of each partition to `take`, until that returns false. Returns whether a partition
+/// had so many. Errors: as StreamScanner::Next.
+Result<bool> ScanFirstRecords(const LogStorage& storage, Binding binding, std::vector<PartitionProgress> start,
+                              const std::vector<LogRange>& ranges, std::int64_t quota,
+                              const std::function<bool(int partition, const kafka::Record&)>& take);
 
 /// As RecordLookup, for the partitions with these `logs` and `ranges`. A damaged log counts as having lost its records.
 Status LookUpRecords(const LogStorage& storage, Binding binding, const std::vector<LogId>& logs,

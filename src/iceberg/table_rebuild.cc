@@ -122,7 +122,7 @@ class Rebuild {
     ranges.resize(checked.partitions.size());
     std::vector<PartitionProgress> start;
     for (std::size_t p = 0; p < ranges.size(); ++p) {
-      ranges[p].end = std::max(ranges[p].first, checked.partitions[p].next);
+      ranges[p] = RangeUntil(ranges[p], std::max(ranges[p].first, checked.partitions[p].next));
       start.push_back({stream_->logs[p], ranges[p].first});
     }
     StreamScanner scanner(catalog_.log_storage(), Binding::kKafka, ScanOrder::kFastest, start, ranges);

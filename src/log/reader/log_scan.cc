@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "log/reader/missing_object.h"
 #include "log/reader/raw_part.h"
+#include "model/record_size.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -105,8 +106,7 @@ bool Finished(const LogScan& scan) {
 /// Before any lookup: what the scan will take, judged by the record that it knows.
 std::int64_t ExpectedBytes(const LogScan& scan) {
   const model::IndexSpan& span = scan.record->span;
-  const double per_record = std::max(static_cast<double>(span.bytes) / static_cast<double>(span.end - span.start),
-                                     static_cast<double>(span.cumulative_size) / static_cast<double>(span.end.value()));
+  const double per_record = model::EstimateRecordBytes(span.start, span.end, span.bytes, span.cumulative_size);
   const auto records = static_cast<double>(std::min(scan.bounds.until - scan.wanted, scan.allowance.records()));
   constexpr double kHuge = 1e18;
   return std::min(static_cast<std::int64_t>(std::min(per_record * records, kHuge)), scan.allowance.bytes());

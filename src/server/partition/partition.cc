@@ -7,6 +7,7 @@
 #include "log/deployment/deployment.h"
 #include "log/reader/log_watch.h"
 #include "log/trim/log_start.h"
+#include "model/record_size.h"
 #include "server/partition/fetch_records.h"
 #include "server/partition/partitions.h"
 #include "server/sequencer/partition_writers.h"
@@ -78,12 +79,8 @@ std::optional<std::int64_t> KafkaPartition::BytesLeft() const {
 std::int64_t KafkaPartition::EstimateBytesLeft() const {
   LS_INVARIANT(HasRecords(), "the estimate is for a position below the end");
   if (const std::optional<std::int64_t> known = BytesLeft()) return std::max<std::int64_t>(*known, 1);
-  const auto share = [this](std::int64_t bytes, Offset from) {
-    const double part = static_cast<double>(range_.end - position()) / static_cast<double>(range_.end - from);
-    return static_cast<std::int64_t>(part * static_cast<double>(bytes));
-  };
-  // The offsets below the start of a mirror took almost no bytes.
-  return 1 + std::max(share(range_.cumulative_size, Offset(0)), share(range_.stored_size, range_.start));
+  const double each = model::EstimateRecordBytes(range_.start, range_.end, range_.stored_size, range_.cumulative_size);
+  return 1 + static_cast<std::int64_t>(each * static_cast<double>(range_.end - position()));
 }
 
 void KafkaPartition::OnLookup() {

@@ -6,6 +6,7 @@
 
 #include "kafka/protocol/messages/share_acknowledge.h"
 #include "kafka/protocol/messages/share_fetch.h"
+#include "model/record_size.h"
 #include "server/partition/partition_set.h"
 #include "server/shares/batch_holes.h"
 #include "server/shares/share_apis.h"
@@ -313,7 +314,9 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
     item.demand.records = std::min({demand_.records - records, reader.limit() - reader.position(), rules_->max_locks});
     records += item.demand.records;
     // The backlog may be far larger than what can be acquired, and would take memory from other readers.
-    const std::int64_t average = (reader.range().cumulative_size / reader.range().end.value()) + 1;
+    const PartitionRange& range = reader.range();
+    const double each = model::EstimateRecordBytes(range.start, range.end, range.stored_size, range.cumulative_size);
+    const std::int64_t average = static_cast<std::int64_t>(each) + 1;
     const std::int64_t expected = 2 * std::min(average, max_bytes_) * item.demand.records;
     reader.Seek(reader.position(), std::min(max_bytes_, std::max(expected, kMinShareReadBytes)));
     chosen.push_back(&item);
