@@ -22,7 +22,7 @@ namespace {
 constexpr std::size_t kPartitionsCheckedAtOnce = 128;
 constexpr std::string_view kDivergenceRemedy =
     "export to a new folder or, for a topic's table, set lakestream.table=none, run \"lakestream table drop\" and set "
-    "the config again";
+    "the config again; dropping a table deletes its rows, and a new one gets only the records that the topic still has";
 
 /// What a log shows about one partition of a copy.
 struct LogEvidence {

@@ -86,9 +86,10 @@ Result<ExportCheckpoint> FindCheckpointInFooter(ByteSpan footer, const std::stri
 
 Task<Result<ExportCheckpoint>> ReadCheckpoint(OpContext context, ObjectStore& store, NumberedFile file) {
   const std::string key = ExportFileName(file.number);
-  const Status damaged =
-      Corrupt("the last file of the export is not a complete Parquet file; delete it to export its records again")
-          .With("object", key);
+  const Status damaged = Corrupt(
+                             "the last file of the export is not a complete Parquet file; move it out of the folder to "
+                             "export again those of its records that the stream still has")
+                             .With("object", key);
   if (file.size < kFooterSuffixBytes) co_return damaged;
   const ByteRange suffix_range{file.size - kFooterSuffixBytes, kFooterSuffixBytes};
   LS_CO_ASSIGN(const Buffer suffix, co_await store.Get(context, key, suffix_range));

@@ -224,7 +224,8 @@ Status ConfirmTableFormat(std::optional<ValueFormat> wanted, const TableSchema& 
   if (!wanted || *wanted == schema.format) return OkStatus();
   return InvalidArgument(
              "the table has another format than its topic asks for; set lakestream.table to none, and then either set "
-             "the table's format or drop the table")
+             "the table's format or drop the table; dropping a table deletes its rows, and a new one gets only the "
+             "records that the topic still has")
       .With("existing", ValueFormatName(schema.format))
       .With("requested", ValueFormatName(*wanted));
 }

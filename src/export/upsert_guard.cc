@@ -11,7 +11,8 @@
 namespace lakestream {
 namespace {
 
-constexpr std::string_view kRemedyForGaps = "create it again";
+constexpr std::string_view kRemedyForGaps =
+    "create it again, which loses the rows whose records are no longer in the topic";
 // A new table of the same topic would meet the same keys.
 constexpr std::string_view kRemedyForKeys = "write the current rows to a new topic";
 constexpr std::string_view kRemedyForSource =
@@ -32,7 +33,8 @@ Status ConfirmTableKind(std::optional<bool> upsert, const ExportCheckpoint& chec
   if (upsert.value_or(checkpoint.upsert.has_value()) == checkpoint.upsert.has_value()) return OkStatus();
   return InvalidArgument(
              "a table cannot change between append and upsert; export to a new folder, or for a topic's table set "
-             "lakestream.table to none, run \"lakestream table drop\", and set it again")
+             "lakestream.table to none, run \"lakestream table drop\", and set it again; dropping a table deletes its "
+             "rows, and a new one gets only the records that the topic still has")
       .With("existing", checkpoint.upsert ? "upsert" : "append");
 }
 

@@ -357,7 +357,9 @@ Status DropFields(JsonValue& parent, const std::vector<TableField>& earlier, con
     const std::string name = Member(field, "name").text;
     const TableField* was = FieldWithName(earlier, name);
     if (was == nullptr) {
-      return PreconditionFailed("the table has a column of another engine, whose values would be lost; drop it first")
+      return PreconditionFailed(
+                 "the table has a column of another engine, whose values would be lost; to give them up, drop that "
+                 "column first")
           .With("column", name);
     }
     const TableField* is = FieldWithName(wanted, name);

@@ -195,7 +195,7 @@ class RestCatalog final : public Catalog {
   }
 
   Status NameIsTaken(const std::string& name, const JsonValue& response) const {
-    return InvalidArgument("the catalog has a table of this name in another location; rename or drop that table")
+    return InvalidArgument("the catalog has a table of this name in another location; rename that table")
         .With("table", name)
         .With("found", Member(Member(response, "metadata"), "location").text)
         .With("expected", requested_.location());

@@ -223,7 +223,9 @@ Status CheckTableFiles(TopicTables& tables, const TableRecord& record, bool deep
   if (!deep || !table->checkpoint().upsert || !unchecked.ok() || !intact) return unchecked;
   LS_ASSIGN(const std::int64_t repeated, CountRepeatedKeys(*table));
   if (repeated > 0)
-    damaged(Corrupt("an upsert table has several rows for a key; create it again").With("rows", repeated));
+    damaged(Corrupt("an upsert table has several rows for a key; create it again, which loses the rows whose records "
+                    "are no longer in the topic")
+                .With("rows", repeated));
   return OkStatus();
 }
 

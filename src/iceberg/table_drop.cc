@@ -46,9 +46,10 @@ Status DisposeOfFiles(MetadataStore& meta, TableRecord& record, Table& table, Dr
     const Result<std::vector<std::string>> names = NamesOfAllFiles(files);
     if (names.ok() && names->empty()) return OkStatus();
   }
-  const Status why = PreconditionFailed(verdict == DroppedFiles::kRetained
-                                            ? "the catalog does not allow deleting them"
-                                            : "the catalog may have the table under another name; if not, delete them");
+  const Status why = PreconditionFailed(
+      verdict == DroppedFiles::kRetained
+          ? "the catalog does not allow deleting them"
+          : "the catalog may have the table under another name, and deleting them would destroy that table");
   LogMessage(LogLevel::kWarning, "the table's files are kept", why.With("location", files.location()));
   return OkStatus();
 }

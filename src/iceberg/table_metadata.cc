@@ -48,7 +48,7 @@ Status BindField(TableField& field, JsonValue& type, std::int64_t& last_id) {
   if (promotes(found, field.type)) {
     type = JsonValue::String(field.type);
   } else if (found != field.type && !promotes(field.type, found)) {
-    return PreconditionFailed("a column of the table has another type than its records need; rename or drop it")
+    return PreconditionFailed("a column of the table has another type than its records need; rename the column")
         .With("column", field.name)
         .With("needed", field.type);
   }

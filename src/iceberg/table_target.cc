@@ -227,7 +227,9 @@ Result<ExportState> TableTarget::Load() {
   LS_TRY(Wait(table_.Refresh()));
   if (table_.exists()) return ExportState{table_.last_commit(), table_.checkpoint()};
   if (options_.create) return ExportState();
-  return NotFound("the table is missing; restore its files, or drop it to start again")
+  return NotFound(
+             "the table is missing; restore its files, or drop it to start again, which deletes its remaining files "
+             "and loses the rows whose records are no longer in the topic")
       .With("location", table_.files().location());
 }
 

@@ -165,12 +165,13 @@ Status CheckTableFormat(const ConfigMap& before, const ConfigMap& given) {
   if (had && wanted && had->upsert != wanted->upsert) {
     return InvalidArgument(
         "a table cannot change between append and upsert; set lakestream.table to none, run \"lakestream table drop\", "
-        "and then set lakestream.table and lakestream.table.write together");
+        "and then set lakestream.table and lakestream.table.write together; dropping a table deletes its rows, and a "
+        "new one gets only the records that the topic still has");
   }
   if (!had || !wanted || had->format == wanted->format) return OkStatus();
   return InvalidArgument(
       "a table cannot change its format; set lakestream.table to none, run \"lakestream table drop\", and then set the "
-      "new format");
+      "new format; dropping a table deletes its rows, and a new one gets only the records that the topic still has");
 }
 
 Status CheckTopicGrowth(const ConfigMap& properties) {

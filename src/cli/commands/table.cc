@@ -63,7 +63,8 @@ Status PrintTables(Environment& environment, const TableListOptions& options) {
     }
     if (summary.ok() && summary->rebuild_may_help) {
       environment.Warn("a table of an earlier release has many parse errors; \"lakestream table rebuild " +
-                       record.name + "\" may give it columns that hold their values");
+                       record.name +
+                       "\" may give it columns that hold their values, but undoes other engines' changes to values");
     }
     list.Append(DescribeTable(record, summary));
   }

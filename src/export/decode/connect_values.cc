@@ -158,7 +158,9 @@ struct ConnectRowWriter {
       if (field == nullptr) {
         Note(name, "has no column, or is not in the schema");
       } else if (IsUnavailableValue(value)) {
-        Note(name, "has an unchanged large value that Debezium did not send; set REPLICA IDENTITY FULL");
+        Note(name,
+             "has an unchanged large value that Debezium did not send; set REPLICA IDENTITY FULL on PostgreSQL, or let "
+             "the connector reselect columns");
       } else {
         Value(name, value, *field, *values);
       }

@@ -35,7 +35,7 @@ Task<Status> TableJob::Run(TopicPtr topic, RoundOutcome& outcome) {
   LS_CO_TRY(record.status());
   if (record->state == TableRecord::State::kDropping) {
     co_return PreconditionFailed(
-        "the topic's previous table is being dropped; run \"lakestream table drop\" to finish");
+        "the topic's previous table is being dropped; run \"lakestream table drop\" to finish deleting its files");
   }
   if (ToMillis(gateway.runtime.clock.Wall()) < record->paused_until_ms) co_return OkStatus();
   // After a move or a rename. A copy would take a former root that is gone for its own.
@@ -91,7 +91,8 @@ Task<Result<TableRecord>> TableJob::CreateRecord(const Topic& topic) {
   LS_CO_ASSIGN(const auto existing, co_await iceberg::ListTableRecords(gateway.metadata, context_.op, std::string(),
                                                                        /*skip_unreadable=*/true));
   if (std::ssize(existing) >= context_.settings.max_tables) {
-    co_return ResourceExhausted("the deployment has max.tables tables; drop some, or raise that setting");
+    co_return ResourceExhausted(
+        "the deployment has max.tables tables; raise that setting, or drop a table, which deletes its rows");
   }
   TableRecord record;
   record.topic = topic_;
