@@ -52,6 +52,13 @@ void MakeTimesText(std::vector<TableColumn>& columns) {
   }
 }
 
+bool HaveSameTypes(const std::vector<TableColumn>& these, const std::vector<TableColumn>& those) {
+  return std::ranges::equal(these, those, [](const TableColumn& a, const TableColumn& b) {
+    return a.type == b.type && a.precision == b.precision && a.scale == b.scale &&
+           HaveSameTypes(a.children, b.children);
+  });
+}
+
 bool GrowFromRegistry(const RowBlock& block, ColumnGrowth& growth, TableSchema& schema) {
   bool changed = false;
   TableSchema grown = schema;
@@ -100,6 +107,11 @@ std::optional<TableSchema> GrowSchema(TableSchema& schema, const RowBlock& block
   TableSchema grown = schema;
   if (FollowsSchemas(schema.format)) {
     if (!GrowFromRegistry(block, growth, grown)) return std::nullopt;
+    // The first text in a column of nulls needs no commit of its own.
+    if (schema.format == ValueFormat::kDebezium && HaveSameTypes(schema.columns, grown.columns)) {
+      schema.columns = std::move(grown.columns);
+      return std::nullopt;
+    }
   } else {
     const std::vector<std::string_view> values(block.value_samples.begin(), block.value_samples.end());
     const bool same = values.empty() || !GrowJsonColumns(values, grown.columns);
