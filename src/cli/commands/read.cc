@@ -377,7 +377,7 @@ void DefineRead(Command& root) {
   command.Custom("--from", from, "Start each partition at an offset, first or earliest (default), or end or latest")
       .Value("OFFSET")
       .choices = {"first", "earliest", "end", "latest"};
-  command.Number("--last", &options.last, {0}, "Start at the last N records of each partition");
+  command.Number("--last", &options.last, {0}, "Start N offsets before the end of each partition");
   command.Time("--since", &options.since, "Only records at or after this time");
   command.Time("--until", &options.until, "Only records before this time; --follow stops then");
   const Choices<TimeKind> times = {{"append", TimeKind::kAppend}, {"record", TimeKind::kRecord}};
