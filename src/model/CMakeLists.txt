@@ -11,4 +11,5 @@ lakestream_test(model
     flush_test.cc
     index_check_test.cc job_schedule_test.cc read_plan_test.cc retention_test.cc section_state_test.cc slow_logs_test.cc sweep_plan_test.cc trim_test.cc
   DEPS model)
-lakestream_test(model_configs SOURCES log_schedule_test.cc cleaning_defaults_test.cc default_retention_test.cc DEPS model)
+lakestream_test(model_configs SOURCES log_schedule_test.cc cleaning_defaults_test.cc default_retention_test.cc
+  record_size_test.cc DEPS model)

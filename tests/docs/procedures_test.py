@@ -195,7 +195,8 @@ class ProceduresWithoutGateway(ProcedureTestCase):
 
     def test_a_table_of_debeziums_events(self):
         event = json.dumps({"before": None, "after": {"id": 1, "name": "Ada"}, "op": "c", "source": {"ts_ms": 1}})
-        self.create("shop.public.customers", records=[(b'{"id": 1}', event.encode()), *RECORDS[:3]])
+        values = [event.encode(), *(value for _, value in RECORDS[:3])]
+        self.create("shop.public.customers", records=[(b'{"id": %d}' % n, value) for n, value in enumerate(values, 1)])
         self.assertIn("name string", self.run_block("docs/reference/debezium.md", "--value debezium"))
 
 
