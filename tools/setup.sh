@@ -114,6 +114,8 @@ short  python-snappy==0.7.3 likewise
 short  zstandard==0.26.0    likewise
 long   pytest==9.2.0        runs the tests of kafka-python
 long   pytest-timeout==2.4.0  likewise
+long   pymysql==1.2.4       changes the databases that Debezium reads
+long   pymongo==4.20.0      likewise
 test   botocore==1.44.5     checks the signatures of requests to Iceberg catalogs
 test   ruff==0.17.8         lint
 '
@@ -128,6 +130,8 @@ test   iceberg-core==1.12.0  tests/tables/catalog/pom.xml
 long   nessie==0.99.0        tests/tables/nessie/pom.xml
 long   flink==2.2.1          tests/compat/flink/pom.xml
 long   debezium==3.7.1       tests/compat/debezium/pom.xml
+long   debezium-mysql==3.7.1    tests/tables/mysql/pom.xml
+long   debezium-mongodb==3.6.1  tests/tables/mongodb/pom.xml
 long   avro==1.12.2          tests/gateway/registry/pom.xml
 long   spark==4.1.4          tests/tables/spark/pom.xml
 long   spark3==3.5.6         tests/tables/spark3/pom.xml
@@ -145,6 +149,8 @@ test   fake-gcs-server  go    github.com/fsouza/fake-gcs-server@v1.56.1
 long   go-pump    go-build    tests/failover/go
 long   versitygw  go          github.com/versity/versitygw/cmd/versitygw@v1.8.0
 long   weed      micromamba  seaweedfs=4.18
+long   mysqld    micromamba  mysql-server=9.6
+long   mongod    micromamba  mongodb=8.3
 long   java      micromamba  openjdk=21
 long   helm      micromamba  kubernetes-helm=4.2.0
 long   etcd      micromamba  etcd=3.4.16
