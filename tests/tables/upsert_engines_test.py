@@ -1,24 +1,19 @@
 """Upsert tables beside query engines, Debezium and earlier releases. These tests need tools/setup.sh long."""
 
-import contextlib
 import functools
 import json
 import re
-import shlex
 import subprocess
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from testlib import earlier_release, launcher, tables, wheels
-from testlib.cases import engines_case, upsert_case
+from testlib.cases import connect_case, engines_case, upsert_case
 from testlib.cases.table_case import table_configs
 from testlib.cases.upsert_case import live
-from testlib.common import CACHE, ROOT, free_ports, wait_until
-from testlib.servers.apache_kafka import java_command
+from testlib.common import CACHE, wait_until
 from testlib.servers.postgres_server import Postgres
-from testlib.third_party import package
 
 import debezium_source as source
 
@@ -186,29 +181,14 @@ class EarlierReleaseUpsertsDeep(upsert_case.UpsertTestCase):
         self.assertEqual(live(self.caught_up(gateway.start())), sorted(self.expected.items()))
 
 
-class DebeziumGuideDeep(upsert_case.UpsertTestCase):
-    def start_connect(self, gateway, database, worker, connectors):
-        plugin = self.tmp / "plugins/postgres"
-        plugin.mkdir(parents=True)
-        debezium = package("debezium")
-        workers_own = {jar.name.rpartition("-")[0] for jar in package("kafka-apps").iterdir()}
-        for jar in debezium.iterdir():
-            if jar.name.startswith("jackson") or jar.name.rpartition("-")[0] not in workers_own:
-                (plugin / jar.name).symlink_to(jar)
-        worker = worker.replace("localhost:9092", gateway.address) + f"listeners=http://127.0.0.1:{free_ports(1)[0]}\n"
-        (self.tmp / "worker.properties").write_text(worker)
-        for name, text in connectors.items():
-            own = f"name={name}\ntopic.prefix={name}\nslot.name={name}\npublication.name={name}\n"
-            place = f"hostname=127.0.0.1 port={database.port} user=admin dbname=lake"
-            own += "".join(f"database.{setting}\n" for setting in place.split())
-            (self.tmp / f"{name}.properties").write_text(f"{text}\n{own}")
-        main = "org.apache.kafka.connect.cli.ConnectStandalone"
-        command = java_command(main, *(f"{name}.properties" for name in ("worker", *connectors)), jars="kafka-apps")
-        log = self.enterContext((self.tmp / "connect.log").open("w"))
-        connect = self.enterContext(
-            subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.tmp)
-        )
-        self.addCleanup(connect.kill)
+class DebeziumGuideDeep(connect_case.ConnectTestCase):
+    def start_connectors(self, gateway, database, connectors):
+        place = f"hostname=127.0.0.1 port={database.port} user=admin dbname=lake"
+        shared = "".join(f"database.{setting}\n" for setting in place.split())
+        own = {
+            name: f"{text}\n{shared}slot.name={name}\npublication.name={name}\n" for name, text in connectors.items()
+        }
+        return self.start_connect(gateway, "debezium", own)
 
     def connectors(self, guide, transform):
         """That of the guide, and one for each other form of events."""
@@ -222,25 +202,17 @@ class DebeziumGuideDeep(upsert_case.UpsertTestCase):
         )
         return {"shop": guide} | {name: f"{guide}table.include.list=public.wide\n{own}" for name, own in more.items()}
 
-    def eventually(self, probe, expected):
-        with contextlib.suppress(AssertionError):
-            wait_until(lambda: probe() == expected or time.sleep(2), 300)
-        self.assertEqual(probe(), expected, (self.tmp / "connect.log").read_text()[-3000:])
-
     def test_each_table_equals_its_source(self):
-        text = (ROOT / "docs/guides/change-data-capture.md").read_text()
-        worker, connector, transform = re.findall(r"```properties\n(.*?)```", text, re.DOTALL)
+        text = connect_case.GUIDE
         create, changes, query = re.findall(r"```sql\n(.*?)```", text, re.DOTALL)
         database = self.enterContext(Postgres({"wal_level": "logical"}))
         more = "n, 'c' || n, 'Lima', n / 7.0, date '1965-01-01' + n, timestamp '2026-01-01' + n * interval '1.5 s'"
         database.sql(create, f"insert into customers select {more} from generate_series(10, 2000) n", source.CREATE)
         gateway = self.serve()
-        for command in re.findall(r"^lakestream (stream .*)$", text, re.MULTILINE):
-            self.run_command(*shlex.split(command))
-        connectors = self.connectors(connector, transform)
+        connectors = self.connectors(connect_case.POSTGRES, connect_case.FLATTEN)
         for name in connectors:
             self.create(f"{name}.public.wide", 2, **table_configs("debezium", lakestream_table_commit_interval_ms=1000))
-        self.start_connect(gateway, database, worker, connectors)
+        connect = self.start_connectors(gateway, database, connectors)
 
         def mirror(name):
             return self.await_table(gateway, f"{name}.public.wide", 0)
@@ -272,6 +244,11 @@ class DebeziumGuideDeep(upsert_case.UpsertTestCase):
         self.assertEqual(self.listed()["shop.public.wide"]["parse_errors"], 1)
         database.sql("truncate customers")
         self.eventually(lambda: "the source table was truncated" in gateway.log(), True)
+        database.sql("insert into customers values (1)")
+        connect.terminate()
+        connect.wait(300)
+        self.start_connectors(gateway, database, {"shop": connect_case.POSTGRES + "topic.prefix=again"})
+        self.eventually(lambda: tables.rows(self.await_table(gateway, "again.public.customers", 1), "id"), [(1,)])
 
 
 if __name__ == "__main__":
