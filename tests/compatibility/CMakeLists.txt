@@ -43,6 +43,11 @@ foreach(part Release6a0309e2 Release6a0309e2OnLmdb Release6a0309e2OnPostgres)
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/queue_release_test.py ${part})
   set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
 endforeach()
+foreach(part Release1132d292 Release1132d292OnPostgres)
+  add_test(NAME compatibility.${part}
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_release_test.py ${part})
+  set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
+endforeach()
 foreach(part Upgrade UpgradeOnPostgres)
   add_test(NAME compatibility.${part}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py ${part})
