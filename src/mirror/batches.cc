@@ -253,13 +253,6 @@ bool IsInPlace(const LogEntry& entry) {
   return mark == MarkOf(entry.header.offset) || (mark <= 0 && header->producer_id == kFillerProducerId);
 }
 
-bool LooksLikeFillers(const LogEntryHeader& header) {
-  const auto batch = FillerBatches().find(header.number_of_records);
-  if (batch == FillerBatches().end()) return false;
-  // Another release of zstd may have compressed it.
-  return std::cmp_less_equal(header.entry_size, batch->second.size() * (batch->first > kMaxPlainFillers ? 3 : 2) / 2);
-}
-
 Status Digest(const Buffer& payload, Offset offset, Offset from, Offset until, std::vector<RecordDigest>& out) {
   kafka::PayloadReader reader(payload.span(), offset.value(), from.value(), {.allow_gaps = true});
   for (kafka::Record record;;) {

@@ -38,8 +38,6 @@ Piece Fillers(Offset from, Offset until);
 Buffer UnmarkedFillers(std::int32_t count);
 /// Whether a mirror wrote this entry, and for the offset that it has.
 bool IsInPlace(const LogEntry& entry);
-/// Judges by the sizes alone, so it also takes records that are almost empty for fillers.
-bool LooksLikeFillers(const LogEntryHeader& header);
 
 struct RecordDigest {
   Offset offset;

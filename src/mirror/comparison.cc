@@ -46,10 +46,16 @@ struct Comparer {
       LS_CO_TRY(co_await Merge());
     }
     LS_CO_ASSIGN(range, co_await here.Range(context, log));
+    if (promoted && there.start < std::min(range.start, end)) {
+      result.deleted_from = there.start;
+      result.deleted_until = std::min(range.start, end);
+    }
     if (last_absent >= range.covered) Note(Difference("only the source has a record", last_absent));
     Offset stale = kBeyondAll;
     for (const auto& key : unmatched) stale = std::min(stale, key.second);
     if (!unmatched.empty()) Note(Difference("only one side has a value for a key, as after a missed tombstone", stale));
+    if (promoted && there.stable < there.end)
+      Note(Difference("an open transaction at the source hides its later records", there.stable));
     co_return OkStatus();
   }
 

@@ -7,6 +7,9 @@ namespace lakestream::mirror {
 struct Comparison {
   std::int64_t equal = 0;  ///< records that both sides have
   Status difference;
+  /// The offsets that the source has and a promoted topic has deleted. Retention does that, so it is no difference.
+  Offset deleted_from = {};
+  Offset deleted_until = {};
 };
 
 /// Compares the committed records from `from` on, as far as they are copied; after promotion, all of the source's. Both

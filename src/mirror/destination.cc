@@ -88,6 +88,11 @@ Result<CopyState> CopyState::Decode(const ReadAnswer& stored) {
   LS_ASSIGN(state.unverified, fields.TakeOptionalBool("unverified", false));
   LS_ASSIGN(state.stop, fields.TakeString("stop"));
   LS_ASSIGN(state.reason, fields.TakeString("reason"));
+  // Release 0.4.0 stored its remedy, which acts on all topics.
+  for (const std::string_view remedy : {"; to continue, run with --accept-loss", "; the next run tries again",
+                                        "; drop the mirror to copy it anew, or promote it with --force"}) {
+    if (state.reason.ends_with(remedy)) state.reason.resize(state.reason.size() - remedy.size());
+  }
   return state;
 }
 

@@ -25,7 +25,7 @@ struct CopyState {
   bool begun = false;       ///< the record exists
   bool unverified = false;  ///< a tombstone may have expired before it was copied
   std::string stop = {};    ///< one of the above, or empty
-  std::string reason = {};
+  std::string reason = {};  ///< without a remedy, which StopOf adds
   friend bool operator==(const CopyState&, const CopyState&) = default;
 };
 

@@ -44,7 +44,7 @@ Status FirstRefusal(wire::ErrorCode of_group, const Topics& topics) {
   return OkStatus();
 }
 
-Task<Result<GroupOffsets>> ReadStartOffsets(const Coordinators& at, OpContext context, std::string group) {
+Task<Result<GroupOffsets>> ReadStartOffsets(const Coordinators& at, OpContext context, std::string group, bool stable) {
   wire::DescribeShareGroupOffsetsRequest request;
   request.groups.push_back({group});
   wire::DescribeShareGroupOffsetsResponse response;
@@ -54,7 +54,7 @@ Task<Result<GroupOffsets>> ReadStartOffsets(const Coordinators& at, OpContext co
     if (found.error_code != wire::ErrorCode::kGroupIdNotFound) LS_CO_TRY(FirstRefusal(found.error_code, found.topics));
     for (const auto& topic : found.topics) {
       for (const auto& one : topic.partitions) {
-        if (one.start_offset >= 0) offsets[topic.topic_name][one.partition_index].offset = one.start_offset;
+        if (stable || one.start_offset >= 0) offsets[topic.topic_name][one.partition_index].offset = one.start_offset;
       }
     }
   }
@@ -65,14 +65,32 @@ Task<Status> ReadGroup(Client& source, OpContext context, GroupName name, bool s
   const Coordinators coordinators{source};
   LS_CO_ASSIGN(group.offsets, co_await ReadOffsets(coordinators, context, name, stable));
   if (!name.share) co_return OkStatus();
+  for (const auto& [topic, partitions] : std::exchange(group.offsets, GroupOffsets())) {
+    for (const auto& one : partitions) (one.second.offset < 0 ? group.unknown : group.offsets)[topic].insert(one);
+  }
   LS_CO_ASSIGN(group.configs, co_await ReadShareConfigs(source, context, name.id));
   co_return OkStatus();
+}
+
+/// The leaders of these topics are the coordinators. A user without the ACL to describe them sees no fault.
+Status CheckCoordinators(const wire::MetadataResponse& metadata) {
+  for (const auto& topic : metadata.topics) {
+    const std::string name = topic.name.value_or("");
+    if (name != "__consumer_offsets" && name != "__share_group_state") continue;
+    for (const auto& one : topic.partitions) {
+      if (one.leader_id < 0)
+        return Unavailable("some groups of the source have no coordinator")
+            .With("topic", name)
+            .With("partition", one.partition_index);
+    }
+  }
+  return OkStatus();
 }
 
 }  // namespace
 
 Task<Result<GroupOffsets>> ReadOffsets(const Coordinators& at, OpContext context, GroupName group, bool stable) {
-  if (group.share) co_return co_await ReadStartOffsets(at, context, group.id);
+  if (group.share) co_return co_await ReadStartOffsets(at, context, group.id, stable);
   const wire::OffsetFetchRequest request{.group_id = group.id, .topics = std::nullopt, .require_stable = stable};
   wire::OffsetFetchResponse response;
   LS_CO_TRY(co_await CallCoordinator(at, context, group.id, Rpc(request, response, 7)));
@@ -156,9 +174,10 @@ Task<Status> WriteShareConfigs(Client& client, OpContext context, std::string gr
   co_return OkStatus();
 }
 
-Task<Result<SourceGroups>> ReadGroups(Client& source, OpContext context, bool stable) {
+Task<Result<GroupSurvey>> ReadGroups(Client& source, OpContext context, bool stable, std::set<GroupName> known) {
   LS_CO_ASSIGN(const wire::MetadataResponse metadata, co_await source.Metadata(context));
   SourceGroups groups;
+  for (const GroupName& name : known) groups.try_emplace(name);
   const wire::ListGroupsRequest list;
   for (const auto& broker : metadata.brokers) {
     wire::ListGroupsResponse response;
@@ -188,7 +207,7 @@ Task<Result<SourceGroups>> ReadGroups(Client& source, OpContext context, bool st
     if (!configs.ok()) groups[name].problem = configs.status();
     if (configs.ok() && !configs->empty()) groups[name].configs = *configs;
   }
-  co_return groups;
+  co_return GroupSurvey{std::move(groups), CheckCoordinators(metadata)};
 }
 
 }  // namespace lakestream::mirror

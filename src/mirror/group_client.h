@@ -2,6 +2,7 @@
 
 #include <compare>
 #include <map>
+#include <set>
 #include <string>
 
 #include "mirror/client.h"
@@ -31,7 +32,8 @@ struct Coordinators {
   std::string permit = {};  ///< for a gateway: the client ID that names a permit (format/mirror_permit.h)
 };
 
-/// With `stable`, an offset that an open transaction may change is -1.
+/// With `stable`, an offset that an open transaction may change is -1. So is a share group's start offset that
+/// is listed without a value.
 Task<Result<GroupOffsets>> ReadOffsets(const Coordinators& at, OpContext context, GroupName group, bool stable);
 /// Errors also: precondition_failed, if the group has members.
 Task<Status> WriteOffsets(const Coordinators& at, OpContext context, GroupName group, GroupOffsets offsets);
@@ -45,13 +47,21 @@ Task<Status> WriteShareConfigs(Client& client, OpContext context, std::string gr
 
 struct SourceGroup {
   GroupOffsets offsets;
+  /// Start offsets without a value. Kafka reports no error if it cannot read them, so they may exist.
+  GroupOffsets unknown;
   Properties configs;
   bool active = false;
   Status problem;
 };
 using SourceGroups = std::map<GroupName, SourceGroup>;
 
-/// All groups, also share groups that have only configs.
-Task<Result<SourceGroups>> ReadGroups(Client& source, OpContext context, bool stable);
+struct GroupSurvey {
+  SourceGroups groups;
+  Status incomplete;  ///< an error if the source is known to have left groups or offsets out
+};
+
+/// The groups that the source lists, also share groups that have only configs. A listing omits groups without an error,
+/// so this also asks the coordinator of each group in `known`.
+Task<Result<GroupSurvey>> ReadGroups(Client& source, OpContext context, bool stable, std::set<GroupName> known);
 
 }  // namespace lakestream::mirror

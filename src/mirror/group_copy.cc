@@ -7,6 +7,7 @@
 #include "format/mirror_permit.h"
 #include "log/catalog/binding.h"
 #include "meta/iterators.h"
+#include "mirror/remedies.h"
 #include "model/config_value.h"
 #include "server/security/scram.h"
 
@@ -20,12 +21,28 @@ std::string CopiedOffsetsKey(const StreamMetadata& stream, const std::string& gr
   return CopiedOffsetsRange(stream).from + HexEncode(AsBytes(server::Sha256(group)));
 }
 
+Task<Result<std::map<GroupName, CopiedOffsets>>> ReadCopiedOffsets(MetadataStore& meta, OpContext context,
+                                                                   const std::vector<StreamMetadata>& mirrors) {
+  std::map<GroupName, CopiedOffsets> copied;
+  for (const StreamMetadata& stream : mirrors) {
+    LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(meta, context, CopiedOffsetsRange(stream))) {
+      LS_CO_ASSIGN(JsonFields fields, JsonFields::Parse(record.value.text(), record.key));
+      GroupName name;
+      LS_CO_ASSIGN(name.id, fields.TakeString("group"));
+      LS_CO_ASSIGN(name.share, fields.TakeOptionalBool("share", false));
+      LS_CO_ASSIGN(const StringMap offsets, fields.TakeStringMap("offsets"));
+      copied[name][ValueOf(stream.properties, kTopicNameProperty)].insert(offsets.begin(), offsets.end());
+    }
+  }
+  co_return copied;
+}
+
 class GroupPass {
  public:
   GroupPass(const GroupCopy& copy, OpContext context, const std::string& permit)
       : copy_(copy), context_(std::move(context)), gateway_{copy.gateway, permit} {}
 
-  Task<Status> Load(SourceGroups& groups) {
+  Task<Status> Load(const SourceGroups& groups) {
     LS_CO_ASSIGN(const wire::MetadataResponse metadata, co_await copy_.gateway.Metadata(context_));
     std::set<std::string> served;
     for (const auto& topic : metadata.topics) served.insert(Base64UrlEncode(topic.topic_id.bytes));
@@ -40,17 +57,8 @@ class GroupPass {
       }
       topics_[topic].stream = &stream;
       LS_CO_ASSIGN(topics_[topic].ranges, co_await reader.Ranges(context_, stream.logs));
-      LS_CO_FOR_EACH(const MetadataRecord& record,
-                     IterateRecords(copy_.here.deployment->metadata(), context_, CopiedOffsetsRange(stream))) {
-        LS_CO_ASSIGN(JsonFields fields, JsonFields::Parse(record.value.text(), record.key));
-        GroupName name;
-        LS_CO_ASSIGN(name.id, fields.TakeString("group"));
-        LS_CO_ASSIGN(name.share, fields.TakeOptionalBool("share", false));
-        LS_CO_ASSIGN(const StringMap offsets, fields.TakeStringMap("offsets"));
-        copied_[name][topic].insert(offsets.begin(), offsets.end());
-        if (copy_.last || copy_.thorough) groups.try_emplace(name);
-      }
     }
+    LS_CO_ASSIGN(copied_, co_await ReadCopiedOffsets(copy_.here.deployment->metadata(), context_, copy_.mirrors));
     for (const auto& group : groups) copied_.try_emplace(group.first);
     co_return OkStatus();
   }
@@ -67,7 +75,7 @@ class GroupPass {
     const bool used_here = std::erase_if(present, unrelated) > 0;
     const bool own = HasCommitted(name, present, copied);
     if (name.share && !unused) LS_CO_TRY(co_await CopyConfigs(name.id, source.configs, own || used_here, report));
-    if (copy_.last && !own) LS_CO_TRY(co_await DeleteStale(name, source.offsets, present));
+    if (copy_.last && !own) LS_CO_TRY(co_await DeleteStale(name, source, present));
     if (copy_.thorough && !copy_.last) LS_CO_TRY(co_await ForgetExpired(name, source.offsets, present));
     LS_CO_ASSIGN(GroupOffsets changes, Changes(source.offsets, present, own, false));
     const bool required = !own && !changes.empty();
@@ -162,11 +170,15 @@ class GroupPass {
     co_return OkStatus();
   }
 
-  Task<Status> DeleteStale(const GroupName& name, GroupOffsets wanted, GroupOffsets& present) {
+  Task<Status> DeleteStale(const GroupName& name, SourceGroup source, GroupOffsets& present) {
     GroupOffsets stale;
     for (auto& [topic, partitions] : present) {
       for (const auto& one : partitions) {
-        if (!wanted[topic].contains(one.first)) stale[topic].insert(one);
+        if (source.unknown[topic].contains(one.first)) {
+          const Status unknown = Unavailable("the source reports no value for a start offset that was copied");
+          co_return RefuseForGroups(unknown.With("topic", topic).With("partition", one.first));
+        }
+        if (!source.offsets[topic].contains(one.first)) stale[topic].insert(one);
       }
       if (name.share && stale.contains(topic)) partitions.clear();
     }
@@ -204,6 +216,14 @@ class GroupPass {
 KeyRange CopiedOffsetsRange(const StreamMetadata& stream) {
   const LogId log = stream.logs[0];
   return {Partition::OfLog(log), GatewayLogKey(log, "mirror-"), GatewayLogKey(log, "mirror.")};
+}
+
+Task<Result<std::set<GroupName>>> CopiedGroups(MetadataStore& meta, OpContext context,
+                                               const std::vector<StreamMetadata>& mirrors) {
+  LS_CO_ASSIGN(const auto copied, co_await ReadCopiedOffsets(meta, std::move(context), mirrors));
+  std::set<GroupName> names;
+  for (const auto& group : copied) names.insert(group.first);
+  co_return names;
 }
 
 Task<Result<GroupReport>> GroupCopy::Run(OpContext context, SourceGroups groups) const {

@@ -19,7 +19,8 @@ struct GroupReport {
 /// Gives the groups here the source's offsets in some mirrors, through a gateway. It records what it commits, and so
 /// recognizes a group that has committed here. Such a group only gets the offsets that it lacks.
 struct GroupCopy {
-  /// A group that fails does not stop the others. Requires: the caller holds the claims of the mirrors.
+  /// Changes no group that is not in `groups`. A group that fails does not stop the others.
+  /// Requires: the caller holds the claims of the mirrors.
   Task<Result<GroupReport>> Run(OpContext context, SourceGroups groups) const;
 
   Destination here;
@@ -27,7 +28,7 @@ struct GroupCopy {
   std::vector<StreamMetadata> mirrors = {};
   /// Logs whose source may have replaced records. An offset from its new history would skip ours, so none advances.
   std::set<LogId> unconfirmed = {};
-  /// Also deletes the copies of offsets that the source no longer has.
+  /// Also deletes the copies of offsets that their coordinator at the source no longer has.
   bool last = false;
   /// Also commits unchanged offsets, so that they do not expire here, and forgets groups that neither side has.
   bool thorough = false;
@@ -36,5 +37,8 @@ struct GroupCopy {
 
 /// The records of what was committed in a mirror.
 KeyRange CopiedOffsetsRange(const StreamMetadata& stream);
+/// The groups that have such a record.
+Task<Result<std::set<GroupName>>> CopiedGroups(MetadataStore& meta, OpContext context,
+                                               const std::vector<StreamMetadata>& mirrors);
 
 }  // namespace lakestream::mirror

@@ -3,6 +3,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "mirror/comparison.h"
+#include "mirror/remedies.h"
 #include "model/config_value.h"
 #include "topic/append_rules.h"
 
@@ -14,6 +15,10 @@ constexpr int kPatience = 3;
 
 Status OfPartition(const Status& status, const SourcePartition& source) {
   return status.With("topic", source.topic).With("partition", source.index);
+}
+
+void LogStop(const CopyState& state, const SourcePartition& source) {
+  LogMessage(LogLevel::kError, "a partition has stopped", OfPartition(StopOf(state, source.topic), source));
 }
 
 /// Half of the configured time, to allow for changes of it and for the source's clock.
@@ -127,11 +132,8 @@ Task<Status> PartitionCopy::Save(OpContext context, CopyState state) {
 Task<Status> PartitionCopy::Stop(OpContext context, const char* kind, Status why) {
   CopyState state = Snapshot().state;
   state.stop = kind;
-  state.reason = std::string(why.message()) + (state.stop == CopyState::kLost ? "; to continue, run with --accept-loss"
-                                               : state.stop == CopyState::kFailed
-                                                   ? "; the next run tries again"
-                                                   : "; drop the mirror to copy it anew, or promote it with --force");
-  LogMessage(LogLevel::kError, "a partition has stopped", OfPartition(PreconditionFailed(state.reason), source()));
+  state.reason = why.message();
+  LogStop(state, source());
   return Save(std::move(context), state);
 }
 
@@ -161,8 +163,7 @@ Task<Status> PartitionCopy::Recover(OpContext context, SourceRange range, Shared
     shared_.durable = tail.end;
   }
   if (!state.stop.empty()) {
-    LogMessage(LogLevel::kError, "a partition has stopped",
-               OfPartition(PreconditionFailed(state.reason), before.source));
+    LogStop(state, before.source);
     co_return OkStatus();
   }
   if (!tail.shifted.ok()) co_return co_await Stop(context, CopyState::kDiverged, tail.shifted);

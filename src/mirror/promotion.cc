@@ -5,6 +5,7 @@
 #include "format/mirror_marks.h"
 #include "log/catalog/catalog_changes.h"
 #include "mirror/comparison.h"
+#include "mirror/remedies.h"
 #include "mirror/topics.h"
 #include "topic/topic_properties.h"
 
@@ -14,42 +15,28 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Fails with unavailable if waiting may help.
-Status CheckCopied(const PartitionSurvey& partition, bool running) {
-  if (!partition.state.stop.empty()) return PreconditionFailed(partition.state.reason);
+Status CheckCopied(const TopicSurvey& topic, const PartitionSurvey& partition) {
+  LS_TRY(StopOf(partition.state, topic.name));
   LS_ASSIGN(const SourceRange there, partition.there);
   if (partition.here.end > there.end) return PreconditionFailed("the source has lost records that the mirror has");
   if (there.stable < there.end)
     return Unavailable("the source has an open transaction; stop its producer, and wait for it to end");
   if (partition.state.begun && partition.here.end == there.end) return OkStatus();
-  const Status behind = running ? Unavailable("the mirror is behind; stop the producers, and let it catch up")
-                                : PreconditionFailed("the mirror is behind; start \"lakestream mirror run\"");
+  const Status behind = topic.running ? Unavailable("the mirror is behind; stop the producers, and let it catch up")
+                                      : PreconditionFailed("the mirror is behind; start \"lakestream mirror run\"");
   return behind.With("lag", partition.lag());
 }
 
-/// Retention deletes an entry once `limit` bytes follow it, and counts fillers among them.
-Task<Status> CheckSizeLimit(Destination here, OpContext context, LogId log, std::int64_t limit) {
-  LS_CO_ASSIGN(const PartitionRange range, co_await here.Range(context, log));
-  if (range.cumulative_size < limit) co_return OkStatus();
-  std::int64_t records = 0;
-  std::int64_t fillers = 0;
-  // The first walk adds up the bytes. The second subtracts them, which leaves those after each entry.
-  for (int sign = 1; sign == 1 || (sign == -1 && fillers > 0); sign -= 2) {
-    for (ReadTarget target{log, range.start, {.max_records = INT32_MAX, .headers_only = true}};
-         target.from < range.end;) {
-      LS_CO_ASSIGN(const TargetRead found, co_await here.Read(context, target));
-      if (found.read.next <= std::exchange(target.from, found.read.next)) break;
-      for (const LogEntry& entry : found.read.entries) {
-        const bool filler = LooksLikeFillers(entry.header);
-        (filler ? fillers : records) += std::int64_t{sign} * entry.header.entry_size;
-        if (sign == 1 || filler || records >= limit) continue;
-        if (records + fillers < limit) co_return OkStatus();
-        co_return PreconditionFailed(
-            "retention.bytes would delete records only because of fillers; add --set retention.bytes=" +
-            std::to_string(limit + fillers));
-      }
-    }
+Status CheckAllAsked(const GroupSurvey& found) {
+  constexpr int kMaxNamedGroups = 20;
+  Status first;
+  int failed = 0;
+  for (const auto& [name, group] : found.groups) {
+    if (group.problem.ok() || ++failed > kMaxNamedGroups) continue;
+    first = (first.ok() ? group.problem : first).With("group", name.id);
   }
-  co_return OkStatus();
+  if (failed > kMaxNamedGroups) first = first.With("more_groups", failed - kMaxNamedGroups);
+  return first.ok() ? found.incomplete : first;
 }
 
 class Promotion {
@@ -64,12 +51,16 @@ class Promotion {
     LS_CO_TRY(co_await CheckUnchanged());
     LS_CO_TRY(co_await Persist(&Promotion::TakeClaims, 90s));
     for (TopicSurvey& topic : topics_) LS_CO_TRY((co_await Prepare(topic)).With("topic", topic.name));
+    LS_CO_TRY(CheckGivenLimit());
     if (options_.source != nullptr && !topics_.empty()) LS_CO_TRY(co_await Persist(&Promotion::CopyGroups, 10s));
     LS_CO_TRY(co_await CheckUnchanged());
     result_.groups.warnings.insert(result_.groups.warnings.end(), left_out_.begin(), left_out_.end());
     for (const TopicSurvey& topic : topics_) {
-      const Status status = co_await Commit(topic);
-      if (!status.ok()) co_return result_.topics.empty() ? status : HalfDone(status.With("topic", topic.name));
+      Status status = co_await Commit(topic);
+      if (status.ok()) continue;
+      // The next call skips these topics, and so cannot report them.
+      for (const OutgrownLimit& limit : result_.raised) status = status.With("raised_limit_of", limit.topic);
+      co_return result_.topics.empty() ? status : HalfDone(status.With("topic", topic.name));
     }
     co_return result_;
   }
@@ -97,7 +88,7 @@ class Promotion {
       if (!topic.stream || !IsMirror(topic.stream->properties)) continue;
       LS_CO_TRY(topic.problem.With("topic", topic.name));
       for (std::size_t i = 0; options_.source != nullptr && i < topic.partitions.size(); ++i) {
-        LS_CO_TRY(CheckCopied(topic.partitions[i], topic.running).With("topic", topic.name).With("partition", i));
+        LS_CO_TRY(CheckCopied(topic, topic.partitions[i]).With("topic", topic.name).With("partition", i));
       }
       topics_.push_back(topic);
       if (!options_.named && SourceClusterOf(*topic.stream) != SourceClusterOf(*topics_[0].stream)) {
@@ -141,14 +132,27 @@ class Promotion {
     after.erase(std::string(kMirrorProperty));
     LS_CO_TRY(CheckTableFormat(stream.properties, after));
     LS_CO_TRY(CheckConfigsAgree(stream.properties, after));
-    LS_CO_ASSIGN(const model::RetentionRules rules, model::ParseRetentionRules(after));
     const IndexedWork check = [&](std::size_t i) -> Task<Status> {
-      Status status;
-      if (topic.source) status = co_await CheckRecords(topic, i);
-      if (status.ok() && rules.bytes) status = co_await CheckSizeLimit(here_, context_, stream.logs[i], *rules.bytes);
-      co_return status.With("partition", i);
+      co_return (co_await CheckRecords(topic, i)).With("partition", i);
     };
-    co_return co_await ForEach(*here_.runtime, topic.partitions.size(), 8, check);
+    if (topic.source) LS_CO_TRY(co_await ForEach(*here_.runtime, topic.partitions.size(), 8, check));
+    LS_CO_ASSIGN(outgrown_[topic.name], co_await FindOutgrownLimits(here_, context_, stream, after));
+    co_return OkStatus();
+  }
+
+  /// A size that is meant for one topic applies to all that are selected.
+  Status CheckGivenLimit() const {
+    std::string names;
+    for (const auto& [topic, limits] : outgrown_) {
+      for (const OutgrownLimit& limit : limits) {
+        if (limit.config == model::kRetentionBytesProperty && options_.configs.contains(limit.config))
+          names += (names.empty() ? "" : ", ") + topic;
+      }
+    }
+    if (names.empty()) return OkStatus();
+    return PreconditionFailed(
+        "the given retention.bytes would at once delete records of " + names +
+        "; nothing is promoted. Leave it out, and each topic gets a limit that keeps its records");
   }
 
   /// Equal ends prove nothing if no run has seen the source since it lost records.
@@ -165,10 +169,14 @@ class Promotion {
   }
 
   Task<Status> CopyGroups() {
-    LS_CO_ASSIGN(SourceGroups groups, co_await ReadGroups(*options_.source, context_, true));
+    std::vector<StreamMetadata> mirrors;
+    mirrors.reserve(topics_.size());
+    for (const TopicSurvey& topic : topics_) mirrors.push_back(*topic.stream);
+    LS_CO_ASSIGN(const auto known, co_await CopiedGroups(here_.deployment->metadata(), context_, mirrors));
+    Result<GroupSurvey> found = co_await ReadGroups(*options_.source, context_, true, known);
+    LS_CO_TRY(RefuseForGroups(found.ok() ? CheckAllAsked(*found) : found.status()));
     if (options_.gateway == nullptr) {
-      for (const auto& [name, group] : groups) {
-        LS_CO_TRY(group.problem.With("group", name.id));
+      for (const auto& [name, group] : found->groups) {
         for (const TopicSurvey& topic : topics_) {
           if (group.offsets.contains(topic.name))
             co_return PreconditionFailed("the source has groups; add --gateway to copy them").With("group", name.id);
@@ -177,8 +185,8 @@ class Promotion {
       co_return OkStatus();
     }
     GroupCopy copy{.here = here_, .gateway = *options_.gateway, .last = true, .thorough = true};
-    for (const TopicSurvey& topic : topics_) copy.mirrors.push_back(*topic.stream);
-    LS_CO_ASSIGN(result_.groups, co_await copy.Run(context_, std::move(groups)));
+    copy.mirrors = std::move(mirrors);
+    LS_CO_ASSIGN(result_.groups, co_await copy.Run(context_, std::move(found->groups)));
     co_return OkStatus();
   }
 
@@ -189,8 +197,14 @@ class Promotion {
     if (!here_.session->ProvablyAlive()) co_return unclaimed;
     PropertyChange change;
     change.set = options_.configs;
+    // In the same write, so that retention never sees the lower limit.
+    std::vector<OutgrownLimit> raised;
+    for (const OutgrownLimit& limit : outgrown_[topic.name]) {
+      if (change.set.emplace(limit.config, std::to_string(limit.raised)).second) raised.push_back(limit);
+    }
     LS_CO_TRY((co_await here_.deployment->catalog().PromoteMirror(context_, topic.stream->id, change)).status());
     result_.topics.push_back(topic.name);
+    result_.raised.insert(result_.raised.end(), raised.begin(), raised.end());
     // The guard also proves that no run has taken the claim meanwhile.
     const KeyRange copied = CopiedOffsetsRange(*topic.stream);
     const Status deleted =
@@ -204,6 +218,7 @@ class Promotion {
   const PromoteOptions options_;
   std::vector<TopicSurvey> topics_;
   std::vector<std::string> left_out_;
+  std::map<std::string, std::vector<OutgrownLimit>> outgrown_;  ///< by topic
   Promoted result_;
 };
 

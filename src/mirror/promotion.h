@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "mirror/group_copy.h"
+#include "mirror/size_limits.h"
 
 namespace lakestream::mirror {
 
@@ -13,11 +14,12 @@ struct PromoteOptions {
   TopicFilter selected;
   bool named = false;  ///< the user has selected the topics, so each must have a mirror
   Duration quiet = std::chrono::seconds(10);
-  Properties configs = {};  ///< replace the source's
+  Properties configs = {};  ///< replace the source's, in every selected topic
 };
 
 struct Promoted {
   std::vector<std::string> topics;
+  std::vector<OutgrownLimit> raised;
   GroupReport groups;
 };
 

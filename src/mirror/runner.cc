@@ -146,7 +146,12 @@ Task<Status> Runner::Adopt(OpContext context, const SourceTopic& topic, const st
   if (!related.ok() || !IsMirror(stream.properties) || promoting.contains(stream.logs[0]) ||
       (held && held->stream->id != stream.id)) {
     held.reset();
-    co_return related;
+    if (related.ok() || !stream.properties.contains(std::string(kPromotedProperty))) co_return related;
+    // A promoted topic is live, whatever becomes of its source, so it needs no operator.
+    const MutexLock lock(mutex_);
+    if (left_alone_.insert(topic.name).second)
+      LogMessage(LogLevel::kWarning, "not copying a topic", related.With("topic", topic.name));
+    co_return OkStatus();
   }
   if (!held) {
     const Status taken = co_await here_.Take(context, Claim::kCopy, stream);
@@ -270,12 +275,19 @@ Task<Status> Runner::AwaitConfirmations(OpContext context, BootTime since) {
 Task<Status> Runner::CopyGroups(OpContext context) {
   const MonotonicTime began = runtime_.Now();
   if (!held().empty()) {
-    LS_CO_ASSIGN(SourceGroups found, co_await ReadGroups(options_.source, context, false));
+    const bool thorough = began >= next_thorough_copy_;
+    std::vector<StreamMetadata> renewed;
+    if (thorough) {
+      for (const auto& topic : held()) renewed.push_back(*topic.second.stream);
+    }
+    LS_CO_ASSIGN(const auto known,
+                 co_await CopiedGroups(here_.deployment->metadata(), context.WithDeadline(began + 10min), renewed));
+    LS_CO_ASSIGN(GroupSurvey found, co_await ReadGroups(options_.source, context, false, known));
     const BootTime read_at = runtime_.clock.Boot();
     LS_CO_TRY(co_await AwaitConfirmations(context, read_at));
     LS_CO_ASSIGN(const AsyncMutex::Lock groups, co_await groups_.Acquire(context));
     GroupCopy copy{.here = here_, .gateway = *options_.gateway, .interrupted = [this] { return releasing_.load(); }};
-    copy.thorough = began >= next_thorough_copy_;
+    copy.thorough = thorough;
     if (copy.thorough) next_thorough_copy_ = began + 1h;
     for (const auto& topic : held()) {
       const std::vector<LogId>& logs = copy.mirrors.emplace_back(*topic.second.stream).logs;
@@ -285,11 +297,12 @@ Task<Status> Runner::CopyGroups(OpContext context) {
       }
     }
     LS_CO_ASSIGN(const GroupReport report,
-                 co_await copy.Run(context.WithDeadline(runtime_.Now() + 10min), std::move(found)));
+                 co_await copy.Run(context.WithDeadline(runtime_.Now() + 10min), std::move(found.groups)));
     if (std::exchange(group_warnings_, report.warnings) != report.warnings) {
       for (const std::string& warning : report.warnings)
         LogMessage(LogLevel::kWarning, "a config is not copied", InvalidArgument(warning));
     }
+    LS_CO_TRY(found.incomplete);
   }
   groups_copied_ = began;
   co_return OkStatus();

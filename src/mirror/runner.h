@@ -3,6 +3,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "mirror/fetcher.h"
@@ -80,6 +81,7 @@ class Runner {
   mutable Mutex mutex_;
   std::map<std::string, Held> held_ LS_GUARDED_BY(mutex_);
   std::map<std::string, Status> problems_ LS_GUARDED_BY(mutex_);
+  std::set<std::string> left_alone_ LS_GUARDED_BY(mutex_);  ///< promoted topics that have been logged
   std::map<std::string, std::shared_ptr<const Copies>> by_leader_ LS_GUARDED_BY(mutex_);  ///< each has a FetchFrom
   BackgroundWork work_{runtime_};
 };

@@ -6,6 +6,7 @@
 #include "log/catalog/catalog_changes.h"
 #include "log/catalog/stream_lister.h"
 #include "log/fields/log_fields.h"
+#include "mirror/remedies.h"
 #include "model/topic_config_table.h"
 #include "topic/topic_properties.h"
 
@@ -65,11 +66,15 @@ Status CheckOrigin(const StreamMetadata& stream, const SourceTopic& topic) {
   const std::string origin = OriginOf(stream);
   if (origin.empty())
     return PreconditionFailed(
-        "a topic of this name exists here and is no mirror; drop it, or leave it out with --topics");
+        "a topic of this name exists here and is no mirror, so it is left alone; leave it out with --topics");
   // A topic gets its ID when Kafka is upgraded to 2.8.
   if (origin == topic.origin || (origin.ends_with('/') && topic.origin.starts_with(origin))) return OkStatus();
-  return PreconditionFailed(
-             "the source is another cluster, or has created the topic again; drop the mirror to copy it anew")
+  if (!IsMirror(stream.properties))
+    return PreconditionFailed("the topic here was promoted from another topic than the source's, and is left alone");
+  // A mistyped address must not end in advice to drop every mirror.
+  const bool same_cluster = topic.origin.starts_with(SourceClusterOf(stream) + "/");
+  return PreconditionFailed(same_cluster ? "the source has created the topic again; " + KeepOrCopyAnew(topic.name)
+                                         : "the mirror was copied from another cluster; check the source's address")
       .With("copied", origin)
       .With("found", topic.origin);
 }

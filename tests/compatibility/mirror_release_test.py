@@ -38,13 +38,16 @@ class MirrorRecordingTestCase(staging_state.RecordingTestCase):
         self.assertEqual(there.delete_group("deleted"), 0)
         for group in ("readers", "moved"):
             self.assertEqual(gm.commit(there, group, {("orders", 0): 43}), [0])
+        # The release stored a remedy that accepts the losses of all topics.
+        self.assertRegex(pair.status()["problems"][0]["problem"], r"until=43; [^;]*'lost\[.\]v1' --accept-loss[^;]*$")
         with pair.following("--accept-loss"):
             pair.await_copy("orders", "lost.v1")
         verified = pair.deployment.json("mirror", "verify", pair.source.address)["topics"]
         self.assertEqual([row["equal_records"] for row in verified], [3, 1, 4, 3])
 
         # Only the release's records of what it copied tell these groups apart.
-        report = pair.promote("orders|lost.v1")
+        report = pair.promote("orders|clicks|lost.v1")
+        self.assertEqual([limit["topic"] for limit in report["raised_limits"]], ["clicks"])
         self.assertEqual((report["copied_groups"], report["kept_groups"]), (["readers", "workers"], ["moved"]))
         offsets = [gm.committed(here, group) for group in ("readers", "moved", "deleted")]
         self.assertEqual(offsets, [{("orders", 0): 43, ("users", 0): 40}, {("orders", 0): 41}, {}])

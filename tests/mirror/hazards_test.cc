@@ -240,6 +240,24 @@ TEST_F(Mirror, ATopicThatIsCreatedAgainIsCopiedOnlyAfterADrop) {
   EXPECT_EQ(Consumed(), (Records{{1, "b=1"}}));
 }
 
+TEST_F(Mirror, APromotedTopicIsLeftAloneWhateverBecomesOfItsSource) {
+  log().Add({"a=0"});
+  const Process& run = Follow();
+  ASSERT_EQ(TryPromote(true).status().ToString(), "ok");
+  kafka_.topic_id = {{2}};
+  log().Add({"b=1"});
+  Advance(30s);
+  EXPECT_TRUE(run.runner->progress().empty());
+  EXPECT_EQ(Consumed(), (Records{{0, "a=0"}}));
+}
+
+TEST_F(Mirror, AnotherClusterIsNoReasonToDropIt) {
+  Follow().Stop();
+  kafka_.cluster_id = "other";
+  EXPECT_TRUE(Refuses("check the source's address"));
+  EXPECT_FALSE(Refuses("drop"));
+}
+
 TEST_F(Mirror, AMissedTombstoneStopsItButOtherGapsDoNot) {
   kafka_.configs = {{"cleanup.policy", "compact"}, {"delete.retention.ms", "100"}};
   log().Add({"a=0"});
@@ -287,6 +305,7 @@ TEST_F(Mirror, AfterAForcedPromotionNoGroupIsBeyondTheEnd) {
   kafka_.down = true;
   ASSERT_EQ(TryPromote(true).status().ToString(), "ok");
   kafka_.down = false;
+  EXPECT_EQ(Verified(), "precondition_failed: an open transaction at the source hides its later records offset=1");
   log().open_from = INT64_MAX;
   Advance(30s);
   EXPECT_EQ(client_.Committed("g"), (Offsets{{0, 1}}));
@@ -326,6 +345,58 @@ TEST_F(Mirror, PromotionSetsEveryGroupButOneThatHasCommittedHere) {
   EXPECT_EQ(client_.Committed("rewound"), (Offsets{{0, 0}}));
   EXPECT_EQ(client_.Committed("moved"), (Offsets{{0, 1}, {1, 0}}));
   EXPECT_EQ(client_.Committed("deleted"), Offsets());
+}
+
+TEST_F(Mirror, PromotionAsksForAGroupThatIsNotListed) {
+  log().Add({"a=0", "b=1", "c=2"});
+  kafka_.groups["g"] = {{0, 1}};
+  Follow();
+  kafka_.unlisted = {"g"};
+  kafka_.groups["g"] = {{0, 2}};
+  EXPECT_EQ(TryPromote()->groups.copied, fixture::Strings{"g"});
+  EXPECT_EQ(client_.Committed("g"), (Offsets{{0, 2}}));
+}
+
+TEST_F(Mirror, AGroupThatCannotBeAskedKeepsItsOffsetsAndNeedsForce) {
+  using enum wire::ErrorCode;
+  log().Add({"a=0", "b=1"});
+  kafka_.groups = {{"g", {{0, 1}}}, {"h", {{0, 1}}}};
+  Follow().Stop();
+  kafka_.unlisted = {"g", "h"};
+  for (wire::ErrorCode* const error : {&kafka_.find_coordinator_error, &kafka_.offset_fetch_error}) {
+    for (const auto code :
+         {kCoordinatorNotAvailable, kCoordinatorLoadInProgress, kNotCoordinator, kGroupAuthorizationFailed}) {
+      *error = code;
+      EXPECT_TRUE(Refuses("group=g group=h"));
+    }
+    kafka_.find_coordinator_error = kNone;
+  }
+  ASSERT_EQ(TryPromote(true).status().ToString(), "ok");
+  EXPECT_EQ(client_.Committed("g"), (Offsets{{0, 1}}));
+}
+
+TEST_F(Mirror, AMissingCoordinatorMayHideGroupsThatWereNeverCopied) {
+  log().Add({"a=0", "b=1"});
+  kafka_.groups = {{"hidden", {{0, 1}}}, {"other", {{0, 2}}}};
+  kafka_.unlisted = {"hidden"};
+  kafka_.offsets_leader = -1;
+  const Process& run = Follow();
+  Advance(1min);
+  EXPECT_GT(run.runner->groups_age(), 1min);
+  EXPECT_EQ(client_.Committed("other"), (Offsets{{0, 2}}));
+  EXPECT_TRUE(Refuses("have no coordinator"));
+}
+
+TEST_F(Mirror, AStartOffsetWithoutAValueIsNotGone) {
+  log().Add({"a=0", "b=1"});
+  kafka_.start_offsets = {{0, 1}, {1, -1}};
+  Follow().Stop();
+  kafka_.start_offsets[0] = -1;
+  EXPECT_TRUE(Refuses("no value for a start offset"));
+  const Coordinators here{admin_.gateway};
+  EXPECT_EQ(*Await(ReadOffsets(here, {}, {"workers", true}, false)), (GroupOffsets{{"t", {{0, {1, ""}}}}}));
+  kafka_.start_offsets[0] = 2;
+  EXPECT_EQ(TryPromote()->groups.copied, fixture::Strings{"workers"});
 }
 
 TEST_F(Mirror, ALateCommitOfAFrozenRunDoesNotFollowThePromotion) {
@@ -411,6 +482,7 @@ TEST_F(MirrorWithExpiry, ARunRenewsTheSourcesGroupsAndForgetsOthers) {
     return Await(world().metadata.List({}, range, "", 10))->keys.size();
   };
   kafka_.groups.erase("gone");
+  kafka_.unlisted = {"idle"};
   Advance(65min);
   run.Stop();
   EXPECT_EQ(remembered(), 2);
@@ -450,15 +522,72 @@ TEST_F(Mirror, RetentionBeginsWithThePromotion) {
   EXPECT_EQ(Range().start.value(), 1);
 }
 
-TEST_F(Mirror, PromotionRefusesASizeLimitThatOnlyFillersReach) {
+TEST_F(Mirror, PromotionRaisesASizeLimitThatTheCopyHasOutgrown) {
+  kafka_.configs["retention.bytes"] = "1000";
+  log().Add({"small=0"});
+  log(1).Add({"a=0"});
+  log(1).end = 100'000;
+  log(1).Add({"b=1"});
+  Follow();
+  const Promoted done = *TryPromote(true);
+  ASSERT_EQ(done.raised.size(), 1);
+  EXPECT_EQ(done.raised[0].raised, Range(1).cumulative_size + 1000);
+  Advance(30min);
+  EXPECT_EQ(Surveyed().stream->properties["retention.bytes"], std::to_string(done.raised[0].raised));
+  EXPECT_EQ(Consumed(1), (Records{{0, "a=0"}, {100'000, "b=1"}}));
+}
+
+TEST_F(Mirror, ARaisedLimitLeavesTheRoomThatTheSourceHadAndStillApplies) {
   kafka_.configs["retention.bytes"] = "1000";
   log().Add({"a=0"});
   log().end = 100'000;
   log().Add({"b=1"});
-  Follow();
-  EXPECT_TRUE(Refuses("only because of fillers"));
-  EXPECT_EQ(TryPromote(false, {{"retention.bytes", "1000000"}}).status().ToString(), "ok");
-  EXPECT_EQ(Surveyed().stream->properties["retention.bytes"], "1000000");
+  Follow().Stop();
+  ASSERT_EQ(TryPromote().status().ToString(), "ok");
+  for (const bool kept : {true, false}) {
+    client_.Produce("t", fixture::Batch({std::string(700, 'x')}));
+    Advance(30min);
+    EXPECT_EQ(Consumed().contains(0), kept);
+    EXPECT_EQ(Verified(), "ok");
+  }
+}
+
+TEST_F(Mirror, AGivenSizeLimitIsRefusedExactlyIfItWouldDelete) {
+  log().start = log().end = 1'000'000;
+  log().Add({"a=0"});
+  log().Add({"b=1"});
+  Follow().Stop();
+  const std::size_t last = log().batches.rbegin()->second.size();
+  for (const bool force : {false, true}) {
+    EXPECT_EQ(TryPromote(force, {{"retention.bytes", std::to_string(last)}}).status().code(),
+              StatusCode::kPreconditionFailed);
+    ASSERT_TRUE(IsMirror(Surveyed().stream->properties));
+  }
+  EXPECT_TRUE(TryPromote(false, {{"retention.bytes", std::to_string(last + 1)}})->raised.empty());
+  Advance(30min);
+  EXPECT_EQ(Surveyed().stream->properties["retention.bytes"], std::to_string(last + 1));
+  EXPECT_EQ(Consumed().size(), 2);
+}
+
+TEST_F(Mirror, PromotionCountsTheSurvivorsOfCompactionByKey) {
+  kafka_.configs = {{"cleanup.policy", "compact,delete"},
+                    {"max.compaction.lag.ms", "1000"},
+                    {"segment.ms", "1000"},
+                    {"retention.bytes", "10"},
+                    {"lakestream.retention.records", "1"}};
+  log().Add({"a=0", "", "b=2"});
+  Follow().Stop();
+  Advance(30min);
+  kafka_.configs["max.compaction.lag.ms"] = kafka_.configs["min.compaction.lag.ms"] = "86400000";
+  Process& run = Follow();
+  Advance(2min);
+  log().Add({"c=3"});
+  Advance(5s);
+  run.Stop();
+  ASSERT_EQ(Range().covered.value(), 3);
+  EXPECT_EQ(TryPromote()->raised.size(), 2);
+  Advance(30min);
+  EXPECT_EQ(Consumed(), (Records{{0, "a=0"}, {2, "b=2"}, {3, "c=3"}}));
 }
 
 TEST_F(Mirror, TheStartWaitsForTheTable) {

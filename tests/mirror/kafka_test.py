@@ -119,6 +119,73 @@ class FromKafka(KafkaTestCase):
         self.assertEqual([record[0] - FAR for record in consume(self.lake, "t.far")][5:], [9, 13, 15, 17])
         self.assertNotIn("level=", self.log())
 
+    def test_only_a_topic_that_has_outgrown_its_limit_gets_a_higher_one(self):
+        limits = {"size.full": "1000", "size.roomy": "1000000", "size.unlimited": "-1"}
+        for topic, limit in limits.items():
+            self.create(topic, configs={"retention.bytes": limit})
+            for _ in range(5):
+                self.there.produce(topic, [b"x" * 1000])
+        transact(self.source, "size.full")
+        topics = ("--topics", "size[.].*")
+        self.follow_source(*topics)
+        self.await_copy(*limits)
+        refused = self.lake.run("mirror", "promote", "--force", "--set", "retention.bytes=2000", check=False)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("delete records of size.full, size.roomy, size.unlimited;", refused.stderr)
+        report = self.promote(*topics)
+        self.assertEqual(report["promoted"], list(limits))
+        (raised,) = report["raised_limits"]
+        self.assertEqual((raised["topic"], raised["config"], raised["from"]), ("size.full", "retention.bytes", 1000))
+        self.lake.run("retain")
+        for topic, limit in (limits | {"size.full": str(raised["to"])}).items():
+            self.assertEqual(self.here.configs(topic)["retention.bytes"].value, limit)
+            self.assert_same(topic)
+        self.assertEqual(self.mirror("verify", *topics)["deleted_only_here"], [])
+
+        self.lake.run("stream", "set", "size.roomy", "retention.bytes=2000")
+        self.lake.run("retain")
+        deleted = {"topic": "size.roomy", "partition": 0, "first_offset": 0, "end_offset": 3}
+        self.assertEqual(self.mirror("verify", *topics)["deleted_only_here"], [deleted])
+
+
+class LostCoordinatorDeep(KafkaTestCase):
+    def test_its_groups_keep_their_offsets_and_delay_the_promotion(self):
+        self.create("t")
+        self.there.produce("t", sm.numbers(0, 100))
+        second = self.enterContext(ApacheKafka({"node.id": 1}, joins=self.source))
+        brokers = [self.there, self.admin(second)]
+
+        def coordinator(group):
+            wait_until(lambda: self.there.call("FindCoordinator", 3, key=group).error_code == 0, 120)
+            return brokers[self.there.call("FindCoordinator", 3, key=group).node_id]
+
+        def offsets():
+            return [gm.committed(self.here, group).get(("t", 0)) for group in groups]
+
+        groups, queues = ["g0", "g1", "g2", "g3"], ["deleted", "emptied", "workers"]
+        for group in groups:
+            wait_until(lambda group=group: gm.commit(coordinator(group), group, {("t", 0): 40}) == [0], 120)
+        for queue in queues:
+            coordinator(queue).reset(queue, "t", {0: 30})
+        self.follow_source()
+        wait_until(lambda: offsets() == [40] * 4 and all(self.here.progress(q, "t")[0] == 30 for q in queues), 120)
+        self.assertEqual(coordinator("deleted").delete_group("deleted"), 0)
+        coordinator("emptied").delete_offsets("emptied", "t")
+        self.assertEqual(coordinator("g0").delete_group("g0"), 0)
+        hidden = [group for group in groups if coordinator(group) is brokers[1]]
+        self.assertEqual(len(hidden), 2)
+
+        second.stop()
+        with self.assertRaisesRegex(AssertionError, f"group={hidden[0]} group={hidden[1]}.*nothing is promoted"):
+            self.promote()
+        self.assertEqual(offsets(), [40] * 4)
+        self.assertIn("have no coordinator", str(self.mirror("run", "--dry-run", check=False)["problems"]))
+        second.start()
+        wait_until(lambda: self.execute("lakestream", "mirror", "run", self.source.address, "--dry-run")[0] == 0, 120)
+        self.assertEqual(self.promote()["copied_groups"], ["g1", "g2", "g3", "workers"])
+        self.assertEqual(offsets(), [None, 40, 40, 40])
+        self.assertEqual([self.here.progress(queue, "t")[0] for queue in queues], [-1, -1, 30])
+
 
 class RandomKillsDeep(KafkaTestCase):
     PARTITIONS, KILLS = 4, 24

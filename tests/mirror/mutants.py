@@ -41,6 +41,13 @@ MUTANTS = [
     ("ARunRenews", "began >= next_thorough_copy_", "next_thorough_copy_ == MonotonicTime()"),
     ("ARunRenews", "copy_.thorough && !copy_.last", "false"),
     ("PromotionNotices", "ends() == before", "true"),
+    ("PromotionRaises", "std::max(largest, (size.*unit).total)", "(sizes[0].*unit).total"),
+    ("ARaisedLimit", "largest + limit", "largest"),
+    ("AGivenSizeLimit", "(size.*unit).after_oldest >= limit", "(size.*unit).after_oldest > limit"),
+    ("PromotionCountsTheSurvivors", "one->end > range.start", "false"),
+    ("PromotionAsks", "names.insert(group.first)", "std::pair(names.end(), false)"),
+    ("AMissingCoordinator", "one.leader_id < 0", "false"),
+    ("AStartOffsetWithout", "stable || one.start_offset >= 0", "one.start_offset >= 0"),
     ("TheStartWaits", "std::max(in_table, overdue)", "start"),
 ]
 PRELUDE = """#include <cstdlib>

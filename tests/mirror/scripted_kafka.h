@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -86,6 +87,12 @@ class Broker {
   wire::Uuid topic_id{{1}};
   Properties configs = {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}};
   std::map<std::string, std::map<std::int32_t, std::int64_t>> groups;
+  std::set<std::string> unlisted;  ///< groups that ListGroups omits
+  wire::ErrorCode find_coordinator_error = {};
+  wire::ErrorCode offset_fetch_error = {};
+  std::int32_t offsets_leader = 0;                     ///< of __consumer_offsets
+  std::map<std::int32_t, std::int64_t> start_offsets;  ///< of the share group "workers"
+  std::string cluster_id = "source";
   bool down = false;
   std::size_t max_fetch_bytes = 1 << 20;  ///< it cuts a batch there
 
@@ -98,9 +105,10 @@ class Broker {
       const bool fetch = request.data()[1] == 1;
       LS_CO_TRY(co_await SleepFor(runtime_, context, std::chrono::milliseconds(fetch ? 250 : 1)));
       if (broker_.down) co_return Unavailable("the broker is down");
-      co_return broker_.Serve<wire::ApiVersionsRequest, wire::MetadataRequest, wire::DescribeConfigsRequest,
-                              wire::ListOffsetsRequest, wire::FetchRequest, wire::ListGroupsRequest,
-                              wire::FindCoordinatorRequest, wire::OffsetFetchRequest>(request);
+      co_return broker_
+          .Serve<wire::ApiVersionsRequest, wire::MetadataRequest, wire::DescribeConfigsRequest,
+                 wire::ListOffsetsRequest, wire::FetchRequest, wire::ListGroupsRequest, wire::FindCoordinatorRequest,
+                 wire::OffsetFetchRequest, wire::DescribeShareGroupOffsetsRequest>(request);
     }
 
    private:
@@ -132,16 +140,18 @@ class Broker {
   }
 
   wire::ApiVersionsResponse Handle(const wire::ApiVersionsRequest& /*request*/) { return versions_; }
-  static wire::FindCoordinatorResponse Handle(const wire::FindCoordinatorRequest& /*request*/) {
-    return {.host = "kafka", .port = 9092};
+  wire::FindCoordinatorResponse Handle(const wire::FindCoordinatorRequest& /*request*/) const {
+    return {.error_code = find_coordinator_error, .host = "kafka", .port = 9092};
   }
 
   wire::MetadataResponse Handle(const wire::MetadataRequest& /*request*/) {
     wire::MetadataResponse response{
-        .brokers = {{0, "kafka", 9092}}, .cluster_id = "source", .topics = {{.name = "t", .topic_id = topic_id}}};
+        .brokers = {{0, "kafka", 9092}}, .cluster_id = cluster_id, .topics = {{.name = "t", .topic_id = topic_id}}};
     std::int32_t index = 0;
     for (const Log& log : logs)
       response.topics[0].partitions.push_back({.partition_index = index++, .leader_epoch = log.epoch});
+    response.topics.push_back(
+        {.name = "__consumer_offsets", .is_internal = true, .partitions = {{.leader_id = offsets_leader}}});
     return response;
   }
 
@@ -193,11 +203,23 @@ class Broker {
 
   wire::ListGroupsResponse Handle(const wire::ListGroupsRequest& /*request*/) {
     wire::ListGroupsResponse response;
-    for (const auto& group : groups) response.groups.push_back({group.first, "consumer", "Empty"});
+    for (const auto& group : groups) {
+      if (!unlisted.contains(group.first)) response.groups.push_back({group.first, "consumer", "Empty"});
+    }
+    if (!start_offsets.empty()) response.groups.push_back({"workers", "share", "Empty"});
+    return response;
+  }
+
+  wire::DescribeShareGroupOffsetsResponse Handle(const wire::DescribeShareGroupOffsetsRequest& /*request*/) {
+    wire::DescribeShareGroupOffsetsResponse response{
+        .groups = {{.group_id = "workers", .topics = {{.topic_name = "t"}}}}};
+    for (const auto& [index, offset] : start_offsets)
+      response.groups[0].topics[0].partitions.push_back({index, offset});
     return response;
   }
 
   wire::OffsetFetchResponse Handle(const wire::OffsetFetchRequest& request) {
+    if (offset_fetch_error != wire::ErrorCode::kNone) return {.error_code = offset_fetch_error};
     wire::OffsetFetchResponse response{.topics = {{.name = "t"}}};
     if (!groups.contains(request.group_id)) return response;
     for (const auto& [index, offset] : groups[request.group_id])

@@ -15,6 +15,7 @@
 #include "format/mirror_marks.h"
 #include "mirror/comparison.h"
 #include "mirror/promotion.h"
+#include "mirror/remedies.h"
 #include "mirror/runner.h"
 #include "mirror/topics.h"
 #include "runtime/thread_runtime.h"
@@ -77,7 +78,7 @@ class MirrorCommand {
       for (const mirror::PartitionSurvey& one : topic.partitions) {
         const std::int64_t index = std::ssize(ends.items);
         if (!promoted && !one.state.stop.empty())
-          stopped = !Note(topic.name, index, PreconditionFailed(one.state.reason));
+          stopped = !Note(topic.name, index, mirror::StopOf(one.state, topic.name));
         known = known && Note(topic.name, index, one.there.status());
         lag += one.lag();
         ends.Append(JsonValue::Int(one.here.end.value()));
@@ -94,6 +95,7 @@ class MirrorCommand {
   }
 
   Status Verify() {
+    JsonValue deleted = JsonValue::Array();
     LS_ASSIGN(const std::vector<mirror::TopicSurvey> topics, SurveyMirrors());
     for (const mirror::TopicSurvey& topic : topics) {
       if (!Note(topic.name, -1, topic.problem)) continue;
@@ -111,14 +113,20 @@ class MirrorCommand {
         const mirror::CopyState& state = topic.partitions[i].state;
         const auto index = static_cast<std::int64_t>(i);
         const bool same = Note(topic.name, index, found[i].ok() ? found[i]->difference : found[i].status());
-        if (same && !state.stop.empty() && IsMirror(topic.stream->properties))
-          Note(topic.name, index, PreconditionFailed(state.reason));
+        if (same && IsMirror(topic.stream->properties)) Note(topic.name, index, mirror::StopOf(state, topic.name));
+        if (found[i].ok() && found[i]->deleted_from < found[i]->deleted_until) {
+          deleted.items.emplace_back(JsonValue::Object())
+              .Add("topic", JsonValue::String(topic.name))
+              .Add("partition", JsonValue::Int(index))
+              .Add("first_offset", JsonValue::Int(found[i]->deleted_from.value()))
+              .Add("end_offset", JsonValue::Int(found[i]->deleted_until.value()));
+        }
         equal += found[i].ok() ? found[i]->equal : 0;
         lag += topic.partitions[i].lag();
       }
       AddRow(topic).Add("equal_records", JsonValue::Int(equal)).Add("lag_offsets", JsonValue::Int(lag));
     }
-    return Print("some partitions differ, or could not be compared");
+    return Print("some partitions differ, or could not be compared", &deleted);
   }
 
   Status Promote() {
@@ -146,6 +154,17 @@ class MirrorCommand {
     };
     list("copied_groups", "copied the offsets of ", done.groups.copied);
     list("kept_groups", "kept the offsets that were committed here by ", done.groups.kept);
+    JsonValue raised = JsonValue::Array();
+    for (const mirror::OutgrownLimit& limit : done.raised) {
+      raised.items.emplace_back(JsonValue::Object())
+          .Add("topic", JsonValue::String(limit.topic))
+          .Add("config", JsonValue::String(limit.config))
+          .Add("from", JsonValue::Int(limit.value))
+          .Add("to", JsonValue::Int(limit.raised));
+      text += fmt::format("raised {} of {} from {} to {}, to keep all copied records\n", limit.config,
+                          Printable(limit.topic), limit.value, limit.raised);
+    }
+    json.Add("raised_limits", std::move(raised));
     list("promoted", "promoted ", done.topics);
     environment_.out().Write(options_.json ? DumpJson(json) + "\n" : text);
     return OkStatus();
@@ -228,7 +247,9 @@ class MirrorCommand {
         partitions.insert(partitions.end(), topic.source->partitions.begin(), topic.source->partitions.end());
     }
     const auto sizes = Wait(mirror::ReadSizes(*source_, OpContext(), partitions));
-    LS_ASSIGN(const mirror::SourceGroups groups, Wait(mirror::ReadGroups(*source_, OpContext(), false)));
+    LS_ASSIGN(const mirror::GroupSurvey listed, Wait(mirror::ReadGroups(*source_, OpContext(), false, {})));
+    const mirror::SourceGroups& groups = listed.groups;
+    Note("", -1, listed.incomplete);
     for (const auto& [name, group] : groups) Note("", -1, group.problem.With("group", name.id));
     for (const mirror::TopicSurvey& topic : topics) {
       if (!Note(topic.name, -1, topic.problem) || (topic.stream && !IsMirror(topic.stream->properties))) continue;
@@ -236,7 +257,7 @@ class MirrorCommand {
       std::int64_t index = 0;
       for (const mirror::PartitionSurvey& one : topic.partitions) {
         if (Note(topic.name, index++,
-                 one.state.stop.empty() ? one.there.status() : PreconditionFailed(one.state.reason)))
+                 one.state.stop.empty() ? one.there.status() : mirror::StopOf(one.state, topic.name)))
           offsets += one.lag();
       }
       const auto reads_it = [&topic](const auto& group) { return group.second.offsets.contains(topic.name); };
@@ -301,9 +322,10 @@ class MirrorCommand {
     return false;
   }
 
-  Status Print(std::string_view failure) {
+  Status Print(std::string_view failure, const JsonValue* deleted = nullptr) {
     JsonValue json = JsonValue::Object();
     json.Add("topics", rows_);
+    if (deleted != nullptr && (options_.json || !deleted->items.empty())) json.Add("deleted_only_here", *deleted);
     if (options_.json || !problems_.items.empty()) json.Add("problems", problems_);
     environment_.out().Write(options_.json ? DumpJson(json) + "\n" : TreeText(json));
     environment_.out().Flush();
@@ -359,7 +381,9 @@ void DefineMirror(Command& root) {
   MirrorOptions& running = MirrorArguments(run, RunMirrorStep<&MirrorCommand::Run>, true);
   run.Text("--gateway", &running.gateway, gateway_help).Value("FILE");
   run.Flag("--dry-run", &running.dry_run, "Only report what would be copied, and what cannot be");
-  run.Flag("--accept-loss", &running.accept_loss, "Continue where the source has deleted records before their copy");
+  run.Flag("--accept-loss", &running.accept_loss,
+           "In every selected topic, skip records that the source deleted before their copy, and delete the copied "
+           "records before them");
   run.MetricsFlag();
   run.Check(
       [&running] { return running.json && !running.dry_run ? InvalidArgument("--json needs --dry-run") : OkStatus(); });
@@ -377,18 +401,21 @@ void DefineMirror(Command& root) {
       "Stop the source's producers and consumers first, and leave \"mirror run\" running. It cannot be undone.");
   promote.Examples(
       "  lakestream mirror promote source.properties --gateway localhost:9092\n"
-      "  lakestream mirror promote --force\n");
+      "  lakestream mirror promote --force --topics orders\n");
   MirrorOptions& promoting = MirrorArguments(promote, RunMirrorStep<&MirrorCommand::Promote>, false);
   promote.Text("--gateway", &promoting.gateway, gateway_help).Value("FILE");
   promote.Number("--idle-seconds", &promoting.quiet_seconds, {0, 86400},
                  "How long the source must get no record (default: 10)");
-  promote.Text("--set", &promoting.set, "A config in place of the source's; may be repeated")
+  promote.Text("--set", &promoting.set, "A config for every selected topic, in place of the source's; may be repeated")
       .Repeated()
       .Value("NAME=VALUE");
-  promote.Flag("--force", &promoting.force, "Do not ask the source, and give up what is not yet copied");
+  promote.Flag("--force", &promoting.force,
+               "Do not ask the source, and give up what any selected topic has not yet copied");
   promote.Check([&promoting] {
     return promoting.source || promoting.force ? OkStatus()
-                                               : InvalidArgument("name the source, or use --force if it is lost");
+                                               : InvalidArgument(
+                                                     "name the source; if it is lost, --force gives up what is not yet "
+                                                     "copied, in every mirror unless --topics selects some");
   });
   for (Command& one : command.subcommands()) one.CommonFlags();
 }
