@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 import shutil
 import subprocess
 import unittest
@@ -61,16 +62,70 @@ class SecondRegion(PairTestCase):
             self.assertIn("is a mirror", self.lake.run("append", "orders", input="x\n", check=False).stderr)
             self.assertTrue(json.loads(self.lake.run("stream", "describe", "orders", "--json").stdout)["mirror"])
             self.source.kill()
+        if "mirror verify" in command:
+            self.assertEqual(self.admin(self.lake).produce("orders", [b"west"]).base_offset, 9)
+            self.admin(self.source.start()).produce("orders", [b"east"])
         return super().shell(command)
 
     def test_the_guide(self):
         transact(self.source, "orders")
         self.lake = self.gateway()
         self.places |= {"east.example:9092": self.source.address, "127.0.0.1:9092": self.lake.address, "9466": "0"}
+        self.places |= {"west.example:9092": self.lake.address, "east.toml": self.source.deployment}
         self.follow("second-region.md")
-        self.assertEqual(self.admin(self.lake).produce("orders", [b"west"]).base_offset, 9)
-        self.admin(self.source.start()).produce("orders", [b"east"])
-        self.assertEqual(self.mirror("verify", check=False)["problems"][0]["problem"], "the records differ offset=9")
+        self.assertEqual(json.loads(Path("orders-0.json").read_text())["value"], "east")
+        self.source, self.lake = self.lake, self.source
+        self.await_copy("orders")
+        self.assertEqual(self.assert_same("orders")[-1], 9)
+        self.source, self.lake = self.lake, self.source
+        self.assertRegex(self.mirror("verify", check=False)["problems"][0]["problem"], "promoted.*left alone copied=")
+
+
+class Remedies(PairTestCase):
+    """The name a.b, read as a pattern, would also select a-b."""
+
+    def setUp(self):
+        super().setUp()
+        self.lake = self.gateway()
+        for topic in ("a.b", "a-b"):
+            self.there.create(topic)
+            self.there.produce(topic, [b"only here"])
+        run = self.follow_source()
+        self.await_copy("a.b", "a-b")
+        run.terminate()
+        run.wait(60)
+
+    def advice(self):
+        """The quoted parts of the problem of a.b, once both topics have one."""
+        problems = self.await_status(lambda status: len(status["problems"]) == 2)["problems"]
+        return re.findall(r'"(.*?)"', next(one["problem"] for one in problems if one["topic"] == "a.b"))
+
+    def expect_other_topic_unchanged(self):
+        self.assertEqual([one["topic"] for one in self.mirror("status", check=False)["problems"]], ["a-b"])
+        self.assertEqual(self.lake.run("read", "a-b").stdout, "only here\n")
+
+    def test_accepting_a_loss_spares_other_topics(self):
+        for topic in ("a.b", "a-b"):
+            self.there.produce(topic, [b"missed", b"next"])
+            self.there.delete_records(topic, 2)
+        run = self.follow_source()
+        _, options = self.advice()
+        run.terminate()
+        run.wait(60)
+        self.follow_source(*shlex.split(options))
+        self.await_copy("a.b")
+        self.assertEqual(self.assert_same("a.b"), [2])
+        self.expect_other_topic_unchanged()
+
+    def test_keeping_or_dropping_a_copy_spares_other_topics(self):
+        for topic in ("a.b", "a-b"):
+            self.there.delete(topic)
+            self.there.create(topic)
+        keep, drop = self.advice()
+        self.assertEqual(self.shell(keep), (0, "promoted a.b\n"))
+        self.assertEqual(self.lake.run("read", "a.b").stdout, "only here\n")
+        self.assertEqual(self.shell(drop)[0], 0)
+        self.expect_other_topic_unchanged()
 
 
 class Maintenance(PairTestCase):

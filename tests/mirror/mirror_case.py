@@ -51,7 +51,9 @@ class MirrorTestCase(guide.GuideTestCase):
         return self.enterContext(Admin(server.address))
 
     def start(self, *arguments):
-        command = [launcher.LAKESTREAM, "mirror", "run", *arguments, "--deployment", self.lake.deployment]
+        command = [launcher.LAKESTREAM, "mirror", "run", *arguments]
+        if "--deployment" not in arguments:
+            command += ["--deployment", self.lake.deployment]
         with (self.tmp / "mirror.log").open("ab") as log:
             return self.enterContext(background(command, stderr=log, env=self.lake.env))
 
