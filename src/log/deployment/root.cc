@@ -39,6 +39,7 @@ Result<std::unique_ptr<ObjectStore>> OpenBackend(Runtime& runtime, const StoreUr
   local.directory = url.path;
   local.create = create;
   local.is_commit = [](std::string_view key) { return IsWalObjectName(key); };
+  local.prunes_directories = true;
   local.no_sync_device = no_sync_device;
   local.direct_io_bytes = static_cast<std::uint64_t>(direct_io_bytes);
   LS_ASSIGN(std::unique_ptr<LocalObjectStore> store, LocalObjectStore::Open(runtime, local));

@@ -1,5 +1,5 @@
 lakestream_library(objstore_local
-  SOURCES checked_read.cc dated_directories.cc direct_io.cc directory_cache.cc list_files.cc local_files.cc local_object_store.cc
+  SOURCES checked_read.cc empty_directories.cc direct_io.cc directory_cache.cc list_files.cc local_files.cc local_object_store.cc
     huge_page_pool.cc object_checksum.cc stored_checksum.cc temp_file.cc
   DEPS objstore runtime_posix
   PRIVATE_DEPS codec fmt::fmt)

@@ -43,6 +43,7 @@ bool MeansMissing(int error) { return error == ENOENT || error == ENOTDIR || err
 LocalFiles::LocalFiles(const LocalObjectStoreOptions& options, UniqueFd root, bool syncs)
     : path_(options.directory),
       syncs_(syncs),
+      prunes_directories_(options.prunes_directories),
       checksum_side_files_(options.checksum_side_files),
       direct_io_bytes_(syncs ? options.direct_io_bytes : 0),
       is_commit_(options.is_commit),
@@ -165,7 +166,19 @@ Status LocalFiles::StoreChecksum(const Draft& draft, const std::string& key) {
   return OkStatus();
 }
 
+/// A draft has no name in its directory, which may therefore have been pruned during a long upload.
+Status LocalFiles::RenewDirectory(Draft& draft, const std::string& key) {
+  struct stat about;
+  if (::fstat(draft.directory->get(), &about) == 0 && about.st_nlink > 0) return OkStatus();
+  directories_.ForgetAll();
+  Result<DirectoryCache::Directory> made = directories_.Ensure(FolderOf(key));
+  if (made.status().code() == StatusCode::kNotFound) return made.status().As(StatusCode::kUnavailable);
+  LS_ASSIGN(draft.directory, std::move(made));
+  return OkStatus();
+}
+
 Status LocalFiles::Publish(Draft& draft, const std::string& key, const StillWanted& wanted) {
+  if (prunes_directories_ && !IsCommit(key)) LS_TRY(Explain(RenewDirectory(draft, key)));
   const int directory = draft.directory->get();
   // The checksum is durable with the bytes, and both before the object can be seen.
   Status ready = StoreChecksum(draft, key);

@@ -25,6 +25,8 @@ struct LocalObjectStoreOptions {
   std::uint64_t no_sync_device = 0;
   /// Whether an append waits for the Put of a key. All other large transfers take turns (docs/adr/0065).
   bool (*is_commit)(std::string_view key) = nullptr;
+  /// Empty directories two levels deep are leftovers. For a deployment's roots, where deleted streams leave them.
+  bool prunes_directories = false;
 };
 
 struct LocalObjectStoreCounters {
@@ -67,6 +69,7 @@ class LocalFiles {
   /// Those that a transfer of this size takes; null if it takes none.
   DiskTurns* TurnsFor(std::uint64_t bytes) const;
   bool IsCommit(std::string_view key) const { return is_commit_ != nullptr && is_commit_(key); }
+  bool prunes_directories() const { return prunes_directories_; }
   bool syncs() const { return syncs_; }
   int root() const { return directories_.root(); }
   LocalObjectStoreCounters counters() const;
@@ -87,6 +90,7 @@ class LocalFiles {
   Result<Draft> TryBegin(const std::string& key, const std::string& temp_name);
   Result<int> TempDirectory();
   Status StoreChecksum(const Draft& draft, const std::string& key);
+  Status RenewDirectory(Draft& draft, const std::string& key);
   Status PublishNamedCopy(const Draft& draft, const std::string& key, const StillWanted& wanted);
   Status LinkFailed(int error, const Draft& draft, const std::string& key);
   /// Names the directory and, for a full disk, the space that is free.
@@ -95,6 +99,7 @@ class LocalFiles {
 
   const std::string path_;
   const bool syncs_;
+  const bool prunes_directories_;
   const bool checksum_side_files_;
   const std::uint64_t direct_io_bytes_;
   bool (*const is_commit_)(std::string_view key);

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "objstore/local/dated_directories.h"
+#include "objstore/local/empty_directories.h"
 #include "runtime/posix/disk_turns.h"
 #include "runtime/semaphore.h"
 
@@ -214,10 +214,10 @@ Task<Result<std::unique_ptr<ObjectUpload>>> LocalObjectStore::StartUpload(OpCont
 }
 
 Task<Result<ObjectLeftovers>> LocalObjectStore::RemoveLeftovers(OpContext context, WallTime before) {
-  // After an hour without a change, no writer names its objects after that directory's hour any more.
-  const WallTime idle_since = runtime_.clock.Wall() - std::chrono::hours(1);
-  std::function<Result<ObjectLeftovers>()> work = [files = files_, before, idle_since] {
-    RemoveEmptyDatedDirectories(files->root(), idle_since);
+  std::function<Result<ObjectLeftovers>()> work = [files = files_, before, now = runtime_.clock.Wall()] {
+    // After an hour without a change, no writer names its objects after that directory's hour any more.
+    RemoveEmptyDatedDirectories(files->root(), now - std::chrono::hours(1));
+    if (files->prunes_directories()) RemoveEmptyStreamDirectories(files->root(), now - std::chrono::minutes(1));
     return files->RemoveLeftovers(before);
   };
   Task<Result<ObjectLeftovers>> run =

@@ -22,7 +22,7 @@ class AsyncSemaphore;
 /// Get gives only what it has compared with the object's checksums, which are kept of blocks, so that a part is
 /// checked without reading the rest; see ObjectChecksum. An object without checksum is read unchecked and counted.
 /// A key cannot be a folder of other keys; see ObjectStoreCapabilities::keys_are_paths. Reserved names:
-/// the folder `.tmp`, and names that end in `.crc32c`. Empty folders stay.
+/// the folder `.tmp`, and names that end in `.crc32c`. Only RemoveLeftovers removes empty folders.
 ///
 /// A call that is running when its context ends is finished all the same. Thread safety: any thread.
 class LocalObjectStore final : public ObjectStore {

@@ -200,6 +200,32 @@ TEST_F(LocalObjectStoreTest, EmptyDirectoriesOfPastHoursAreLeftovers) {
   EXPECT_TRUE(Put(*store, "2026/01/02/03/again", "x").ok());
 }
 
+TEST_F(LocalObjectStoreTest, EmptyDirectoriesOfStreamsArePrunedEvenUnderAnUpload) {
+  for (const bool named : {false, true}) {
+    LocalObjectStoreOptions options;
+    options.directory = directory_.path() + (named ? "/named" : "/unnamed");
+    options.create = options.prunes_directories = true;
+    options.named_temp_files = named;
+    const auto store = LocalObjectStore::Open(runtime(), options).value();
+    const fs::path root = options.directory;
+    ASSERT_TRUE(Put(*store, "ns/used/k", "x").ok());
+    auto upload = Wait(store->StartUpload(OpContext(), "ns/slow/k", PutMode::kCreate)).value();
+    ASSERT_TRUE(Wait(upload->Append(OpContext(), BufferChain(Buffer::CopyOf("y")))).ok());
+    for (const char* old : {"ns/used", "ns/slow", "ns/deleted", "top", "lost+found/1"}) {
+      fs::create_directories(root / old);
+      fs::last_write_time(root / old, fs::file_time_type::clock::now() - std::chrono::minutes(2));
+    }
+    ASSERT_TRUE(Wait(Open(options.directory)->RemoveLeftovers(OpContext(), WallTime())).ok());
+    EXPECT_TRUE(fs::exists(root / "ns/deleted")) << "an export's folder is not pruned";
+    fs::create_directory(root / "ns/young");
+    ASSERT_TRUE(Wait(store->RemoveLeftovers(OpContext(), WallTime())).ok());
+    for (const char* gone : {"ns/slow", "ns/deleted"}) EXPECT_FALSE(fs::exists(root / gone)) << gone;
+    for (const char* kept : {"ns/used/k", "ns/young", "top", "lost+found/1"}) EXPECT_TRUE(fs::exists(root / kept)) << kept;
+    ASSERT_TRUE(Wait(upload->Complete(OpContext())).ok());
+    EXPECT_EQ(Text(Get(*store, "ns/slow/k")), "y");
+  }
+}
+
 TEST_F(LocalObjectStoreTest, AbandonedUploadsLeaveNoFile) {
   for (const bool named : {false, true}) {
     const auto store = Open(directory_.path(), named);

@@ -9,4 +9,7 @@ namespace lakestream {
 /// Blocks.
 void RemoveEmptyDatedDirectories(int root, WallTime before);
 
+/// The same for the directories {namespace}/{stream}. Those of namespaces are kept.
+void RemoveEmptyStreamDirectories(int root, WallTime before);
+
 }  // namespace lakestream
