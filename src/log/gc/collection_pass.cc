@@ -7,6 +7,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "log/catalog/catalog_sweep.h"
+#include "log/collectable.h"
 #include "log/holds/pins.h"
 #include "log/gc/dropped_logs.h"
 #include "log/gc/name_scan.h"
@@ -24,13 +25,6 @@ constexpr int kPassesPerPage = 1000;
 void Count(CollectedRoot::Count& count, std::int64_t bytes) {
   ++count.objects;
   count.bytes += bytes;
-}
-
-/// Whether a store would answer the same deletion in the same way, as for an object under a lock.
-bool IsRefusal(const Status& status) {
-  const StatusCode code = status.code();
-  return code == StatusCode::kPermissionDenied || code == StatusCode::kInvalidArgument ||
-         code == StatusCode::kAlreadyExists;
 }
 
 std::int64_t BytesOf(const ObjectInfo& info) { return static_cast<std::int64_t>(info.size); }
@@ -68,7 +62,7 @@ Task<Status> CollectionPass::Reclaim() {
   if (failed_deletion_.code() == StatusCode::kIndeterminate) co_return failed_deletion_;
   LS_CO_TRY(removed);
   LS_CO_TRY(tidied);
-  if (!failed_deletion_.ok() && !IsRefusal(failed_deletion_)) co_return failed_deletion_;
+  if (!failed_deletion_.ok() && !IsRefusedDeletion(failed_deletion_)) co_return failed_deletion_;
   LS_CO_TRY(co_await RemoveLeftovers());
   report_.objects_refused = !failed_deletion_.ok() && deleted_probes_;
   co_return failed_deletion_;
@@ -539,7 +533,7 @@ Task<Status> CollectionPass::DeleteBatch(ObjectRoot root, std::vector<Collection
 /// The same batch would come first in every pass, so it must not keep the others, unless the whole store is down.
 Task<Status> CollectionPass::NoteFailedDeletion(ObjectRoot root, Status failure) {
   if (failed_deletion_.ok()) failed_deletion_ = failure;
-  if (IsRefusal(failure)) co_return OkStatus();
+  if (IsRefusedDeletion(failure)) co_return OkStatus();
   if (failed_deletion_.code() != StatusCode::kIndeterminate) failed_deletion_ = failure;
   std::vector<std::string> absent(1, CollectionProbeName(parts_.runtime.random.Uuid()));
   const Status probed = co_await Store(root).Delete(context_, std::move(absent));

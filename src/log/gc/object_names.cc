@@ -6,6 +6,7 @@
 #include "format/cleaning_record.h"
 #include "format/collection_records.h"
 #include "format/pack.h"
+#include "log/collectable.h"
 #include "log/writer/wal_name.h"
 
 namespace lakestream {
@@ -14,8 +15,6 @@ namespace {
 
 constexpr std::string_view kParquet = ".parquet";
 constexpr std::string_view kCompanion = ".index";
-constexpr std::string_view kOurFiles = "lks-";
-constexpr std::string_view kUuidForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 std::uint64_t HashOf(std::string_view kind, std::string_view name) {
   Hash64 hash;
@@ -24,23 +23,8 @@ std::uint64_t HashOf(std::string_view kind, std::string_view name) {
   return hash.End();
 }
 
-bool IsUuid(std::string_view text) {
-  return std::equal(text.begin(), text.end(), kUuidForm.begin(), kUuidForm.end(), [](char c, char form) {
-    return form == '-' ? c == '-' : (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
-  });
-}
-
 std::string_view WithoutEnd(std::string_view name, std::string_view end) {
   return name.ends_with(end) ? name.substr(0, name.size() - end.size()) : name;
-}
-
-/// lks-{uuid}.parquet or .index, two directories deep.
-bool IsOurFile(std::string_view key) {
-  if (std::count(key.begin(), key.end(), '/') != 2) return false;
-  const std::string_view name = key.substr(key.rfind('/') + 1);
-  if (!name.starts_with(kOurFiles)) return false;
-  if (!name.ends_with(kParquet) && !name.ends_with(kCompanion)) return false;
-  return IsUuid(name.substr(kOurFiles.size(), name.rfind('.') - kOurFiles.size()));
 }
 
 }  // namespace
@@ -65,7 +49,7 @@ std::optional<std::uint64_t> ReferenceOf(ObjectRoot root, std::string_view key) 
     return IsWalObjectName(key) || IsPackName(key) ? std::optional(ReferenceOfLocation(key)) : std::nullopt;
   }
   if (LogOfSegment(key) && std::count(key.begin(), key.end(), '/') == 2) return HashOf("segment", key);
-  if (!IsOurFile(key)) return std::nullopt;
+  if (!IsCollectableFile(key)) return std::nullopt;
   const std::string_view name = key.substr(key.rfind('/') + 1);
   return HashOf("file", WithoutEnd(WithoutEnd(name, kParquet), kCompanion));
 }

@@ -1,0 +1,30 @@
+// What a hard trim and the garbage collector must agree on, so that one can leave a file to the other.
+#pragma once
+
+#include <algorithm>
+#include <string_view>
+
+#include "lakestream/status.h"
+
+namespace lakestream {
+
+/// Whether the collector recognizes this key of the compacted root: lks-{uuid}.parquet or .index, two directories deep.
+inline bool IsCollectableFile(std::string_view key) {
+  constexpr std::string_view kForm = "lks-xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+  if (std::ranges::count(key, '/') != 2) return false;
+  const std::string_view name = key.substr(key.rfind('/') + 1);
+  if (!name.ends_with(".parquet") && !name.ends_with(".index")) return false;
+  return std::ranges::equal(name.substr(0, name.rfind('.')), kForm, [](char c, char form) {
+    return form == 'x' ? (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') : c == form;
+  });
+}
+
+/// Whether the store itself refused a deletion, as it does under a lock. An outage is no refusal, and neither is the
+/// error of a process that has lost the root.
+inline bool IsRefusedDeletion(const Status& status) {
+  const StatusCode code = status.code();
+  return code == StatusCode::kPermissionDenied || code == StatusCode::kInvalidArgument ||
+         code == StatusCode::kAlreadyExists;
+}
+
+}  // namespace lakestream
