@@ -98,6 +98,24 @@ class Interop(ClusterTestCase):
             self.assertIn(b"lakestream adopt", result.stderr)
         self.assertEqual(self.state(), before)
 
+    def test_an_impossible_marker_is_repaired_with_oxias_own_client(self):
+        oxia = self.start_oxia()
+        self.connect(oxia)
+        self.configure(oxia.url, NO_SETTLING)
+        self.ok("stream", "create", "orders")
+        for value in "abc":
+            self.append([value])
+        log = self.json_lines("stream", "describe", "orders", "--json")[0]["partitions"][0]["log_id"]
+        self.java("import", log=log, key=f"/mark-deleted-offsets/{log}", hex=b"90".hex())
+        for arguments in (["retain"], ["read", "orders"], ["append", "orders"], ["fsck", "--json"]):
+            result = self.command(*arguments, stdin=b"x\n")
+            self.assertEqual(result.returncode, 5, result)
+        (found,) = [each for each in json.loads(result.stdout)["findings"] if each["severity"] == "damage"]
+        self.java("import", log=found["log"], key=found["record"], hex=found["safe_value"].encode().hex())
+        self.ok("fsck", "--deep")
+        self.append(["d"])
+        self.assertEqual(self.ok("read", "orders"), b"a\nb\nc\nd\n")
+
     def source_with_gaps(self):
         """Returns a gateway, and the value at each offset of "orders" from its start, which is inside a batch."""
         source = launcher.Gateway(arguments=["--no-maintenance"])

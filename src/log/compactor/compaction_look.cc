@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "format/log_records.h"
+#include "log/fields/stored_offsets.h"
 
 namespace lakestream {
 
@@ -36,22 +37,17 @@ Offset FirstUncompacted(const CompactionRecord& record) {
 Task<Result<CompactionLook>> LookAtCompaction(MetadataStore& meta, OpContext context, LogId log,
                                               std::string own_session) {
   const Partition partition = Partition::OfLog(log);
-  std::vector<ReadRequest> requests;
-  requests.push_back(ReadRequest{partition, CompactionRecordKey(log), KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, TrimMarkerKey(log), KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, WriteFenceKey(log), KeyComparison::kEqual});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(context, std::move(requests)));
+  const LogQuery query(CompactionRecordKey, TrimMarkerKey, LogStartKey, LastIndexKey, WriteFenceKey);
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadCheckedOffsets(meta, context, log, query));
   CompactionLook look;
-  if (answers[0]) {
-    look.value = std::string(answers[0]->value.text());
-    look.version = answers[0]->version;
+  if (const ReadAnswer& stored = fields.stored(CompactionRecordKey)) {
+    look.value = std::string(stored->value.text());
+    look.version = stored->version;
     LS_CO_ASSIGN(look.record, DecodeCompactionRecord(look.value, log));
     look.owner = OwnerOf(look.record);
   }
-  if (answers[1]) {
-    LS_CO_ASSIGN(look.trim_marker, DecodeTrimMarker(answers[1]->value.text(), answers[1]->key));
-  }
-  look.fenced = answers[2].has_value();
+  LS_CO_ASSIGN(look.trim_marker, fields.trim_marker());
+  look.fenced = fields.fenced();
   look.owner_lives = look.owner == own_session;
   if (look.owner.empty() || look.owner_lives) co_return look;
   const std::string claim_key = CompactionClaimKey(log, look.owner);

@@ -21,6 +21,7 @@ constexpr LogId kLog{7};
 constexpr Duration kWorkDeadline = 30min;
 const std::string kRecord = "/lakestream/compaction/";
 const std::string kIndexKeys = "00000000000000000007";
+const std::string kStoredIndexKeys = kIndexKeys + "-00";  // not the lookup of the last record
 const std::string kLeases = "/stream-write-leases/";
 
 std::vector<LogId> One() { return std::vector<LogId>(1, kLog); }
@@ -199,17 +200,17 @@ std::vector<InstallCase> InstallCases() {
        [](World& w) { w.Fence(kLog); }, "nothing installing"},
       {"LeaseOfALostSession", InstallStep::kLease, InstallEvent::kSessionEnded, Op::kCreateEphemeral, kLeases, 1,
        std::nullopt, lose_sessions, kDone},
-      {"GetRefused", InstallStep::kGetKey, InstallEvent::kRefused, Op::kRead, kIndexKeys, 1, fail, nullptr, kDone},
-      {"GetFindsNothing", InstallStep::kGetKey, InstallEvent::kKeyAbsent, Op::kRead, kIndexKeys, 1, std::nullopt,
+      {"GetRefused", InstallStep::kGetKey, InstallEvent::kRefused, Op::kRead, kStoredIndexKeys, 1, fail, nullptr, kDone},
+      {"GetFindsNothing", InstallStep::kGetKey, InstallEvent::kKeyAbsent, Op::kRead, kStoredIndexKeys, 1, std::nullopt,
        [](World& w) { w.RemoveIndex(kLog, 0, 6); }, kDone, false},
-      {"GetFindsAnother", InstallStep::kGetKey, InstallEvent::kKeyForeign, Op::kRead, kIndexKeys, 1, std::nullopt,
+      {"GetFindsAnother", InstallStep::kGetKey, InstallEvent::kKeyForeign, Op::kRead, kStoredIndexKeys, 1, std::nullopt,
        [](World& w) {
          FileIndex files;
          files.files.push_back(CompactedFile{Offset(5), "another.parquet"});
          w.PutMeta(kLog, w.RangeKey(), EncodeEntryIndex(*MakeParquetEntryIndex(files, 3, 1)));
        },
        "stuck installing", false},
-      {"GetOfALostSession", InstallStep::kGetKey, InstallEvent::kSessionEnded, Op::kRead, kIndexKeys, 1, std::nullopt,
+      {"GetOfALostSession", InstallStep::kGetKey, InstallEvent::kSessionEnded, Op::kRead, kStoredIndexKeys, 1, std::nullopt,
        lose_sessions, kDone},
       {"PutConflicts", InstallStep::kPutRecord, InstallEvent::kConflict, Op::kCompareAndSet, kIndexKeys, 1,
        std::nullopt, [](World& w) { w.Touch(w.RangeKey()); }, kDone},

@@ -14,6 +14,7 @@ using Op = MetadataOp;
 constexpr LogId kLog{7};
 const std::string kRecord = "/lakestream/compaction/";
 const std::string kIndexKeys = "00000000000000000007";
+const std::string kStoredIndexKeys = kIndexKeys + "-00";  // not the lookup of the last record
 
 std::vector<LogId> One() { return std::vector<LogId>(1, kLog); }
 
@@ -179,7 +180,7 @@ TEST(CompactorRules, InstalledOnItsVersion) {
 TEST(CompactorRules, ParquetIsNotReplaced) {
   ExpectOutcome("stuck installing R3 P6 R9", [] {
     OneLog log;
-    const Hold get = log.HoldAt(Op::kRead, kIndexKeys);
+    const Hold get = log.HoldAt(Op::kRead, kStoredIndexKeys);
     FileIndex files;
     files.files.push_back(CompactedFile{Offset(5), "another.parquet"});
     log.world.PutMeta(kLog, IndexKey{kLog, Offset(6), 4}.Encode(),

@@ -6,6 +6,7 @@
 #include "format/entry_index.h"
 #include "log/compactor/installer.h"
 #include "log/compactor/log_planner.h"
+#include "log/lease/offset_recheck.h"
 #include "log/trim/hard_trim.h"
 #include "runtime/backoff.h"
 #include "runtime/scan_steps.h"
@@ -43,6 +44,7 @@ Task<void> LogJob::Advance(OpContext context) {
       interrupted_ = status;
       co_return;
     }
+    if (status.code() == StatusCode::kCorrupt) co_await RecheckOffsets(shared_.parts.meta, shared_.parts.leases, context, log_);
     EndStuck(status);
   }
   if (wants_files_) co_return;

@@ -58,6 +58,8 @@ class WindowScan {
     LS_CO_ASSIGN(const CompactionLook look, co_await LookAtCompaction(meta_, call, log, std::string()));
     if (look.fenced || look.state() == model::CompactionState::kDropped) co_return OkStatus();
     const Offset from = std::max(FirstUncompacted(look.record), look.trim_marker);
+    // A damaged compaction record may give the greatest offset.
+    if (from == Offset(kMaxIndexKeyNumber)) co_return OkStatus();
     auto records =
         IterateRecords(meta_, context, IndexRangeOf(log, from + 1)).WithPageTimeout(runtime_.clock, kWindowCallTimeout);
     const PageConsumer add = [this, log](const std::vector<MetadataRecord>& page) { return AddPage(log, page); };

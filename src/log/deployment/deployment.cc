@@ -18,6 +18,8 @@
 #include "log/deployment/store_directories.h"
 #include "log/deployment/superseded_metadata_store.h"
 #include "log/lease/lease_keeper.h"
+#include "log/lease/offset_recheck.h"
+#include "log/reader/log_watch.h"
 #include "log/reader/staged_object_store.h"
 #include "log/space/disk_guard.h"
 #include "log/space/reserve.h"
@@ -140,6 +142,7 @@ Status Deployment::Parts::StartEngine() {
   reader_wal = std::make_unique<StagedObjectStore>(runtime, meta, stores->wal().access.retrying(),
                                                    StagedObjectStore::Access::kUnknown);
   reader = std::make_unique<LogReader>(runtime, meta, *reader_wal, stores->compacted().access.retrying(), *homes, options.reader);
+  reader->watch().OnDamage(std::bind_front(RecheckOffsets, std::ref(meta), std::ref(*leases)));
   if (record.adopted || !meta.capabilities().staging) writer_options.staging.enabled = false;
   WriterHooks hooks;
   hooks.staging_group = [this](LogId log) { return staging_groups.GroupOf(log); };

@@ -10,16 +10,15 @@
 #include "format/catalog_records.h"
 #include "format/collection_records.h"
 #include "format/compaction_record.h"
-#include "format/entry_index.h"
 #include "format/index_key.h"
 #include "format/key_bounds.h"
 #include "format/log_records.h"
 #include "format/metadata_record.h"
+#include "log/fsck/offset_check.h"
 #include "log/fsck/placement.h"
 #include "log/fsck/segment_check.h"
 #include "log/fsck/transaction_check.h"
 #include "log/staging/staged_keys.h"
-#include "model/index_check.h"
 #include "runtime/when_all.h"
 
 namespace lakestream {
@@ -96,7 +95,7 @@ class RecordCheck {
       case RecordKind::kLogRegistration:
         return CheckRegistration(record);
       case RecordKind::kGateway:
-        return CheckKeyCompaction(job_, record, &findings_, &bytes_read_);
+        return CheckGatewayOffsets(job_, record, &findings_, &bytes_read_);
       default:
         return CheckAlone(record, kind);
     }
@@ -147,37 +146,8 @@ class RecordCheck {
   Task<Status> CheckMarker(const MetadataRecord& record) {
     const LogId log = *LogOfRecordKey(record.key);
     SeeLogId(log, record.key);
-    const Partition partition = Partition::OfLog(log);
-    std::vector<ReadRequest> requests;
-    requests.push_back(ReadRequest{partition, record.key, KeyComparison::kEqual});
-    // The fence last: a log only grows until it has one.
-    requests.push_back(ReadRequest{partition, LastIndexKey(log), KeyComparison::kFloor});
-    requests.push_back(ReadRequest{partition, WriteFenceKey(log), KeyComparison::kEqual});
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await job_.meta.Read(job_.context, std::move(requests)));
-    if (!answers[0]) co_return OkStatus();
-    const Result<Offset> marker = DecodeTrimMarker(answers[0]->value.text(), record.key);
-    ReportUnreadable(record, marker.status());
-    // Of a deleted log the marker stays.
-    if (!marker.ok() || answers[2]) co_return OkStatus();
-    std::optional<model::IndexSpan> last;
-    bool parquet = false;
-    if (answers[1] && IsIndexKeyOf(answers[1]->key, log)) {
-      const Result<IndexKey> key = IndexKey::Decode(answers[1]->key);
-      const Result<EntryIndexValue> index =
-          DecodeEntryIndex(answers[1]->value.span(), answers[1]->key, job_.options.format_version);
-      // What cannot be read is told with the index.
-      if (!key.ok() || !index.ok()) co_return OkStatus();
-      const Result<model::IndexSpan> span = model::SpanOf(*key, *index);
-      if (!span.ok()) co_return OkStatus();
-      last = *span;
-      parquet = index->file_type == FileType::kParquet;
-    }
-    if (model::JudgeMarker(*marker, last, parquet) == model::MarkerFlaw::kNone) co_return OkStatus();
-    Finding finding(FindingKind::kTrimMarker);
-    finding.With("log", log.value()).With("marker", marker->value());
-    if (last) finding.With("last_record_from", last->start.value()).With("to", last->end.value());
-    Report(finding);
-    co_return OkStatus();
+    ReportUnreadable(record, DecodeTrimMarker(record.value.text(), record.key).status());
+    return CheckOffsetRecord(job_, log, TrimMarkerKey, &findings_);
   }
 
   Task<Status> CheckFence(const MetadataRecord& record) {
@@ -428,14 +398,14 @@ class CatalogPass {
         if (record.key.starts_with("/lakestream/gateway/")) LS_CO_TRY(co_await CheckTransactionRecord(job_, record));
       }
       // The gateway decides where its records are and whether they are ephemeral.
-      std::vector<MetadataRecord> of_cleaning;
-      std::ranges::copy_if(records, std::back_inserter(of_cleaning), ConcernsKeyCompaction);
+      std::vector<MetadataRecord> with_offsets;
+      std::ranges::copy_if(records, std::back_inserter(with_offsets), HasGatewayOffsets);
       job_.totals.records += std::erase_if(
           records, [](const MetadataRecord& record) { return ClassifyKey(record.key).kind == RecordKind::kGateway; });
       Task<Status> places = CheckPlaces(records);
       LS_CO_TRY(co_await places);
-      job_.totals.records -= of_cleaning.size();
-      records.insert(records.end(), of_cleaning.begin(), of_cleaning.end());
+      job_.totals.records -= with_offsets.size();
+      records.insert(records.end(), with_offsets.begin(), with_offsets.end());
       for (std::size_t from = 0; from < records.size(); from += kRecordsAtOnce) {
         Task<Status> check = CheckRecords(records, from, std::min(records.size(), from + kRecordsAtOnce));
         LS_CO_TRY(co_await check);

@@ -30,7 +30,7 @@ constexpr std::array<Kind, kFindingKinds> kKinds = {{
     {FindingKind::kSectionNamedTwice, "section_named_twice", "two index records reference the same entries"},
     {FindingKind::kUnreadableObject, "unreadable_object", "an object cannot be read"},
     {FindingKind::kDamagedObject, "damaged_object", "an object fails its checksum"},
-    {FindingKind::kTrimMarker, "trim_marker", "a trim marker lies above its log's last record"},
+    {FindingKind::kTrimMarker, "trim_marker", "a stored offset lies above its log's last record"},
     {FindingKind::kCompactionRecord, "compaction_record", "a compaction record does not match its log"},
     {FindingKind::kUnregisteredLog, "unregistered_log", "a log has index records and is not registered"},
     {FindingKind::kFencedLogOfActiveStream, "fenced_log_of_active_stream", "a log of an active stream is fenced"},

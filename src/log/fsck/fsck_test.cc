@@ -12,6 +12,7 @@
 #include "format/compaction_record.h"
 #include "log/catalog/stream_catalog.h"
 #include "log/reader/testing/compacted_world.h"
+#include "log/trim/table_offset.h"
 #include "meta/shard.h"
 
 namespace lakestream {
@@ -418,6 +419,8 @@ std::vector<Case> CatalogCases() {
     {FindingKind::kTrimMarker, "BeyondTheLog", [](W& w) { w.SetMarker(w.a, 8); },
      "log=A marker=8 last_record_from=6 to=8"},
     {FindingKind::kTrimMarker, "InsideTheLastRecord", [](W& w) { w.SetMarker(w.a, 7); }, "marker=7"},
+    {FindingKind::kTrimMarker, "ALogStart", [](W& w) { w.PutMeta(w.a, LogStartKey(w.a), "9"); }, "/start safe_value=0"},
+    {FindingKind::kTrimMarker, "ATableOffset", [](W& w) { w.PutMeta(w.a, TableOffsetKey(w.a), "9"); }, "/table safe_value=0"},
     {FindingKind::kTrimMarker, "OfALogThatLostItsLastRecord",
      [](W& w) {
        w.SetMarker(w.a, 6);

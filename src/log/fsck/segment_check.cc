@@ -4,8 +4,11 @@
 #include <utility>
 
 #include "format/log_records.h"
+#include "log/fields/stored_offsets.h"
+#include "log/fsck/offset_check.h"
 #include "log/reader/segment_reader.h"
 #include "log/trim/cleaning_store.h"
+#include "log/trim/table_offset.h"
 
 namespace lakestream {
 namespace {
@@ -29,13 +32,14 @@ Task<Status> ReadWholeSegment(FsckJob& job, LogId log, SegmentInfo segment, std:
 
 }  // namespace
 
-bool ConcernsKeyCompaction(const MetadataRecord& record) {
-  return (record.key.starts_with("/lakestream/gateway/logs/") && record.key.ends_with("/start")) ||
+bool HasGatewayOffsets(const MetadataRecord& record) {
+  return (record.key.starts_with("/lakestream/gateway/logs/") &&
+          (record.key.ends_with("/start") || record.key.ends_with("/table"))) ||
          IsCleaningKey(record.key);
 }
 
-Task<Status> CheckKeyCompaction(FsckJob& job, MetadataRecord record, std::vector<Finding>* findings,
-                                std::uint64_t* bytes_read) {
+Task<Status> CheckGatewayOffsets(FsckJob& job, MetadataRecord record, std::vector<Finding>* findings,
+                                 std::uint64_t* bytes_read) {
   const std::string_view directory = std::string_view(record.key).substr(0, record.key.rfind('/'));
   const std::optional<std::int64_t> id = ParseDecimal(directory.substr(directory.rfind('/') + 1));
   if (!id) co_return OkStatus();
@@ -44,9 +48,11 @@ Task<Status> CheckKeyCompaction(FsckJob& job, MetadataRecord record, std::vector
     findings->push_back(Finding(FindingKind::kUnreadableRecord).With("record", record.key).With("why", why.message()));
     return OkStatus();
   };
+  if (record.key == TableOffsetKey(log)) co_return co_await CheckOffsetRecord(job, log, TableOffsetKey, findings);
   if (record.key == LogStartKey(log)) {
     const Result<LogStart> start = DecodeLogStart(record.value.text(), record.key);
     if (!start.ok()) co_return unreadable(start.status());
+    LS_CO_TRY(co_await CheckOffsetRecord(job, log, LogStartKey, findings));
     if (start->covered == Offset(0)) co_return OkStatus();
     // If there is a cleaning record, the rest is checked when the scan reaches it.
     LS_CO_ASSIGN(const ReadAnswer cleaning, co_await job.Get(Partition::OfLog(log), CleaningKey(log)));
@@ -64,6 +70,11 @@ Task<Status> CheckKeyCompaction(FsckJob& job, MetadataRecord record, std::vector
   }
   const StatusCode code = state.status().code();
   if (code == StatusCode::kFenced) co_return OkStatus();
+  if (code == StatusCode::kCorrupt) {
+    // An impossible offset is reported with its own record.
+    LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(job.meta, job.context, log, StoredOffsetsQuery()));
+    if (!CheckStoredOffsets(fields).ok()) co_return OkStatus();
+  }
   if (code == StatusCode::kCorrupt || code == StatusCode::kUnimplemented) co_return unreadable(state.status());
   LS_CO_TRY(state.status());
 

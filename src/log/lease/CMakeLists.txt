@@ -1,5 +1,5 @@
 lakestream_library(log_lease
-  SOURCES fence_watcher.cc lease_keeper.cc until_closed.cc
+  SOURCES fence_watcher.cc lease_keeper.cc offset_recheck.cc until_closed.cc
   DEPS base format log_fields log_isolation meta runtime)
 
 lakestream_test(log_lease

@@ -37,6 +37,7 @@ struct HeldLease {
   std::atomic<bool> overdue{false};   ///< its session may end although a change is unresolved
   std::atomic<bool> unwanted{false};  ///< released, and not acquired since: it does not wait for lease_idle
   std::atomic<std::int64_t> last_used_ns{0};
+  std::atomic<std::int64_t> offsets_checked_ns{0};  ///< `last_used_ns` at the last check of the stored offsets
   std::atomic<std::int64_t> known_end{-1};
   std::shared_ptr<Event> gone;  ///< set when a retired lease leaves the keeper; guarded by the keeper's mutex
   std::int64_t created_ms = 0;  ///< of its record; constant once the lease is handed out

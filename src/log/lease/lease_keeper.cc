@@ -16,6 +16,7 @@
 #include "format/log_records.h"
 #include "log/isolation/isolation.h"
 #include "log/lease/fence_watcher.h"
+#include "log/lease/offset_recheck.h"
 #include "log/lease/until_closed.h"
 #include "meta/shard_sessions.h"
 #include "runtime/backoff.h"
@@ -184,6 +185,7 @@ struct LeaseKeeper::Parts {
       co_return Fenced("the log is being deleted").With("log", log.value());
     }
     lease->last_used_ns = runtime.Now().time_since_epoch().count();
+    lease->offsets_checked_ns = lease->last_used_ns.load();
     LeaseUse use(lease);
     std::shared_ptr<HeldLease> former;
     {
@@ -326,6 +328,7 @@ struct LeaseKeeper::Parts {
   }
 
   Task<void> Background() {
+    MonotonicTime rechecked = runtime.Now();
     while (true) {
       const OpContext until_stopped = OpContext().WithCancel(stop.get_token());
       const Status slept = co_await SleepFor(runtime, until_stopped, options.fence_poll);
@@ -334,6 +337,10 @@ struct LeaseKeeper::Parts {
       fences.Poll(CallContext(), held);
       if (!held.empty() && IsolationMayHaveChanged() && !listing_isolation.exchange(true)) {
         gate.Spawn(LookForIsolation(CallContext()));
+      }
+      if (!held.empty() && runtime.Now() - rechecked >= kOffsetRecheckInterval) {
+        rechecked = runtime.Now();
+        gate.Spawn(RecheckWrittenLogs(runtime, meta, CallContext(), held));
       }
       RetireIdle();
     }

@@ -8,6 +8,8 @@
 #include "format/gateway_keys.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/fields/stored_offsets.h"
+#include "model/index_check.h"
 
 namespace lakestream {
 
@@ -53,6 +55,33 @@ Result<FileIndex> FilesOf(const EntryIndexValue& index, const model::IndexSpan& 
   LS_ASSIGN(FileIndex files, FileIndexOf(index, key));
   LS_TRY(CheckFileIndexRange(files, span.start, span.end, key));
   return files;
+}
+
+/// Whether the marker would be possible if the log ended with `record`, which may be null.
+bool MarkerFits(Offset marker, const IndexRecordPtr& record) {
+  if (record == nullptr) return marker == Offset(0);
+  return model::JudgeMarker(marker, record->span, record->index.file_type == FileType::kParquet) == model::MarkerFlaw::kNone;
+}
+
+/// False proves no damage: the lookup has no fence, and reads the log start after the last record.
+bool OffsetsFit(const LogEnds& ends) {
+  const LogStart start = ends.log_start && ends.log_start->ok() ? **ends.log_start : LogStart();
+  return MarkerFits(ends.extent.trim_marker, ends.last) && std::max(start.start, start.covered) <= ends.extent.end;
+}
+
+/// Gives each suspect with an impossible offset that error. Adds to `again` those whose lookup has met a race.
+Task<Status> JudgeSuspects(MetadataStore& meta, OpContext context, const std::vector<LogId>* logs,
+                           std::vector<std::size_t> suspects, std::vector<Result<LogEnds>>* ends,
+                           std::vector<std::size_t>* again) {
+  std::vector<LogId> ids;
+  for (const std::size_t i : suspects) ids.push_back((*logs)[i]);
+  LS_CO_ASSIGN(const std::vector<LogFields> read, co_await ReadLogFields(meta, std::move(context), ids, StoredOffsetsQuery()));
+  for (std::size_t k = 0; k < read.size(); ++k) {
+    const Status sound = CheckStoredOffsets(read[k]);
+    if (!sound.ok()) (*ends)[suspects[k]] = sound;
+    if (sound.ok() && !read[k].fenced()) again->push_back(suspects[k]);
+  }
+  co_return OkStatus();
 }
 
 }  // namespace
@@ -173,12 +202,16 @@ Task<Result<FoundRecord>> LogIndex::Find(OpContext context, LogId log, Offset fr
     }
     LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(context, std::move(requests)));
     LS_CO_ASSIGN(Offset marker, MarkerOf(answers[0]));
-    if (record == nullptr) {
-      if (const MetadataRecord* own = OwnRecord(answers[1], log)) {
-        LS_CO_ASSIGN(record, Decode(*own));
-        Keep(log, marker, std::vector<IndexRecordPtr>(1, record));
-      }
+    const MetadataRecord* const own = record == nullptr ? OwnRecord(answers[1], log) : nullptr;
+    if (own != nullptr) {
+      LS_CO_ASSIGN(record, Decode(*own));
     }
+    if (options_.format_version == kEntryIndexVersion && !MarkerFits(marker, record) && marker > KnownMarker(log)) {
+      LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta_, context, log, StoredOffsetsQuery()));
+      LS_CO_TRY(CheckStoredOffset(fields, TrimMarkerKey));
+      LS_CO_ASSIGN(marker, fields.trim_marker());
+    }
+    if (own != nullptr) Keep(log, marker, std::vector<IndexRecordPtr>(1, record));
     wanted = std::max(wanted, marker);
 
     std::optional<model::IndexSpan> span;
@@ -309,10 +342,12 @@ Result<std::optional<LogEnds>> LogIndex::EndsOf(LogId log, const ReadAnswer* ans
   if (last == nullptr) return std::optional(ends);
 
   LS_ASSIGN(ends.last, Decode(*last));
-  Keep(log, extent.trim_marker, std::vector<IndexRecordPtr>(1, ends.last));
   extent.has_records = true;
   extent.end = ends.last->span.end;
   extent.cumulative_size = ends.last->span.cumulative_size;
+  // An impossible marker is not cached, because it would outlast its repair.
+  if (options_.format_version == kEntryIndexVersion && !MarkerFits(extent.trim_marker, ends.last)) return std::optional(ends);
+  Keep(log, extent.trim_marker, std::vector<IndexRecordPtr>(1, ends.last));
   if (first == nullptr) return std::optional(ends);
   LS_ASSIGN(const IndexRecordPtr begin, first->key == last->key ? ends.last : Decode(*first));
   extent.first = std::max(begin->span.start, extent.trim_marker);
@@ -363,6 +398,7 @@ Task<Result<std::vector<Result<LogEnds>>>> LogIndex::Ends(OpContext context, std
     }
     LS_CO_ASSIGN(const std::vector<ReadAnswer> batch, co_await meta_.Read(context, std::move(requests)));
     std::vector<std::size_t> again;
+    std::vector<std::size_t> suspects;
     for (std::size_t k = 0; k < open.size(); ++k) {
       const std::size_t i = open[k];
       const ReadAnswer* const answers = &batch[k * requests_per_log];
@@ -373,10 +409,12 @@ Task<Result<std::vector<Result<LogEnds>>>> LogIndex::Ends(OpContext context, std
         ends[i] = **found;
         if (query.log_start) ends[i]->log_start = LogStartOf(answers[3]);
         if (query.log_start) ends[i]->ledger = LedgerOf(answers[4]);
+        if (options_.format_version == kEntryIndexVersion && !OffsetsFit(*ends[i])) suspects.push_back(i);
       } else {
         again.push_back(i);
       }
     }
+    if (!suspects.empty()) LS_CO_TRY(co_await JudgeSuspects(meta_, context, &logs, std::move(suspects), &ends, &again));
     open = std::move(again);
   }
   for (const std::size_t i : open) {

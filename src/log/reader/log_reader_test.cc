@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "format/gateway_keys.h"
+#include "log/reader/log_index.h"
 #include "log/reader/log_index.h"
 #include "log/reader/testing/reader_world.h"
 
@@ -130,6 +132,51 @@ TEST(Read, TheMarkerIsReadAtEveryCall) {
   EXPECT_EQ(world.ReadText(kLog, 0), "0:a 1:b ->2");
   world.SetMarker(kLog, 1);  // the index records are kept by now; the marker must not be
   EXPECT_EQ(world.ReadText(kLog, 0), "1:b ->2");
+}
+
+TEST(Read, AnImpossibleMarkerIsAnErrorAndIsForgottenAfterItsRepair) {
+  ReaderWorld world;
+  world.Append(kLog, "a", {{1, "a"}});
+  world.Append(kLog, "b", {{2, "b"}});
+  const auto range = [&] { return world.sim.Run(world.reader.ReadIndexRange(OpContext(), kLog, Offset(0), Offset(3), 9)); };
+  for (const std::int64_t marker : {std::int64_t{2}, std::int64_t{3}, INT64_MAX}) {
+    world.SetMarker(kLog, marker);
+    EXPECT_EQ(world.Read(kLog, 0).status().code(), StatusCode::kCorrupt) << marker;
+    EXPECT_EQ(range().status().code(), StatusCode::kCorrupt) << marker;
+    EXPECT_EQ(world.sim.Run(world.reader.FindTime(OpContext(), kLog, 0)).status().code(), StatusCode::kCorrupt) << marker;
+  }
+  world.SetMarker(kLog, 0);
+  EXPECT_EQ(range()->size(), 2u);
+  EXPECT_EQ(world.ReadText(kLog, 0), "0:a 1:b ->3");
+}
+
+/// The first call misses the log's index records, as if they were appended while it ran.
+class OvertakenStore final : public ForwardingMetadataStore {
+ public:
+  using ForwardingMetadataStore::ForwardingMetadataStore;
+  Task<Result<std::vector<ReadAnswer>>> Read(OpContext context, std::vector<ReadRequest> requests) override {
+    Result<std::vector<ReadAnswer>> answers = co_await inner().Read(std::move(context), std::move(requests));
+    for (ReadAnswer& answer : *answers) {
+      if (first_ && answer && IsIndexKeyOf(answer->key, kLog)) answer.reset();
+    }
+    first_ = false;
+    co_return answers;
+  }
+
+ private:
+  bool first_ = true;
+};
+
+TEST(Read, ALogStartThatOvertakesALookupIsNoDamage) {
+  ReaderWorld world;
+  world.Append(kLog, "a", {{2, "a"}});
+  world.PutMeta(kLog, LogStartKey(kLog), "2");
+  OvertakenStore store(world.memory_meta);
+  LogIndex index(world.sim.runtime(), store, ReaderOptions());
+  const auto ends = [&] { return world.sim.Run(index.Ends(OpContext(), {kLog}, {.log_start = true}))->front(); };
+  EXPECT_EQ(ends()->extent.end, Offset(2));
+  world.PutMeta(kLog, LogStartKey(kLog), "3");
+  EXPECT_EQ(ends().status().code(), StatusCode::kCorrupt);
 }
 
 TEST(Read, AHardTrimBelowTheMarker) {

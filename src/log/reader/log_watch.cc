@@ -426,10 +426,13 @@ Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, boo
   }
   if (log_start) topic_lookups_ += std::ssize(logs);
   const EndsQuery query{.fences = true, .log_start = log_start};
-  const Result<std::vector<Result<LogEnds>>> found = co_await index_.Ends(std::move(context), logs, query);
+  const Result<std::vector<Result<LogEnds>>> found = co_await index_.Ends(context, logs, query);
   // The failure may be due to the caller's context.
   if (!found.ok() && !shared) co_return found.status();
   const Status status = found.status();
+  for (std::size_t i = 0; on_damage_ && found.ok() && i < logs.size(); ++i) {
+    if ((*found)[i].status().code() == StatusCode::kCorrupt) co_await on_damage_(context, logs[i]);
+  }
 
   const MonotonicTime now = runtime_.Now();
   std::vector<WaiterPtr> woken;

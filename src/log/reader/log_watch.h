@@ -3,11 +3,13 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <stop_token>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -32,6 +34,11 @@ class LogWatch {
   LogWatch(Runtime& runtime, MetadataStore& meta, LogIndex& index)
       : runtime_(runtime), meta_(meta), index_(index), hidden_pages_(meta), gate_(runtime) {}
   Task<void> Stop();
+
+  using DamageHandler = std::function<Task<void>(OpContext, LogId)>;
+  /// `handler` runs when a lookup finds a log corrupt, before any caller gets that error. Requires: no lookup has
+  /// begun.
+  void OnDamage(DamageHandler handler) { on_damage_ = std::move(handler); }
 
   LookupTicket Now() const { return last_ticket_; }
 
@@ -162,6 +169,7 @@ class LogWatch {
   MetadataStore& meta_;
   const bool complete_hints_ = meta_.capabilities().complete_hints;
   LogIndex& index_;
+  DamageHandler on_damage_;
   HiddenPages hidden_pages_;
   std::stop_source stop_;
   std::atomic<LookupTicket> last_ticket_ = 0;

@@ -58,7 +58,7 @@ TEST(TimeSeek, AgreesWithReadingEverything) {
   // Several records with one time, too.
   const std::int64_t begin = AppendAt(world, {0, 1000, 1000, 2500, 3000, 3000, 7000, 7001, 9000, 12000});
   const auto check = [&] {
-    for (const std::int64_t marker : {0, 1, 6, 9, 13, 24, 27, 54, 59}) {
+    for (const std::int64_t marker : {0, 1, 6, 9, 13, 24, 27, 53, 54}) {
       world.PutMeta(kLog, TrimMarkerKey(kLog), std::to_string(marker));
       const LogRead all = Everything(world);
       for (const std::int64_t t : {-1, 0, 1, 999, 1000, 1001, 2500, 2999, 3000, 3001, 7000, 7001, 7002, 8999, 9000, 12000,

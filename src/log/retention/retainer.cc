@@ -11,6 +11,7 @@
 #include "base/invariant.h"
 #include "base/try.h"
 #include "log/engine_options.h"
+#include "log/lease/offset_recheck.h"
 #include "log/reader/log_index.h"
 #include "log/retention/cleaned_log.h"
 #include "log/retention/entry_source.h"
@@ -283,6 +284,7 @@ Task<Status> Retainer::Impl::Work(OpContext context, Round& round) {
     outcome.log = round.logs[i].log;
     Task<Status> one = One(context.WithDeadline(parts.runtime.Now() + options.log_deadline), round.logs[i], &outcome);
     outcome.status = co_await one;
+    if (outcome.status.code() == StatusCode::kCorrupt) co_await RecheckOffsets(parts.meta, parts.leases, context, outcome.log);
     // What was cut short has no outcome.
     if (!outcome.status.ok()) LS_CO_TRY(context.Check(parts.runtime.Now()));
     if (outcome.after > outcome.before || outcome.index_records > 0 || outcome.records > 0) {

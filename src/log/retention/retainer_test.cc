@@ -9,6 +9,7 @@
 #include "format/gateway_keys.h"
 #include "log/holds/holds.h"
 #include "log/retention/testing/retainer_world.h"
+#include "log/trim/table_offset.h"
 #include "runtime/gate.h"
 
 namespace lakestream {
@@ -89,6 +90,24 @@ TEST_F(RetainerTest, ByTime) {
   EXPECT_EQ(outcome.after, Offset(6));
   EXPECT_EQ(outcome.reason, RetentionReason::kTime);
   EXPECT_EQ(world_.Index(kLog), "R9 R12 R15 R18");
+}
+
+TEST_F(RetainerTest, AnImpossibleOffsetTrimsNothing) {
+  Fill();
+  RetentionRules rules = Records(1);
+  rules.kafka_topic = true;
+  rules.table = model::TableWait{86'400'000, Offset(0)};
+  const std::string before = world_.Index(kLog);
+  for (const std::string& key : {TrimMarkerKey(kLog), LogStartKey(kLog), TableOffsetKey(kLog)}) {
+    world_.PutMeta(kLog, key, "19");
+    EXPECT_EQ(Retain(rules).status.code(), StatusCode::kCorrupt) << key;
+    EXPECT_EQ(world_.Value(kLog, key), "19");
+    world_.PutMeta(kLog, key, "0");
+    EXPECT_EQ(Retain(rules).after, Offset(0)) << key;
+    EXPECT_EQ(world_.Index(kLog), before) << key;
+  }
+  world_.PutMeta(kLog, TableOffsetKey(kLog), "18");
+  EXPECT_GT(Retain(rules).after, Offset(0));
 }
 
 TEST_F(RetainerTest, KafkasLogStartEntersAndPassesTheLastRecord) {

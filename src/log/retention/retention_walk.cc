@@ -9,6 +9,7 @@
 #include "format/gateway_keys.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/fields/stored_offsets.h"
 #include "log/trim/log_start.h"
 #include "log/trim/table_offset.h"
 
@@ -63,29 +64,23 @@ Task<Result<RetentionLook>> RetentionWalk::Once(OpContext context) {
 }
 
 Task<Status> RetentionWalk::ReadState(OpContext context) {
-  const Partition partition = Partition::OfLog(log_);
-  std::vector<ReadRequest> requests;
-  requests.push_back(ReadRequest{partition, TrimMarkerKey(log_), KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, LastIndexKey(log_), KeyComparison::kFloor});
-  requests.push_back(ReadRequest{partition, WriteFenceKey(log_), KeyComparison::kEqual});
-  if (rules_.kafka_topic) requests.push_back(ReadRequest{partition, LogStartKey(log_), KeyComparison::kEqual});
-  if (rules_.table) requests.push_back(ReadRequest{partition, TableOffsetKey(log_), KeyComparison::kEqual});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
+  LogQuery query = StoredOffsetsQuery();
+  if (rules_.table) query.fields.insert(query.fields.begin(), TableOffsetKey);
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadCheckedOffsets(meta_, std::move(context), log_, std::move(query)));
   if (rules_.table) {
-    LS_CO_ASSIGN(rules_.table->from, DecodeTableOffset(answers.back()));
+    LS_CO_TRY(CheckStoredOffset(fields, TableOffsetKey));
+    LS_CO_ASSIGN(rules_.table->from, DecodeTableOffset(fields.stored(TableOffsetKey)));
   }
   if (rules_.kafka_topic) {
-    LS_CO_ASSIGN(look_.start_record, DecodeLogStart(answers[3]));
+    LS_CO_ASSIGN(look_.start_record, fields.start());
   }
-  look_.fenced = answers[2].has_value();
-  if (answers[0]) {
-    LS_CO_ASSIGN(look_.marker, DecodeTrimMarker(answers[0]->value.text(), answers[0]->key));
-  }
+  look_.fenced = fields.fenced();
+  LS_CO_ASSIGN(look_.marker, fields.trim_marker());
   look_.keep_from = look_.marker;
   first_ = look_.marker;
   last_ = nullptr;
-  if (!answers[1] || !IsIndexKeyOf(answers[1]->key, log_)) co_return OkStatus();
-  LS_CO_ASSIGN(last_, DecodeIndexRecord(*answers[1]));
+  if (!fields.stored(LastIndexKey)) co_return OkStatus();
+  LS_CO_ASSIGN(last_, DecodeIndexRecord(*fields.stored(LastIndexKey)));
   look_.end = last_->span.end;
   look_.cumulative_size = last_->span.cumulative_size;
   look_.last_start = last_->span.start;

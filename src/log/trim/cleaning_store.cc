@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "log/fields/log_fields.h"
+#include "log/fields/stored_offsets.h"
 #include "log/trim/log_start.h"
 #include "meta/record_update.h"
 
@@ -11,8 +11,8 @@ namespace lakestream {
 
 Task<Result<CleaningState>> ReadCleaningState(MetadataStore& meta, OpContext context, LogId log) {
   // In the reverse order of their writes.
-  const LogQuery query(TrimMarkerKey, LogStartKey, CleaningKey, WriteFenceKey);
-  LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta, std::move(context), log, query));
+  const LogQuery query(TrimMarkerKey, LogStartKey, CleaningKey, LastIndexKey, WriteFenceKey);
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadCheckedOffsets(meta, std::move(context), log, query));
   if (fields.fenced()) co_return Fenced("the log has been deleted").With("log", log.value());
   CleaningState state;
   LS_CO_ASSIGN(state.marker, fields.trim_marker());
@@ -20,6 +20,10 @@ Task<Result<CleaningState>> ReadCleaningState(MetadataStore& meta, OpContext con
   if (const ReadAnswer& record = fields.stored(CleaningKey)) {
     LS_CO_ASSIGN(state.record, DecodeCleaningRecord(record->value.text(), record->key));
     state.version = record->version;
+  }
+  // A pass would copy it into the log start record.
+  if (const Result<Offset> end = fields.end(); end.ok() && state.record.end > *end) {
+    co_return Corrupt("the cleaning record ends beyond its log").With("object", CleaningKey(log));
   }
   if (state.record.end < state.start.covered) {
     co_return Corrupt("the cleaning record does not match the log start record").With("object", CleaningKey(log));

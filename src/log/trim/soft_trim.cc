@@ -13,6 +13,7 @@
 #include "format/gateway_keys.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/fields/stored_offsets.h"
 #include "log/trim/log_start.h"
 #include "model/read_plan.h"
 #include "model/trim.h"
@@ -45,18 +46,12 @@ Result<MarkerRecord> DecodeMarker(const ReadAnswer& answer) {
 }
 
 Task<Result<TrimState>> ReadState(MetadataStore& meta, OpContext context, LogId log) {
-  const Partition partition = Partition::OfLog(log);
-  std::vector<ReadRequest> requests;
-  requests.push_back(ReadRequest{partition, TrimMarkerKey(log), KeyComparison::kEqual});
-  requests.push_back(ReadRequest{partition, LastIndexKey(log), KeyComparison::kFloor});
-  LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta.Read(std::move(context), std::move(requests)));
+  LS_CO_ASSIGN(const LogFields fields, co_await ReadCheckedOffsets(meta, std::move(context), log));
   TrimState state;
-  LS_CO_ASSIGN(state.marker, DecodeMarker(answers[0]));
-  const ReadAnswer& last = answers[1];
-  if (!last || !IsIndexKeyOf(last->key, log)) co_return state;
-  LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(last->key));
-  LS_CO_ASSIGN(const EntryIndexValue index, DecodeEntryIndex(last->value.span(), last->key));
-  LS_CO_ASSIGN(const model::IndexSpan span, model::SpanOf(key, index));
+  LS_CO_ASSIGN(state.marker, DecodeMarker(fields.stored(TrimMarkerKey)));
+  if (!fields.stored(LastIndexKey)) co_return state;
+  LS_CO_ASSIGN(const StoredIndex last, fields.last());
+  LS_CO_ASSIGN(const model::IndexSpan span, model::SpanOf(last.key, last.index));
   state.last_record_start = span.start;
   co_return state;
 }

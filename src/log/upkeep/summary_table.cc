@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "log/compactor/compaction_look.h"
+#include "log/fields/stored_offsets.h"
 #include "log/holds/holds.h"
 #include "log/key_ranges.h"
 #include "log/writer/wal_name.h"
@@ -74,6 +75,7 @@ bool TakeFields(const LogFields& fields, LogRow::Facts& facts) {
   const Result<LogStart> start = fields.start();
   const Result<CompactionRecord> record = fields.compaction();
   log.unreadable = !marker.ok() || !start.ok() || !record.ok();
+  log.unreadable |= FindImpossibleOffset(fields, TrimMarkerKey) || FindImpossibleOffset(fields, LogStartKey);
   if (marker.ok()) log.marker = *marker;
   if (start.ok()) log.start = *start;
   const auto earlier_first = IdentityOf(log.first);

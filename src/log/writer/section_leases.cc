@@ -5,7 +5,7 @@
 
 #include "base/try.h"
 #include "format/index_key.h"
-#include "log/fields/log_fields.h"
+#include "log/fields/stored_offsets.h"
 #include "log/writer/writer_parts.h"
 #include "runtime/when_all.h"
 
@@ -53,13 +53,15 @@ Task<void> LogWriter::Parts::LearnLogEnds(std::vector<SectionPtr> sections) {
   if (sections.empty()) co_return;
   std::vector<LogId> ids(sections.size());
   std::ranges::transform(sections, ids.begin(), &Section::log);
-  LogQuery query(LastIndexKey);
+  LogQuery query = StoredOffsetsQuery();
   query.logs_per_call = kMaxLeasesAtOnce;
   const auto fields = co_await ReadLogFields(meta, CallContext(kLeaseTime), std::move(ids), std::move(query));
   const MutexLock lock(mutex);
   for (std::size_t i = 0; i < sections.size(); ++i) {
     if (sections[i]->ended) continue;
-    const Result<Offset> end = fields.ok() ? (*fields)[i].end() : fields.status();
+    // Growth would make an impossible offset look valid.
+    const Status sound = fields.ok() ? CheckStoredOffsets((*fields)[i]) : fields.status();
+    const Result<Offset> end = sound.ok() ? (*fields)[i].end() : sound;
     if (end.ok()) {
       sections[i]->lease.AdvanceKnownEnd(*end);
     } else {

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "format/log_records.h"
 #include "log/fields/log_fields.h"
+#include "log/fields/stored_offsets.h"
 #include "log/trim/log_start.h"
 #include "meta/record_update.h"
 #include "server/transactions/keys.h"
@@ -185,7 +186,7 @@ Task<Status> Ledgers::DeletePages(LogId log) {
   MetadataStore& metadata = background_.metadata;
   const Partition partition = Partition::OfLog(log);
   LS_CO_ASSIGN(const Stored stored, co_await Load(background_.Step(), log));
-  LS_CO_ASSIGN(const auto fields, co_await ReadLogFields(metadata, background_.Step(), log, LogQuery(TrimMarkerKey)));
+  LS_CO_ASSIGN(const auto fields, co_await ReadCheckedOffsets(metadata, background_.Step(), log));
   if (!fields.stored(TrimMarkerKey)) co_return OkStatus();
   LS_CO_ASSIGN(const Offset trimmed, fields.trim_marker());
   std::int64_t floor = stored.ledger.floor;
