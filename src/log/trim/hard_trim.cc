@@ -10,10 +10,13 @@
 #include "base/invariant.h"
 #include "base/logging.h"
 #include "base/try.h"
+#include "format/collection_records.h"
 #include "format/entry_index.h"
 #include "format/file_index.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
+#include "log/collectable.h"
+#include "log/fields/stored_offsets.h"
 #include "log/holds/pin_checker.h"
 #include "model/read_plan.h"
 #include "model/trim.h"
@@ -78,20 +81,14 @@ class Trimmer {
   }
 
   Task<Result<Offset>> Limit(OpContext context, Offset through) {
-    const Partition partition = Partition::OfLog(log_);
-    std::vector<ReadRequest> requests;
-    requests.push_back(ReadRequest{partition, TrimMarkerKey(log_), KeyComparison::kEqual});
-    requests.push_back(ReadRequest{partition, LastIndexKey(log_), KeyComparison::kFloor});
-    LS_CO_ASSIGN(const std::vector<ReadAnswer> answers, co_await meta_.Read(std::move(context), std::move(requests)));
-    Offset marker;
-    if (answers[0]) {
-      LS_CO_ASSIGN(marker, DecodeTrimMarker(answers[0]->value.text(), answers[0]->key));
-    }
+    LS_CO_ASSIGN(const LogFields fields, co_await ReadCheckedOffsets(meta_, std::move(context), log_));
+    // The offsets of a fenced log are not checked.
+    if (fields.fenced()) co_return Fenced("the log is being deleted").With("log", log_.value());
+    LS_CO_ASSIGN(const Offset marker, fields.trim_marker());
     std::optional<Offset> last_start;
-    if (answers[1] && IsIndexKeyOf(answers[1]->key, log_)) {
-      LS_CO_ASSIGN(const IndexKey key, IndexKey::Decode(answers[1]->key));
-      LS_CO_ASSIGN(const EntryIndexValue index, DecodeEntryIndex(answers[1]->value.span(), answers[1]->key));
-      LS_CO_ASSIGN(const model::IndexSpan span, model::SpanOf(key, index));
+    if (fields.stored(LastIndexKey)) {
+      LS_CO_ASSIGN(const StoredIndex last, fields.last());
+      LS_CO_ASSIGN(const model::IndexSpan span, model::SpanOf(last.key, last.index));
       last_start = span.start;
     }
     marker_ = marker;
@@ -160,7 +157,6 @@ class Trimmer {
     Task<Status> index = DeleteRecords(context, lease, end);
     LS_CO_TRY(co_await index);
     outcome_.records += static_cast<std::int64_t>(records.size());
-    outcome_.files += static_cast<std::int64_t>(names.size());
     for (const MetadataRecord& record : records) outcome_.bytes += PayloadBytesOf(record);
     co_return OkStatus();
   }
@@ -170,13 +166,35 @@ class Trimmer {
     LS_INVARIANT(found_no_hold_, "files are deleted only after a read has found no hold");
     Task<Result<LogHome>> find = homes_.Find(context, log_);
     LS_CO_ASSIGN(const LogHome home, co_await find);
-    std::vector<std::string> keys;
+    std::vector<std::string> foreign;
+    std::vector<std::string> collectable;
     for (const std::string& name : names) {
+      std::vector<std::string>& keys = IsCollectableFile(home.directory + "/" + name) ? collectable : foreign;
       keys.push_back(home.directory + "/" + name);
       keys.push_back(home.directory + "/" + CompanionNameOf(name));
     }
+    // Only their records lead to another program's files, so those must outlast any failure.
+    LS_CO_TRY(co_await DeletePairs(context, std::move(foreign)));
+    const Status deleted = co_await DeletePairs(context, std::move(collectable));
+    if (!IsRefusedDeletion(deleted)) co_return deleted;
+    // A process that may delete nothing at all, as with revoked credentials, leaves the trim to one that may.
+    std::vector<std::string> absent(1, CollectionProbeName(runtime_.random.Uuid()));
+    const Status probed = co_await compacted_.Delete(std::move(context), std::move(absent));
+    if (!probed.ok()) co_return deleted;
+    // The file's record would keep all later ones, and with them WAL objects that other logs share.
+    LogMessage(LogLevel::kWarning, "a trimmed file cannot be deleted, and is left to garbage collection",
+               deleted.With("log", log_.value()));
+    co_return OkStatus();
+  }
+
+  /// `keys`: of files and their companions.
+  Task<Status> DeletePairs(OpContext context, std::vector<std::string> keys) {
+    if (keys.empty()) co_return OkStatus();
+    const std::int64_t files = std::ssize(keys) / 2;
     begun_ = true;  // of a call that fails some may be gone
-    co_return co_await compacted_.Delete(std::move(context), std::move(keys));
+    LS_CO_TRY(co_await compacted_.Delete(std::move(context), std::move(keys)));
+    outcome_.files += files;
+    co_return OkStatus();
   }
 
   /// The same keys may go twice: a lost answer is repeated.

@@ -4,8 +4,10 @@
 
 #include <string>
 
+#include "format/collection_records.h"
 #include "format/entry_index.h"
 #include "format/file_index.h"
+#include "format/gateway_keys.h"
 #include "format/index_key.h"
 #include "format/log_records.h"
 #include "log/holds/holds.h"
@@ -133,11 +135,46 @@ TEST_F(HardTrimTest, StopsAtMarkerAndAtWhatWasAsked) {
 
 TEST_F(HardTrimTest, TheLastRecordStays) {
   Fill();
-  SetMarker(1'000);
+  SetMarker(50);
   const auto outcome = Trim(1'000);
   ASSERT_TRUE(outcome.ok()) << outcome.status().ToString();
   EXPECT_EQ(outcome->limit, Offset(50));
   EXPECT_EQ(Left(), "60 ");
+}
+
+TEST_F(HardTrimTest, AnImpossibleOffsetDeletesNothing) {
+  Fill();
+  const std::string before = Left();
+  for (const std::int64_t marker : {std::int64_t{51}, std::int64_t{60}, INT64_MAX}) {
+    SetMarker(marker);
+    EXPECT_EQ(Trim(40).status().code(), StatusCode::kCorrupt) << marker;
+  }
+  SetMarker(40);
+  ASSERT_TRUE(sim_.Run(memory_.Put({}, Partition::OfLog(kLog), LogStartKey(kLog), Buffer::CopyOf("61"), {})).ok());
+  EXPECT_EQ(Trim(40).status().code(), StatusCode::kCorrupt);
+  EXPECT_EQ(Left(), before);
+}
+
+TEST_F(HardTrimTest, OnlyALockedFileThatTheCollectorKnowsLosesItsRecord) {
+  const std::string own = "lks-3f2b8f5e-1c2d-4e3f-8a9b-0c1d2e3f4a5b";
+  const Status locked = PermissionDenied("locked");
+  Fill();
+  PutParquet(20, 30, own);
+  SetMarker(50);
+  const auto keeps_records = [this] { return !Trim(50).ok() && Left().starts_with("10 20 30 40 50 60 "); };
+  object_faults_.OnNext(ObjectOp::kDelete, "shop/orders/a.parquet", Fault::Fail(locked));
+  EXPECT_TRUE(keeps_records()) << "another program's file";
+  for (const Status& error : {Unavailable("an outage"), Fenced("a restore"), PreconditionFailed("another owner")}) {
+    object_faults_.OnNext(ObjectOp::kDelete, "shop/orders/" + own, Fault::Fail(error));
+    EXPECT_TRUE(keeps_records()) << error.ToString();
+  }
+  object_faults_.Always(ObjectOp::kDelete, "shop/orders/" + own, Fault::Fail(locked));
+  object_faults_.OnNext(ObjectOp::kDelete, CollectionProbeName(""), Fault::Fail(locked));
+  EXPECT_TRUE(keeps_records()) << "every deletion is refused";
+  const auto outcome = Trim(50);
+  ASSERT_TRUE(outcome.ok()) << outcome.status().ToString();
+  EXPECT_EQ(outcome->files, 3);
+  EXPECT_EQ(Left(), "60 " + own + ".index " + own + ".parquet ");
 }
 
 TEST_F(HardTrimTest, MoreThanAPage) {
