@@ -10,7 +10,7 @@ import unittest
 
 from testlib import wheels
 from testlib.cases.connect_case import FLATTEN, MONGODB, MYSQL, ConnectTestCase
-from testlib.column_cases import nulled
+from testlib.column_cases import nulled, types_of
 from testlib.common import CACHE, free_ports, skip, wait_until
 from testlib.tables import rows
 from testlib.third_party import package
@@ -86,7 +86,10 @@ class MySqlSourceDeep(ConnectTestCase):
                 self.eventually(lambda p=prefix: source.differences(self.mirror(p, "wide")), [])
 
         compare()
-        self.sql("alter table wide modify id bigint, modify c1 boolean")
+        names = {kind: name for name, kind in source.columns.items()}
+        found = types_of(self.mirror("shop", "wide"), names["bigint unsigned"], names["decimal(65,30)"], "never")
+        self.assertEqual(found, ["decimal(38, 0)", "decimal(38, 18)", "string"])
+        self.sql(f"alter table wide modify id bigint, modify {names['boolean']} boolean")
         for _ in range(6):
             for _ in range(5):
                 source.change_column()

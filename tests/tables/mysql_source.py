@@ -30,7 +30,7 @@ TYPES = {
     "datetime": (["1969-12-31 23:59:59", "9999-12-31 00:00:00"], ["datetime(6)"]),
     "datetime(6)": (["2026-03-31 10:00:00.123456"], []),
     "timestamp(3)": (["2026-03-31 10:00:00.123"], []),
-    "time(6)": (["838:59:59", "14:30:00.25"], []),
+    "time(6)": (["-838:59:59", "14:30:00.25"], []),
 }
 
 
@@ -38,8 +38,8 @@ def _as_mysql_returns(kind, cell):
     if cell is None:
         return None
     if kind.startswith("time("):
-        hours, minutes, seconds = map(float, cell.split(":"))
-        return datetime.timedelta(hours=hours, minutes=minutes, seconds=seconds)
+        hours, minutes, seconds = map(float, cell.lstrip("-").split(":"))
+        return datetime.timedelta(hours=hours, minutes=minutes, seconds=seconds) * (-1 if cell[0] == "-" else 1)
     if kind.startswith("timestamp"):
         return cell.replace(tzinfo=None)
     if kind == "json":

@@ -22,7 +22,8 @@ class ConnectTestCase(UpsertTestCase):
             plugin.mkdir(parents=True)
             workers_own = {jar.name.rpartition("-")[0] for jar in package("kafka-apps").iterdir()}
             for jar in package(jars).iterdir():
-                if jar.name.startswith("jackson") or jar.name.rpartition("-")[0] not in workers_own:
+                # Debezium's converter for CloudEvents needs a JsonConverter with its own Jackson.
+                if jar.name.startswith(("jackson", "connect-json")) or jar.name.rpartition("-")[0] not in workers_own:
                     (plugin / jar.name).symlink_to(jar)
         files = {"worker": f"{WORKER}listeners=http://127.0.0.1:{free_ports(1)[0]}\nplugin.discovery=service_load\n"}
         for name, text in connectors.items():
