@@ -58,6 +58,7 @@ class Gateway {
   void Collect(MetricSink& sink, bool with_topics_and_groups = true) const;
   /// For clients in this process. Their requests must end before Stop.
   Router& router() { return router_; }
+  const HttpRouter& http_router() const { return http_router_; }
 
  private:
   template <class S, class... Others>

@@ -1,6 +1,6 @@
 # The real gateway in virtual time. The simulator needs this library also in a build without tests.
 lakestream_library(server_simulated
-  SOURCES lockstep_threads.cc simulated_connection.cc simulated_gateway.cc
+  SOURCES distant_stores.cc lockstep_threads.cc simulated_connection.cc simulated_gateway.cc
   DEPS runtime_sim server)
 
 # lockstep_threads.h says why: wait, notify_one and notify_all of std::condition_variable.
@@ -15,4 +15,5 @@ lakestream_test(server
     fetch_test.cc group_limits_test.cc groups_test.cc monitor_test.cc produce_test.cc quotas_test.cc shares_test.cc
     object_store_test.cc topics_test.cc transactions_test.cc
     denials_test.cc readiness_test.cc
+    read_costs_test.cc write_costs_test.cc cost_fixture.cc
   DEPS log_backup meta_memory meta_wrap objstore_memory objstore_wrap server_simulated ${RE2_LIBRARY})

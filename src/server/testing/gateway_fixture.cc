@@ -12,6 +12,7 @@
 #include "objstore/wrap/fault_object_store.h"
 #include "server/core/metric_sink.h"
 #include "server/gateway.h"
+#include "server/testing/distant_stores.h"
 #include "topic/cleaning/key_cleaner.h"
 
 namespace lakestream::server::fixture {
@@ -71,10 +72,15 @@ Task<void> Maintain(Runtime& runtime, Deployment& deployment, Event& end) {
 
 struct TestGateway::Life {
   struct Objects {
-    Objects(Runtime& runtime, const MemoryObjectStore& shared, FaultPlan& faults)
-        : view(runtime, shared), store(runtime, view, faults) {}
+    Objects(Runtime& runtime, const MemoryObjectStore& shared, FaultPlan& faults, sim::CostMeter* meter)
+        : view(runtime, shared),
+          faulty(runtime, view, faults),
+          distant(meter != nullptr ? sim::AsDistantBucket(runtime, faulty, *meter) : nullptr) {}
+    ObjectStore& store() { return distant ? *distant : faulty; }
+
     MemoryObjectStore view;
-    FaultObjectStore store;
+    FaultObjectStore faulty;
+    std::unique_ptr<ObjectStore> distant;
   };
 
   void Stop() {
@@ -85,14 +91,17 @@ struct TestGateway::Life {
 
   SharedWorld& world;
   SimNode& node;
+  sim::CostMeter* meter;
   MetadataFaultPlan metadata_faults{node.runtime()};
   FaultPlan object_faults{node.runtime()};
   MemoryMetadataStore view{node.runtime(), world.metadata.backend()};
   CompleteHints hinted{view};
   FaultMetadataStore metadata{node.runtime(), hinted, metadata_faults};
-  Objects wal{node.runtime(), world.wal, object_faults};
-  Objects compacted{node.runtime(), world.compacted, object_faults};
-  Objects tables{node.runtime(), world.tables, object_faults};
+  std::unique_ptr<MetadataStore> distant_metadata =
+      meter != nullptr ? sim::AsDistantDatabase(node.runtime(), metadata, *meter) : nullptr;
+  Objects wal{node.runtime(), world.wal, object_faults, meter};
+  Objects compacted{node.runtime(), world.compacted, object_faults, meter};
+  Objects tables{node.runtime(), world.tables, object_faults, meter};
   std::optional<sim::SimulatedGateway> gateway{};
 };
 
@@ -107,19 +116,28 @@ TestGateway::Life& TestGateway::life() const {
   return *lives_.back();
 }
 
+TestGateway& TestGateway::UseDistantStores() {
+  const DeploymentOptions defaults = sim::DistantStoreDefaults();
+  writer = defaults.writer;
+  writer.staging.enabled = true;
+  reader = defaults.reader;
+  meter_.emplace();
+  return *this;
+}
+
 TestGateway& TestGateway::Start() {
   const Status valid = Gateway::Check(Settings(settings));
   Require(valid.ok(), "valid settings, but " + valid.ToString());
-  Life& life = *lives_.emplace_back(new Life{world_, world_.scheduler.AddNode(host_)});
-  ObjectStore& tables = life.tables.store;  // otherwise the wrapper would be copied, without its faults
-  auto bucket = std::make_unique<ForwardingObjectStore>(tables);
+  Life& life = *lives_.emplace_back(new Life{world_, world_.scheduler.AddNode(host_), meter_ ? &*meter_ : nullptr});
+  auto bucket = std::make_unique<ForwardingObjectStore>(life.tables.store());
   const sim::SimulatedGateway::Options options{
       .host = advertised.empty() ? host_ : advertised,
-      .metadata = life.metadata,
-      .wal = life.wal.store,
-      .compacted = life.compacted.store,
+      .metadata = life.distant_metadata ? *life.distant_metadata : life.metadata,
+      .wal = life.wal.store(),
+      .compacted = life.compacted.store(),
       .tables = ExportStore::OfBucket(life.node.runtime(), std::move(bucket), "tables"),
       .writer = writer,
+      .reader = reader,
       .settings = settings,
       .maintain = maintenance ? Maintain : nullptr};
   life.gateway.emplace(life.node, options);
@@ -179,6 +197,17 @@ double TestGateway::Metric(const std::string& name, const std::string& labels) c
 DeploymentStats TestGateway::stats() const { return DeploymentOf(life().gateway->catalog()).stats(); }
 
 std::int64_t TestGateway::hint_checks() const { return life().hinted.checks; }
+
+sim::StoreCost TestGateway::Measure(const std::function<void()>& operation) {
+  const sim::CostMeter* const meter = life().meter;
+  Require(meter != nullptr, "distant stores");
+  const sim::CostMeter before = *meter;
+  const MonotonicTime start = world_.scheduler.Now();
+  operation();
+  sim::StoreCost cost = meter->Since(before);
+  cost.millis = ToMillis(world_.scheduler.Now() - start);
+  return cost;
+}
 
 MetadataFaultPlan& TestGateway::metadata_faults() { return life().metadata_faults; }
 

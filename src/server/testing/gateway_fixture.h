@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -14,6 +15,7 @@
 #include "objstore/memory/memory_object_store.h"
 #include "objstore/wrap/fault_plan.h"
 #include "server/testing/client.h"
+#include "server/testing/cost_meter.h"
 
 // Directed tests of real gateways in virtual time; see docs/internals/testing.md.
 
@@ -45,7 +47,10 @@ class TestGateway {
   std::string advertised;  ///< the host; by default, its own
   Configs settings;
   WriterOptions writer;
+  ReaderOptions reader;
   bool maintenance = true;
+  /// Gives the stores the delays of PostgreSQL and S3, and resets `writer` and `reader` to the defaults for those.
+  TestGateway& UseDistantStores();
 
   /// Returns once it serves.
   TestGateway& Start();
@@ -75,6 +80,8 @@ class TestGateway {
   std::int64_t Calls(MetadataOp op) const { return stats().metadata.of(op).calls(); }
   /// How often it has read a change hint, as a Fetch does for each partition that it examines.
   std::int64_t hint_checks() const;
+  /// Requires: UseDistantStores.
+  sim::StoreCost Measure(const std::function<void()>& operation);
   MetadataFaultPlan& metadata_faults();
   /// For WAL objects, compacted objects and tables.
   FaultPlan& object_faults();
@@ -85,6 +92,7 @@ class TestGateway {
 
   SharedWorld& world_;
   const std::string host_;
+  std::optional<sim::CostMeter> meter_;  ///< if the stores are distant
   std::vector<std::unique_ptr<Life>> lives_;
   std::uint64_t connections_ = 0;
 };

@@ -27,6 +27,15 @@ class BorrowedMetadata final : public ForwardingMetadataStore {
   Task<Status> Stop(OpContext /*context*/) override { co_return OkStatus(); }
 };
 
+/// Keeps GetTail a single request.
+class BorrowedObjects final : public ForwardingObjectStore {
+ public:
+  explicit BorrowedObjects(ObjectStore& inner) : ForwardingObjectStore(inner) {}
+  Task<Result<ObjectTail>> GetTail(OpContext context, std::string key, std::uint64_t length) override {
+    return inner().GetTail(std::move(context), std::move(key), length);
+  }
+};
+
 }  // namespace
 
 SimulatedGateway::SimulatedGateway(SimNode& node, Options options)
@@ -62,8 +71,8 @@ Task<Status> SimulatedGateway::Open() {
   options.times = options_.writer.times;
   StoreBackends stores;
   stores.metadata = std::make_unique<BorrowedMetadata>(options_.metadata);
-  stores.wal = std::make_unique<ForwardingObjectStore>(options_.wal);
-  stores.compacted = std::make_unique<ForwardingObjectStore>(options_.compacted);
+  stores.wal = std::make_unique<BorrowedObjects>(options_.wal);
+  stores.compacted = std::make_unique<BorrowedObjects>(options_.compacted);
   LS_CO_ASSIGN(deployment_, co_await OpenDeployment(runtime_, std::move(options), std::move(stores)));
 
   OpenOptions open;
