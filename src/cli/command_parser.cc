@@ -1,6 +1,8 @@
 #include "cli/command_parser.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <string_view>
 
 namespace lakestream {
 namespace {
@@ -29,6 +31,22 @@ void Declare(CLI::App& app, Command& command, Command** named) {
   }
 }
 
+/// CLI11 2.1 takes a word whose dashes are followed by a control character for an option, and 2.4 for an argument.
+/// Both take it for an argument if that character is a line feed.
+std::vector<std::string> OptionsTakenForArguments(const Command& command, int argc, const char* const* argv) {
+  const char* const* const end = std::find(argv, argv + argc, std::string_view("--"));
+  std::vector<std::string> found;
+  for (const CommandOption& option : command.options()) {
+    if (!option.positional()) continue;
+    for (const std::string& word : option.given) {
+      const std::size_t dashes = word.find_first_not_of('-');
+      const bool control = (dashes == 1 || dashes == 2) && static_cast<unsigned char>(word[dashes]) < ' ';
+      if (control && word[dashes] != '\n' && std::find(argv, end, word) != end) found.push_back(word);
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 ParsedCommandLine ParseCommandLine(Command& root, int argc, const char* const* argv) {
@@ -38,6 +56,8 @@ ParsedCommandLine ParseCommandLine(Command& root, int argc, const char* const* a
   Declare(app, root, &parsed.command);
   try {
     app.parse(argc, argv);
+    parsed.unexpected = OptionsTakenForArguments(*parsed.command, argc, argv);
+    if (!parsed.unexpected.empty()) parsed.outcome = Outcome::kUnexpected;
   } catch (const CLI::CallForHelp&) {
     parsed.outcome = Outcome::kHelp;
   } catch (const CLI::ExtrasError&) {
