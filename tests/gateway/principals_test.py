@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from testlib import wheels
-from testlib.common import wait_until
+from testlib.common import AUTHORITY_KEY_USAGE, wait_until
 from testlib.kafka import accounts, wire
 from testlib.launcher import GatewayTest
 
@@ -65,6 +65,7 @@ class PrincipalsTestCase(GatewayTest):
         path = self.tmp / f"{self.issued}.pem"
         command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-utf8"]
         command += ["-multivalue-rdn", "-subj", subject, "-keyout", path.with_suffix(".key"), "-out", path]
+        command += ["-addext", AUTHORITY_KEY_USAGE]
         if signed:
             command += ["-CA", self.ca, "-CAkey", self.ca.with_suffix(".key"), "-addext", "subjectAltName=IP:127.0.0.1"]
         subprocess.run(command, check=True, capture_output=True)

@@ -6,7 +6,7 @@ import ssl
 import subprocess
 import unittest
 
-from testlib.common import ROOT, issue_certificate, skip, wait_until
+from testlib.common import AUTHORITY_KEY_USAGE, ROOT, issue_certificate, skip, wait_until
 from testlib.kafka import group_members, producing, share_members, wire
 from testlib.launcher import GatewayTest, kcat
 
@@ -93,7 +93,7 @@ class Tls(TlsTestCase):
 
     def test_an_expired_certificate_replaces_no_valid_one(self):
         gateway = self.secure_gateway({"ssl.reload.interval.ms": 20})
-        expire = ["openssl", "x509", "-new", "-key", "server.key", "-subj", "/CN=server", "-days", "-1"]
+        expire = ["openssl", "x509", "-new", "-key", "server.key", "-subj", "/CN=server", "-days", "0"]
         subprocess.run([*expire, "-out", "expired.pem"], cwd=self.tmp, check=True, capture_output=True)
         (self.tmp / "expired.pem").rename(self.tmp / "server.pem")
         wait_until(lambda: re.search("keeping the previous.*has expired", gateway.log()))
@@ -138,7 +138,8 @@ class KeyStores(TlsTestCase):
 
     def setUp(self):
         super().setUp()
-        self.openssl("req -x509 -newkey rsa -nodes -subj /CN=mid -CA ca.pem -CAkey ca.key -keyout mid.key -out mid.pem")
+        files = "-CA ca.pem -CAkey ca.key -keyout mid.key -out mid.pem"
+        self.openssl(f"req -x509 -newkey rsa -nodes -subj /CN=mid -addext {AUTHORITY_KEY_USAGE} {files}")
         issue_certificate(self.tmp, "server", "/CN=server", "mid")
         issue_certificate(self.tmp, "clients", "/CN=clients")
         issue_certificate(self.tmp, "ann", "/CN=ann", "clients")

@@ -21,6 +21,8 @@ NO_METADATA = {
     "AZURE_TOKEN_CREDENTIALS": "EnvironmentCredential",
     "NO_GCE_CHECK": "true",
 }
+# Python 3.13 refuses an authority without this extension.
+AUTHORITY_KEY_USAGE = "keyUsage=critical,keyCertSign,digitalSignature"
 
 
 class _Skipped(SystemExit, unittest.SkipTest):
@@ -90,4 +92,6 @@ def issue_certificate(folder, name, subject, issuer=None):
     if issuer:
         command += ["-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key", "-addext", "subjectAltName=IP:127.0.0.1"]
         command += ["-addext", "basicConstraints=CA:FALSE"]
+    else:
+        command += ["-addext", AUTHORITY_KEY_USAGE]
     subprocess.run(command, cwd=folder, check=True, capture_output=True)
