@@ -5,7 +5,7 @@ project(lakestream VERSION 0.4.0 DESCRIPTION "Durable, ordered logs on object st
 option(LAKESTREAM_TESTS "build the tests; without them gtest is not needed" ${PROJECT_IS_TOP_LEVEL})
 option(LAKESTREAM_PROGRAMS "build lakestream, lakestream-bench and the simulator" ${PROJECT_IS_TOP_LEVEL})
 option(LAKESTREAM_INSTALL "add install rules" ${PROJECT_IS_TOP_LEVEL})
-option(LAKESTREAM_WERROR "treat warnings as errors; the presets set it" OFF)
+set(LAKESTREAM_WERROR OFF CACHE STRING "treat warnings as errors: ON, OFF, or AUTO for only the tested compiler")
 option(LAKESTREAM_FUZZ "build the fuzz targets for libFuzzer; the preset fuzz sets it" OFF)
 
 if(LAKESTREAM_TESTS AND NOT (PROJECT_IS_TOP_LEVEL AND LAKESTREAM_PROGRAMS))
