@@ -90,7 +90,7 @@ fi
 
 binary=${LAKESTREAM_BINARY:-$root/build/release/bin/lakestream}
 if [ -z "${LAKESTREAM_SKIP_BUILD:-}" ]; then
-  "$root/tools/setup.sh" run
+  if [ -n "$serve" ]; then "$root/tools/setup.sh" run; else "$root/tools/setup.sh" demo; fi
   cd "$root"
   options=()
   # gtest is not among this script's packages. A tree that builds tests already stays as it is.

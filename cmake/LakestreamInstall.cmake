@@ -66,7 +66,8 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE ${PROJECT_SOURCE_DIR}/README.md ${PR
   TYPE DOC)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${PROJECT_SOURCE_DIR}/examples TYPE DOC)
 # Code from the headers of these libraries is compiled into ours.
-foreach(package libboost1.81-dev libcli11-dev libfmt-dev libtomlplusplus-dev nlohmann-json3-dev)
+file(GLOB boost_packages RELATIVE /usr/share/doc /usr/share/doc/libboost1.*[0-9]-dev)
+foreach(package ${boost_packages} libcli11-dev libfmt-dev libtomlplusplus-dev nlohmann-json3-dev)
   install(FILES /usr/share/doc/${package}/copyright DESTINATION ${CMAKE_INSTALL_DOCDIR}/third-party/${package} OPTIONAL)
 endforeach()
 

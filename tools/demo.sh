@@ -265,7 +265,7 @@ start export "$binary" export "$table" "$work/table" --iceberg "${options[@]}" "
 finish exporting
 pyiceberg=$({ find "$cache" -maxdepth 4 -path '*/pyiceberg-*[0-9]/lib/*/site-packages' 2>/dev/null || true; } | sort | tail -n 1)
 if [ -z "$python" ] || [ -z "$pyiceberg" ]; then
-  echo '   not queried: pyiceberg is not installed (tools/setup.sh run)'
+  echo '   not queried: pyiceberg is not installed (tools/setup.sh demo)'
 elif [ "$prefix" = flights ]; then
   PYTHONPATH=$pyiceberg "$python" - "$work/table" >"$work/carriers" <<'END' || fail 'pyiceberg cannot query the table'
 import sys

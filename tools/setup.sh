@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the Debian 12 packages, wheels, jars and test servers that are missing, and nothing else.
-#   tools/setup.sh [--check | --list] SET...     sets: run, s3, cluster, postgres, short, test, deep, long, arm64, release, data (each includes the ones it needs)
+# Installs the Debian packages, wheels, jars and test servers that are missing, and nothing else.
+#   tools/setup.sh [--check | --list] SET...     sets: run, demo, s3, cluster, postgres, short, test, deep, long, arm64, release, data (each includes the ones it needs)
 # With everything in place it neither calls apt nor needs the network. --check only names what is missing.
 # --list prints the packages of the sets, and their folders in the cache.
 # Each wheel has a virtual environment of its own, ~/.cache/lakestream/NAME-VERSION (or below $XDG_CACHE_HOME), and jars a
@@ -8,6 +8,8 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
+# A number in braces is the lowest version. Any later one that is installed will do; otherwise apt's lowest is taken.
+# A package that ends in "?" is left out where apt lacks it.
 # set  package              purpose
 packages='
 run    g++                  compiler of the release build
@@ -37,7 +39,7 @@ run    libre2-dev           regular expressions of consumer subscriptions
 run    libpcre2-dev         regular expressions of ssl.principal.mapping.rules
 run    libroaring-dev       individual acknowledgements of cursors
 run    prometheus-cpp-dev   text format of the metrics
-run    libboost1.81-dev     event loop and sockets of the gateway
+run    libboost1.{81}-dev   event loop and sockets of the gateway
 run    python3-venv         virtual environments for the wheels below
 short  libgtest-dev         unit tests
 short  python3              drives the tests; some of them are written in it
@@ -47,20 +49,20 @@ test   e2fsprogs            makes the small ext4 volumes that the deep tier fill
 test   e2fsprogs            creates and repairs the file systems of the power-cut test
 test   curl                 the HTTP client in the manual
 test   shellcheck           checks the scripts
-test   openjdk-17-jdk-headless  reads compacted files with the library of the reference
+test   openjdk-{17}-jdk-headless  reads compacted files with the library of the reference
 test   maven                fetches that library
 test   prometheus           evaluates what the dashboard asks; its service is not used
 s3       kcat               a Kafka client
 postgres kcat               a Kafka client
-postgres postgresql-15      a metadata store; no cluster or service is created
+postgres postgresql-{15}    a metadata store; no cluster or service is created
 test   pgbouncer            a connection pooler; its service is not used
 short  openssl              makes certificates for the TLS tests
 short  mold                 links the test programs
 test   pkgconf              builds an example against the installed library
 test   dpkg-dev             computes the dependencies of the .deb
 test   file                 likewise
-test   clang-format-16      lint
-test   clang-tidy-16        lint
+test   clang-format-16?     lint
+test   clang-tidy-16?       lint
 test   mypy                 lint
 test   node-typescript      checks the types of the console
 test   eslint               lints its scripts
@@ -75,19 +77,20 @@ release  podman             runs it
 release  runc               likewise
 long   patroni              fails PostgreSQL over; its service is not used
 long   systemd              verifies the units of the .deb
-deep   clang-16             second compiler: ASan, every UBSan check, TSan, libFuzzer
-deep   libclang-rt-16-dev   run-time libraries of its sanitizers
-deep   llvm-16              names and lines in their reports
+deep   clang-16?            second compiler: ASan, every UBSan check, TSan, libFuzzer
+deep   libclang-rt-16-dev?  run-time libraries of its sanitizers
+deep   llvm-16?             names and lines in their reports
 arm64  g++-aarch64-linux-gnu  cross compiler
 arm64  qemu-user            runs its programs; unlike qemu-user-static, it registers nothing with the kernel
 data   python3              unpacks the data set
 data   python3-pip          downloads the data set
 '
 
+# After changing a wheel, or a suite that needs npm, pin its dependencies with tools/pin.sh.
 # set  wheel                purpose
 wheels='
 run    pyarrow==26.0.1      headers and libraries of Arrow and Parquet, of which Debian has no package
-run    pyiceberg==0.12.0    reads Iceberg tables
+demo   pyiceberg==0.12.0    reads Iceberg tables
 long   chdb==4.5.1          ClickHouse, likewise
 long   chdb==3.7.2          ClickHouse 25.8, which applies position deletes by their bounds alone
 long   duckdb-extension-iceberg==1.5.5  the signed build, with the DuckDB that it needs
@@ -184,25 +187,55 @@ for arg in "$@"; do
     --check) check_only=1 ;;
     --list) list_only=1 ;;
     run) sets+=' run ' ;;
+    demo) sets+=' run demo ' ;;
     s3) sets+=' run s3 ' ;;
-    cluster) sets+=' run minio cluster ' ;;
+    cluster) sets+=' run demo minio cluster ' ;;
     postgres) sets+=' run postgres ' ;;
-    short) sets+=' run minio postgres short ' ;;
-    test) sets+=' run minio cluster postgres short test ' ;;
-    deep | ci) sets+=' run minio cluster postgres short test deep ' ;;
-    long) sets+=' run minio cluster postgres short test long release ' ;;
-    arm64) sets+=' run minio postgres short arm64 ' ;;
+    short) sets+=' run demo minio postgres short ' ;;
+    test) sets+=' run demo minio cluster postgres short test ' ;;
+    deep | ci) sets+=' run demo minio cluster postgres short test deep ' ;;
+    long) sets+=' run demo minio cluster postgres short test long release ' ;;
+    arm64) sets+=' run demo minio postgres short arm64 ' ;;
     release) sets+=' run release ' ;;
     data) sets+=' data ' ;;
-    *) fail "unknown argument \"$arg\"; expected --check, --list, run, s3, cluster, postgres, short, test, deep, long, arm64, release or data" ;;
+    *) fail "unknown argument \"$arg\"; expected --check, --list, run, demo, s3, cluster, postgres, short, test, deep, long, arm64, release or data" ;;
   esac
 done
-[ -n "$sets" ] || fail 'name at least one set: run, s3, cluster, postgres, short, test, deep, long, arm64, release or data'
+[ -n "$sets" ] || fail 'name at least one set: run, demo, s3, cluster, postgres, short, test, deep, long, arm64, release or data'
+
+installed=$(dpkg-query -W -f='${db:Status-Status} ${Package}\n' 2>/dev/null | sed -n 's/^installed //p' || true)
+is_installed() { [[ $'\n'$installed$'\n' == *$'\n'"$1"$'\n'* ]]; }
+
+# lowest_version PREFIX MINIMUM SUFFIX: chooses among the names on standard input.
+lowest_version() {
+  sed -n "s/^$1\([0-9]\+\)$3\$/\1/p" | sort -n | awk -v least="$2" '$1 >= least && !found++'
+}
+
+# packages_of SETS: their names on this system. Until apt has its lists, they are those of Debian 12.
+packages_of() {
+  local set package version
+  while read -r set package _; do
+    [[ -n $set && $1 == *" $set "* ]] || continue
+    if [[ $package =~ ^(.*)\{([0-9]+)\}(.*)$ ]]; then
+      local parts=("${BASH_REMATCH[@]:1}")
+      version=$(lowest_version "${parts[@]}" <<<"$installed")
+      [ -n "$version" ] || version=$(apt-cache pkgnames "${parts[0]}" 2>/dev/null | lowest_version "${parts[@]}" || true)
+      package=${parts[0]}${version:-${parts[1]}}${parts[2]}
+    elif [[ $package == *\? ]]; then
+      package=${package%\?}
+      if ! is_installed "$package" && [ -n "$(apt-get indextargets 2>/dev/null)" ] &&
+          ! grep -qxF "$package" <<<"$(apt-cache pkgnames "$package")"; then
+        say "apt does not offer $package, so the checks that need it cannot run" >&2
+        continue
+      fi
+    fi
+    echo "$package"
+  done <<<"$packages"
+}
 
 if [ -n "$list_only" ]; then
-  list() { awk -v kind="$1" -v sets="$sets" 'NF && index(sets, " " $1 " ") { sub("==", "-", $2); print kind, $2 }'; }
-  list package <<<"$packages"
-  list folder <<<"$wheels$jars$servers$suites"
+  packages_of "$sets" | sed 's/^/package /'
+  awk -v sets="$sets" 'NF && index(sets, " " $1 " ") { sub("==", "-", $2); print "folder", $2 }' <<<"$wheels$jars$servers$suites"
   exit 0
 fi
 
@@ -211,19 +244,23 @@ if ! command -v dpkg-query >/dev/null; then
   exit 0
 fi
 
-missing=()
-while read -r set package _; do
-  if [[ -n $set && $sets == *" $set "* ]] &&
-      [ "$(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null || true)" != installed ]; then
-    missing+=("$package")
-  fi
-done <<<"$packages"
+find_missing_packages() {
+  local package
+  missing=()
+  for package in $(packages_of "$sets"); do is_installed "$package" || missing+=("$package"); done
+}
+find_missing_packages
 
 cache=${XDG_CACHE_HOME:-${HOME:?is not set, and says where wheels are kept}/.cache}/lakestream
+
+# pins_of NAME==VERSION: its pinned dependencies, if it has any.
+pins_of() { cat "$root/tools/pins/${1/==/-}".{txt,json} 2>/dev/null || true; }
+# A folder is given its name when it is whole, and keeps a copy of the pins that it was made from.
+is_current() { [[ -d $cache/${1/==/-} && $(cat "$cache/${1/==/-}/pins" 2>/dev/null) == "$(pins_of "$1")" ]]; }
+
 missing_wheels=()
 while read -r set wheel _; do
-  # A folder is given its name when it is whole.
-  if [[ -n $set && $sets == *" $set "* && ! -d $cache/${wheel/==/-} ]]; then missing_wheels+=("$wheel"); fi
+  if [[ -n $set && $sets == *" $set "* ]] && ! is_current "$wheel"; then missing_wheels+=("$wheel"); fi
 done <<<"$wheels"
 
 missing_jars=()
@@ -248,16 +285,17 @@ done <<<"$servers"
 
 missing_suites=()
 while read -r set name needs; do
-  if [[ -n $set && $sets == *" $set "* && ! -d $cache/${name/==/-} ]] && command -v "$needs" >/dev/null; then
+  if [[ -n $set && $sets == *" $set "* ]] && ! is_current "$name" && command -v "$needs" >/dev/null; then
     missing_suites+=("$name")
   fi
 done <<<"$suites"
 
 # The ARM64 builds of Arrow and of the libraries above. The system root is unpacked again when this list changes.
-read -ra sysroot_contents < <(awk '$2 ~ /^pyarrow=/ || ($1 == "run" && $2 ~ /-dev$/) { printf "%s ", $2 }
-  END { print "libgtest-dev" }' <<<"$wheels$packages")
+sysroot_contents() {
+  { awk '$2 ~ /^pyarrow=/ { print $2 }' <<<"$wheels"; packages_of ' run ' | grep -e '-dev$'; echo libgtest-dev; } | xargs
+}
 missing_sysroot=()
-if [[ $sets == *" arm64 "* && $(cat "$cache/arm64-sysroot/contents" 2>/dev/null) != "${sysroot_contents[*]}" ]]; then
+if [[ $sets == *" arm64 "* && $(cat "$cache/arm64-sysroot/contents" 2>/dev/null) != "$(sysroot_contents)" ]]; then
   missing_sysroot=(arm64-sysroot)
 fi
 
@@ -276,11 +314,14 @@ install_wheels() {
   for wheel in "${missing_wheels[@]}"; do
     say "installing the wheel $wheel"
     made=$cache/${wheel/==/-}.part$$
-    mkdir -p "$cache"
-    { python3 -m venv "$made" && "$made/bin/python" -m pip --disable-pip-version-check install --quiet \
-        --retries 5 --only-binary :all: "$wheel"; } >"$work/log" 2>&1 </dev/null ||
+    mkdir -p "$made"
+    pins_of "$wheel" >"$made/pins"
+    { python3 -m venv "$made" && "$made/bin/python" -I -m pip --disable-pip-version-check install --quiet \
+        --retries 5 --only-binary :all: --no-deps --requirement "$made/pins" "$wheel"; } >"$work/log" 2>&1 </dev/null ||
       { tail -n 20 "$work/log" >&2; fail "pip could not install $wheel (its last lines are above)"; }
-    keep "$made"
+    "$made/bin/python" -I -m pip --disable-pip-version-check check >"$work/log" 2>&1 ||
+      { cat "$work/log" >&2; fail "$wheel has dependencies that are not pinned; run: tools/pin.sh wheel '$wheel'"; }
+    keep_pinned "$wheel" "$made"
   done
 }
 
@@ -337,8 +378,10 @@ install_suites() {
   for name in "${missing_suites[@]}"; do
     say "installing $name"
     made=$cache/${name/==/-}.part$$
+    mkdir -p "$made"
+    pins_of "$name" >"$made/pins"
     if "$root/tests/compat/install.sh" "${name%==*}" "${name#*==}" "$made" >"$work/log" 2>&1 </dev/null; then
-      keep "$made"
+      keep_pinned "$name" "$made"
     else
       tail -n 20 "$work/log" >&2
       say "could not install $name (its last lines are above); the tests that need it will be skipped"
@@ -347,11 +390,12 @@ install_suites() {
 }
 
 install_sysroot() {
-  local made=$cache/arm64-sysroot.part$$
+  local made=$cache/arm64-sysroot.part$$ contents
+  read -ra contents < <(sysroot_contents)
   say 'unpacking the libraries for ARM64'
-  "$root/tools/arm64/sysroot.sh" "$made" "${sysroot_contents[@]}" >"$work/log" 2>&1 </dev/null ||
+  "$root/tools/arm64/sysroot.sh" "$made" "${contents[@]}" >"$work/log" 2>&1 </dev/null ||
     { tail -n 20 "$work/log" >&2; fail 'could not unpack the libraries for ARM64 (the last lines are above)'; }
-  echo "${sysroot_contents[*]}" >"$made/contents"
+  echo "${contents[*]}" >"$made/contents"
   rm -rf "$cache/arm64-sysroot"
   keep "$made"
 }
@@ -359,6 +403,12 @@ install_sysroot() {
 # Gives a folder its name, now that it is whole. Another setup may have been faster.
 keep() {
   mv -T "$1" "${1%.part*}" 2>/dev/null || [ -d "${1%.part*}" ] || fail "cannot write ${1%.part*}"
+}
+
+# keep_pinned NAME==VERSION FOLDER: the same, in the place of a folder that was made from other pins.
+keep_pinned() {
+  is_current "$1" || mv -T "${2%.part*}" "${2%.part*}.old.part$$" 2>/dev/null || true
+  keep "$2"
 }
 
 install_fetched() {
@@ -390,7 +440,7 @@ run() {
 }
 
 # Otherwise the package creates a cluster and runs it at every boot. Only its programs are of use here.
-if [[ " ${missing[*]} " == *' postgresql-15 '* ]]; then
+if [[ " ${missing[*]} " == *' postgresql-'[0-9]* ]]; then
   no_cluster=/etc/postgresql-common/createcluster.d/lakestream-setup.conf
   trap 'rm -rf "$work" "$cache"/*.part$$; "${as_root[@]}" rm -f "$no_cluster"' EXIT
   echo 'create_main_cluster = false' >"$work/no-cluster"
@@ -399,7 +449,7 @@ fi
 
 # One retry: mirrors are sometimes in the middle of an update.
 for attempt in 1 2; do
-  if run update && run install --no-install-recommends "${missing[@]}"; then
+  if run update && find_missing_packages && run install --no-install-recommends "${missing[@]}"; then
     # These packages enable a service, and start it where systemd runs. Only their programs are of use here.
     for service in prometheus pgbouncer patroni; do
       [[ " ${missing[*]} " == *" $service "* ]] || continue

@@ -21,8 +21,8 @@ def missing_packages() -> list[str]:
     """The Debian packages of tools/setup.sh that the build lacks. Elsewhere, CMake reports what it cannot find."""
     if not shutil.which("dpkg-query"):
         return []
-    table = (ROOT / "tools/setup.sh").read_text().split("packages='")[1].split("\n'")[0]
-    needed = [name for name in re.findall(r"^run +(\S+)", table, re.MULTILINE) if name not in _NOT_NEEDED]
+    table = subprocess.check_output(["bash", ROOT / "tools/setup.sh", "--list", "run"], text=True)
+    needed = [name for name in re.findall(r"^package (\S+)", table, re.MULTILINE) if name not in _NOT_NEEDED]
     query = ["dpkg-query", "--show", "--showformat=${Package} ${db:Status-Status}\n", *needed]
     states = subprocess.run(query, capture_output=True, text=True, check=False).stdout.splitlines()
     missing = [name for name in needed if f"{name} installed" not in states]

@@ -12,7 +12,8 @@ from pathlib import Path
 
 # auditwheel does not bundle these.
 _OF_THE_SYSTEM = re.compile(r"lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|z)\.so")
-_HEADER_PACKAGES = ["libboost1.81-dev", "libcli11-dev", "libfmt-dev", "libtomlplusplus-dev", "nlohmann-json3-dev"]
+_BOOST = [path.name for path in Path("/usr/share/doc").glob("libboost1.*[0-9]-dev")] or ["libboost-dev"]
+_HEADER_PACKAGES = [*_BOOST, "libcli11-dev", "libfmt-dev", "libtomlplusplus-dev", "nlohmann-json3-dev"]
 
 
 def output_of(*command: str | Path) -> str:

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# install.sh NAME VERSION FOLDER: fetches a third-party test suite or client into a new folder. tools/setup.sh calls it.
+# install.sh NAME VERSION FOLDER: fetches a third-party test suite or client into a new folder. tools/setup.sh calls it,
+# and has copied the suite's file of tools/pins to FOLDER/pins.
 set -euo pipefail
 name=$1 version=$2 folder=$3
-mkdir -p "$folder"
 cd "$folder"
 
 # go_module PATH: copies the module here. Its own go.sum pins its dependencies.
@@ -15,20 +15,26 @@ go_module() {
 case $name in
   kafka-python-tests)
     python3 -m venv venv
-    venv/bin/pip --disable-pip-version-check download --quiet --no-deps --no-binary kafka-python "kafka-python==$version"
+    # pip runs the package's build backend even for a download.
+    venv/bin/pip --disable-pip-version-check install --quiet --no-deps --requirement pins
+    venv/bin/pip --disable-pip-version-check download --quiet --no-deps --no-build-isolation --no-binary kafka-python \
+      "kafka-python==$version"
     tar --extract --strip-components=1 --file "kafka_python-$version.tar.gz"
     # The source package lacks these two. The tests need them only to start a broker of their own.
     touch test/__init__.py
     printf '%s\n' 'from unittest.mock import Mock' 'ExternalService = SpawnedService = lambda *_: Mock()' >test/service.py
     ;;
-  azurite | kafkajs | oidc-provider) npm install --silent --ignore-scripts --prefix . "$name@$version" ;;
-  platformatic-kafka) npm install --silent --ignore-scripts --prefix . "@platformatic/kafka@$version" ;;
+  azurite | kafkajs | kafkajs-registry | oidc-provider | platformatic-kafka)
+    [ -s pins ] || { echo "install.sh: $name has no lock file; make one with tools/pin.sh" >&2; exit 1; }
+    cp pins package-lock.json
+    node --print 'JSON.stringify(require("./package-lock.json").packages[""])' >package.json
+    npm ci --loglevel=error --ignore-scripts --no-audit --no-fund
+    ;;
   franz-go)
     go_module github.com/twmb/franz-go
     go test -c -vet=off -ldflags='-s -w' -o pkg/kgo/tests ./pkg/kgo
     ;;
   franz-go-sr) go_module github.com/twmb/franz-go/pkg/sr ;;
-  kafkajs-registry) npm install --silent --ignore-scripts --prefix . "@kafkajs/confluent-schema-registry@$version" ;;
   sarama)
     go_module github.com/IBM/sarama
     go test -c -vet=off -ldflags='-s -w' -tags functional -o tests .

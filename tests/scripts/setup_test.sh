@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# tools/setup.sh chooses among the names that apt offers. apt and dpkg get a repository and a state of their own.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+command -v apt-get >/dev/null || { echo 'SKIP: this system has no apt'; exit 77; }
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$work"/{repository,lists/partial,etc/{apt.conf,preferences}.d}
+touch "$work/status"
+echo "deb [trusted=yes] file:$work/repository ./" >"$work/etc/sources.list"
+printf '%s "%s";\n' Dir::Etc "$work/etc" Dir::State "$work" Dir::State::status "$work/status" Dir::Cache "$work" \
+  APT::Sandbox::User "$(id -un)" >"$work/apt.conf"
+export APT_CONFIG=$work/apt.conf DPKG_ADMINDIR=$work
+
+fields='Version: 1\nArchitecture: all\nMaintainer: none\nDescription: none'
+offer() {
+  printf "Package: %s\n$fields\n\n" "$@" >"$work/repository/Packages"
+  apt-get -qq update
+}
+# expect SET NAMES
+expect() {
+  local chosen
+  chosen=$("$root/tools/setup.sh" --list "$1" | awk '/boost|postgresql|clang-format|pyiceberg/ { print $2 }' | xargs)
+  [ "${chosen/pyiceberg-*/pyiceberg}" = "$2" ] || { echo "the set $1 has \"$chosen\" instead of \"$2\""; exit 1; }
+}
+
+expect run 'libboost1.81-dev'
+expect test 'libboost1.81-dev postgresql-15 clang-format-16 pyiceberg'
+offer libboost1.{74,83,88,100}-dev libboost1.82-all-dev postgresql-{17,16-cron} clang-format-19
+expect demo 'libboost1.83-dev pyiceberg'
+expect test 'libboost1.83-dev postgresql-17 pyiceberg'
+printf "Package: %s\nStatus: install ok installed\n$fields\n\n" libboost1.88-dev postgresql-14 clang-format-16 >"$work/status"
+expect test 'libboost1.88-dev postgresql-17 clang-format-16 pyiceberg'
+
+if grep -rlE '"resolved"|^--' "$root/tools/pins"; then
+  echo 'these pins name a registry, so they would not work with its mirrors'
+  exit 1
+fi
