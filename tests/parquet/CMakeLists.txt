@@ -14,7 +14,7 @@ endif()
 
 # The python that has the module.
 function(find_reader module result)
-  file(GLOB found "${cache}/lakestream/${module}-*[0-9]/bin/python")
+  file(GLOB found "${cache}/lakestream/${module}-[0-9]*/bin/python")
   list(FILTER found EXCLUDE REGEX "[.]part[0-9]+/")
   list(SORT found COMPARE NATURAL ORDER DESCENDING)
   list(APPEND found ${Python3_EXECUTABLE})
