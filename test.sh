@@ -3,12 +3,12 @@
 #   ./test.sh                    the unit tests, and a short end-to-end test of every feature (tests/short.txt)
 #   ./test.sh --changed [REV]    the same, lint, and the folders of tests that the changes since REV can affect
 #                                (tests/changed.txt). REV defaults to the branch's upstream, or to HEAD
-#   ./test.sh --ci               the gate: all deterministic tests, and lint. With CI=true, a skipped test fails
+#   ./test.sh --ci               the gate: lint, and then all deterministic tests. With CI=true, a skipped test fails
 #   ./test.sh --deep [PART...]   the deep tier, or some of its parts:
 #       long      tests labelled "deep": long fault runs and slow suites
 #       seeds     the simulator and the store comparisons on fresh seeds; LAKESTREAM_SEED=N repeats a run
 #       mutants   the simulator must detect each violation of a protocol rule
-#       asan      g++ with ASan and UBSan
+#       asan      g++ with ASan and UBSan, on the unit tests, the simulator, tests/short.txt and the Python package
 #       tsan      clang with TSan, on the tests labelled "tsan", the gateway, export and the S3 and Oxia clients
 #       clang     clang with ASan and all UBSan checks
 #       traces    a fresh seed must give the same simulator trace with each compiler

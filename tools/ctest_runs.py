@@ -47,8 +47,12 @@ class Test:
     number: int
     name: str
     folder: Path  # of its CMakeLists.txt, relative to the project
-    program: str
+    command: tuple[str, ...]
     labels: tuple[str, ...]
+
+    @property
+    def program(self) -> str:
+        return Path(self.command[0]).name
 
     @property
     def key(self) -> str:
@@ -104,9 +108,18 @@ def run(*command: str, env: dict[str, str] | None = None, echo: bool = True) -> 
     return "".join(lines)
 
 
-def build(preset: str, *targets: str) -> None:
-    run("cmake", "--preset", preset, "-DLAKESTREAM_TESTS=ON")
+def configure(preset: str, werror: bool = True) -> None:
+    """Without `werror`, warnings are treated as in a user's build."""
+    run("cmake", "--preset", preset, "-DLAKESTREAM_TESTS=ON", *(["-DLAKESTREAM_WERROR=ON"] if werror else []))
+
+
+def compile_targets(preset: str, *targets: str) -> None:
     run("cmake", "--build", f"build/{preset}", "-j", JOBS, "--target", *targets)
+
+
+def build(preset: str, *targets: str) -> None:
+    configure(preset)
+    compile_targets(preset, *targets)
 
 
 def launcher(preset: str, reports: Path | None = None) -> list[str]:
@@ -122,15 +135,21 @@ def launcher(preset: str, reports: Path | None = None) -> list[str]:
     return no_aslr + prefix if subprocess.call([*no_aslr, "true"], stderr=subprocess.DEVNULL) == 0 else prefix
 
 
-def list_tests(preset: str) -> list[Test]:
+def listed_as_short() -> set[str]:
+    lines = (ROOT / "tests/short.txt").read_text().splitlines()
+    return {name for line in lines for name in line.partition("#")[0].split()}
+
+
+def list_tests(preset: str, below: str = "") -> list[Test]:
+    """The tests' numbers hold only for a run with the same `below`."""
     tree = (ROOT / "build" / preset).resolve()
-    listing = subprocess.check_output([*launcher(preset), "ctest", "--test-dir", str(tree), "--show-only=json-v1"])
+    listing = subprocess.check_output([*launcher(preset), "ctest", "--test-dir", tree / below, "--show-only=json-v1"])
     tests = []
     for number, test in enumerate(json.loads(listing)["tests"], 1):
         properties = {entry["name"]: entry["value"] for entry in test["properties"]}
         folder = Path(properties["WORKING_DIRECTORY"]).resolve().relative_to(tree)
-        program = Path(test.get("command", [""])[0]).name
-        tests.append(Test(number, test["name"], folder, program, tuple(properties.get("LABELS", ()))))
+        command = tuple(test.get("command", [""]))
+        tests.append(Test(number, test["name"], folder, command, tuple(properties.get("LABELS", ()))))
     return tests
 
 
@@ -198,9 +217,11 @@ class Ctest:
         self.closing_lines = ""
         self.reports = ROOT / "build" / preset / "sanitizer-reports"
 
-    def run(self, tests: list[Test], variables: dict[str, dict[str, str]] | None = None) -> None:
+    def run(self, tests: list[Test], variables: dict[str, dict[str, str]] | None = None, below: str = "") -> None:
         """`variables` maps the names of some tests to additions to their environment."""
-        tree = with_variables(self.reports.parent, variables) if variables else f"build/{self.preset}"
+        tree = self.reports.parent / below
+        if variables:
+            tree = with_variables(tree, variables)
         shutil.rmtree(self.reports, ignore_errors=True)
         self.reports.mkdir()
         selection = self.reports.with_name("selected-tests.txt")

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 
 import deep_record
-from ctest_runs import FAILED, JOBS, PASSED, ROOT, Ctest, Failed, Test, build, launcher, list_tests, run
+from ctest_runs import FAILED, JOBS, PASSED, ROOT, Ctest, Failed, Test, build, launcher, list_tests, listed_as_short, run
 from deep_record import PartRecord
 
 FUZZ_SECONDS = 10  # per target
@@ -25,6 +25,9 @@ THREADED_FOLDERS = [
     "tests/gateway",
     "tests/oxia",
 ]
+# clang runs every test under ASan, so by default g++, which is there for its miscompiled coroutines, runs only the unit
+# tests, tests/short.txt and these folders. clang's sanitizers cannot be preloaded into Python.
+GCC_ASAN_FOLDERS = ["sim", "tests/python"]
 
 
 def run_remaining(preset: str, tests: list[Test], record: PartRecord) -> None:
@@ -50,8 +53,11 @@ def sanitize(record: PartRecord, folders: list[str]) -> None:
         folders = THREADED_FOLDERS
     built = [*(str(path.relative_to(ROOT)) for path in labelled), *folders]
     build(preset, *([f"{folder}/all" for folder in built] or ["all"]))
+    short = listed_as_short()
 
     def is_wanted(test: Test) -> bool:
+        if preset == "asan" and not folders:
+            return test.program.endswith("_test") or test.name in short or test.is_in(*GCC_ASAN_FOLDERS)
         return not folders or test.is_in(*folders) or (bool(labelled) and "tsan" in test.labels)
 
     tests = [test for test in list_tests(preset) if "deep" not in test.labels and is_wanted(test)]

@@ -6,11 +6,13 @@ import os
 import signal
 import sys
 import time
+from pathlib import Path
 
 import short_setup
 from changed_folders import affected_folders, changed_files
-from ctest_runs import PASSED, ROOT, Ctest, Failed, Test, build, list_tests, run
+from ctest_runs import PASSED, ROOT, Ctest, Failed, Test, compile_targets, configure, list_tests, listed_as_short, run
 from deep_tier import run_deep_tier
+from python_classes import unselected
 
 SHORT_TARGETS = ["bin/lakestream", "unit_tests", "lakestream_shared", "lakestream_python", "fault_clock"]
 LEFT_OUT = """\
@@ -23,12 +25,26 @@ CHANGED_SEEDS = "1..8"
 
 
 def gate_tests() -> list[Test]:
-    return [test for test in list_tests("release") if "deep" not in test.labels]
+    """Those that remain after check_sources."""
+    tests = list_tests("release")
+    check_none_is_forgotten(tests)
+    return [test for test in tests if not {"deep", "early"} & set(test.labels)]
 
 
-def listed_as_short() -> set[str]:
-    lines = (ROOT / "tests/short.txt").read_text().splitlines()
-    return {name for line in lines for name in line.partition("#")[0].split()}
+def check_sources() -> None:
+    """Lint and the other checks that need no build. Listing all tests would start the programs of the last one."""
+    configure("release")
+    early = [test for test in list_tests("release", "tests/house") if "early" in test.labels]
+    Ctest("release").run(early, below="tests/house")
+
+
+def check_none_is_forgotten(tests: list[Test]) -> None:
+    files = sorted(file for top in ("bench", "tests") for file in Path(top).rglob("*_test.py"))
+    # These folders register their classes only in a cross build, and only where the package can be built.
+    optional = ["tests/arm64"] + ["tests/python"] * any(test.name == "python" for test in tests)
+    files = [file for file in files if str(file.parent) not in optional]
+    if forgotten := unselected(files, [test.command for test in tests]):
+        raise Failed(f"no tier runs these tests; add them to their folder's CMakeLists.txt: {', '.join(forgotten)}")
 
 
 def short_tests(tests: list[Test]) -> list[Test]:
@@ -55,13 +71,15 @@ def run_on_full_setup(ctest: Ctest, tests: list[Test]) -> None:
 
 
 def short(ctest: Ctest) -> None:
-    build("release", *SHORT_TARGETS)
+    configure("release", werror=False)  # as ./run.sh does, whose objects this reuses
+    compile_targets("release", *SHORT_TARGETS)
     os.environ.update(short_setup.MARKER)
     ctest.run(short_tests(gate_tests()))
 
 
 def gate(ctest: Ctest) -> None:
-    build("release", "all")
+    check_sources()
+    compile_targets("release", "all")
     tests = gate_tests()
     short_tests(tests)  # fails if the list is out of date
     run_on_full_setup(ctest, tests)
@@ -72,9 +90,10 @@ def changed(ctest: Ctest, revision: str | None) -> None:
     folders = affected_folders(files)
     print(f"Changed files: {len(files)}. Folders to test besides the short tests and lint:", *folders or ["none"])
     folders.append("tests/house")
-    build("release", *SHORT_TARGETS, *(f"{folder}/all" for folder in folders))
+    check_sources()
+    compile_targets("release", *SHORT_TARGETS, *(f"{folder}/all" for folder in folders))
     tests = gate_tests()
-    affected = [test for test in tests if test.is_in(*folders) or test.name == "lint"]
+    affected = [test for test in tests if test.is_in(*folders)]
     run_on_full_setup(ctest, [test for test in {*short_tests(tests), *affected} if test.name not in LONG_SIMULATIONS])
     if "sim" in folders:
         run("build/release/bin/lakestream-sim", "--seeds", CHANGED_SEEDS)

@@ -36,3 +36,8 @@ endif()
 set_tests_properties(house_headers PROPERTIES TIMEOUT 1200 PROCESSORS 4 ENVIRONMENT "CPLUS_INCLUDE_PATH=$<JOIN:${includes},:>")
 set_tests_properties(house PROPERTIES TIMEOUT 600)
 set_tests_properties(house_selftest PROPERTIES TIMEOUT 120)
+
+add_test(NAME lint COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/tools/lint.py --build ${PROJECT_BINARY_DIR})
+set_tests_properties(lint PROPERTIES TIMEOUT 3600 PROCESSORS 2 SKIP_RETURN_CODE 77)
+# These need no compiled code, so the gate runs them before it builds.
+set_tests_properties(lint house house_settings mutant_snippets PROPERTIES LABELS early)

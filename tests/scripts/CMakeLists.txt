@@ -1,15 +1,14 @@
-# Lint, and run.sh as its users start it. None of these depends on the compiler.
+# The scripts, and run.sh as its users start it. None of these depends on the compiler.
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
   return()
 endif()
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-add_test(NAME lint COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/tools/lint.py --build ${PROJECT_BINARY_DIR})
-set_tests_properties(lint PROPERTIES TIMEOUT 3600 PROCESSORS 4 SKIP_RETURN_CODE 77)
-
 add_test(NAME Scripts.Lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
 add_test(NAME Scripts.CachedCompile COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cached_compile_test.sh ${PROJECT_SOURCE_DIR})
+add_test(NAME Scripts.Setup COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/setup_test.sh)
+set_tests_properties(Scripts.Setup PROPERTIES SKIP_RETURN_CODE 77)
 add_test(NAME Scripts.Fuzz COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_test.py)
 set_tests_properties(Scripts.Fuzz PROPERTIES ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/tools)
 
