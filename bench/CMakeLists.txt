@@ -45,7 +45,3 @@ if(LAKESTREAM_TESTS)
   target_compile_definitions(bench_test PRIVATE LAKESTREAM_COMMAND="$<TARGET_FILE:lakestream>")
   lakestream_runs(lakestream lakestream-bench)
 endif()
-
-add_executable(registry_fill registry/fill.cc)
-lakestream_precompiled(registry_fill light)
-lakestream_link(registry_fill PRIVATE api log_deployment schema_store)

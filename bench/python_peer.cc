@@ -1,4 +1,4 @@
-// The C++ side of bench/python_api.py: python_peer FOLDER append|read|keep topic|raw RECORDS. It does the same work
+// The C++ side of the shape `python`: python_peer FOLDER append|read|keep topic|raw RECORDS. It does the same work
 // through the public API, and prints the wall and CPU seconds of that work.
 
 #include <sys/resource.h>

@@ -4,7 +4,7 @@
     pip install azure-storage-blob google-cloud-storage
     tests/cloud/compare_sdks.py
 
-Checks that each side reads what the other wrote, and prints both sides' requests. bench/clouds.py compares their speed.
+Checks that each side reads what the other wrote, and prints both sides' requests.
 """
 
 import os

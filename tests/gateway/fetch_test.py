@@ -3,10 +3,8 @@
 import os
 import select
 import subprocess
-import sys
 import threading
 import unittest
-from pathlib import Path
 
 from testlib.common import wait_until
 from testlib.kafka import wire
@@ -133,12 +131,6 @@ class FetchTest(ClientTestCase):
             other.produce("t", [b"x"])
             found = self.client.fetch("t", end, max_wait_ms=1)
             self.assertEqual((found.error_code, found.high_watermark), (0, end))
-
-    def test_the_benchmark_of_polls_runs(self):
-        script = Path(__file__).parents[2] / "bench/kafka/polls.py"
-        options = ["--gateway-only", "--partitions", "20", "--rounds", "1", "--seconds", "0.1"]
-        output = subprocess.check_output([sys.executable, "-B", script, *options], text=True, timeout=120)
-        self.assertEqual(output.count("CPU ms"), 7)
 
     def test_sessions(self):
         def fetch(offsets, session_id, epoch, **fields):

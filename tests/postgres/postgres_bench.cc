@@ -1,4 +1,4 @@
-// The in-process measurement of bench/postgres.py: index records per second, beside the least SQL that assigns offsets.
+// Measures index records per second, beside the least SQL that assigns offsets.
 //
 // usage: postgres_bench URL LOGS_PER_FLUSH FLUSHES    prints one line of JSON for each of five rounds
 

@@ -22,7 +22,7 @@ lakestream_runs(lakestream lakestream_python python_peer)
 lakestream_python_tests(python ENVIRONMENT LAKESTREAM=$<TARGET_FILE:lakestream>
   LAKESTREAM_PYTHON=${PROJECT_BINARY_DIR}/python "LAKESTREAM_PRELOAD=${preload}")
 if(NOT preload)
-  add_test(NAME python.benchmark COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/bench/python_api.py
-    --build ${PROJECT_BINARY_DIR} --records 2000 --rounds 1)
-  set_tests_properties(python.benchmark PROPERTIES TIMEOUT 300)
+  add_test(NAME python.benchmark COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/bench/run.py
+    python --scale 0.01 --rounds 1)
+  set_tests_properties(python.benchmark PROPERTIES TIMEOUT 300 ENVIRONMENT LAKESTREAM=$<TARGET_FILE:lakestream>)
 endif()

@@ -10,7 +10,7 @@ constexpr std::size_t kMaxCachedResultBytes = std::size_t{64} << 20;
 constexpr std::size_t kMaxKeptSchemas = 64;
 constexpr std::size_t kMaxKeptSchemaBytes = std::size_t{64} << 20;
 
-// Estimates of CPU time in nanoseconds; bench/registry.py shows what they come to.
+// Estimates of CPU time in nanoseconds; `bench/run.py registry` shows what they come to.
 constexpr std::size_t kMaxRequestWork = 200'000'000;
 constexpr std::size_t kWorkOfRead = 50'000;
 constexpr std::size_t kWorkOfByte = 10;

@@ -1,0 +1,1 @@
+"""What all benchmarks share: their sides, servers, clients and report."""
