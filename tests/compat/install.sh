@@ -27,7 +27,7 @@ case $name in
   azurite | kafkajs | kafkajs-registry | oidc-provider | platformatic-kafka)
     [ -s pins ] || { echo "install.sh: $name has no lock file; make one with tools/pin.sh" >&2; exit 1; }
     cp pins package-lock.json
-    node --print 'JSON.stringify(require("./package-lock.json").packages[""])' >package.json
+    node --eval 'fs.writeFileSync("package.json", JSON.stringify(require("./package-lock.json").packages[""]))'
     npm ci --loglevel=error --ignore-scripts --no-audit --no-fund
     ;;
   franz-go)
