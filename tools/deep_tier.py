@@ -8,7 +8,20 @@ import time
 from collections.abc import Callable
 
 import deep_record
-from ctest_runs import FAILED, JOBS, PASSED, ROOT, Ctest, Failed, Test, build, launcher, list_tests, listed_as_short, run
+from ctest_runs import (
+    FAILED,
+    JOBS,
+    PASSED,
+    ROOT,
+    Ctest,
+    Failed,
+    Test,
+    build,
+    launcher,
+    list_tests,
+    listed_as_short,
+    run,
+)
 from deep_record import PartRecord
 
 FUZZ_SECONDS = 10  # per target
