@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -107,6 +108,8 @@ class Run(contextlib.ExitStack):
         cluster = self.enter_context(Gateways(self.side.program, Path(tempfile.mkdtemp(dir=self.folder)), settings))
         cluster.deploy(storage, **more)
         self.identify(Path(f"/proc/{cluster.servers[0].process.pid}/exe"))
+        if storage is not Storage.FOLDER:
+            time.sleep(5 * min(self.scale, 1))  # a new gateway first probes the bucket and writes a backup
         return cluster
 
     def kafka(self, settings: Settings | None = None) -> Kafka:

@@ -111,13 +111,14 @@ class Company:
         self.run.record(f"{self.label}, {name}: USD a month", usd(costs) * SECONDS_PER_MONTH / costs["seconds"])
         self.run.record(f"{self.label}, {name}: peak MiB", self.cluster.memory_mib())
 
-    def sweep(self, files_per_partition: int) -> Costs:
+    def sweep(self, files_per_partition: int, payload_bytes: int = 0) -> Costs:
         """Makes the index records a day older, as a run is too short for a sweep to become due."""
         cluster = self.cluster
 
         def is_done() -> bool:
             time.sleep(self.run.scaled(5))
-            return cluster.metric("compaction_files_total") >= files_per_partition * 10 * len(self.topics)
+            files, repacked = (cluster.metric(f"compaction_{name}_total") for name in ("files", "payload_bytes"))
+            return files >= files_per_partition * 10 * len(self.topics) and repacked >= payload_bytes
 
         cluster.remove(cluster.servers[0]).stop()
         cluster.postgres.sql("update lakestream.records set created_ms = created_ms - 864e5 where get_byte(key, 0) = 0")
@@ -162,9 +163,7 @@ def company(run: Run) -> None:
         for task in tasks:
             task.result()
         run.record(f"{lake.label}, busy: MB/s", batches * BATCH_BYTES / seconds / 1e6)
-        costs, repacked = lake.sweep(1), lake.cluster.metric("compaction_payload_bytes_total")
-        if repacked < batches * BATCH_BYTES:
-            raise RuntimeError("some records were not repacked")
+        costs, repacked = lake.sweep(1, batches * BATCH_BYTES), lake.cluster.metric("compaction_payload_bytes_total")
         read = costs["MiB from the bucket"] * 2**20 + lake.cluster.metric("compaction_scratch_bytes_total")
         run.record_costs(f"{lake.label}, sweep", costs | {"USD": usd(costs), "bytes read per byte": read / repacked})
 
