@@ -179,7 +179,8 @@ class Gateways(Cluster):
     def add(self, zone: str | None = None, variables: dict[str, str] | None = None, **options: Any) -> Any:
         """Starts a gateway with an empty disk of its own."""
         env = environment() | {"TMPDIR": tempfile.mkdtemp(dir=self.folder)} | (variables or {})
-        gateway = launcher.Gateway({"broker.rack": zone, **self.settings}, self.deployment, env=env, **options)
+        rack: Settings = {"broker.rack": zone} if zone else {}
+        gateway = launcher.Gateway(self.settings | rack, self.deployment, env=env, **options)
         gateway.program = self.program
         self.servers.append(self.enter_context(gateway))
         self.callback(gateway.kill)  # draining would only take time

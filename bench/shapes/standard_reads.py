@@ -1,4 +1,4 @@
-"""Readers of a backlog on the standard cluster. Maintenance is off, so that every request is the readers'."""
+"""Readers of a backlog on the standard cluster. Maintenance is off, so that its requests do not count."""
 
 import statistics
 import time
@@ -128,7 +128,7 @@ def lagging_readers(run: Run) -> None:
     verify(sent := producer.rows(), received := tail.rows(), repeatable=sent)
     verify(stored, read := [row for reader in readers for row in reader.rows()], complete=False)
     acknowledged, medians = {row.identity: row.done for row in sent}, []
-    for label, start, end in (("alone", 0, began), ("beside the readers", began, began + costs["seconds"])):
+    for label, start, end in (("alone", 0, began), ("beside the readers", began, began + max(costs["seconds"], 1))):
         rows = [row for row in received if start <= row.due < end]
         medians.append(statistics.median(1000 * (row.done - acknowledged[row.identity]) for row in rows))
         run.record(f"tail {label}: end-to-end p50 ms", statistics.median(row.milliseconds for row in rows))
