@@ -63,30 +63,10 @@ class Rig(RigTestCase):
 
         self.assertEqual(alternate(count, rounds=3), {"turn": {OURS: [3, 6, 7], BASELINE: [4, 5, 8]}})
 
-    def test_both_sides_have_the_defaults_and_the_given_settings(self):
-        def describe(run):
-            with Client(run.gateways(Storage.FOLDER).address) as client:
-                node = client.call("Metadata", 12, topics=[]).brokers[0].node_id
-                configs = client.configs(str(node), BROKER)
-            run.record("partitions", configs["num.partitions"].value)
-            run.record("source of the threads", configs["num.network.threads"].config_source)
-
-        with mock.patch.dict(os.environ, LAKESTREAM_NUM_NETWORK_THREADS="3"):
-            figures = alternate(describe, settings=["num.partitions=7"])
-        self.assertEqual(figures["partitions"], {OURS: ["7"], BASELINE: ["7"]})
-        self.assertEqual(figures["source of the threads"], {OURS: [5], BASELINE: [5]})  # DEFAULT_CONFIG
-
     def test_a_copy_of_the_build_is_refused(self):
         result = bench("polls", "--baseline", shutil.copy(LAKESTREAM, self.folder / "copy"))
         self.assertEqual(result.returncode, 1)
         self.assertRegex(result.stderr, "^both sides run the same executable.*--noise")
-
-    def test_a_script_that_runs_the_same_build_is_refused(self):
-        script = self.folder / "script"
-        script.write_text(f'#!/bin/sh\nexec "{LAKESTREAM}" "$@"\n')
-        script.chmod(0o755)
-        with self.assertRaises(SameBuild):
-            alternate(lambda run: run.gateways(Storage.FOLDER), str(script), noise=False)
 
     def test_the_report_pairs_the_rounds(self):
         lines = report.lines({"MiB/s": {OURS: [29, 30, 63], "a": [58, 60, 21], "b": [2.9, None, 0]}})
@@ -111,8 +91,28 @@ class Rig(RigTestCase):
         self.assertEqual([list(sides) for sides in figures.values()], [[OURS, BASELINE]] * 4)
 
 
-class CountersDeep(RigTestCase):
-    def test_they_agree_with_those_of_postgresql_and_the_gateway(self):
+class ServersDeep(RigTestCase):
+    def test_both_sides_have_the_defaults_and_the_given_settings(self):
+        def describe(run):
+            with Client(run.gateways(Storage.FOLDER).address) as client:
+                node = client.call("Metadata", 12, topics=[]).brokers[0].node_id
+                configs = client.configs(str(node), BROKER)
+            run.record("partitions", configs["num.partitions"].value)
+            run.record("source of the threads", configs["num.network.threads"].config_source)
+
+        with mock.patch.dict(os.environ, LAKESTREAM_NUM_NETWORK_THREADS="3"):
+            figures = alternate(describe, settings=["num.partitions=7"])
+        self.assertEqual(figures["partitions"], {OURS: ["7"], BASELINE: ["7"]})
+        self.assertEqual(figures["source of the threads"], {OURS: [5], BASELINE: [5]})  # DEFAULT_CONFIG
+
+    def test_a_script_that_runs_the_same_build_is_refused(self):
+        script = self.folder / "script"
+        script.write_text(f'#!/bin/sh\nexec "{LAKESTREAM}" "$@"\n')
+        script.chmod(0o755)
+        with self.assertRaises(SameBuild):
+            alternate(lambda run: run.gateways(Storage.FOLDER), str(script), noise=False)
+
+    def test_the_counters_agree_with_those_of_postgresql_and_the_gateway(self):
         cluster = self.enterContext(Gateways(LAKESTREAM, self.folder, {}))
         cluster.deploy(Storage.STANDARD, count=1, maintenance=False)
         topic = cluster.new_topic(1, {"lakestream.staging": "false"})
