@@ -84,6 +84,31 @@ class Scene {
     return ExpectNoReport();
   }
 
+  /// One log's trim marker and another's start lie beyond their ends, until an operator repairs them.
+  Status ImpossibleOffsets() {
+    const Logs logs = Create("damaged", 2, {{"lakestream.binding", "kafka"}});
+    const Logs other = Create("other", 1, {{"retention.ms", "20000"}});
+    for (int i = 0; i < 4; ++i) LS_TRY(Append({logs[0], logs[1], other[0]}, 100));
+    for (const char* topic : {"damaged", "other"}) LS_TRY(RepackNow(topic));
+    const auto store = [&](std::string_view text) -> Status {
+      const Buffer value = Buffer::CopyOf(text);
+      LS_TRY(sim_.Run(stores_.meta.Put({}, Partition::OfLog(logs[0]), TrimMarkerKey(logs[0]), value, {})).status());
+      return sim_.Run(stores_.meta.Put({}, Partition::OfLog(logs[1]), LogStartKey(logs[1]), value, {})).status();
+    };
+    LS_TRY(store("90"));
+    gateway_.Maintain();
+    LS_TRY(sim_.RunFor(10min));
+    LS_TRY(AtMost("deleted files of the damaged logs", 4 - Files("damaged"), 0));
+    LS_TRY(AtMost("files of expired records, with the last", Files("other"), 1));
+    LS_TRY(ExpectReport("retention damaged", TrimMarkerKey(logs[0])));
+    LS_TRY(ExpectReport("retention damaged", LogStartKey(logs[1])));
+    for (const LogId log : logs) LS_TRY(AtMost("appends to a damaged log", Append({log}, 100).ok() ? 1 : 0, 0));
+    LS_TRY(store("0"));
+    LS_TRY(Append(logs, 100));
+    LS_TRY(sim_.RunFor(15min));
+    return ExpectNoReport();
+  }
+
   Status EmptyDatabase() {
     LS_TRY(FenceBeforeExpiry());
     facts_.schema_missing = false;
@@ -276,6 +301,7 @@ constexpr Situation kSituations[] = {
     {"purged_neighbor", &Scene::PurgedNeighbor, false},
     {"moving_end", &Scene::MovingEnd, true},
     {"locked_file", &Scene::LockedFile, false},
+    {"impossible_offsets", &Scene::ImpossibleOffsets, true},
     {"empty_database", &Scene::EmptyDatabase, true},
     {"restored_database", &Scene::RestoredDatabase, true},
     {"stalled_writer", &Scene::StalledWriter, true},

@@ -6,6 +6,7 @@
 #include "format/mirror_marks.h"
 #include "format/mirror_permit.h"
 #include "kafka/records/stamp.h"
+#include "log/fields/stored_offsets.h"
 #include "log/trim/log_start.h"
 #include "log/trim/table_offset.h"
 #include "log/writer/wal_name.h"
@@ -164,6 +165,8 @@ Task<Result<TargetRead>> Destination::Read(OpContext context, ReadTarget target)
 
 Task<Result<Tail>> Destination::ReadTail(OpContext context, LogId log) const {
   LogReader& reader = deployment->reader();
+  // Advance appends without the writer, which would check this.
+  LS_CO_TRY((co_await ReadCheckedOffsets(deployment->metadata(), context, log)).status());
   reader.Invalidate(log);
   LS_CO_ASSIGN(const LogExtent extent, co_await reader.Extent(context, log));
   Tail tail{extent.end, extent.end};
@@ -211,9 +214,10 @@ Task<Result<Offset>> Destination::FollowStart(OpContext context, const StreamMet
   // The session does not guard a trim, and a run that was cut off may not know of the promotion yet.
   if (!IsMirror(current.properties)) co_return PreconditionFailed("another process has promoted the topic");
   if (const std::optional<model::TableConfig> table = model::ParseTableConfig(current.properties)) {
-    LS_CO_ASSIGN(const ReadAnswer stored,
-                 co_await deployment->metadata().Get(context, Partition::OfLog(log), TableOffsetKey(log)));
-    LS_CO_ASSIGN(const Offset in_table, DecodeTableOffset(stored));
+    const LogQuery query(TableOffsetKey, LastIndexKey, WriteFenceKey);
+    LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(deployment->metadata(), context, log, query));
+    LS_CO_TRY(CheckStoredOffset(fields, TableOffsetKey));
+    LS_CO_ASSIGN(const Offset in_table, DecodeTableOffset(fields.stored(TableOffsetKey)));
     const std::int64_t since_ms = std::max<std::int64_t>(ToMillis(runtime->clock.Wall()) - table->wait_ms, 0);
     LS_CO_ASSIGN(const Offset overdue, co_await FindAppendTime(deployment->reader(), context, log, since_ms));
     start = std::min(start, std::max(in_table, overdue));
