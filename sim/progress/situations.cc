@@ -298,14 +298,10 @@ struct Situation {
 };
 
 constexpr Situation kSituations[] = {
-    {"purged_neighbor", &Scene::PurgedNeighbor, false},
-    {"moving_end", &Scene::MovingEnd, true},
-    {"locked_file", &Scene::LockedFile, false},
-    {"impossible_offsets", &Scene::ImpossibleOffsets, true},
-    {"empty_database", &Scene::EmptyDatabase, true},
-    {"restored_database", &Scene::RestoredDatabase, true},
-    {"stalled_writer", &Scene::StalledWriter, true},
-    {"unwritten_table", &Scene::UnwrittenTable, true},
+    {"purged_neighbor", &Scene::PurgedNeighbor, false}, {"moving_end", &Scene::MovingEnd, true},
+    {"locked_file", &Scene::LockedFile, false},         {"impossible_offsets", &Scene::ImpossibleOffsets, true},
+    {"empty_database", &Scene::EmptyDatabase, true},    {"restored_database", &Scene::RestoredDatabase, true},
+    {"stalled_writer", &Scene::StalledWriter, true},    {"unwritten_table", &Scene::UnwrittenTable, true},
     {"released_hold", &Scene::ReleasedHold, true},
 };
 

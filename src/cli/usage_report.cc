@@ -129,7 +129,9 @@ std::string UsageReport::Text() const {
   text += "  space is freed only by \"lakestream serve\" and \"run\", or by \"retain\", \"compact\" and \"gc\"\n";
   for (const BackupPin& pin : usage.pins) text += "  pin " + PinText(pin) + "\n";
   for (const CollectionHold& hold : usage.holds) {
-    text += fmt::format("  nothing is deleted until \"lakestream hold release {}\"\n", hold.name);
+    text += fmt::format(
+        "  nothing is deleted until \"lakestream hold release {}\", which deletes what only that hold keeps\n",
+        hold.name);
   }
   for (const Volume& volume : volumes) text += VolumeText(volume, backlog);
   return text;

@@ -74,7 +74,8 @@ Status BackUp(Environment& environment, const BackupOptions& options) {
                                       UtcText(report.usable_until_ms)));
   if (!report.pin) return OkStatus();
   environment.out().Write(fmt::format(
-      "until then it keeps {} ({}) in storage, even after deletions; \"lakestream pin release {}\" ends that\n",
+      "until then it keeps {} ({}) in storage, even after deletions; \"lakestream pin release {}\" ends that, and "
+      "gives up the backup\n",
       Counted(report.pin->objects, "object"), report.pin->bytes ? ShortBytes(*report.pin->bytes) : "size unknown",
       report.pin->name));
   return OkStatus();
@@ -116,6 +117,7 @@ void PrintRestore(Output& out, const RestoreReport& report) {
   out.Write(fmt::format("epoch {}, {} ended, new log ids are above {}\n", report.epoch,
                         Counted(report.sessions_ended, "session"), report.given_out));
   out.Write(fmt::format("garbage collection is suspended until \"lakestream hold release {}\"\n", report.hold));
+  out.Write("releasing it deletes the records that are newer than the backup, unless \"lakestream salvage\" has run\n");
 }
 
 Status RepairTransactions(Environment& environment, const RestoreOptions& options) {

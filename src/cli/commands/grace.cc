@@ -34,7 +34,8 @@ void PrintGrace(Environment& environment, const Deployment& deployment, const De
     json.Add("next_grace_ms", JsonValue::Int(*record.short_grace_ms))
         .Add("next_from_ms", JsonValue::Int(record.short_grace_from_ms));
     text += "; it becomes " + FormatDuration(std::chrono::milliseconds(*record.short_grace_ms)) + " at " +
-            UtcText(record.short_grace_from_ms) + ", when earlier backups have expired (--force applies it now)";
+            UtcText(record.short_grace_from_ms) +
+            ", when earlier backups have expired (--force applies it now, and gives up those backups)";
   } else if (const std::optional<std::string> advice = ShortGraceAdvice(deployment.options(), record)) {
     text += "; " + *advice;
   }
