@@ -92,7 +92,7 @@ Result<CopyState> CopyState::Decode(const ReadAnswer& stored) {
   // Release 0.4.0 stored its remedy, which acts on all topics.
   for (const std::string_view remedy : {"; to continue, run with --accept-loss", "; the next run tries again",
                                         "; drop the mirror to copy it anew, or promote it with --force"}) {
-    if (state.reason.ends_with(remedy)) state.reason.resize(state.reason.size() - remedy.size());
+    if (state.reason.ends_with(remedy)) state.reason.erase(state.reason.size() - remedy.size());
   }
   return state;
 }
