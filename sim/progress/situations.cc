@@ -145,7 +145,7 @@ class Scene {
     LS_TRY(ExpectNoReport());
     const Duration noticed_within = story_.disk ? 4min : 12min;
     LS_TRY(sim_.RunFor(noticed_within));
-    LS_TRY(ExpectReport("collection late", "default/deleted"));
+    LS_TRY(ExpectReport("collection late", "stream=deleted"));
     LS_TRY(sim_.Run(session->Close(OpContext())));
     LS_TRY(sim_.RunFor(noticed_within));
     if (story_.disk) LS_TRY(AtMost("WAL bytes", WalBytes(), 0));

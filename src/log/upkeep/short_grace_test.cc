@@ -161,8 +161,8 @@ TEST_F(ShortGraceTest, StorageLevelsOffAtTheRetentionPlusFiveMinutes) {
     Wait(10s);
     peak = std::max(peak, StoredBytes());
   }
-  // One minute of retention and five more, at six entries a minute.
-  EXPECT_LT(peak, kBulkBytes * 6 * 6);
+  // One minute of retention and five more, at six entries a minute, and 1 MiB for each of the other logs.
+  EXPECT_LT(peak, kBulkBytes * 6 * 6 + (2 << 20));
   Wait(6min);
   // The last index record is kept, and each of the other logs may keep 1 MiB until its ordinary turn.
   EXPECT_LT(StoredBytes(), 3 * kBulkBytes + (2 << 20));
