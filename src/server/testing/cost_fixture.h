@@ -36,6 +36,7 @@ class CostTest : public GatewayTest, public testing::WithParamInterface<TopicSha
   /// Records of 1,000 incompressible bytes, with the current time.
   Buffer RandomBatch(int records, kafka::BatchProducer producer = {});
   /// Makes a request of the console's scripts, and returns the JSON of its response. Requires success.
+  /// The request has no memory grant, so `arguments` must have fewer than 100 values.
   std::string ConsoleView(const std::string& name, const std::string& arguments);
 
   /// The median of each count over several runs, which leaves out background work and a first run's extra work.

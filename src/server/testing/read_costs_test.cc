@@ -59,6 +59,7 @@ class BacklogCosts : public CostTest {
  protected:
   static constexpr int kRequests = 3000;
   static constexpr int kRecordsPerRequest = 20;
+  static constexpr int kWindowsAtOnce = 16;
 
   /// A minute at 1 MB/s. Each request has batches for the next five partitions.
   void WriteBacklog() {
@@ -120,19 +121,23 @@ class BacklogCosts : public CostTest {
     }
   }
 
-  /// The first request of console/ui/scan.js for the newest 50 records.
+  /// The first request of console/ui/scan.js for the newest 50 records, in parts that ConsoleView can send.
   void ShowNewestRecords() {
     const std::int32_t count = std::min(partitions(), 250);
+    for (std::int32_t first = 0; first < count; first += kWindowsAtOnce) ShowWindows(first, count);
+  }
+
+  void ShowWindows(std::int32_t first, std::int32_t count) {
     const std::int64_t limit = partitions() == 1 ? 50 : 1;
     std::string windows;
-    for (std::int32_t i = 0; i < count; ++i) {
-      windows += std::string(i == 0 ? "" : ",") + R"({"partition":)" + std::to_string(i) + R"(,"from":)" +
+    for (std::int32_t i = first; i < std::min(first + kWindowsAtOnce, count); ++i) {
+      windows += std::string(i == first ? "" : ",") + R"({"partition":)" + std::to_string(i) + R"(,"from":)" +
                  std::to_string(ends_[i] - limit) + R"(,"to":)" + std::to_string(ends_[i]) + R"(,"bytes":)" +
                  std::to_string(2 * kMiB / count) + "}";
     }
     const std::string shown = ConsoleView("records", R"({"topic":"t","backward":true,"preview":400,"limit":)" +
                                                          std::to_string(limit) + R"(,"windows":[)" + windows + "]}");
-    EXPECT_NE(shown.find(R"("offset":)" + std::to_string(ends_[0] - 1)), std::string::npos) << shown.substr(0, 200);
+    EXPECT_NE(shown.find(R"("offset":)" + std::to_string(ends_[first] - 1)), std::string::npos) << shown.substr(0, 200);
   }
 
   void FillTable() {
@@ -202,9 +207,10 @@ TEST_P(TailCosts, ATable) {
   for (int minute = 0; minute < 3; ++minute) {
     for (int i = 0; i < 3; ++i) client.Produce("t", RandomBatch(1), partitions());
     Store(gateway);
+    const double commits = gateway.Metric("table_commits_total");
     cost = gateway.Measure([this] { Advance(1min); });
+    EXPECT_EQ(gateway.Metric("table_commits_total"), commits + 1);
   }
-  EXPECT_EQ(gateway.Metric("table_commits_total"), 3);
   EXPECT_EQ(gateway.Metric("table_records_total"), 9 * partitions());
   ExpectBudget("table_commit", cost);
 }
