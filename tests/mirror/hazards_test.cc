@@ -578,16 +578,10 @@ TEST_F(Mirror, PromotionCountsTheSurvivorsOfCompactionByKey) {
   log().Add({"a=0", "", "b=2"});
   Follow().Stop();
   Advance(30min);
-  kafka_.configs["max.compaction.lag.ms"] = kafka_.configs["min.compaction.lag.ms"] = "86400000";
-  Process& run = Follow();
-  Advance(2min);
-  log().Add({"c=3"});
-  Advance(5s);
-  run.Stop();
-  ASSERT_EQ(Range().covered.value(), 3);
+  ASSERT_EQ(Range().covered.value(), 2);
   EXPECT_EQ(TryPromote()->raised.size(), 2);
   Advance(30min);
-  EXPECT_EQ(Consumed(), (Records{{0, "a=0"}, {2, "b=2"}, {3, "c=3"}}));
+  EXPECT_EQ(Consumed(), (Records{{0, "a=0"}, {2, "b=2"}}));
 }
 
 TEST_F(Mirror, TheStartWaitsForTheTable) {

@@ -13,6 +13,7 @@ from mirror_case import MirrorTestCase, consume, transact
 from testlib.common import ROOT, wait_until
 from testlib.kafka import group_members as gm
 from testlib.kafka import share_members as sm
+from testlib.kafka.accounts import error_codes
 from testlib.servers.apache_kafka import QUICK_JVM, ApacheKafka, run_tool
 from testlib.third_party import package
 
@@ -159,6 +160,10 @@ class LostCoordinatorDeep(KafkaTestCase):
             wait_until(lambda: self.there.call("FindCoordinator", 3, key=group).error_code == 0, 120)
             return brokers[self.there.call("FindCoordinator", 3, key=group).node_id]
 
+        def start_at_30(queue):
+            topics = [{"topic_name": "t", "partitions": [{"partition_index": 0, "start_offset": 30}]}]
+            return not error_codes(coordinator(queue).call("AlterShareGroupOffsets", 0, group_id=queue, topics=topics))
+
         def offsets():
             return [gm.committed(self.here, group).get(("t", 0)) for group in groups]
 
@@ -166,7 +171,7 @@ class LostCoordinatorDeep(KafkaTestCase):
         for group in groups:
             wait_until(lambda group=group: gm.commit(coordinator(group), group, {("t", 0): 40}) == [0], 120)
         for queue in queues:
-            coordinator(queue).reset(queue, "t", {0: 30})
+            wait_until(lambda queue=queue: start_at_30(queue), 180)
         self.follow_source()
         wait_until(lambda: offsets() == [40] * 4 and all(self.here.progress(q, "t")[0] == 30 for q in queues), 120)
         self.assertEqual(coordinator("deleted").delete_group("deleted"), 0)

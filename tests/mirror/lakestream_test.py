@@ -78,7 +78,7 @@ class SecondRegion(PairTestCase):
         self.await_copy("orders")
         self.assertEqual(self.assert_same("orders")[-1], 9)
         self.source, self.lake = self.lake, self.source
-        self.assertRegex(self.mirror("verify", check=False)["problems"][0]["problem"], "promoted.*left alone copied=")
+        self.assertRegex(self.mirror("verify", check=False)["problems"][0]["problem"], "promoted.*left alone$")
 
 
 class Remedies(PairTestCase):
