@@ -88,7 +88,7 @@ class MySqlSourceDeep(ConnectTestCase):
         compare()
         names = {kind: name for name, kind in source.columns.items()}
         found = types_of(self.mirror("shop", "wide"), names["bigint unsigned"], names["decimal(65,30)"], "never")
-        self.assertEqual(found, ["decimal(38, 0)", "decimal(38, 18)", "string"])
+        self.assertEqual(found, ["decimal(20, 0)", "decimal(38, 18)", "string"])
         self.sql(f"alter table wide modify id bigint, modify {names['boolean']} boolean")
         for _ in range(6):
             for _ in range(5):
