@@ -146,6 +146,11 @@ class ChangesOfPostgres(ChangesOfAFolder):
     def metadata(self, name):
         return self.pg.new_url()
 
+
+class LostPinDeep(ChangesTestCase):
+    def metadata(self, name):
+        return self.enterContext(Postgres()).new_url()
+
     def test_a_backup_that_loses_its_pin_starts_again_without_a_report(self):
         """The command releases the pin, as another gateway does once it has made a newer copy."""
 
