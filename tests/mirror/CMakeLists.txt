@@ -6,7 +6,8 @@ set(deps mirror meta_memory meta_wrap objstore_memory objstore_wrap server_simul
 lakestream_test(mirror SOURCES ${sources} DEPS ${deps})
 
 # The mutated sources define every symbol of the library, so the linker takes nothing from it.
-set(mutants ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py)
+set(mutants ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests
+  ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py)
 add_custom_command(OUTPUT mutated.cc COMMAND ${mutants} write mutated.cc DEPENDS mutants.py lakestream_mirror)
 add_executable(mirror_mutants EXCLUDE_FROM_ALL ${sources} ${CMAKE_CURRENT_BINARY_DIR}/mutated.cc)
 lakestream_link(mirror_mutants PRIVATE ${deps} meta_fault objstore_fault GTest::gtest_main)
