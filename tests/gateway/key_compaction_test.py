@@ -131,7 +131,8 @@ class CompactedLifecycle(KeyCompactionTestCase):
         self.start(grace="1s", maintenance=True)
         configs = {"segment.ms": "100", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0"}
         self.client.create("t", configs=COMPACT | configs)
-        secret = [([(1, b"user", b"a secret value", [])], 0), ([(2, b"user", None, [])], 0)]
+        # Fewer dead bytes would stay in their WAL object until its ordinary repacking.
+        secret = [([(1, b"user", b"a secret value" * 10_000, [])], 0), ([(2, b"user", None, [])], 0)]
         history = write(self.client, "t", secret) + self.more(1)
         producing.await_packs(self.server)  # until then, no file has the secret
         expected = survivors(history, history[-1][0], tombstones=False)
