@@ -74,7 +74,7 @@ class Retain(TestCase):
         self.ok("compact", "--now")
         self.assertIn("delete 2 of the 3 records; retention.bytes is now 5 bytes", warning("raw", "retention.bytes=5"))
         self.assertEqual(self.ok("read", "raw").count(b"\n"), 3)
-        self.assertIn("trimmed 2 records", self.retain("raw"))
+        self.assertIn("trimmed 2 records", self.retain("--stream", "raw"))
 
     def test_files_that_cannot_be_removed_may_be_gone(self):
         self.fill(appends=3)
@@ -82,7 +82,8 @@ class Retain(TestCase):
         self.ok("stream", "set", "s", "retention.bytes=1")
         failed = self.without_unlink("retain")
         self.assertEqual(failed.returncode, 3, failed.stderr)
-        self.assertEqual(self.ends(), [2, 3])
+        self.assertIn(b"garbage collection", failed.stderr)
+        self.assertEqual(self.ends(), [3])
         self.retain()
         self.assertEqual(self.ends(), [3])
 

@@ -74,7 +74,7 @@ class Trimmer {
       LS_CO_ASSIGN(std::vector<MetadataRecord> records, co_await next);
       Task<Status> leave = LeaveWhatIsHeld(context, &records);
       LS_CO_TRY(co_await leave);
-      if (records.empty()) co_return OkStatus();
+      if (records.empty()) co_return refused_;
       Task<Status> remove = Remove(context, lease, records);
       LS_CO_TRY(co_await remove);
     }
@@ -182,8 +182,7 @@ class Trimmer {
     const Status probed = co_await compacted_.Delete(std::move(context), std::move(absent));
     if (!probed.ok()) co_return deleted;
     // The file's record would keep all later ones, and with them WAL objects that other logs share.
-    LogMessage(LogLevel::kWarning, "a trimmed file cannot be deleted, and is left to garbage collection",
-               deleted.With("log", log_.value()));
+    if (refused_.ok()) refused_ = deleted.With("left_to", "garbage collection");
     co_return OkStatus();
   }
 
@@ -229,6 +228,7 @@ class Trimmer {
   const LogId log_;
   PinChecker pins_;
   HardTrimOutcome outcome_;
+  Status refused_;  ///< the first refused deletion, which is reported once the trim is complete
   Offset marker_;
   Offset last_start_;
   bool found_no_hold_ = false;  ///< for the current page of records

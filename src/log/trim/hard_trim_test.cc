@@ -171,10 +171,9 @@ TEST_F(HardTrimTest, OnlyALockedFileThatTheCollectorKnowsLosesItsRecord) {
   object_faults_.Always(ObjectOp::kDelete, "shop/orders/" + own, Fault::Fail(locked));
   object_faults_.OnNext(ObjectOp::kDelete, CollectionProbeName(""), Fault::Fail(locked));
   EXPECT_TRUE(keeps_records()) << "every deletion is refused";
-  const auto outcome = Trim(50);
-  ASSERT_TRUE(outcome.ok()) << outcome.status().ToString();
-  EXPECT_EQ(outcome->files, 3);
+  EXPECT_EQ(Trim(50).status().code(), StatusCode::kIndeterminate);
   EXPECT_EQ(Left(), "60 " + own + ".index " + own + ".parquet ");
+  EXPECT_TRUE(Trim(50).ok());
 }
 
 TEST_F(HardTrimTest, MoreThanAPage) {
