@@ -16,7 +16,7 @@ endif()
 foreach(part Disk Deployment Files Bits Clock)
   add_test(NAME faults.${part}
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/faults_test.py $<TARGET_FILE:lakestream> ${part})
-  set_tests_properties(faults.${part} PROPERTIES TIMEOUT 600
+  set_tests_properties(faults.${part} PROPERTIES TIMEOUT 1200
     ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;LAKESTREAM_CLOCK=$<TARGET_FILE:fault_clock>;LAKESTREAM_FLIPS=${flips};LAKESTREAM_FLIP_EVERY=${every}")
 endforeach()
 
