@@ -86,8 +86,11 @@ Task<Result<JsonValue>> ViewCluster(const ConsoleCall& call) {
     for (const std::string& line : RecentWarnings()) warnings.Append(JsonValue::String(Printable(line)));
     json.Add("warnings", std::move(warnings));
   }
-  Task<std::string> scraping = RunBlocking(call.runtime(), state.scrape);
-  const std::string metrics = co_await scraping;
+  std::string metrics;
+  if (state.scrape) {
+    Task<std::string> scraping = RunBlocking(call.runtime(), state.scrape);
+    metrics = co_await scraping;
+  }
   const DeploymentOptions& stores = DeploymentOf(state.gateway.catalog).options();
   const model::PriceList& list = model::PriceListOf(stores.wal_url, stores.compacted_url);
   JsonValue past = JsonValue::Object();

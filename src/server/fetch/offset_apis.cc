@@ -83,6 +83,15 @@ Task<PartitionSet> LookUpPartitions(FetchState& state, OpContext op, std::vector
   co_return set;
 }
 
+/// librdkafka sends a request for each partition, when it starts and whenever the gateways change. Handled in turn,
+/// each would take a round trip to the metadata store. Wider requests are not pipelined, so that a quota stops them in
+/// time.
+void ShareLookupWithNext(RequestContext& context, const std::vector<NamedPartition>& partitions) {
+  if (partitions.size() == 1) context.Proceed();
+}
+
+bool IsTimeSearch(std::int64_t timestamp) { return timestamp >= 0 || timestamp == kMaxTimestamp; }
+
 /// Adds a result for each partition of the request, and calls `fill(wanted, partition, result)`. A result stays in
 /// place, so that a task can complete it later.
 template <class Request, class Response, class Fill>
@@ -148,6 +157,7 @@ Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& c
     for (const auto& partition : topic.partitions) ++of_topic[partition.partition_index];
   }
   std::vector<NamedPartition> partitions;
+  bool searches = false;
   for (const auto& topic : request.topics) {
     const bool allowed = context.Allowed(AclOperation::kDescribe, ResourceType::kTopic, topic.name);
     auto& of_topic = counts[topic.name];
@@ -157,8 +167,10 @@ Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& c
       if (of_topic[wanted.partition_index] > 1) error = ErrorCode::kInvalidRequest;
       if (!allowed) error = ErrorCode::kTopicAuthorizationFailed;
       partitions.push_back(NamedPartition{&topic.name, wanted.partition_index, error});
+      searches = searches || IsTimeSearch(wanted.timestamp);
     }
   }
+  if (!searches) ShareLookupWithNext(context, partitions);
   const PartitionSet set = co_await LookUpPartitions(state, op, &partitions, false, request.isolation_level != 0);
 
   ListOffsetsResponse response;
@@ -166,7 +178,7 @@ Task<ListOffsetsResponse> HandleListOffsets(FetchState& state, RequestContext& c
   std::vector<ListOffsetsResponse::ListOffsetsPartitionResponse*> searched;
   FillResults(request, partitions, response, [&](const auto& wanted, const NamedPartition& partition, auto& out) {
     if (partition.error != ErrorCode::kNone) return;
-    if (wanted.timestamp >= 0 || wanted.timestamp == kMaxTimestamp) {
+    if (IsTimeSearch(wanted.timestamp)) {
       context.ChargeWork(kTimeSearchWork);
       queries.push_back({partition.found, wanted.timestamp >= 0 ? std::optional(wanted.timestamp) : std::nullopt});
       searched.push_back(&out);
@@ -193,6 +205,7 @@ Task<OffsetForLeaderEpochResponse> HandleOffsetForLeaderEpoch(FetchState& state,
       partitions.push_back(NamedPartition{&topic.topic, wanted.partition, error});
     }
   }
+  ShareLookupWithNext(context, partitions);
   const PartitionSet set = co_await LookUpPartitions(state, WithRequestTimeout(state, context, 0), &partitions, false);
   OffsetForLeaderEpochResponse response;
   const NamedPartition* next = partitions.data();

@@ -217,6 +217,34 @@ TEST_P(TailCosts, ATable) {
 
 INSTANTIATE_TEST_SUITE_P(Gateway, TailCosts, testing::ValuesIn(ShapesUpTo(StoredIn::kObjects)));
 
+class PositionCosts : public CostTest {
+ protected:
+  /// Sends a request for each partition at once, as librdkafka does. Each must return the end after a new record.
+  template <class Make, class EndOf>
+  sim::StoreCost AskEach(std::int16_t version, Make make, EndOf end_of) {
+    const std::int64_t end = client.Produce("t", RandomBatch(1), partitions()) + 1;
+    return gateway.Measure([&] {
+      std::vector<decltype(client.Send(make(0), version))> sent;
+      sent.reserve(static_cast<std::size_t>(partitions()));
+      for (std::int32_t i = 0; i < partitions(); ++i) sent.push_back(client.Send(make(i), version));
+      for (const auto& pending : sent) EXPECT_EQ(end_of(client.Receive(pending).topics.at(0).partitions.at(0)), end);
+    });
+  }
+};
+
+TEST_P(PositionCosts, ARequestForEachPartition) {
+  const auto list = [](std::int32_t i) {
+    return wire::ListOffsetsRequest{.replica_id = -1, .topics = {{"t", {{i, -1, -1}}}}};
+  };
+  const auto validate = [](std::int32_t i) {
+    return wire::OffsetForLeaderEpochRequest{.topics = {{"t", {{i, -1, 1000}}}}};
+  };
+  ExpectBudget("list_offsets", AskEach(7, list, [](const auto& found) { return found.offset; }));
+  ExpectBudget("validate_offsets", AskEach(4, validate, [](const auto& found) { return found.end_offset; }));
+}
+
+INSTANTIATE_TEST_SUITE_P(Gateway, PositionCosts, testing::ValuesIn(ShapesUpTo(StoredIn::kPacks)));
+
 using ConsoleCosts = CostTest;
 
 TEST_P(ConsoleCosts, PagesWithEmptyCaches) {
@@ -232,6 +260,7 @@ TEST_P(ConsoleCosts, PagesWithEmptyCaches) {
   };
   const std::string count = std::to_string(partitions());
   expect_page("topics", R"({"sort":"bytes","limit":50})", R"("records":)" + count);
+  expect_page("cluster", "{}", R"("in_bucket":)");
   expect_page("groups", R"({"limit":50})", R"("lag":)" + count);
   expect_page("group", R"({"group":"g0","limit":50})", R"("lag":)" + count);
 }
