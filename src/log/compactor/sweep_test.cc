@@ -86,6 +86,25 @@ TEST_F(SweepTest, TheUnwantedStartOfAPackIsNotFetched) {
   EXPECT_EQ(totals.compacted, 3);
 }
 
+TEST_F(SweepTest, CopiesOfAnEntryAreNotExpandedInTheSort) {
+  // Each section is smaller than the object, but together they are ten times its size.
+  constexpr std::int32_t kObjectBytes = 20'000;
+  std::vector<WalSection> sections;
+  for (const LogId log : logs) sections.push_back({log, std::vector(100, WalEntry{0, 100, 1})});
+  sections.back().entries = {WalEntry{100, kObjectBytes - 100, 1}};
+  world.PutRaw("copies", sections, std::string(kObjectBytes, 'c'));
+  for (const WalSection& section : sections) world.Publish(section.log, world.RecordOf(section, "copies"));
+  world.Settle();
+  for (const LogId log : logs) before[log] = world.Entries(log);
+  CompactorOptions options = EagerOptions();
+  options.sort = {.unsorted_logs = 0, .run_bytes = 8000, .scratch_bytes = 1 << 20, .root_bytes = 0};
+  Sweep sweep(*world.AddProcess(options).compactor, {logs});
+  while (!sweep.done()) ASSERT_TRUE(Step(sweep).ok());
+  EXPECT_GT(totals.scratch_bytes, 0);
+  EXPECT_LT(totals.scratch_bytes, 9 * kObjectBytes);
+  ExpectCompacted();
+}
+
 TEST_F(SweepTest, RunsThatAreLostOrChangedCostOnlyRequests) {
   Sweep sweep(*Add(1 << 20).compactor, {logs});
   while (totals.compacted == 0) ASSERT_TRUE(Step(sweep).ok());
