@@ -53,6 +53,8 @@ class ApacheKafka:
         if joins:
             quorum = "controller.quorum.bootstrap.servers"
             self.settings |= {"process.roles": "broker", quorum: joins.settings[quorum]}
+            # Brokers that disagree on the size of an internal topic disagree on its coordinators.
+            self.settings |= {name: count for name, count in joins.settings.items() if name.endswith(".num.partitions")}
             for name in ("listeners", "advertised.listeners"):
                 self.settings[name] = self.settings[name].rpartition(",CONTROLLER")[0]
         if advertised:
