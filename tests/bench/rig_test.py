@@ -47,7 +47,7 @@ class RigTestCase(unittest.TestCase):
         print(result.stdout)
         shapes = json.loads(file.read_text())["shapes"]
         for name, figures in shapes.items():
-            values = [sides[OURS][0] for sides in figures.values()]
+            values = [sides[OURS][0] for sides in figures.values() if OURS in sides]  # a peer may have more
             self.assertTrue(any(values) and all(map(math.isfinite, values)), name)
         return shapes
 
