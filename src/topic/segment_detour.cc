@@ -60,12 +60,9 @@ class DetourRead {
     const std::int64_t budget = shared ? max_bytes / 2 + 1 : max_bytes;
     Runtime& runtime = reader_.segments().runtime();
     const MonotonicTime last_start = LastWindowStart(context, runtime.Now());
-    const auto failing = [this](std::size_t i) { return reader_.segments().IsFailing(logs_[i].target); };
-    ReadPace segment_pace = pace;
-    if (shared || !std::ranges::all_of(from_segments_, failing)) segment_pace.min_bytes = 0;
     for (std::size_t at = 0; at < from_segments_.size(); at += kSegmentReadsAtOnce) {
       const std::int64_t allowed = (bytes_ > 0 || pace.impatient) && runtime.Now() >= last_start ? 0 : budget;
-      co_await ReadGroup(context, at, allowed, segment_pace);
+      co_await ReadGroup(context, at, allowed, pace);
     }
     std::ranges::sort(from_log_);
     std::vector<TrackedLog*> rest;

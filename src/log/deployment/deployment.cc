@@ -137,9 +137,9 @@ Status Deployment::Parts::StartEngine() {
   sessions = std::make_unique<EpochGuard>(runtime, meta, record);
   leases = std::make_unique<LeaseKeeper>(runtime, *sessions, writer_options);
   homes = std::make_unique<CatalogHomes>(meta);
-  wal = std::make_unique<StagedObjectStore>(runtime, meta, stores->wal().access.retrying());
   reader = std::make_unique<LogReader>(runtime, meta, stores->wal().access.retrying(), stores->compacted().access.backlog(),
                                        *homes, options.reader, &stores->wal().access.backlog());
+  wal = std::make_unique<StagedObjectStore>(runtime, meta, stores->wal().access.retrying(), &reader->cache_budget());
   reader->watch().OnDamage(std::bind_front(RecheckOffsets, std::ref(meta), std::ref(*leases)));
   if (record.adopted || !meta.capabilities().staging) writer_options.staging.enabled = false;
   WriterHooks hooks;

@@ -362,8 +362,11 @@ TEST_F(CatchUp, ASilentOrMissingObjectDelaysOtherLogsOnlyOnce) {
   EXPECT_LT(std::exchange(consumer.slowest, {}), 3s);
   ASSERT_TRUE(world_.sim.Run(Consume(&consumer, 22, 2)).ok());
   EXPECT_EQ(consumer.bytes, 1'280'000);
+  for (int i = 0; i < 12; ++i) {
+    Pass(1s);
+    ASSERT_TRUE(world_.sim.Run(Consume(&consumer, 1)).ok());
+  }
   EXPECT_LT(consumer.slowest, 400ms);
-  ASSERT_TRUE(world_.sim.Run(Consume(&consumer, 10)).ok());
   EXPECT_EQ(consumer.errors.at(LogId(0)), StatusCode::kDeadlineExceeded);
   EXPECT_EQ(consumer.errors.at(LogId(1)), StatusCode::kCorrupt);
 }

@@ -90,7 +90,7 @@ struct LogReader::Impl {
         packs(r, m, objects, background.get()),
         files(r, compacted, homes, budget, background.get()),
         caches{r, index, objects, packs, files},
-        scanner(caches, *background),
+        scanner(caches, *background, budget),
         watch(r, m, index),
         segments(r, m, compacted, homes, budget, background.get()),
         read_ahead(caches, *background, o.read_ahead_bytes) {}
@@ -245,6 +245,8 @@ Task<Status> LogReader::Impl::Locate(OpContext context, TrackedLogs logs, std::o
 }
 
 SegmentReader& LogReader::segments() { return impl_->segments; }
+
+CacheBudget& LogReader::cache_budget() { return impl_->budget; }
 
 Task<Status> LogReader::Locate(OpContext context, TrackedLogs logs, std::optional<MonotonicTime> wait_until,
                                bool topic) {

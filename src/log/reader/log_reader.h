@@ -23,6 +23,7 @@
 
 namespace lakestream {
 
+class CacheBudget;
 class LogWatch;
 class SegmentReader;
 struct TrackedLog;
@@ -156,6 +157,7 @@ class LogReader {
                       bool topic = false);
   /// Shares this reader's cache and background tasks.
   SegmentReader& segments();
+  CacheBudget& cache_budget();
 
   /// The first offset at or above the trim marker whose entry has this time or a later one, in milliseconds since the
   /// Unix epoch by the metadata store's clock; the log's end where there is none. Bisects the index records and the

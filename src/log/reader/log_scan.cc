@@ -62,12 +62,18 @@ double RecordsLeft(const LogScan& scan) {
   return static_cast<double>(scan.bounds.until - scan.wanted) / static_cast<double>(span.end - span.start);
 }
 
+/// An object that takes longer fails its logs with deadline_exceeded.
+struct ObjectPatience {
+  Duration usual;
+  Duration slow;  ///< if all of its logs are known to be slow
+};
+
 /// One window of a read.
 class ScanWindow {
  public:
   ScanWindow(const ReadCaches& caches, std::span<LogScan> scans, model::WindowLimits limits,
-             std::atomic<std::size_t>& lagging_windows, bool served_elsewhere)
-      : caches_(caches), limits_(limits), lagging_windows_(lagging_windows), any_healthy_(served_elsewhere) {
+             std::atomic<std::size_t>& lagging_windows, std::optional<ObjectPatience> patience)
+      : caches_(caches), limits_(limits), lagging_windows_(lagging_windows), patience_(patience) {
     for (LogScan& scan : scans) {
       if (Finished(scan) || lanes_.size() == limits_.parts) continue;
       const PartPurpose purpose = scan.bounds.headers_only ? PartPurpose::kHeaders : PartPurpose::kEntries;
@@ -85,12 +91,11 @@ class ScanWindow {
     if (lagging_) --lagging_windows_;
   }
 
-  /// With `patience`, an object that takes longer fails its logs with deadline_exceeded.
-  Task<void> Run(OpContext context, std::optional<Duration> patience, bool many_logs) {
+  Task<void> Run(OpContext context, bool many_logs) {
     co_await Choose(context);
-    co_await Load(context, patience, Step::kOpen);
+    co_await Load(context, Step::kOpen);
     PlanEntries();
-    co_await Load(std::move(context), patience, Step::kFetch);
+    co_await Load(std::move(context), Step::kFetch);
     for (Lane& lane : lanes_) AppendEntries(lane, many_logs);
   }
 
@@ -115,10 +120,10 @@ class ScanWindow {
     ReadPart* file = nullptr;
     std::int64_t bytes = 0;
     bool lagging = true;
-    bool failing = true;
+    bool slow = true;
   };
 
-  bool HeldBack(const Lane& lane) const { return any_healthy_ && lane.scan->history.failing_since; }
+  bool HeldBack(const Lane& lane) const { return (patience_ || any_healthy_) && lane.scan->history.failing_since; }
 
   /// Divides the window's index records among the logs as their backlogs are divided, with a margin.
   void SizeLookups() {
@@ -217,7 +222,7 @@ class ScanWindow {
     }
   }
 
-  Task<void> Load(OpContext context, std::optional<Duration> patience, Step step) {
+  Task<void> Load(OpContext context, Step step) {
     std::vector<Object> objects(object_count_);
     for (std::size_t i = 0; i < lanes_.size(); ++i) {
       const Lane& lane = lanes_[i];
@@ -229,7 +234,7 @@ class ScanWindow {
         if (raw != nullptr && (step == Step::kOpen || !raw->member())) object.sections.push_back(raw);
         if (!lane.scan->bounds.headers_only) object.bytes += logs_[i].parts[k].bytes;
         object.lagging = object.lagging && lagging;
-        object.failing = object.failing && HeldBack(lane) && lane.scan->history.slow();
+        object.slow = object.slow && lane.scan->history.slow();
       }
     }
     Steps steps;
@@ -237,7 +242,7 @@ class ScanWindow {
     for (Object& object : objects) {
       if (object.file == nullptr && object.sections.empty()) continue;
       const OpContext own =
-          patience ? context.WithDeadline(now + (object.failing ? kSlowLogPatience : *patience)) : context;
+          patience_ ? context.WithDeadline(now + (object.slow ? patience_->slow : patience_->usual)) : context;
       if (ReadPart* const file = object.file) {
         steps.Add(step == Step::kOpen ? file->Open(own, object.bytes) : file->Fetch(own), &file->status);
       } else if (step == Step::kOpen) {
@@ -284,8 +289,9 @@ class ScanWindow {
   const std::int64_t now_ms_ = ToMillis(caches_.runtime.clock.Wall());
   model::WindowLimits limits_;
   std::atomic<std::size_t>& lagging_windows_;
+  const std::optional<ObjectPatience> patience_;
   bool lagging_ = false;
-  bool any_healthy_;
+  bool any_healthy_ = false;
   std::vector<Lane> lanes_;
   std::vector<model::WindowLog> logs_;  ///< one for each lane
   std::unordered_map<std::string_view, std::uint32_t> numbers_;
@@ -308,8 +314,11 @@ LogScan::LogScan(LogId log_id, Offset from, const ReadBounds& read_bounds, Index
 
 Task<void> LogScanner::Run(OpContext context, std::span<LogScan> scans, model::ReadAllowance* total, ReadPace pace) {
   for (LogScan& scan : scans) scan.allowance.Share(total);
-  std::optional<Duration> patience;
-  if (pace.impatient && background_.running()) patience = 2 * background_.patience();
+  std::optional<ObjectPatience> patience;
+  if (pace.impatient && background_.running()) {
+    const Duration usual = 2 * background_.patience();
+    patience = {usual, SlowLogPatience(budget_, usual)};
+  }
   const bool remembers = patience || scans.size() > 1;
   const MonotonicTime began = caches_.runtime.Now();
   if (remembers) {
@@ -328,9 +337,8 @@ Task<void> LogScanner::Run(OpContext context, std::span<LogScan> scans, model::R
     const std::int64_t bytes = room - total->bytes();
     if (bytes > 0 && (bytes >= pace.min_bytes || caches_.runtime.Now() >= last_start)) break;
     if (!first && patience && caches_.runtime.Now() >= last_start) break;
-    ScanWindow window(caches_, scans, {.bytes = total->bytes(), .serves_first = first}, lagging_windows_,
-                      IsServedElsewhere(pace));
-    co_await window.Run(context, patience, scans.size() > 1);
+    ScanWindow window(caches_, scans, {.bytes = total->bytes(), .serves_first = first}, lagging_windows_, patience);
+    co_await window.Run(context, scans.size() > 1);
   }
   if (!remembers) co_return;
   const MonotonicTime now = caches_.runtime.Now();

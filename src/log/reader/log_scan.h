@@ -35,8 +35,9 @@ struct LogScan {
 /// and fetches each of their objects once. Thread safety: any thread.
 class LogScanner {
  public:
-  /// Both outlive this.
-  LogScanner(const ReadCaches& caches, const BackgroundTasks& background) : caches_(caches), background_(background) {}
+  /// All outlive this.
+  LogScanner(const ReadCaches& caches, const BackgroundTasks& background, const CacheBudget& budget)
+      : caches_(caches), background_(background), budget_(budget) {}
 
   /// Reads until the scans' bounds are met, `total` is used up, or `pace` ends the read.
   Task<void> Run(OpContext context, std::span<LogScan> scans, model::ReadAllowance* total, ReadPace pace);
@@ -44,6 +45,7 @@ class LogScanner {
  private:
   const ReadCaches& caches_;
   const BackgroundTasks& background_;
+  const CacheBudget& budget_;
   std::atomic<std::size_t> lagging_windows_{0};
   ScanHistories histories_;
 };

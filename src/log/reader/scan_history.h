@@ -4,16 +4,18 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "log/reader/cache_budget.h"
 #include "log/reader/log_reader.h"
 #include "log/reader/recency_map.h"
 
 namespace lakestream {
 
-/// A slow log gets this long beside others that have entries. Its fetch continues into the cache.
-inline constexpr Duration kSlowLogPatience = std::chrono::milliseconds(20);
-
-/// Whether the caller gets enough from other logs, so that it should not wait for a slow one.
-inline bool IsServedElsewhere(const ReadPace& pace) { return pace.impatient && pace.min_bytes <= 0; }
+/// How long an impatient read waits for a log that is known to be slow. Its fetch continues into the cache, where a
+/// later read finds it. With a cache too small for that, the log would never advance, so it gets the `usual` time.
+inline Duration SlowLogPatience(const CacheBudget& cache, Duration usual) {
+  constexpr std::int64_t kMinCacheBytes = std::int64_t{6} << 20;
+  return cache.limit() < kMinCacheBytes ? usual : std::chrono::milliseconds(20);
+}
 
 /// How earlier reads of a log at one offset have fared.
 struct ScanHistory {

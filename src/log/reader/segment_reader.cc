@@ -236,15 +236,11 @@ Task<Status> SegmentReader::ReadSegments(OpContext context, ReadTarget target, R
   co_return OkStatus();
 }
 
-bool SegmentReader::IsFailing(const ReadTarget& target) {
-  return histories_.Recall(target.log, target.from, runtime_.Now()).failing_since.has_value();
-}
-
 Task<Result<LogRead>> SegmentReader::Read(OpContext context, ReadTarget target, Offset covered, int ahead,
                                           ReadPace pace) {
   const bool impatient = pace.impatient && background_ != nullptr && background_->running();
   const OpContext own = impatient ? context.WithDeadline(runtime_.Now() + kSegmentPatience) : context;
-  const bool hurried = histories_.Recall(target.log, target.from, runtime_.Now()).slow() && IsServedElsewhere(pace);
+  const bool hurried = impatient && histories_.Recall(target.log, target.from, runtime_.Now()).slow();
   LogRead read;
   read.next = target.from;
   const Status status = co_await ReadCurrent(own, target, covered, ahead, hurried, &read);
@@ -261,7 +257,8 @@ Task<Status> SegmentReader::ReadCurrent(OpContext context, ReadTarget target, Of
     read->places.assign(
         1, EntryPlace{Offset(0), std::make_shared<const std::string>(CleaningKey(target.log)), FileType::kParquet});
     // The lookup of the record is not hurried, because it would not continue in the background.
-    const OpContext fetching = hurried ? context.WithDeadline(runtime_.Now() + kSlowLogPatience) : context;
+    const OpContext fetching =
+        hurried ? context.WithDeadline(runtime_.Now() + SlowLogPatience(budget_, kSegmentPatience)) : context;
     const Status status = co_await ReadSegments(fetching, target, record, ahead, read);
     if (status.ok() || !read->entries.empty()) co_return status;
     if (status.code() != StatusCode::kNotFound && status.code() != StatusCode::kCorrupt) co_return status;

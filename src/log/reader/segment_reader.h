@@ -34,8 +34,6 @@ class SegmentReader {
   /// Fetches up to `ahead` further blocks in the background. An impatient read of a slow log may not advance.
   /// Errors: corrupt (also if a segment is missing), fenced, and the stores'.
   Task<Result<LogRead>> Read(OpContext context, ReadTarget target, Offset covered, int ahead, ReadPace pace);
-  /// Whether the last impatient read from there has failed or timed out.
-  bool IsFailing(const ReadTarget& target);
 
   /// A record that reaches `covered`. Unless `fresh` is set, it may be a few seconds old. Errors: as Read.
   Task<Result<RecordPtr>> Record(OpContext context, LogId log, Offset covered, bool fresh);

@@ -12,8 +12,9 @@ namespace lakestream {
 namespace {
 
 constexpr std::uint64_t kPackBlockBytes = std::uint64_t{1} << 20;
-constexpr std::uint64_t kPackCacheBytes = std::uint64_t{32} << 20;
-constexpr std::uint64_t kPackCacheEntryBytes = 512;
+/// A sweep takes no more than this from the readers.
+constexpr std::int64_t kPackCacheBytes = std::int64_t{32} << 20;
+constexpr std::int64_t kPackCacheEntryBytes = 512;
 constexpr Duration kPackCacheAge = std::chrono::seconds(10);
 /// A fetch with more time than this may back off for long, so a client's read does not share it.
 constexpr Duration kPatientFetchTime = std::chrono::seconds(45);
@@ -24,27 +25,43 @@ std::string PackBlockKey(const std::string& pack, std::uint64_t block) { return 
 
 }  // namespace
 
+StagedObjectStore::StagedObjectStore(Runtime& runtime, MetadataStore& meta, ObjectStore& wal, CacheBudget* shared)
+    : ForwardingObjectStore(wal),
+      runtime_(runtime),
+      meta_(meta),
+      inline_(runtime),
+      fetches_(runtime, &inline_),
+      own_budget_(kPackCacheBytes),
+      budget_(shared != nullptr && shared->limit() > kPackCacheBytes ? *shared : own_budget_) {}
+
 std::optional<Buffer> StagedObjectStore::Cached(const std::string& key) {
-  const MutexLock lock(mutex_);
+  const std::lock_guard lock(budget_.mutex());
   if (cache_.Find(key) == nullptr) return std::nullopt;
-  return cache_.Touch(key, runtime_.Now());
+  const Item& item = cache_.Touch(key, runtime_.Now());
+  budget_.TouchLocked(item.slot);
+  return item.bytes;
 }
 
 void StagedObjectStore::Keep(const std::string& key, Buffer bytes) {
   const MonotonicTime now = runtime_.Now();
-  const MutexLock lock(mutex_);
+  const std::int64_t size = std::ssize(bytes) + kPackCacheEntryBytes;
+  const std::lock_guard lock(budget_.mutex());
   if (cache_.Find(key) != nullptr) return;
-  cached_bytes_ += bytes.size() + kPackCacheEntryBytes;
-  cache_.Touch(key, now) = std::move(bytes);
+  const auto drop = [this, key, size] {
+    cached_bytes_ -= size;
+    cache_.Erase(key);
+  };
+  cached_bytes_ += size;
+  cache_.Touch(key, now) = Item{std::move(bytes), budget_.AddLocked(size, drop)};
   while (!cache_.empty() && (cached_bytes_ > kPackCacheBytes || now - cache_.oldest().used > kPackCacheAge)) {
-    cached_bytes_ -= cache_.PopOldest().value.size() + kPackCacheEntryBytes;
+    budget_.DropLocked(cache_.oldest().value.slot);
   }
+  budget_.ShrinkLocked();
 }
 
 void StagedObjectStore::Forget(const std::string& key) {
-  const MutexLock lock(mutex_);
-  if (const Buffer* const bytes = cache_.Find(key)) cached_bytes_ -= bytes->size() + kPackCacheEntryBytes;
-  cache_.Erase(key);
+  const std::lock_guard lock(budget_.mutex());
+  if (const Item* const item = cache_.Find(key)) budget_.DropLocked(item->slot);
 }
 
 Task<Result<Buffer>> StagedObjectStore::FetchBlock(OpContext context, std::string pack, std::uint64_t block) {

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "base/mutex.h"
 #include "format/pack.h"
+#include "log/reader/cache_budget.h"
 #include "log/reader/recency_map.h"
 #include "log/reader/single_flight.h"
 #include "meta/metadata_store.h"
@@ -19,8 +19,9 @@ namespace lakestream {
 /// maintenance reads most of their members. LogReader uses PackReader instead. Thread safety: any thread.
 class StagedObjectStore final : public ForwardingObjectStore {
  public:
-  StagedObjectStore(Runtime& runtime, MetadataStore& meta, ObjectStore& wal)
-      : ForwardingObjectStore(wal), runtime_(runtime), meta_(meta), inline_(runtime), fetches_(runtime, &inline_) {}
+  /// What it caches counts toward `shared`, unless that is too small for a sweep. `shared` outlives every call, and
+  /// must not be used once this is destroyed.
+  StagedObjectStore(Runtime& runtime, MetadataStore& meta, ObjectStore& wal, CacheBudget* shared = nullptr);
 
   Task<Result<Buffer>> Get(OpContext context, std::string key, ByteRange range) override;
   Task<Result<ObjectTail>> GetTail(OpContext context, std::string key, std::uint64_t length) override;
@@ -28,6 +29,11 @@ class StagedObjectStore final : public ForwardingObjectStore {
   Task<Result<ObjectInfo>> Head(OpContext context, std::string key) override;
 
  private:
+  struct Item {
+    Buffer bytes;
+    CacheBudget::Slot slot;
+  };
+
   Task<Result<Buffer>> GetOfMember(OpContext context, PackMember member, ByteRange range);
   Task<Result<ObjectInfo>> HeadOfMember(OpContext context, PackMember member);
   Task<Result<Buffer>> ReadMember(OpContext context, PackMember member);
@@ -44,9 +50,10 @@ class StagedObjectStore final : public ForwardingObjectStore {
   BackgroundTasks inline_;  ///< never started: it only lets a read leave the stuck fetch of a more patient one
   SingleFlight<Buffer> fetches_;
 
-  Mutex mutex_;
-  RecencyMap<std::string, Buffer> cache_ LS_GUARDED_BY(mutex_);  ///< blocks of packs, and large staged members
-  std::uint64_t cached_bytes_ LS_GUARDED_BY(mutex_) = 0;
+  CacheBudget own_budget_;
+  CacheBudget& budget_;                  ///< its mutex guards the following
+  RecencyMap<std::string, Item> cache_;  ///< blocks of packs, and large staged members
+  std::int64_t cached_bytes_ = 0;
 };
 
 }  // namespace lakestream

@@ -100,6 +100,27 @@ TEST_F(StagingTest, AnAppendWaitsForNoPutAndIsPackedLater) {
   EXPECT_EQ(writer_->stats().unpacked_bytes, 0);
 }
 
+TEST_F(StagingTest, PacksThatMaintenanceReadsCountTowardTheReadersCache) {
+  Open(options_);
+  Append(1, std::string(10'000, 'x'));
+  RunFor(2s);
+  CacheBudget budget(96 << 20);
+  StagedObjectStore store(rt(), meta_store_, objects_, &budget);
+  const auto read = [&] { return scheduler_.Run(store.Get(OpContext(), Locations(1).at(0), ByteRange())).ok(); };
+  ASSERT_TRUE(read());
+  EXPECT_GT(budget.bytes(), 10'000);
+
+  Overwrite(Objects().at(0).key, "shows whether a read reaches the store");
+  EXPECT_TRUE(read());
+  {
+    const std::lock_guard lock(budget.mutex());
+    budget.AddLocked(budget.limit(), [] {});
+    budget.ShrinkLocked();
+  }
+  EXPECT_EQ(budget.bytes(), budget.limit());
+  EXPECT_FALSE(read());
+}
+
 TEST_F(StagingTest, CopiesOfAnEntryAreStoredOnceAndCountEach) {
   Open(options_);
   const std::string payload(1000, 'x');

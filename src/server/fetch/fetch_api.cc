@@ -72,10 +72,12 @@ class FetchCall {
     std::int32_t preferred_replica = -1;
     KafkaPartition* partition = nullptr;  ///< null if the error is final
     bool diverged = false;                ///< judging by last_fetched_epoch
+    bool read_failed = false;             ///< it keeps its error while the request waits for other partitions
 
     /// Whether the client is told to continue at another gateway or offset.
     bool Redirected() const { return preferred_replica >= 0 || diverged; }
     bool HasRecords() const { return error == ErrorCode::kNone && !Redirected() && partition->HasRecords(); }
+    bool EndsWait() const { return !transient && (error != ErrorCode::kNone || Redirected()); }
   };
   struct ResolvedTopic {
     TopicPtr topic;
@@ -100,6 +102,9 @@ class FetchCall {
   bool Satisfied() const;
   /// Returns whether the size limit of the whole response held back any records.
   Task<bool> Read();
+  /// Whether the last read got nothing, because its partitions are slow or have failed, and the request may wait on.
+  bool Stalled() const;
+  bool WaitIsOver() const { return runtime_.Now() >= wait_until_ || context_.op().cancel.stop_requested(); }
   Duration ReadTimeout(const std::vector<KafkaPartition*>& readable);
   ErrorCode UnknownTopicError() const {
     return context_.version() >= 13 ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
@@ -221,7 +226,7 @@ bool FetchCall::Satisfied() const {
   std::int64_t available = 0;
   bool all_full = !plan_.has_idle;
   for (const Item& item : items_) {
-    if (!item.transient && (item.error != ErrorCode::kNone || item.Redirected())) return true;
+    if (item.EndsWait()) return true;
     const std::int64_t bytes = item.HasRecords() ? item.partition->BytesLeft().value_or(1) : 0;
     available += std::clamp<std::int64_t>(bytes, 0, item.partition->max_bytes());
     all_full = all_full && bytes >= item.partition->max_bytes();
@@ -254,21 +259,25 @@ Task<bool> FetchCall::Read() {
   if (grant_ == nullptr) co_return true;
 
   bool limited = false;
-  const ReadPace pace = {.min_bytes = std::max<std::int64_t>(min_bytes_, 1),
-                         .impatient = items_.size() > 1 || plan_.has_idle};
+  const ReadPace pace = {.min_bytes = min_bytes_, .impatient = items_.size() > 1 || plan_.has_idle};
   const OpContext reading = context_.op().WithDeadline(runtime_.Now() + ReadTimeout(readable));
   const std::int64_t bytes = co_await set_.Read(reading, readable, grant_->bytes(), max_bytes_, pace);
   grant_->Resize(bytes);
   for (Item& item : items_) {
     if (item.error != ErrorCode::kNone) continue;
     Classify(item);
+    item.read_failed = item.transient;
     limited = limited || (item.HasRecords() && !item.partition->BytesLeft());
   }
   co_return limited;
 }
 
+bool FetchCall::Stalled() const {
+  if (grant_ == nullptr || grant_->bytes() > 0) return false;
+  return min_bytes_ > 0 && !WaitIsOver() && std::ranges::none_of(items_, &Item::EndsWait);
+}
+
 Task<void> FetchCall::Run() {
-  const OpContext waiting = context_.op().WithDeadline(wait_until_);
   const bool fresh = NeedsFreshLookups(request_);
   const auto unsized = [](const Item& item) { return item.HasRecords() && !item.partition->BytesLeft(); };
   for (bool unresolved = true;; unresolved = Extend() || MembersChanged()) {
@@ -279,22 +288,29 @@ Task<void> FetchCall::Run() {
     co_await set_.LookUp(context_.op(), fresh, plan_.idle.shards);
     const bool serving = IsServing(state_);
     for (Item& item : items_) {
-      if (item.partition == nullptr) continue;
+      if (item.partition == nullptr || (serving && item.read_failed)) continue;
       item = Item{.error = ErrorCode::kNotLeaderOrFollower, .partition = item.partition, .diverged = item.diverged};
       if (serving) Classify(item);
     }
     Redirect();
-    const bool due = runtime_.Now() >= wait_until_ || context_.op().cancel.stop_requested() || Satisfied();
+    MonotonicTime check_at = std::min(plan_.idle.expires_at, runtime_.Now() + kMembersCheckInterval);
+    const bool due = WaitIsOver() || Satisfied();
     if (due || std::ranges::any_of(items_, unsized)) {
       const bool limited = co_await Read();
-      if (due || limited || Satisfied()) break;
+      if (Stalled()) {
+        check_at = std::min(check_at, runtime_.Now() + kSlowPartitionRetry);
+      } else if (due || limited || Satisfied()) {
+        break;
+      }
+      if (std::ranges::any_of(items_, &Item::read_failed)) {
+        wait_until_ = std::min(wait_until_, runtime_.Now() + kFailureDelay);
+      }
       // Too little so far. It is read again later, so that a waiting request holds no memory.
       for (KafkaPartition& partition : set_.all()) partition.TakeRecords();
       grant_ = nullptr;
     }
     ++state_.waiting_fetches;
-    const MonotonicTime check_at = std::min(plan_.idle.expires_at, runtime_.Now() + kMembersCheckInterval);
-    (void)co_await set_.AwaitChange(waiting.WithDeadline(check_at), plan_.idle.changed);
+    (void)co_await set_.AwaitChange(context_.op().WithDeadline(std::min(wait_until_, check_at)), plan_.idle.changed);
     --state_.waiting_fetches;
   }
   const std::int64_t bytes = grant_ != nullptr ? grant_->bytes() : 0;
@@ -302,7 +318,7 @@ Task<void> FetchCall::Run() {
   if (bytes > 0) {
     context_.HoldUntilSent(std::move(grant_));
   } else if (std::ranges::any_of(items_, &Item::transient)) {
-    (void)co_await SleepFor(runtime_, waiting, kFailureDelay);
+    (void)co_await SleepFor(runtime_, context_.op().WithDeadline(wait_until_), kFailureDelay);
   }
 }
 

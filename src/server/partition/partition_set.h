@@ -11,6 +11,10 @@
 
 namespace lakestream::server {
 
+/// A waiting request reads a slow partition again after this time. Meanwhile it notices records in its other
+/// partitions.
+inline constexpr Duration kSlowPartitionRetry = std::chrono::milliseconds(50);
+
 struct TimeQuery {
   const KafkaPartition* partition;
   std::optional<std::int64_t> timestamp;  ///< as in TimeTarget

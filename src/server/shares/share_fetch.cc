@@ -87,6 +87,7 @@ class ShareCall {
     TopicPartition at;
     KafkaPartition* reader = nullptr;
     bool positioned = false;
+    bool stalled = false;  ///< its read got nothing, so the others have their turn before it is read again
     Demand demand = {};
     Attempt attempt = Attempt::kFirst;
     BatchIndex index = {};
@@ -98,7 +99,7 @@ class ShareCall {
   Task<void> Prepare();
   /// The next partitions in turn that have enough records for the demand.
   std::vector<Item*> Choose(bool due, std::int64_t min_bytes);
-  /// Returns whether any partition has moved on.
+  /// Returns whether it has read any partition.
   Task<bool> Deliver(OpContext patient, std::vector<Item*> chosen);
   /// Returns the bytes that it adds to the response.
   std::int64_t Acquire(Item& item, const BufferChain& records);
@@ -289,7 +290,7 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
   withheld_ = false;
   for (Item& item : items_) {
     if (item.error == ErrorCode::kNone && !item.reader->status().ok()) Fail(item, item.reader->status());
-    if (item.error != ErrorCode::kNone || !item.positioned) continue;
+    if (item.error != ErrorCode::kNone || !item.positioned || item.stalled) continue;
     KafkaPartition& reader = *item.reader;
     if (reader.position() < reader.range().start) {
       item.slot->share->Trim(reader.range().start.value());
@@ -381,13 +382,11 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
   const OpContext reading = request_.op().WithDeadline(runtime_.Now() + kShareReadTimeout);
   // One window at a time keeps many partitions level, so that they find each other's packs in the cache.
   constexpr std::size_t kFewPartitions = 8;
-  const ReadPace pace = {
-      .min_bytes = std::max<std::int64_t>(items_.size() > kFewPartitions ? min_bytes_ : max_bytes_, 1),
-      .impatient = items_.size() > 1};
+  const ReadPace pace = {.min_bytes = items_.size() > kFewPartitions ? min_bytes_ : max_bytes_,
+                         .impatient = items_.size() > 1};
   co_await set_->Read(reading, readers, room.grant->bytes(), max_bytes_, pace);
   co_await ConfirmHolders(reading, chosen);
 
-  bool moved = false;
   bool passed_over = false;
   std::int64_t bytes = 0;
   for (Item* const item : chosen) {
@@ -402,7 +401,7 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
       item->slot->share->SkipHoles(holes);
     }
     const std::int64_t added = Acquire(*item, records);
-    moved = moved || item->index.end > reader.position().value() || !reader.InRange();
+    item->stalled = item->index.end <= reader.position().value() && reader.InRange();
     bytes += added;
     // Isolated records and large batches fit only into an empty response, so their partition comes first in the next.
     passed_over = passed_over || (added == 0 && bytes > 0);
@@ -411,7 +410,7 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
   room.grant->Resize(bytes);
   context_.fetch.fetched_bytes += bytes;
   if (bytes > 0) request_.HoldUntilSent(std::move(room.grant));
-  co_return moved;
+  co_return true;
 }
 
 Task<bool> ShareCall::RefreshRules() {
@@ -444,20 +443,25 @@ Task<void> ShareCall::Fetch(const wire::ShareFetchRequest& request) {
     co_await set_->LookUp(request_.op(), request.max_wait_ms <= 0);
     const bool due = runtime_.Now() >= until || context_.fetch.partitions.draining();
     std::vector<Item*> chosen = Choose(due, min_bytes_);
-    bool moved = false;
+    bool has_read = false;
     if (!chosen.empty()) {
-      moved = co_await Deliver(request_.op().WithDeadline(std::max(until, runtime_.Now() + kShareErrorDelay)), chosen);
+      has_read =
+          co_await Deliver(request_.op().WithDeadline(std::max(until, runtime_.Now() + kShareErrorDelay)), chosen);
     }
     if (!demand_.has_none || due) break;
     if (std::ranges::any_of(items_, failed)) until = std::min(until, began + kShareErrorDelay);
     // The session cannot acknowledge during this request, so the wait is a fraction of what its work has taken so far.
     if (withheld_) until = std::min(until, began + std::max((began - session_->delivered_at) / 4, kMinWithheldDelay));
-    if (moved) {
+    if (has_read) {
       co_await Yield(runtime_);
       continue;
     }
+    MonotonicTime check_at = until;
+    for (Item& item : items_) {
+      if (std::exchange(item.stalled, false)) check_at = std::min(until, runtime_.Now() + kSlowPartitionRetry);
+    }
     ++context_.fetch.waiting_fetches;
-    (void)co_await set_->AwaitChange(OpContext().WithCancel(woken).WithDeadline(until));
+    (void)co_await set_->AwaitChange(OpContext().WithCancel(woken).WithDeadline(check_at));
     --context_.fetch.waiting_fetches;
     if (rules_ == nullptr) continue;
     const bool goes_on = co_await RefreshRules();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/testing/cost_fixture.h"
+#include "server/testing/members.h"
 
 namespace lakestream::server::fixture {
 namespace {
@@ -66,12 +67,12 @@ class GatewayBacklog : public GatewayTest, public testing::WithParamInterface<in
     EXPECT_GT(total, 0);
   }
 
-  void DelayGets(const std::string& topic, Duration delay) {
+  void DisturbGets(const std::string& topic, const Fault& fault) {
     Advance(1min);  // until compaction by key has stopped replacing segments
     const ListPage all = world().scheduler.Run(world().compacted.List(OpContext(), "", "", 1000)).value();
     for (const ObjectInfo& object : all.objects) {
       if (object.key.find(topic) == std::string::npos) continue;
-      gateway.object_faults().Always(ObjectOp::kGet, object.key, Fault::Delay(delay));
+      gateway.object_faults().Always(ObjectOp::kGet, object.key, fault);
     }
   }
 
@@ -82,6 +83,27 @@ class GatewayBacklog : public GatewayTest, public testing::WithParamInterface<in
     const wire::FetchResponse response = gateway.Connect().Call(request, 12);
     EXPECT_EQ(ValuesOf({.responses = {response.responses.at(1)}}).at(0), written[healthy].at(0));
     return {.responses = {response.responses.at(0)}};
+  }
+
+  /// For `troubled` from its start, and for "packs" at its end.
+  wire::FetchRequest BesideATail(const std::string& troubled, std::int32_t max_wait_ms) {
+    wire::FetchRequest request{.max_wait_ms = max_wait_ms, .min_bytes = 1, .max_bytes = kMiB};
+    request.topics = {FetchFrom(troubled, 0).topics.at(0),
+                      FetchFrom("packs", std::ssize(written["packs"])).topics.at(0)};
+    return request;
+  }
+
+  /// Writes to "packs" while the request waits, and expects a prompt response.
+  template <class Request>
+  typename Request::Response WakeUp(Client client, const Request& request, std::int16_t version) {
+    const auto pending = client.Send(request, version);
+    Advance(300ms);
+    EXPECT_FALSE(pending.answered());
+    gateway.Connect().Produce("packs", Batch({"new"}));
+    const std::int64_t produced = NowMs();
+    const auto response = client.Receive(pending);
+    EXPECT_LT(NowMs() - produced, 100);
+    return response;
   }
 
   TestGateway& writer = Add().UseDistantStores();
@@ -102,7 +124,7 @@ TEST_P(GatewayBacklog, AnyLimitsDeliverEveryRecordAndStarveNoPartition) {
 
 TEST_P(GatewayBacklog, AStalledFileOrSegmentFailsNoOtherPartition) {
   const std::string stalled = order[GetParam() % 2];
-  DelayGets(stalled, 1min);
+  DisturbGets(stalled, Fault::Delay(1min));
   const std::int64_t began = NowMs();
   FetchOnce(kMiB, kMiB);
   EXPECT_LT(NowMs() - began, 2500);
@@ -113,7 +135,7 @@ TEST_P(GatewayBacklog, AStalledFileOrSegmentFailsNoOtherPartition) {
 TEST_P(GatewayBacklog, AStalledFileOrSegmentDelaysOnlyOneResponseAndThenGetsAnError) {
   const std::string stalled = order[GetParam() % 2];
   const std::string healthy = GetParam() < 2 ? order[1 - GetParam()] : "packs";
-  DelayGets(stalled, 1min);
+  DisturbGets(stalled, Fault::Delay(1min));
   FetchBeside(stalled, healthy);
   const std::int64_t noticed = NowMs();
   ErrorCode error = ErrorCode::kNone;
@@ -131,7 +153,7 @@ TEST_P(GatewayBacklog, AStalledFileOrSegmentDelaysOnlyOneResponseAndThenGetsAnEr
 
 TEST_P(GatewayBacklog, ASlowFileOrSegmentArrivesBesideABusyPartition) {
   const std::string slow = order[GetParam() % 2];
-  DelayGets(slow, 3s);
+  DisturbGets(slow, Fault::Delay(3s));
   Strings values;
   for (int i = 0; i < 100 && values.empty(); ++i) {
     const wire::FetchResponse response = FetchBeside(slow, GetParam() < 2 ? order[1 - GetParam()] : "packs");
@@ -141,6 +163,73 @@ TEST_P(GatewayBacklog, ASlowFileOrSegmentArrivesBesideABusyPartition) {
   }
   ASSERT_FALSE(values.empty());
   EXPECT_EQ(values, Strings(written[slow].begin(), written[slow].begin() + std::ssize(values)));
+}
+
+TEST_P(GatewayBacklog, AStalledFileOrSegmentDelaysNoNewRecord) {
+  const std::string stalled = order[GetParam() % 2];
+  DisturbGets(stalled, Fault::Delay(1min));
+  gateway.Connect().Call(BesideATail(stalled, 100), 12);
+  const std::int64_t began = NowMs();
+  gateway.Connect().Call(BesideATail(stalled, 100), 12);
+  EXPECT_GE(NowMs() - began, 100);
+  EXPECT_LT(NowMs() - began, 150);
+  const wire::FetchResponse response = WakeUp(gateway.Connect(), BesideATail(stalled, 5000), 12);
+  EXPECT_EQ(ValuesOf({.responses = {response.responses.at(1)}}), Strings{"new"});
+}
+
+TEST_P(GatewayBacklog, ADamagedFileOrSegmentDelaysNoNewRecord) {
+  const std::string damaged = order[GetParam() % 2];
+  DisturbGets(damaged, Fault::Fail(Corrupt("wrong checksum")));
+  const std::int64_t began = NowMs();
+  const ErrorCode error =
+      gateway.Connect().Call(BesideATail(damaged, 5000), 12).responses.at(0).partitions.at(0).error_code;
+  EXPECT_NE(error, kNone);
+  EXPECT_GE(NowMs() - began, 500);
+  EXPECT_LT(NowMs() - began, 1000);
+  const wire::FetchResponse response = WakeUp(gateway.Connect(), BesideATail(damaged, 5000), 12);
+  EXPECT_EQ(response.responses.at(0).partitions.at(0).error_code, error);
+  EXPECT_EQ(ValuesOf({.responses = {response.responses.at(1)}}), Strings{"new"});
+}
+
+TEST_P(GatewayBacklog, AStalledFileOrSegmentDelaysNoNewRecordOfAShareGroup) {
+  const std::string stalled = order[GetParam() % 2];
+  DisturbGets(stalled, Fault::Delay(1min));
+  writer.Stop();
+  Advance(1min);
+  Client admin = gateway.Connect();
+  Require(admin.DeleteTopic("packs"));
+  admin.CreateTopic("packs");
+  Require(admin.Configure(ConfigsOf::kGroup, "g", {{"share.auto.offset.reset", "earliest"}}));
+  const ShareMember other(gateway.Connect(), "other", "g", "packs");
+  ShareMember member(gateway.Connect(), "member", "g", stalled);
+  const auto next_fetch = [&](std::int32_t max_wait_ms) {
+    wire::ShareFetchRequest request = member.NextFetch(max_wait_ms);
+    request.max_records = 1;  // which the stalled partition could supply alone
+    request.topics.push_back(request.topics.at(0));
+    request.topics.back().topic_id = admin.DescribeTopic("packs").topic_id;
+    return request;
+  };
+  member.client.Call(next_fetch(100), 2);
+  std::size_t ranges = 0;
+  for (const auto& topic : WakeUp(member.client, next_fetch(5000), 2).responses) {
+    ranges += topic.partitions.at(0).acquired_records.size();
+  }
+  EXPECT_EQ(ranges, 1U);
+}
+
+TEST_P(GatewayBacklog, AFileOrSegmentThatRecoversIsDeliveredWithOrWithoutACache) {
+  if (GetParam() >= 2) {
+    gateway.Stop();
+    gateway.reader.cache_bytes = 0;
+    gateway.Start();
+  }
+  const std::string slow = order[GetParam() % 2];
+  DisturbGets(slow, Fault::Delay(2500ms));
+  EXPECT_EQ(ValuesOf(gateway.Connect().Call(BesideATail(slow, 100), 12)), Strings());
+  gateway.object_faults().Heal();
+  const std::int64_t began = NowMs();
+  EXPECT_EQ(ValuesOf(gateway.Connect().Call(BesideATail(slow, 10'000), 12)).at(0), written[slow].at(0));
+  EXPECT_LT(NowMs() - began, 2000);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, GatewayBacklog, testing::Range(0, 4));
