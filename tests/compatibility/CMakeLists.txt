@@ -43,7 +43,7 @@ foreach(part Release6a0309e2 Release6a0309e2OnLmdb Release6a0309e2OnPostgres)
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/queue_release_test.py ${part})
   set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
 endforeach()
-foreach(part Release1132d292 Release1132d292OnPostgres)
+foreach(part Release1132d292 Release1132d292OnPostgres Release050 Release050OnPostgres)
   add_test(NAME compatibility.${part}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_release_test.py ${part})
   set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")

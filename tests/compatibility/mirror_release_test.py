@@ -1,4 +1,4 @@
-"""Opens what release 1132d292 stored, and compares it with what that release reported (see record_mirrors.py)."""
+"""Opens what releases 1132d292 and 0.5.0 stored, and compares it with what they reported (see record_mirrors.py)."""
 
 import contextlib
 import json
@@ -18,17 +18,18 @@ from testlib.kafka import share_members as sm
 from testlib.servers.postgres_server import Postgres
 from testlib.servers.s3_server import Minio
 
-RECORDING = pathlib.Path(__file__).resolve().parent / "1132d292"
-EXPECTED = json.loads(lzma.decompress((RECORDING / "expected.json.xz").read_bytes()))
+HERE = pathlib.Path(__file__).resolve().parent
 POLICY_VIOLATION = 44
 
 
 class MirrorRecordingTestCase(staging_state.RecordingTestCase):
     maxDiff = None
+    recording = HERE / "1132d292"
+    final_amounts = ("-6.25", "3e-30", "12.5", "1e-30", "90000000")
 
     def unpack(self, store):
-        archive.unpack(RECORDING / f"{store}.tar.xz", self.tmp)
-        self.expected = EXPECTED[store]
+        archive.unpack(self.recording / f"{store}.tar.xz", self.tmp)
+        self.expected = json.loads(lzma.decompress((self.recording / "expected.json.xz").read_bytes()))[store]
 
     def expect_mirrors_continue(self, pair):
         there, here = pair.there, pair.here
@@ -38,7 +39,7 @@ class MirrorRecordingTestCase(staging_state.RecordingTestCase):
         self.assertEqual(there.delete_group("deleted"), 0)
         for group in ("readers", "moved"):
             self.assertEqual(gm.commit(there, group, {("orders", 0): 43}), [0])
-        # The release stored a remedy that accepts the losses of all topics.
+        # Release 1132d292 stored a remedy that accepts the losses of all topics.
         self.assertRegex(pair.status()["problems"][0]["problem"], r"until=43; [^;]*'lost\[.\]v1' --accept-loss[^;]*$")
         with pair.following("--accept-loss"):
             pair.await_copy("orders", "lost.v1")
@@ -66,7 +67,7 @@ class MirrorRecordingTestCase(staging_state.RecordingTestCase):
             state.change(pair.here, *change)
         table = pair.deployment.accounts(pair.gateway, self.tmp)
         self.assertEqual(state.table_view(table)["columns"], self.expected["table"]["columns"])
-        amounts = map(Decimal, ["-6.25", "3e-30", "12.5", "1e-30", "90000000"])
+        amounts = [amount and Decimal(amount) for amount in self.final_amounts]
         self.assertEqual(sorted(tables.rows(table, "id", "amount")), list(enumerate(amounts, 2)))
 
     def expect_recreated_topic_continues(self, here):
@@ -116,6 +117,17 @@ class Release1132d292OnPostgres(MirrorRecordingTestCase):
         server.sql("update lakestream.store set history = lakestream.history()")
         config = staging_state.config_with_bucket(self.tmp, server.url)
         self.expect_everything_continues(state.Deployment(config, self.tmp, minio))
+
+
+class Release050(Release1132d292):
+    """Its table has shapes of keys, and a decimal with 18 places. Its stopped mirror has a reason without a remedy."""
+
+    recording = HERE / "0.5.0"
+    final_amounts = ("-6.25", None, "12.5", None, "90000000")
+
+
+class Release050OnPostgres(Release1132d292OnPostgres):
+    recording, final_amounts = Release050.recording, Release050.final_amounts
 
 
 if __name__ == "__main__":

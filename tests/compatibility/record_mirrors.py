@@ -63,7 +63,7 @@ def fill_mirrors(pair):
 
 
 def fill_table(pair, folder):
-    """The release has no room for the amount of row 4, and row 5 needs the whole scale."""
+    """Release 0.4.0 has no room for the amount of row 4, and 0.5.0 none for that of row 5."""
     producing.create_topic(pair.here, "accounts", configs=FOR_EVER | UPSERT_TABLE | {"lakestream.table": "debezium"})
     amounts = ["19.99", "-5", "7", "250000000.5", "1e-30", "90000000"]
     for changes in ([("c", *row) for row in enumerate(amounts, 1)], [("u", 2, "-6.25"), ("d", 3, "7")]):
@@ -85,10 +85,11 @@ def create_again(admin):
     commit(admin, "after", {("events", 0): 2}, epoch, "note")
 
     # The release lowers a commit with an older epoch only for a member whose client it knows.
+    # From 0.5.0 on, a new member's offset must also lie beyond the end.
     admin.call("ApiVersions", 3, client_software_name="apache-kafka-java", client_software_version="4.4.0")
     member = group_members.ClassicMember(admin, "lowered")
     assert member.join().error_code == member.sync().error_code == 0
-    fields = group_members.commit_fields("lowered", {("events", 0): 3}, member.id, member.generation)
+    fields = group_members.commit_fields("lowered", {("events", 0): 9}, member.id, member.generation)
     fields["topics"][0]["partitions"][0]["committed_leader_epoch"] = 0
     admin.call("OffsetCommit", 8, **fields)
     assert member.leave() == 0
