@@ -371,6 +371,18 @@ TEST_F(CatchUp, ASilentOrMissingObjectDelaysOtherLogsOnlyOnce) {
   EXPECT_EQ(consumer.errors.at(LogId(1)), StatusCode::kCorrupt);
 }
 
+TEST_F(CatchUp, ASlowLogGetsAFullWaitEveryHalfMinute) {
+  Write({.logs = 1, .objects = 1, .batches = 1});
+  broken_.silent = PackName(0);
+  Consumer consumer = Group(1).front();
+  int full_waits = 0;
+  for (const MonotonicTime end = world_.sim.Now() + 80s; world_.sim.Now() < end; Pass(500ms)) {
+    ASSERT_TRUE(world_.sim.Run(Consume(&consumer, 1)).ok());
+    if (std::exchange(consumer.slowest, {}) >= 2s) ++full_waits;
+  }
+  EXPECT_EQ(full_waits, 3);
+}
+
 TEST_F(CatchUp, DamageInAPackFailsOnlyTheLogsOfItsMember) {
   Write({.objects = 1, .packed = false});
   unpacked_.begin()->second[500'000] ^= 1;

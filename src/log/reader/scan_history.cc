@@ -11,6 +11,8 @@ constexpr std::size_t kMaxScanHistories = 65'536;
 constexpr Duration kScanHistoryAge = std::chrono::minutes(10);
 /// A log that has been too slow for this long gets an error.
 constexpr Duration kMaxSlowLogTime = std::chrono::seconds(12);
+/// Short waits succeed only through the cache, which may fail to keep an object. So a slow log starts over this often.
+constexpr Duration kFullWaitInterval = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -20,6 +22,7 @@ ScanHistory ScanHistories::Recall(LogId log, Offset at, MonotonicTime now) {
   ScanHistory* const history = histories_.Find({log, at});
   if (history == nullptr) return {};
   if (now - history->failed_at > kMaxSlowLogTime / 2) history->failing_since.reset();
+  if (history->slow() && now - *history->failing_since > kFullWaitInterval) history->failing_since.reset();
   return *history;
 }
 
