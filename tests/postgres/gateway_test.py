@@ -116,7 +116,7 @@ class OutageDeep(PostgresTestCase):
         gateway.process.terminate()
         # Well before the Helm chart's kill at 60 s. The status reports that it could not end its sessions.
         self.assertEqual(gateway.process.wait(45), 1)
-        self.assertRegex(gateway.log().splitlines()[-1], "deadline has passed|cannot connect to PostgreSQL")
+        self.assertRegex(gateway.log().splitlines()[-1], "deadline has passed|^lakestream: cannot connect")
         gateway.process = None
 
 
