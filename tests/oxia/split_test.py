@@ -38,8 +38,10 @@ class Case(harness.TestCase, oxia_case.Case):
             time.sleep(0.05)
 
     def doctor(self, check):
-        checks = map(json.loads, self.command("doctor", "--json", "--read-only").stdout.splitlines())
-        return next(one for one in checks if one["check"] == check)
+        done = self.command("doctor", "--json", "--read-only")
+        checks = [one for one in map(json.loads, done.stdout.splitlines()) if one["check"] == check]
+        self.assertTrue(checks, done)
+        return checks[0]
 
 
 class SplitCase(Case):
