@@ -10,7 +10,7 @@
 #include "base/invariant.h"
 #include "base/try.h"
 #include "export/table/column_rewrite.h"
-#include "iceberg/table_admin.h"
+#include "iceberg/admin/table_admin.h"
 #include "kafka/protocol/messages/create_topics.h"
 #include "log/backup/transaction_repair.h"
 #include "log/holds/holds.h"

@@ -1,6 +1,6 @@
 find_package(CLI11 2.1 REQUIRED)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc commands/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc commands/*.cc settings/*.cc)
 list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|/main|/allocator|/command_parser)[.]cc$")
 
 # Libraries that only some commands need are listed in commands/NAME.cmake: list(APPEND command_deps ...).
@@ -62,7 +62,7 @@ lakestream_link_fastest_first(lakestream lakestream_cli_records)
 lakestream_test(cli
   SOURCES append_report_test.cc arguments_test.cc cost_tree_test.cc counted_test.cc entry_text_test.cc line_splitter_test.cc
     record_parser_test.cc stream_properties_test.cc time_argument_test.cc value_syntax_test.cc tree_text_test.cc commands/retain_test.cc
-    input_decoder_test.cc java_properties_test.cc kafka_image_test.cc
+    input_decoder_test.cc settings/java_properties_test.cc settings/kafka_image_test.cc
   DEPS cli)
 
 lakestream_fuzz(arguments DEPS cli)

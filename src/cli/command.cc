@@ -5,7 +5,7 @@
 
 #include "base/try.h"
 #include "base/words.h"
-#include "cli/kafka_image.h"
+#include "cli/settings/kafka_image.h"
 
 namespace lakestream {
 namespace {

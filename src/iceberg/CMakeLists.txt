@@ -1,9 +1,4 @@
-find_package(ZLIB REQUIRED)
-
-lakestream_library(iceberg_format
-  SOURCES avro_file.cc manifest.cc partition_spec.cc table_metadata.cc
-  DEPS base codec codec_compression format schema
-  PRIVATE_DEPS ZLIB::ZLIB)
+add_subdirectory(format)
 
 lakestream_library(iceberg
   SOURCES data_writer.cc file_catalog.cc rest_catalog.cc rest_client.cc row_retention.cc snapshot_expiry.cc
@@ -13,14 +8,11 @@ lakestream_library(iceberg
   DEPS export http iceberg_format log_cursor objstore_s3 topic_cleaning
   PRIVATE_DEPS fmt::fmt runtime_posix)
 
-# The tables of a deployment's topics.
-lakestream_library(iceberg_admin
-  SOURCES reserve_guard.cc table_admin.cc table_drop.cc table_record.cc topic_deletion.cc topic_tables.cc
-  DEPS api iceberg log_backup log_catalog log_deployment log_space log_trim model topic)
+add_subdirectory(admin)
 
 lakestream_test(iceberg
-  SOURCES delete_files_test.cc snapshot_expiry_test.cc table_commit_test.cc table_history_test.cc table_record_test.cc
-  DEPS iceberg_admin meta_memory objstore_memory runtime_sim
+  SOURCES delete_files_test.cc snapshot_expiry_test.cc table_commit_test.cc table_history_test.cc
+  DEPS iceberg meta_memory objstore_memory runtime_sim
   EXCEPT DeleteFilesDeep.*)
 if(LAKESTREAM_TESTS)
   add_test(NAME iceberg.many_position_deletes COMMAND iceberg_test --gtest_filter=DeleteFilesDeep.*)
@@ -29,5 +21,3 @@ if(LAKESTREAM_TESTS)
   set_tests_properties(iceberg.three_days_of_commits_each_minute PROPERTIES LABELS deep TIMEOUT 3600
     ENVIRONMENT LAKESTREAM_TEST_COMMIT_MINUTES=1)
 endif()
-
-lakestream_fuzz(iceberg_files DEPS iceberg_format)

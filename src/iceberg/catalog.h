@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "iceberg/format/table_metadata.h"
 #include "iceberg/table_files.h"
-#include "iceberg/table_metadata.h"
 #include "lakestream/task.h"
 
 namespace lakestream::iceberg {

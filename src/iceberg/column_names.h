@@ -3,7 +3,7 @@
 #include <string>
 
 #include "export/table_schema.h"
-#include "iceberg/table_metadata.h"
+#include "iceberg/format/table_metadata.h"
 
 // Another engine may rename our columns (ADR 58). The rest of the code sees the schema with the names that we gave
 // them, and the catalog only ever gets the engine's.

@@ -9,7 +9,7 @@
 #include "base/words.h"
 #include "codec/byte_order_mark.h"
 #include "http/throttling.h"
-#include "iceberg/table_metadata.h"
+#include "iceberg/format/table_metadata.h"
 #include "objstore/s3/credential_chain.h"
 #include "runtime/posix/new_folder.h"
 

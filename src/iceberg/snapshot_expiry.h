@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "iceberg/table_metadata.h"
+#include "iceberg/format/table_metadata.h"
 
 namespace lakestream::iceberg {
 

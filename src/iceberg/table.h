@@ -10,8 +10,8 @@
 
 #include "export/checkpoint.h"
 #include "iceberg/catalog.h"
-#include "iceberg/manifest.h"
-#include "iceberg/partition_spec.h"
+#include "iceberg/format/manifest.h"
+#include "iceberg/format/partition_spec.h"
 #include "iceberg/table_commit.h"
 #include "iceberg/table_files.h"
 

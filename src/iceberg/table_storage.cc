@@ -8,8 +8,8 @@
 
 #include "base/bucket_service.h"
 #include "base/try.h"
+#include "iceberg/format/table_metadata.h"
 #include "iceberg/rest_client.h"
-#include "iceberg/table_metadata.h"
 #include "objstore/s3/bucket_store.h"
 #include "objstore/s3/s3_client.h"
 

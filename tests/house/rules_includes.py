@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 _BELOW_LOG = {'base', 'codec', 'format', 'parquet', 'model', 'runtime', 'http', 'objstore', 'meta', 'meta/journal'}
 _BELOW_SERVER = _BELOW_LOG | {'log', 'bindings', 'kafka', 'topic'}
+_ICEBERG = {'iceberg/format', 'iceberg', 'iceberg/admin'}
 
 LAYERS = {
     'base': set(),
@@ -28,11 +29,13 @@ LAYERS = {
     'api': _BELOW_SERVER,
     'schema': {'base', 'codec', 'format', 'runtime', 'meta'},
     'export': _BELOW_SERVER | {'api', 'schema'},
-    'iceberg': _BELOW_SERVER | {'api', 'schema', 'export'},
-    'server': _BELOW_SERVER | {'api', 'schema', 'export', 'iceberg', 'runtime/asio'},
+    'iceberg/format': {'base', 'codec', 'format', 'schema'},
+    'iceberg': _BELOW_SERVER | {'api', 'schema', 'export', 'iceberg/format'},
+    'iceberg/admin': _BELOW_SERVER | {'api', 'schema', 'export', 'iceberg/format', 'iceberg'},
+    'server': _BELOW_SERVER | _ICEBERG | {'api', 'schema', 'export', 'runtime/asio'},
     'mirror': _BELOW_SERVER | {'server'},
     'bench': _BELOW_SERVER | {'api', 'schema', 'export'},
-    'cli': _BELOW_SERVER | {'api', 'schema', 'export', 'iceberg', 'server', 'mirror', 'runtime/asio', 'metrics'},
+    'cli': _BELOW_SERVER | _ICEBERG | {'api', 'schema', 'export', 'server', 'mirror', 'runtime/asio', 'metrics'},
 }
 
 # The folders of src/server, from the bottom up. Each may include only those of earlier rows.

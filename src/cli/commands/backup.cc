@@ -16,7 +16,7 @@
 #include "cli/tree_text.h"
 #include "codec/utf8.h"
 #include "format/json.h"
-#include "iceberg/table_admin.h"
+#include "iceberg/admin/table_admin.h"
 #include "log/backup/backup.h"
 #include "log/deployment/deployment_config.h"
 #include "log/holds/holds.h"

@@ -14,7 +14,7 @@
 #include "cli/exit_code.h"
 #include "cli/tree_text.h"
 #include "cli/usage_report.h"
-#include "iceberg/table_admin.h"
+#include "iceberg/admin/table_admin.h"
 #include "log/deployment/journal_factory.h"
 #include "log/upkeep/log_groups.h"
 #include "metrics/metrics_text.h"

@@ -12,7 +12,7 @@
 #include "cli/command.h"
 #include "cli/environment.h"
 #include "cli/exit_code.h"
-#include "cli/setting_sources.h"
+#include "cli/settings/setting_sources.h"
 #include "codec/utf8.h"
 #include "format/json.h"
 #include "meta/iterators.h"

@@ -12,7 +12,7 @@
 #include "cli/progress.h"
 #include "format/deployment_record.h"
 #include "format/json.h"
-#include "iceberg/table_admin.h"
+#include "iceberg/admin/table_admin.h"
 #include "log/deployment/journal_factory.h"
 #include "log/deployment/oxia_connection.h"
 #include "log/deployment/store_url.h"

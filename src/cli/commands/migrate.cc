@@ -12,7 +12,7 @@
 #include "cli/environment.h"
 #include "cli/exit_code.h"
 #include "format/json.h"
-#include "iceberg/table_admin.h"
+#include "iceberg/admin/table_admin.h"
 #include "log/backup/move.h"
 #include "log/deployment/journal_factory.h"
 #include "runtime/wait.h"

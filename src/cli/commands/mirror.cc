@@ -9,7 +9,7 @@
 #include "cli/counted.h"
 #include "cli/environment.h"
 #include "cli/mirror_schemas.h"
-#include "cli/setting_files.h"
+#include "cli/settings/setting_files.h"
 #include "cli/tree_text.h"
 #include "codec/utf8.h"
 #include "format/cluster_id.h"

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "cli/common_options.h"
-#include "cli/setting_sources.h"
+#include "cli/settings/setting_sources.h"
 
 namespace lakestream {
 

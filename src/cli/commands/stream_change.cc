@@ -12,7 +12,7 @@
 #include "cli/exit_code.h"
 #include "cli/user_properties.h"
 #include "format/json.h"
-#include "iceberg/topic_deletion.h"
+#include "iceberg/admin/topic_deletion.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_lister.h"
 #include "model/topic_config_table.h"

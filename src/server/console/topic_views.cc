@@ -9,7 +9,7 @@
 #include "base/try.h"
 #include "format/log_records.h"
 #include "format/mirror_marks.h"
-#include "iceberg/table_record.h"
+#include "iceberg/admin/table_record.h"
 #include "log/catalog/mirror_activity.h"
 #include "log/deployment/deployment.h"
 #include "log/fields/log_fields.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "iceberg/topic_tables.h"
+#include "iceberg/admin/topic_tables.h"
 #include "server/core/service.h"
 #include "server/http/http_router.h"
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "export/exporter.h"
-#include "iceberg/reserve_guard.h"
+#include "iceberg/admin/reserve_guard.h"
+#include "iceberg/admin/topic_tables.h"
 #include "iceberg/table_target.h"
-#include "iceberg/topic_tables.h"
 #include "iceberg/upkeep.h"
 #include "model/table_config.h"
 #include "runtime/semaphore.h"

@@ -11,7 +11,7 @@
 #include "api/engine_access.h"
 #include "base/logging.h"
 #include "base/mutex.h"
-#include "iceberg/topic_deletion.h"
+#include "iceberg/admin/topic_deletion.h"
 #include "log/catalog/binding.h"
 #include "log/deployment/deployment.h"
 #include "runtime/gate.h"

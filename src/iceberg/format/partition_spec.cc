@@ -1,4 +1,4 @@
-#include "iceberg/partition_spec.h"
+#include "iceberg/format/partition_spec.h"
 
 #include <algorithm>
 #include <array>

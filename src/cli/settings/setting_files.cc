@@ -1,4 +1,4 @@
-#include "cli/setting_files.h"
+#include "cli/settings/setting_files.h"
 
 #include <cstdlib>
 #include <filesystem>
@@ -6,7 +6,7 @@
 
 #include "base/try.h"
 #include "base/words.h"
-#include "cli/java_properties.h"
+#include "cli/settings/java_properties.h"
 #include "codec/byte_order_mark.h"
 #include "model/config_value.h"
 #include "server/core/kafka_settings.h"

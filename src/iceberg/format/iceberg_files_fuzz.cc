@@ -1,7 +1,7 @@
 #include "fuzz/fuzz_target.h"
-#include "iceberg/manifest.h"
-#include "iceberg/partition_spec.h"
-#include "iceberg/table_metadata.h"
+#include "iceberg/format/manifest.h"
+#include "iceberg/format/partition_spec.h"
+#include "iceberg/format/table_metadata.h"
 
 namespace lakestream {
 namespace {

@@ -1,4 +1,4 @@
-#include "cli/setting_sources.h"
+#include "cli/settings/setting_sources.h"
 
 #include <algorithm>
 #include <optional>
@@ -7,8 +7,8 @@
 #include "base/try.h"
 #include "base/words.h"
 #include "cli/command.h"
-#include "cli/kafka_image.h"
-#include "cli/setting_files.h"
+#include "cli/settings/kafka_image.h"
+#include "cli/settings/setting_files.h"
 #include "server/core/refusals.h"
 #include "server/core/settings.h"
 #include "server/core/settings_table.h"

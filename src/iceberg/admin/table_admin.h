@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "iceberg/admin/topic_tables.h"
 #include "iceberg/table_rebuild.h"
-#include "iceberg/topic_tables.h"
 #include "lakestream/catalog.h"
 
 // What commands do with the tables of topics. Everything here blocks.

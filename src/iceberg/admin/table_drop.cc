@@ -1,4 +1,4 @@
-#include "iceberg/table_drop.h"
+#include "iceberg/admin/table_drop.h"
 
 #include <filesystem>
 #include <memory>

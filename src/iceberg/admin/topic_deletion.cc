@@ -1,4 +1,4 @@
-#include "iceberg/topic_deletion.h"
+#include "iceberg/admin/topic_deletion.h"
 
 #include <algorithm>
 #include <chrono>
@@ -10,7 +10,7 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "format/topic_record.h"
-#include "iceberg/table_record.h"
+#include "iceberg/admin/table_record.h"
 #include "log/catalog/binding.h"
 #include "log/deployment/deployment.h"
 #include "log/trim/table_offset.h"

@@ -1,4 +1,4 @@
-#include "cli/kafka_image.h"
+#include "cli/settings/kafka_image.h"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
-#include "iceberg/table_record.h"
+#include "iceberg/admin/table_record.h"
 
 #include <gtest/gtest.h>
 
-#include "iceberg/topic_tables.h"
+#include "iceberg/admin/topic_tables.h"
 #include "lakestream/logging.h"
 #include "meta/memory/memory_metadata_store.h"
 #include "runtime/sim/sim_runtime.h"

@@ -1,4 +1,4 @@
-#include "cli/java_properties.h"
+#include "cli/settings/java_properties.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,4 +1,4 @@
-#include "iceberg/reserve_guard.h"
+#include "iceberg/admin/reserve_guard.h"
 
 #include <sys/stat.h>
 

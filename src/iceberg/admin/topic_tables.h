@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/mutex.h"
+#include "iceberg/admin/table_record.h"
 #include "iceberg/table.h"
-#include "iceberg/table_record.h"
 #include "log/deployment/deployment_options.h"
 
 namespace lakestream::iceberg {

@@ -1,4 +1,4 @@
-#include "iceberg/table_record.h"
+#include "iceberg/admin/table_record.h"
 
 #include <algorithm>
 #include <array>

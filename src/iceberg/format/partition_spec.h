@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "export/table/partition_key.h"
-#include "iceberg/table_metadata.h"
+#include "iceberg/format/table_metadata.h"
 #include "model/table_columns.h"
 
 // Partition specs, as the JSON of a table's metadata.

@@ -9,8 +9,8 @@
 #include <fstream>
 
 #include "base/words.h"
-#include "cli/kafka_image.h"
-#include "cli/setting_files.h"
+#include "cli/settings/kafka_image.h"
+#include "cli/settings/setting_files.h"
 #include "model/config_value.h"
 #include "server/core/refusals.h"
 

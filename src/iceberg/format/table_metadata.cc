@@ -1,4 +1,4 @@
-#include "iceberg/table_metadata.h"
+#include "iceberg/format/table_metadata.h"
 
 #include <algorithm>
 #include <set>

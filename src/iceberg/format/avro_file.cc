@@ -1,4 +1,4 @@
-#include "iceberg/avro_file.h"
+#include "iceberg/format/avro_file.h"
 
 #include <zlib.h>
 
@@ -8,7 +8,7 @@
 #include "base/try.h"
 #include "codec/compression/compression.h"
 #include "codec/varint.h"
-#include "iceberg/table_metadata.h"
+#include "iceberg/format/table_metadata.h"
 #include "schema/avro_decoder.h"
 #include "schema/avro_schema.h"
 #include "schema/byte_cursor.h"

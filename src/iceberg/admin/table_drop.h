@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "iceberg/table_record.h"
-#include "iceberg/topic_tables.h"
+#include "iceberg/admin/table_record.h"
+#include "iceberg/admin/topic_tables.h"
 
 namespace lakestream::iceberg {
 

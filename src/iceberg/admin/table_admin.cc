@@ -1,4 +1,4 @@
-#include "iceberg/table_admin.h"
+#include "iceberg/admin/table_admin.h"
 
 #include <algorithm>
 #include <unordered_map>
@@ -10,8 +10,8 @@
 #include "base/try.h"
 #include "export/divergence.h"
 #include "export/upsert_guard.h"
-#include "iceberg/reserve_guard.h"
-#include "iceberg/table_drop.h"
+#include "iceberg/admin/reserve_guard.h"
+#include "iceberg/admin/table_drop.h"
 #include "iceberg/upkeep.h"
 #include "iceberg/upserts.h"
 #include "lakestream/topic.h"

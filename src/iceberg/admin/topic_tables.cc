@@ -1,12 +1,12 @@
-#include "iceberg/topic_tables.h"
+#include "iceberg/admin/topic_tables.h"
 
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
 #include "base/try.h"
+#include "iceberg/admin/reserve_guard.h"
 #include "iceberg/file_catalog.h"
-#include "iceberg/reserve_guard.h"
 #include "log/deployment/store_url.h"
 #include "runtime/wait.h"
 

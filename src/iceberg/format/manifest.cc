@@ -1,4 +1,4 @@
-#include "iceberg/manifest.h"
+#include "iceberg/format/manifest.h"
 
 #include <algorithm>
 #include <limits>
@@ -6,9 +6,9 @@
 
 #include "base/invariant.h"
 #include "base/try.h"
-#include "iceberg/avro_file.h"
-#include "iceberg/partition_spec.h"
-#include "iceberg/table_metadata.h"
+#include "iceberg/format/avro_file.h"
+#include "iceberg/format/partition_spec.h"
+#include "iceberg/format/table_metadata.h"
 
 namespace lakestream::iceberg {
 namespace {

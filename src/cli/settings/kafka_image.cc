@@ -1,4 +1,4 @@
-#include "cli/kafka_image.h"
+#include "cli/settings/kafka_image.h"
 
 #include <unistd.h>
 
@@ -9,7 +9,7 @@
 #include <filesystem>
 
 #include "base/words.h"
-#include "cli/setting_files.h"
+#include "cli/settings/setting_files.h"
 #include "codec/byte_order_mark.h"
 #include "model/config_value.h"
 #include "server/core/jaas.h"
