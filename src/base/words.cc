@@ -1,7 +1,8 @@
 #include "base/words.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/parse_number.h"
 
 namespace lakestream {
 
@@ -29,20 +30,12 @@ std::optional<std::int64_t> ParseWholeNumber(std::string_view text) {
     const bool separator = (text[i] == ',' || text[i] == '_') && after_digit && (text.size() - i) % 4 == 0;
     if (!separator) digits += text[i];
   }
-  std::int64_t value = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto [rest, error] = std::from_chars(digits.data(), end, value);
-  if (error != std::errc() || rest != end) return std::nullopt;
-  return value;
+  return ParseNumber<std::int64_t>(digits);
 }
 
 std::optional<double> ParseFraction(std::string_view text, double min, double max) {
-  text = Trimmed(text);
-  double value = 0;
-  const char* const end = text.data() + text.size();
-  const auto [rest, error] = std::from_chars(text.data(), end, value);
-  if (error == std::errc() && rest == end && value >= min && value <= max) return value;
-  return std::nullopt;
+  const auto value = ParseNumber<double>(Trimmed(text));
+  return value && *value >= min && *value <= max ? value : std::nullopt;
 }
 
 std::string CauseOf(const Status& status) {

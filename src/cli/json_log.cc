@@ -1,10 +1,10 @@
 #include "cli/json_log.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "format/json.h"
 
 namespace lakestream {
@@ -28,9 +28,7 @@ std::optional<std::string> TakeLogValue(std::string_view& text) {
       if (const std::size_t named = std::string_view("nrt").find(c); named != std::string_view::npos) {
         c = "\n\r\t"[named];
       } else if (c == 'x' && i + 2 < text.size()) {
-        unsigned char byte = 'x';
-        std::from_chars(&text[i + 1], &text[i + 1] + 2, byte, 16);
-        c = static_cast<char>(byte);
+        c = static_cast<char>(LeadingHex<std::uint8_t>(text.substr(i + 1)).value_or('x'));
         i += 2;
       }
     }

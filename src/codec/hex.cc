@@ -1,7 +1,8 @@
 #include "codec/hex.h"
 
-#include <charconv>
 #include <cstdint>
+
+#include "base/parse_number.h"
 
 namespace lakestream {
 
@@ -17,12 +18,9 @@ Result<std::string> HexDecode(std::string_view text) {
   if (text.size() % 2 != 0) return Corrupt("hexadecimal text has an odd length");
   std::string bytes;
   for (std::size_t at = 0; at < text.size(); at += 2) {
-    std::uint8_t byte = 0;
-    const char* const end = text.data() + at + 2;
-    if (std::from_chars(text.data() + at, end, byte, 16).ptr != end) {
-      return Corrupt("hexadecimal text contains an invalid character").With("offset", at);
-    }
-    bytes += static_cast<char>(byte);
+    const auto byte = LeadingHex<std::uint8_t>(text.substr(at));
+    if (!byte) return Corrupt("hexadecimal text contains an invalid character").With("offset", at);
+    bytes += static_cast<char>(*byte);
   }
   return bytes;
 }

@@ -1,9 +1,9 @@
 #include "export/export_folder.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "export/export_file.h"
 #include "objstore/iterator.h"
@@ -27,8 +27,7 @@ std::string ExportFileName(std::int64_t number) {
 
 std::optional<std::int64_t> ParseExportFileName(std::string_view key) {
   if (!key.starts_with(kFilePrefix)) return std::nullopt;
-  std::int64_t number = -1;
-  std::from_chars(key.data() + kFilePrefix.size(), key.data() + key.size(), number);
+  const auto number = LeadingNumber<std::int64_t>(key.substr(kFilePrefix.size()), -1);
   if (number < 0 || key != ExportFileName(number)) return std::nullopt;
   return number;
 }

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "codec/utf8.h"
 
@@ -33,16 +33,10 @@ Status ParseTypeArguments(std::string_view text, RequestedType* requested) {
     if (requested->epoch_unit != EpochUnit::kNone) return OkStatus();
     return InvalidArgument("must give the unit of a timestamp as s, ms, us or ns");
   }
-  const auto parse = [](std::string_view digits, int* out) {
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), *out);
-    return error == std::errc() && end == digits.data() + digits.size();
-  };
   const std::size_t comma = text.find(',');
-  if (parse(text.substr(0, comma), &requested->precision) &&
-      parse(comma == std::string_view::npos ? "0" : text.substr(comma + 1), &requested->scale) &&
-      IsValidDecimalType(requested->precision, requested->scale)) {
-    return OkStatus();
-  }
+  requested->precision = ParseNumber<int>(text.substr(0, comma)).value_or(-1);
+  requested->scale = comma == std::string_view::npos ? 0 : ParseNumber<int>(text.substr(comma + 1)).value_or(-1);
+  if (IsValidDecimalType(requested->precision, requested->scale)) return OkStatus();
   return InvalidArgument("must give a decimal as decimal(P,S), with 1 to 38 digits P, of which S follow the point");
 }
 

@@ -1,11 +1,11 @@
 #include "format/legacy_format.h"
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <optional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "codec/byte_reader.h"
 
@@ -19,11 +19,7 @@ constexpr std::size_t kLegacyPositionAt = 2 * (kLegacyDigits + 1);
 constexpr std::int64_t kLegacyMax = std::numeric_limits<std::int32_t>::max();
 
 std::optional<std::int64_t> ParseLegacyNumber(std::string_view text) {
-  std::int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const std::from_chars_result parsed = std::from_chars(text.data(), end, number);
-  if (parsed.ec != std::errc() || parsed.ptr != end || text.front() == '-') return std::nullopt;
-  return number;
+  return text.starts_with('-') ? std::nullopt : ParseNumber<std::int64_t>(text);
 }
 
 /// The zero-padded number at `at`, with the dash that follows it.

@@ -1,8 +1,8 @@
 #include "format/pack.h"
 
-#include <charconv>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "codec/byte_writer.h"
 #include "codec/crc32c.h"
 
@@ -10,13 +10,6 @@ namespace lakestream {
 namespace {
 
 constexpr std::string_view kPackFrameMagic = "LSPM";
-
-std::optional<std::uint32_t> ParsePackNumber(std::string_view text) {
-  std::uint32_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [rest, error] = std::from_chars(text.data(), end, number);
-  return error == std::errc() && rest == end ? std::optional(number) : std::nullopt;
-}
 
 std::uint32_t PackWordAt(std::string_view bytes, std::size_t at) {
   std::uint32_t word = 0;
@@ -40,8 +33,8 @@ std::optional<PackMember> PackMember::Parse(std::string_view location) {
   if (at == std::string_view::npos || !location.substr(0, at).ends_with(kPackSuffix)) return std::nullopt;
   const std::size_t plus = location.find('+', at);
   if (plus == std::string_view::npos) return std::nullopt;
-  const std::optional<std::uint32_t> offset = ParsePackNumber(location.substr(at + 1, plus - at - 1));
-  const std::optional<std::uint32_t> length = ParsePackNumber(location.substr(plus + 1));
+  const auto offset = ParseNumber<std::uint32_t>(location.substr(at + 1, plus - at - 1));
+  const auto length = ParseNumber<std::uint32_t>(location.substr(plus + 1));
   if (!offset || !length || *offset < kPackFrameBytes) return std::nullopt;
   return PackMember{std::string(location.substr(0, at)), *offset, *length};
 }

@@ -4,7 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+
+#include "base/parse_number.h"
 
 namespace lakestream::http {
 namespace {
@@ -37,7 +38,7 @@ bool MatchesPattern(std::string_view text, std::string_view pattern) {
 }
 
 int NumberAt(std::string_view text, std::size_t offset, std::size_t digits) {
-  return static_cast<int>(ParseUnsigned(text.substr(offset, digits)).value_or(0));
+  return static_cast<int>(ParseNumber<std::uint64_t>(text.substr(offset, digits)).value_or(0));
 }
 
 /// `time` is "hh:mm:ss".
@@ -72,10 +73,9 @@ std::optional<std::string> UriDecode(std::string_view text) {
       continue;
     }
     if (text.size() - i < 3) return std::nullopt;
-    unsigned char byte = 0;
-    const char* digits = text.data() + i + 1;
-    if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
-    decoded += static_cast<char>(byte);
+    const auto byte = LeadingHex<std::uint8_t>(text.substr(i + 1));
+    if (!byte) return std::nullopt;
+    decoded += static_cast<char>(*byte);
     i += 2;
   }
   return decoded;
@@ -100,13 +100,6 @@ std::string AsciiLower(std::string_view text) {
 
 bool IsHeaderSafe(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
-}
-
-std::optional<std::uint64_t> ParseUnsigned(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 std::optional<WallTime> ParseIsoTime(std::string_view text) {
@@ -163,7 +156,7 @@ std::optional<HttpEndpoint> ParseHttpEndpoint(std::string_view url) {
   endpoint.authority = endpoint.host;
   const std::string_view rest = authority.substr(endpoint.host.size());
   if (rest.empty()) return endpoint;
-  const std::uint64_t port = ParseUnsigned(rest.substr(1)).value_or(0);
+  const std::uint64_t port = ParseNumber<std::uint64_t>(rest.substr(1)).value_or(0);
   if (rest[0] != ':' || port == 0 || port > 65535) return std::nullopt;
   if (port != (endpoint.tls ? 443u : 80u)) endpoint.authority.append(":").append(std::to_string(port));
   return endpoint;

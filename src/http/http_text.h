@@ -30,7 +30,6 @@ std::string EncodeQuery(const Fields& query);
 std::string AsciiLower(std::string_view text);
 /// Whether the text can be sent as a header value: printable ASCII only.
 bool IsHeaderSafe(std::string_view text);
-std::optional<std::uint64_t> ParseUnsigned(std::string_view text);
 
 /// "2013-05-24T00:00:00Z", with optional fractional seconds, and "Z" or an offset such as "+02:00".
 std::optional<WallTime> ParseIsoTime(std::string_view text);

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/words.h"
 
 namespace lakestream::http {
@@ -162,7 +163,8 @@ std::size_t HttpTransfer::OnWrite(char* data, std::size_t, std::size_t size, voi
   const std::size_t limit = transfer.request_.max_response_bytes;
   if (size > limit - transfer.body_.size()) return 0;
   if (transfer.body_.empty()) {
-    const std::uint64_t length = ParseUnsigned(FieldValue(transfer.response_.headers, "content-length")).value_or(0);
+    const std::uint64_t length =
+        ParseNumber<std::uint64_t>(FieldValue(transfer.response_.headers, "content-length")).value_or(0);
     transfer.body_.reserve(std::min<std::uint64_t>({length, limit, kMaxReservedBytes}));
   }
   transfer.body_.append(data, size);

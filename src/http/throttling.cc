@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/parse_number.h"
+
 namespace lakestream::http {
 
 Duration RetryAfter(const HttpResponse& response) {
   constexpr std::uint64_t kMaxSeconds = 60;
-  const std::uint64_t seconds = ParseUnsigned(FieldValue(response.headers, "retry-after")).value_or(0);
+  const std::uint64_t seconds = ParseNumber<std::uint64_t>(FieldValue(response.headers, "retry-after")).value_or(0);
   return std::chrono::seconds(std::min(seconds, kMaxSeconds));
 }
 

@@ -1,11 +1,11 @@
 #include "iceberg/file_catalog.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
 
 #include "base/logging.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 
 namespace lakestream::iceberg {
@@ -23,8 +23,7 @@ std::string VersionName(std::int64_t version) {
 /// 0 for the name or URI of any other file.
 std::int64_t VersionOf(std::string_view path) {
   const std::string_view name = BaseName(path);
-  std::int64_t version = 0;
-  if (!name.empty()) std::from_chars(name.data() + 1, name.data() + name.size(), version);
+  const std::int64_t version = name.empty() ? 0 : LeadingNumber<std::int64_t>(name.substr(1));
   return version > 0 && path.ends_with(VersionName(version)) ? version : 0;
 }
 

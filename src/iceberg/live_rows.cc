@@ -1,9 +1,9 @@
 #include "iceberg/live_rows.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "export/table/column_rewrite.h"
 #include "model/topic_config_table.h"
@@ -20,10 +20,8 @@ constexpr std::size_t kBytesPerPosition = 2;
 std::string_view IdentityOfFile(std::string_view path) { return CommitOfFile(path) ? BaseName(path) : path; }
 
 std::int64_t TimeOfDeleteFile(std::string_view path) {
-  std::int64_t since_ms = 0;
   const std::string_view suffix = CommitOfFile(path) ? path.substr(path.rfind('-') + 1) : "";
-  if (suffix.starts_with('d')) std::from_chars(suffix.data() + 1, suffix.data() + suffix.size(), since_ms);
-  return since_ms;
+  return suffix.starts_with('d') ? LeadingNumber<std::int64_t>(suffix.substr(1)) : 0;
 }
 
 /// For an upsert table without a topic that says otherwise.

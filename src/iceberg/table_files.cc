@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <filesystem>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "objstore/iterator.h"
 
@@ -106,8 +106,7 @@ std::string NewFileName(Random& random, std::string_view directory, std::int64_t
 std::optional<std::int64_t> CommitOfFile(std::string_view path) {
   const std::string_view name = BaseName(path);
   if (!name.starts_with(kOwnFilePrefix)) return std::nullopt;
-  std::int64_t commit = 0;
-  std::from_chars(name.data() + kOwnFilePrefix.size(), name.data() + name.size(), commit);
+  const auto commit = LeadingNumber<std::int64_t>(name.substr(kOwnFilePrefix.size()));
   return commit > 0 ? std::optional(commit) : std::nullopt;
 }
 

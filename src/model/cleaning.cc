@@ -1,8 +1,8 @@
 #include "model/cleaning.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_number.h"
 #include "model/topic_config_table.h"
 
 namespace lakestream::model {
@@ -60,8 +60,7 @@ std::optional<CleaningRules> ParseCleaningRules(const std::map<std::string, std:
   };
   if (std::ranges::count(SplitList(text("cleanup.policy")), "compact") == 0) return std::nullopt;
   CleaningRules rules;
-  const std::string ratio = text("min.cleanable.dirty.ratio");
-  std::from_chars(ratio.data(), ratio.data() + ratio.size(), rules.dirty_ratio);
+  rules.dirty_ratio = LeadingNumber(text("min.cleanable.dirty.ratio"), rules.dirty_ratio);
   rules.min_lag_ms = number("min.compaction.lag.ms");
   rules.max_lag_ms = number("max.compaction.lag.ms");
   rules.segment_ms = number("segment.ms");

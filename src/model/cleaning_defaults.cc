@@ -1,24 +1,17 @@
 #include "model/cleaning_defaults.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "model/topic_config_table.h"
 
 namespace lakestream::model {
 namespace {
 
 /// Requires: both are valid values of one config.
-bool KeepsMore(std::string_view a, std::string_view b) {
-  const auto number = [](std::string_view text) {
-    double value = 0;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
-  };
-  return number(a) > number(b);
-}
+bool KeepsMore(std::string_view a, std::string_view b) { return LeadingNumber<double>(a) > LeadingNumber<double>(b); }
 
 std::vector<std::string> ListProperty(const ConfigMap& properties, std::string_view name) {
   const auto found = properties.find(std::string(name));

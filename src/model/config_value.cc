@@ -1,8 +1,9 @@
 #include "model/config_value.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
+
+#include "base/parse_number.h"
 
 namespace lakestream::model {
 namespace {
@@ -12,10 +13,7 @@ constexpr std::size_t kMaxConfigValueBytes = 32'767;
 template <class T>
 std::optional<T> ParseConfigNumber(std::string_view text) {
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  T value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
+  return ParseNumber<T>(text);
 }
 
 Result<std::string> NormalizeInteger(const ConfigSyntax& syntax, std::string_view text) {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <initializer_list>
 #include <set>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "codec/utf8.h"
 
@@ -38,10 +38,8 @@ std::string_view IdOf(const JsonValue& node) {
 std::string UnescapePointerStep(std::string_view step) {
   std::string text;
   for (std::size_t i = 0; i < step.size(); ++i) {
-    unsigned byte = 0;
-    const char* const next = step.data() + i + 1;
-    if (step[i] == '%' && i + 2 < step.size() && std::from_chars(next, next + 2, byte, 16).ptr == next + 2) {
-      text += static_cast<char>(byte);
+    if (const auto byte = step[i] == '%' ? LeadingHex<std::uint8_t>(step.substr(i + 1)) : std::nullopt) {
+      text += static_cast<char>(*byte);
       i += 2;
     } else if (step[i] == '~' && i + 1 < step.size()) {
       text += step[++i] == '1' ? '/' : '~';
@@ -172,8 +170,7 @@ class JsonSchemaLinker {
       const std::size_t end = std::min(pointer.find('/', 1), pointer.size());
       const std::string step = UnescapePointerStep(pointer.substr(1, end - 1));
       pointer.remove_prefix(end);
-      std::size_t index = node->items.size();
-      std::from_chars(step.data(), step.data() + step.size(), index);
+      const std::size_t index = LeadingNumber(step, node->items.size());
       const JsonValue& parent = *node;
       node = index < parent.items.size() ? &parent.items[index] : FindMember(parent, step);
       // Confluent's registry takes the one for the other.

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <chrono>
 #include <limits>
 #include <optional>
 #include <set>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "codec/base64.h"
 
@@ -28,10 +28,7 @@ std::string NumberText(const JsonValue& json) {
 /// Also from a string, as the key of a map and NaN are written.
 template <class T>
 Result<T> NumberOf(const JsonValue& json) {
-  const std::string text = NumberText(json);
-  T number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error == std::errc() && end == text.data() + text.size()) return number;
+  if (const auto number = ParseNumber<T>(NumberText(json))) return *number;
   return Expected(std::is_integral_v<T> ? "an integer that its type can hold" : "a number");
 }
 

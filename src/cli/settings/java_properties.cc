@@ -1,10 +1,11 @@
 #include "cli/settings/java_properties.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <utility>
+
+#include "base/parse_number.h"
 
 namespace lakestream {
 namespace {
@@ -29,9 +30,8 @@ bool PropertyLineContinues(std::string_view line) { return (line.size() - (line.
 
 /// Removes the four digits of a \u escape from `text`.
 std::optional<std::uint32_t> TakeCodeUnit(std::string_view& text) {
-  std::uint32_t unit = 0;
-  if (text.size() < 4 || std::from_chars(text.data(), text.data() + 4, unit, 16).ptr != text.data() + 4) return {};
-  text.remove_prefix(4);
+  const auto unit = LeadingHex<std::uint32_t>(text, 4);
+  if (unit) text.remove_prefix(4);
   return unit;
 }
 

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <string>
 
+#include "base/parse_number.h"
 #include "export/decode/time_text.h"
 #include "export/decode/value_text.h"
 #include "schema/json_writer.h"
@@ -105,11 +106,9 @@ std::optional<std::array<char, 16>> ParseUuidText(std::string_view text) {
       if (!text.starts_with('-')) return std::nullopt;
       text.remove_prefix(1);
     }
-    unsigned char byte = 0;
-    if (text.size() < 2 || std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2) {
-      return std::nullopt;
-    }
-    bytes[i] = static_cast<char>(byte);
+    const auto byte = LeadingHex<std::uint8_t>(text);
+    if (!byte) return std::nullopt;
+    bytes[i] = static_cast<char>(*byte);
     text.remove_prefix(2);
   }
   return text.empty() ? std::optional(bytes) : std::nullopt;

@@ -1,12 +1,12 @@
 #include "export/decode/connect_schema.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <set>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "export/decode/schema_columns.h"
 #include "schema/avro_schema.h"
 #include "schema/value_visitor.h"
@@ -70,10 +70,7 @@ TableColumn ConnectShapeOf(std::string_view kind, const std::string& name, const
       {"integer", kLong},    {"float", kFloat}, {"float32", kFloat}, {"double", kDouble}, {"float64", kDouble},
       {"number", kDouble},   {"bytes", kBytes}, {"array", kArray},   {"struct", kRecord}, {"object", kRecord}};
   const auto number = [&parameters](std::string_view parameter) {
-    std::int16_t value = 0;
-    const std::string& text = MemberOrNull(parameters, parameter).text;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
+    return LeadingNumber<std::int16_t>(MemberOrNull(parameters, parameter).text);
   };
   if (name == "org.apache.kafka.connect.data.Decimal") {
     return ConnectDecimal({number("connect.decimal.precision"), number("scale")});

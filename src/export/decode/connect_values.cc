@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <functional>
 #include <optional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "codec/base64.h"
 #include "export/decode/cell_conversion.h"
 #include "export/decode/connect_schema.h"
@@ -43,9 +43,8 @@ bool AppendConnectDecimal(const JsonValue& unscaled, std::int64_t scale, ColumnV
 
 template <class Real>
 bool AppendConnectReal(ColumnType type, const std::string& text, ColumnValues& values) {
-  Real real = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), real);
-  return error == std::errc() && end == text.data() + text.size() && AppendCell({.type = type, .real = real}, values);
+  const auto real = ParseNumber<Real>(text);
+  return real && AppendCell({.type = type, .real = *real}, values);
 }
 
 /// Of a struct of time.precision.mode=structured, in UTC if it has an offset, or of Protobuf's Date or TimeOfDay.

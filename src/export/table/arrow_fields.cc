@@ -4,8 +4,9 @@
 #include <arrow/type.h>
 #include <arrow/util/key_value_metadata.h>
 
-#include <charconv>
 #include <string>
+
+#include "base/parse_number.h"
 
 namespace lakestream {
 namespace {
@@ -47,10 +48,7 @@ bool ChangeParts(FieldPtr& field, DataPtr& data, const std::function<bool(std::s
 int FieldIdOf(const arrow::Field& field) {
   const int index = field.metadata() == nullptr ? -1 : field.metadata()->FindKey(kFieldIdKey);
   if (index < 0) return 0;
-  const std::string& text = field.metadata()->value(index);
-  int id = 0;
-  std::from_chars(text.data(), text.data() + text.size(), id);
-  return id;
+  return LeadingNumber<int>(field.metadata()->value(index));
 }
 
 std::shared_ptr<arrow::Field> WithFieldId(const std::shared_ptr<arrow::Field>& field, int id) {

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <ranges>
 #include <set>
 #include <utility>
 
 #include "base/bucket_service.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "log/backup/manifest.h"
 #include "log/deployment/deployment_config.h"
@@ -27,7 +27,7 @@ std::optional<StoredBackup> BackupOfKey(const std::string& key) {
   const std::size_t slash = key.find('/');
   if (slash == std::string::npos || slash <= kBackupIdDigits + 1) return std::nullopt;
   StoredBackup backup{0, key.substr(kBackupIdDigits + 1, slash - kBackupIdDigits - 1)};
-  std::from_chars(key.data(), key.data() + kBackupIdDigits, backup.id);
+  backup.id = LeadingNumber<std::int64_t>(key.substr(0, kBackupIdDigits));
   const std::string_view file = std::string_view(key).substr(slash + 1);
   const bool known = file == kBackupManifestFile || file == kBackupMetadataFile || file.starts_with(kChangesPrefix) ||
                      file.starts_with(kSummaryPrefix);
@@ -50,7 +50,7 @@ void AddFile(StoredBackup& backup, const ObjectInfo& object) {
     backup.bytes = static_cast<std::int64_t>(object.size);
   } else if (file.starts_with(kChangesPrefix)) {
     if (object.key != backup.ChangesKey(backup.changes + 1)) backup.damaged = true;
-    std::from_chars(file.data() + kChangesPrefix.size(), file.data() + file.size(), backup.changes);
+    backup.changes = LeadingNumber(file.substr(kChangesPrefix.size()), backup.changes);
     backup.changed_bytes += static_cast<std::int64_t>(object.size);
   }
 }

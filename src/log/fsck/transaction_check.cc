@@ -1,7 +1,6 @@
 #include "log/fsck/transaction_check.h"
 
-#include <charconv>
-
+#include "base/parse_number.h"
 #include "format/share_record.h"
 #include "format/transaction_records.h"
 
@@ -31,9 +30,8 @@ Task<Status> CheckTransactionRecord(FsckJob& job, const MetadataRecord& record) 
                                                    : DescribeTransactionRecord(record.key, record.value.span());
   if (!described) co_return OkStatus();
   Status damage = described->damage;
-  std::int64_t id = 0;
   const std::size_t name = record.key.rfind('/');
-  std::from_chars(record.key.data() + record.key.rfind('/', name - 1) + 1, record.key.data() + name, id);
+  const auto id = LeadingNumber<std::int64_t>(record.key.substr(record.key.rfind('/', name - 1) + 1));
   if (const LogId log(id); damage.ok() && record.key == LedgerKey(log)) {
     LS_CO_ASSIGN(const Ledger ledger, DecodeLedger(record.value.span(), record.key));
     LS_CO_ASSIGN(const bool complete, co_await HasAllPages(job, log, ledger));

@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "objstore/iterator.h"
 #include "runtime/backoff.h"
@@ -106,8 +106,7 @@ std::optional<JournalHead> Journal::BaseHead() const {
   const MutexLock lock(mutex_);
   if (!origin_ || origin_->head.holder.name.empty()) return std::nullopt;
   JournalHead head = origin_->head;
-  const std::string& base = origin_->head.holder.name;
-  std::from_chars(base.data(), base.data() + base.size(), head.number);
+  head.number = LeadingNumber(head.holder.name, head.number);
   head.term = head.number;
   head.holder.name = "a restore";
   // So the first holder waits, as for a claim, until the leases of the earlier history have ended.
@@ -172,7 +171,7 @@ Task<Result<std::vector<ListedEntry>>> Journal::List(OpContext context, std::int
     LS_CO_ASSIGN(const std::vector<ObjectInfo> page, co_await objects.NextPage());
     for (const ObjectInfo& object : page) {
       ListedEntry entry{0, object.size};
-      std::from_chars(object.key.data() + kEntryPrefix.size(), object.key.data() + object.key.size(), entry.number);
+      entry.number = LeadingNumber(object.key.substr(kEntryPrefix.size()), entry.number);
       if (object.key == EntryKey(entry.number)) entries.push_back(entry);
     }
   }

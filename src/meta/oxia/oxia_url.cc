@@ -1,8 +1,8 @@
 #include "meta/oxia/oxia_url.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "meta/oxia/oxia_metadata_store.h"
 
@@ -25,9 +25,8 @@ Result<std::string> ParseOxiaServer(std::string_view server) {
   int port = 6648;
   if (const std::size_t colon = server.rfind(':'); colon != server.npos && !server.ends_with(']')) {
     host = server.substr(0, colon);
-    const std::string_view digits = server.substr(colon + 1);
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
-    if (error != std::errc() || end != digits.data() + digits.size() || port < 1 || port > 65535) {
+    port = ParseNumber<int>(server.substr(colon + 1)).value_or(0);
+    if (port < 1 || port > 65535) {
       return InvalidArgument("Oxia port must be from 1 to 65535").With("server", server);
     }
   }

@@ -4,10 +4,10 @@
 #include <sys/eventfd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <unordered_set>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "meta/checks.h"
 #include "meta/metadata_admin.h"
@@ -30,10 +30,8 @@ bool IsStaged(std::string_view key) { return key.starts_with(kStagedKeyPrefix); 
 /// 0 for none.
 std::int64_t NumberOf(const std::shared_ptr<MetadataSession>& session) {
   if (!session) return 0;
-  std::int64_t number = 0;
-  const std::string& id = session->id();
-  const bool whole = std::from_chars(id.data(), id.data() + id.size(), number).ptr == id.data() + id.size();
-  return whole && number > 0 ? number : kUnknownSession;
+  const std::int64_t number = ParseNumber<std::int64_t>(session->id()).value_or(0);
+  return number > 0 ? number : kUnknownSession;
 }
 
 bool FoundTableFull(const Write& write) { return write.answer.version == kStagedTableFull; }

@@ -1,9 +1,10 @@
 #include "meta/postgres/postgres_options.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
+
+#include "base/parse_number.h"
 
 namespace lakestream {
 namespace {
@@ -15,12 +16,9 @@ constexpr std::size_t kNowhere = std::string::npos;
 std::string PercentDecoded(std::string_view text) {
   std::string decoded;
   for (std::size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte = 0;
-    const char* const digits = text.data() + i + 1;
-    const bool escape =
-        text[i] == '%' && i + 2 < text.size() && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
-    decoded += escape ? static_cast<char>(byte) : text[i];
-    if (escape) i += 2;
+    const auto escaped = text[i] == '%' ? LeadingHex<std::uint8_t>(text.substr(i + 1)) : std::nullopt;
+    decoded += escaped ? static_cast<char>(*escaped) : text[i];
+    if (escaped) i += 2;
   }
   return decoded;
 }

@@ -2,9 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <limits>
 #include <map>
+
+#include "base/parse_number.h"
 
 namespace lakestream::postgres {
 
@@ -20,11 +21,11 @@ std::optional<Witness> ParseWitnessName(std::string_view name) {
   for (std::int64_t* field : {&witness.writer, &witness.serial, &witness.commits, &witness.stamp, &witness.server}) {
     const std::size_t end = rest.find('-');
     if (end == std::string_view::npos) return std::nullopt;
-    std::from_chars(rest.data(), rest.data() + end, *field);
+    *field = LeadingNumber(rest.substr(0, end), *field);
     rest.remove_prefix(end + 1);
   }
   if (rest.size() > 2) {
-    std::from_chars(rest.data() + 2, rest.data() + rest.size(), witness.staged_commits);
+    witness.staged_commits = LeadingNumber(rest.substr(2), witness.staged_commits);
     rest = rest.substr(0, 1);
   }
   if (rest != "o" && rest != "w" && rest != "u") return std::nullopt;

@@ -4,6 +4,7 @@
 #include <pugixml.hpp>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "objstore/cloud/azure_names.h"
 #include "objstore/cloud/json_text.h"
 
@@ -25,7 +26,7 @@ Result<s3::ObjectListing> ParseAzureListing(std::string_view body) {
     listing.hierarchical = !kind.empty();
     std::optional<std::string> name = blob.child_value("Name");
     if (blob.child("Name").attribute("Encoded").as_bool()) name = http::UriDecode(*name);
-    const std::optional<std::uint64_t> size = http::ParseUnsigned(properties.child_value("Content-Length"));
+    const auto size = ParseNumber<std::uint64_t>(properties.child_value("Content-Length"));
     const std::optional<WallTime> modified = http::ParseHttpDate(properties.child_value("Last-Modified"));
     if (!name || name->empty() || !size || !modified) return malformed;
     std::optional<std::string> key = DecodeBlobName(*name);
@@ -43,7 +44,7 @@ Result<s3::ObjectListing> ParseGcsListing(std::string_view body) {
   listing.continuation_token = TextOf(document, "nextPageToken");
   for (const Json& item : MemberOf(document, "items")) {
     std::string key = TextOf(item, "name");
-    const std::optional<std::uint64_t> size = http::ParseUnsigned(TextOf(item, "size"));
+    const auto size = ParseNumber<std::uint64_t>(TextOf(item, "size"));
     const std::optional<WallTime> modified = http::ParseIsoTime(TextOf(item, "updated"));
     if (key.empty() || !size || !modified) return malformed;
     listing.objects.push_back({std::move(key), *size, std::nullopt, *modified});

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "base/words.h"
 #include "codec/base64url.h"
@@ -112,9 +113,9 @@ Result<s3::Credentials> TokenClient::ParseToken(const Result<Buffer>& body) cons
   s3::Credentials credentials;
   credentials.bearer_token = TextOf(document, "access_token");
   // Azure's metadata service hands out cached tokens, for which only the absolute time is certain.
-  std::optional<std::uint64_t> seconds = http::ParseUnsigned(TextOf(document, "expires_on"));
+  std::optional<std::uint64_t> seconds = ParseNumber<std::uint64_t>(TextOf(document, "expires_on"));
   if (seconds) *seconds -= std::min(*seconds, static_cast<std::uint64_t>(UnixSeconds()));
-  if (!seconds) seconds = http::ParseUnsigned(TextOf(document, "expires_in"));
+  if (!seconds) seconds = ParseNumber<std::uint64_t>(TextOf(document, "expires_in"));
   if (credentials.bearer_token.empty() || !seconds) return Unavailable("token service sent no token, or no expiry");
   credentials.expiration = clock_.Wall() + std::chrono::seconds(std::min(*seconds, kMaxTokenSeconds));
   return credentials;

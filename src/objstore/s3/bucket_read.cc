@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 
 namespace lakestream::s3 {
@@ -60,7 +61,8 @@ Result<ContentRange> ReceivedRange(const BucketResponse& response) {
 Result<ReadCopy> CopyOfRefusedRange(const BucketResponse& response, const WantedBytes& wanted) {
   const std::string header = http::FieldValue(response.headers, "content-range");
   constexpr std::string_view kPrefix = "bytes */";
-  if (header.starts_with(kPrefix) && http::ParseUnsigned(header.substr(kPrefix.size())).value_or(0) > wanted.offset) {
+  if (header.starts_with(kPrefix) &&
+      ParseNumber<std::uint64_t>(header.substr(kPrefix.size())).value_or(0) > wanted.offset) {
     return Unavailable("server refused a range that is within the object").With("content_range", header);
   }
   ReadCopy copy;
@@ -163,16 +165,16 @@ std::optional<ContentRange> ParseContentRange(std::string_view header) {
   const std::size_t dash = header.find('-');
   const std::size_t slash = header.find('/');
   if (slash == std::string_view::npos || dash > slash) return std::nullopt;
-  const std::optional<std::uint64_t> first = http::ParseUnsigned(header.substr(0, dash));
-  const std::optional<std::uint64_t> last = http::ParseUnsigned(header.substr(dash + 1, slash - dash - 1));
-  const std::optional<std::uint64_t> size = http::ParseUnsigned(header.substr(slash + 1));
+  const auto first = ParseNumber<std::uint64_t>(header.substr(0, dash));
+  const auto last = ParseNumber<std::uint64_t>(header.substr(dash + 1, slash - dash - 1));
+  const auto size = ParseNumber<std::uint64_t>(header.substr(slash + 1));
   if (!first || !last || !size || *first > *last || *last >= *size) return std::nullopt;
   return ContentRange{*first, *last - *first + 1, *size};
 }
 
 Task<Result<ObjectInfo>> HeadObject(BucketClient& client, OpContext context, std::string key) {
   LS_CO_ASSIGN(const http::Fields headers, co_await client.ObjectHeaders(std::move(context), key));
-  const std::optional<std::uint64_t> size = http::ParseUnsigned(http::FieldValue(headers, "content-length"));
+  const auto size = ParseNumber<std::uint64_t>(http::FieldValue(headers, "content-length"));
   const std::optional<WallTime> modified = http::ParseHttpDate(http::FieldValue(headers, "last-modified"));
   if (!size || !modified) {
     co_return client.WithLocation(Unavailable("response to HEAD lacks a valid Content-Length or Last-Modified"), key);

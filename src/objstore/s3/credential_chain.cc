@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "base/words.h"
 #include "codec/byte_order_mark.h"
@@ -227,7 +228,7 @@ class CredentialChain {
     // All attempts together stay below the default timeout of an S3 request.
     request.total_timeout = std::chrono::milliseconds(1600);
     if (const auto set =
-            http::ParseUnsigned(config_.Setting("AWS_METADATA_SERVICE_TIMEOUT", "metadata_service_timeout"))) {
+            ParseNumber<std::uint64_t>(config_.Setting("AWS_METADATA_SERVICE_TIMEOUT", "metadata_service_timeout"))) {
       request.total_timeout = seconds(static_cast<std::int64_t>(std::clamp<std::uint64_t>(*set, 1, 60)));
     }
     request.method = "PUT";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "objstore/chain_crc32c.h"
 #include "objstore/lost_upload.h"
@@ -174,7 +175,7 @@ Task<Status> PartUpload::LookForOwnObject(OpContext context) {
   const Result<http::Fields> headers = co_await client_.ObjectHeaders(std::move(context), key_);
   if (headers.ok()) {
     completed_ = http::FieldValue(*headers, kUploadMetadata) == token_ &&
-                 http::ParseUnsigned(http::FieldValue(*headers, "content-length")) == size_;
+                 ParseNumber<std::uint64_t>(http::FieldValue(*headers, "content-length")) == size_;
   }
   // Without the permission to list, a missing object is reported as denied.
   const StatusCode code = headers.status().code();

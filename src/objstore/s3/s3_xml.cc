@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <pugixml.hpp>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "base/words.h"
 
@@ -83,7 +84,7 @@ Result<ObjectListing> ParseObjectListing(std::string_view xml) {
   for (const pugi::xml_node node : root.children("Contents")) {
     ObjectInfo object;
     LS_ASSIGN(object.key, DecodeListedKey(node.child_value("Key"), encoded));
-    const std::optional<std::uint64_t> size = http::ParseUnsigned(node.child_value("Size"));
+    const auto size = ParseNumber<std::uint64_t>(node.child_value("Size"));
     const std::optional<WallTime> modified = http::ParseIsoTime(node.child_value("LastModified"));
     if (object.key.empty() || !size || !modified) return MalformedXml("Contents");
     object.size = *size;
@@ -124,8 +125,8 @@ Result<std::optional<std::uint64_t>> ParseNoncurrentDays(std::string_view xml, s
     if (std::string_view(rule.child_value("Status")) != "Enabled" || !filter.find_child(narrows).empty()) continue;
     if (!prefix.starts_with((filter.empty() ? rule : filter).child_value("Prefix"))) continue;
     const pugi::xml_node expiration = rule.child("NoncurrentVersionExpiration");
-    if (http::ParseUnsigned(expiration.child_value("NewerNoncurrentVersions")).value_or(0) > 0) continue;
-    const std::optional<std::uint64_t> days = http::ParseUnsigned(expiration.child_value("NoncurrentDays"));
+    if (ParseNumber<std::uint64_t>(expiration.child_value("NewerNoncurrentVersions")).value_or(0) > 0) continue;
+    const auto days = ParseNumber<std::uint64_t>(expiration.child_value("NoncurrentDays"));
     if (days) fewest = std::min(*days, fewest.value_or(*days));
   }
   return fewest;
@@ -137,7 +138,7 @@ Result<PartListing> ParsePartListing(std::string_view xml) {
   PartListing listing;
   LS_ASSIGN(listing.next_marker, NextMarker(root, "NextPartNumberMarker"));
   for (const pugi::xml_node node : root.children("Part")) {
-    listing.bytes += http::ParseUnsigned(node.child_value("Size")).value_or(0);
+    listing.bytes += ParseNumber<std::uint64_t>(node.child_value("Size")).value_or(0);
     const WallTime written = http::ParseIsoTime(node.child_value("LastModified")).value_or(WallTime::max());
     listing.earliest = std::min(listing.earliest, written);
   }

@@ -1,13 +1,13 @@
 #include "schema/store/registry_records.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cinttypes>
 #include <cstdio>
 #include <limits>
 #include <tuple>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "codec/base64.h"
 #include "codec/crc32c.h"
@@ -163,9 +163,9 @@ std::optional<Guid> ParseGuid(std::string_view text) {
   Guid guid = {};
   for (std::uint8_t& byte : guid) {
     if (text.starts_with('-')) text.remove_prefix(1);
-    if (text.size() < 2 || std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2) {
-      return std::nullopt;
-    }
+    const auto parsed = LeadingHex<std::uint8_t>(text);
+    if (!parsed) return std::nullopt;
+    byte = *parsed;
     text.remove_prefix(2);
   }
   return text.empty() ? std::optional(guid) : std::nullopt;

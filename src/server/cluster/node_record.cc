@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
+#include "base/parse_number.h"
 #include "format/leader_epoch.h"
 
 namespace lakestream::server {
@@ -44,8 +44,7 @@ std::optional<NodeRecord> DecodeNodeRecord(const MetadataRecord& stored) {
   NodeRecord record;
   record.version = stored.version;
   if (!stored.key.starts_with(kNodesPrefix)) return std::nullopt;
-  const std::string_view id = std::string_view(stored.key).substr(kNodesPrefix.size());
-  std::from_chars(id.begin(), id.end(), record.node.id);
+  record.node.id = LeadingNumber(stored.key.substr(kNodesPrefix.size()), -1);
   if (record.node.id < 0 || NodeKey(record.node.id) != stored.key) return std::nullopt;
   std::string_view listener;
   for (std::string_view text = stored.value.text(); !text.empty();) {

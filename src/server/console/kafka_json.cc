@@ -1,7 +1,6 @@
 #include "server/console/kafka_json.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 #include <optional>
 #include <string>
@@ -9,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "codec/hex.h"
 #include "kafka/protocol/codec.h"
@@ -57,10 +57,9 @@ Result<Buffer> BatchOfRecord(const JsonValue& record, std::int64_t now_ms) {
 template <class T>
 Status StoreInteger(const JsonValue& json, const Field& field, void* value) {
   const std::string text = json.kind == JsonKind::kInt ? std::to_string(json.integer) : json.text;
-  T narrow = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), narrow);
-  if (error != std::errc() || end != text.data() + text.size()) return InvalidField(field);
-  std::memcpy(value, &narrow, sizeof(T));
+  const auto narrow = ParseNumber<T>(text);
+  if (!narrow) return InvalidField(field);
+  std::memcpy(value, &*narrow, sizeof(T));
   return OkStatus();
 }
 

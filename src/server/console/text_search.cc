@@ -1,10 +1,11 @@
 #include "server/console/text_search.h"
 
-#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <optional>
 #include <utility>
+
+#include "base/parse_number.h"
 
 namespace lakestream::server::console {
 namespace {
@@ -23,10 +24,7 @@ bool StartsLikeJson(std::string_view bytes) {
 
 /// The number of the \uXXXX at the start of the text.
 std::optional<std::uint32_t> EscapedUnit(std::string_view text) {
-  std::uint32_t unit = 0;
-  if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
-  return std::from_chars(text.data() + 2, text.data() + 6, unit, 16).ptr == text.data() + 6 ? std::optional(unit)
-                                                                                            : std::nullopt;
+  return text.starts_with("\\u") ? LeadingHex<std::uint32_t>(text.substr(2), 4) : std::nullopt;
 }
 
 /// Moves the escape at the start of `text` to `out`, in UTF-8 unless JSON needs it.

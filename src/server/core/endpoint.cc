@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
+
+#include "base/parse_number.h"
 
 namespace lakestream::server {
 namespace {
@@ -55,9 +56,8 @@ Result<Endpoint> ParseEndpoint(std::string_view text, SecurityProtocol default_p
     return InvalidArgument("must have a host name or an IP address before the colon");
   }
   endpoint.host = host;
-  const std::string_view port = text.substr(colon + 1);
-  const auto [end, error] = std::from_chars(port.begin(), port.end(), endpoint.port);
-  if (error != std::errc() || end != port.end() || endpoint.port < 0 || endpoint.port > UINT16_MAX) {
+  endpoint.port = ParseNumber<int>(text.substr(colon + 1)).value_or(-1);
+  if (endpoint.port < 0 || endpoint.port > UINT16_MAX) {
     return InvalidArgument("must have a port from 0 to 65535");
   }
   return endpoint;

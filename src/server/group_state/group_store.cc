@@ -4,13 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <set>
 #include <tuple>
 #include <utility>
 
 #include "base/half_done.h"
 #include "base/logging.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "codec/hex.h"
 #include "format/transaction_records.h"
@@ -77,8 +77,7 @@ class GroupAssembler {
       if (decoded.ok()) stored_.group = std::move(decoded->group);
       return Note(decoded.status(), record);
     }
-    std::int32_t number = -1;
-    std::from_chars(record.key.data() + record.key.rfind('-') + 1, record.key.data() + record.key.size(), number);
+    const std::int32_t number = LeadingNumber(record.key.substr(record.key.rfind('-') + 1), -1);
     if (number < 0 || record.key != RecordKey(key_, number)) return OkStatus();
     stored_.versions[number] = record.version;
     Result<PageRecord> decoded = DecodePageRecord(record.value, room_);

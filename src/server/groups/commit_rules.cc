@@ -1,7 +1,8 @@
 #include "server/groups/commit_rules.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/parse_number.h"
 
 namespace lakestream::server::groups {
 namespace {
@@ -37,10 +38,7 @@ std::optional<std::int64_t> StartOfMember(std::string_view member_id) {
   const std::string_view uuid = member_id.substr(member_id.size() - kUuidLength);
   if (uuid[8] != '-' || uuid.substr(13, 2) != "-7") return std::nullopt;
   const std::string digits = std::string(uuid.substr(0, 8)).append(uuid.substr(9, 4));
-  const char* const end = digits.data() + digits.size();
-  std::uint64_t time = 0;
-  if (std::from_chars(digits.data(), end, time, 16).ptr != end) return std::nullopt;
-  return static_cast<std::int64_t>(time);
+  return LeadingHex<std::uint64_t>(digits, digits.size());
 }
 
 std::int64_t StartOfClient(std::optional<std::int64_t> known, std::string_view member_id, bool opening,

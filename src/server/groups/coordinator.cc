@@ -1,11 +1,11 @@
 #include "server/groups/coordinator.h"
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <utility>
 
 #include "base/logging.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "format/mirror_permit.h"
 #include "runtime/backoff.h"
@@ -26,7 +26,7 @@ Duration RefillInterval(const Topic& topic) {
   constexpr std::int64_t kDayMs = 86'400'000;
   std::int64_t retention_ms = -1;
   if (const auto own = topic.stream.properties.find("retention.ms"); own != topic.stream.properties.end()) {
-    std::from_chars(own->second.data(), own->second.data() + own->second.size(), retention_ms);
+    retention_ms = LeadingNumber(own->second, retention_ms);
   }
   return std::chrono::milliseconds((retention_ms < 0 ? kDayMs : std::min(retention_ms, kDayMs)) / 4);
 }

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <cmath>
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "format/json.h"
 
@@ -38,9 +38,7 @@ Status DecodeQuotaRows(std::vector<JsonValue> rows, QuotaTable& table) {
       const std::optional<JsonValue> rate = row.Take(kQuotaNames[kind]);
       if (!rate) continue;
       if (rate->kind == JsonValue::Kind::kInt) rates[kind] = static_cast<double>(rate->integer);
-      if (rate->kind == JsonValue::Kind::kNumber) {
-        std::from_chars(rate->text.data(), rate->text.data() + rate->text.size(), rates[kind]);
-      }
+      if (rate->kind == JsonValue::Kind::kNumber) rates[kind] = LeadingNumber(rate->text, rates[kind]);
       if (!IsValidQuota(kind, rates[kind])) return row.Fail("invalid quota", kQuotaNames[kind]);
     }
   }

@@ -1,8 +1,8 @@
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "server/registry/registry_apis.h"
 
@@ -15,17 +15,11 @@ using schema::VersionPlace;
 
 constexpr std::int64_t kMaxListedSchemaBytes = std::int64_t{16} << 20;
 
-std::optional<std::int32_t> ParseInt32(std::string_view text) {
-  std::int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
-
 /// Keeps what the parameters offset and limit select.
 template <class Item>
 Status KeepPage(RegistryCall& call, std::vector<Item>& items) {
-  const std::optional<std::int32_t> offset = ParseInt32(call.request.Query("offset").value_or("0"));
-  const std::optional<std::int32_t> limit = ParseInt32(call.request.Query("limit").value_or("-1"));
+  const auto offset = ParseNumber<std::int32_t>(call.request.Query("offset").value_or("0"));
+  const auto limit = ParseNumber<std::int32_t>(call.request.Query("limit").value_or("-1"));
   if (!offset || !limit || *offset < 0) return call.Refuse(RegistryError::kBadRequest, "invalid offset or limit");
   items.erase(items.begin(), items.begin() + std::min<std::ptrdiff_t>(*offset, std::ssize(items)));
   if (*limit >= 0 && *limit < std::ssize(items)) items.resize(static_cast<std::size_t>(*limit));
@@ -60,7 +54,7 @@ std::vector<const Subject*> ReadableSubjects(const RegistryCall& call) {
 /// The versions with the ID or GUID in the path.
 std::vector<VersionPlace> PlacesInPath(const RegistryCall& call) {
   const std::string& name = call.request.captures[0];
-  if (call.request.segments[1] == "ids") return call.state.FindId(ParseInt32(name).value_or(-1));
+  if (call.request.segments[1] == "ids") return call.state.FindId(ParseNumber<std::int32_t>(name).value_or(-1));
   const std::optional<schema::Guid> guid = schema::ParseGuid(name);
   return guid ? call.state.FindGuid(*guid) : std::vector<VersionPlace>();
 }
@@ -75,7 +69,7 @@ Result<std::vector<VersionPlace>> ReadablePlaces(RegistryCall& call) {
 
 /// Stops at the first, since thousands of subjects may share an ID.
 const SubjectVersion* FindReadableId(RegistryCall& call) {
-  const std::int32_t id = ParseInt32(call.request.captures[0]).value_or(-1);
+  const std::int32_t id = ParseNumber<std::int32_t>(call.request.captures[0]).value_or(-1);
   for (const std::shared_ptr<const schema::Bucket>& bucket : call.state.buckets) {
     for (auto [at, end] = bucket->by_id.equal_range(id); at != end; ++at) {
       if (call.MayRead(at->second)) return at->second.version;

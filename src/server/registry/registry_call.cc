@@ -3,10 +3,10 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "base/invariant.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "codec/base64.h"
 #include "codec/utf8.h"
@@ -36,9 +36,8 @@ Result<const schema::Subject*> WithVersions(RegistryCall& call, const std::strin
 Result<schema::VersionPlace> FindVersionIn(RegistryCall& call, const std::string& name, const schema::Subject* subject,
                                            std::string_view version, bool with_deleted) {
   const bool latest = version == "latest" || version == "-1";
-  std::int32_t number = 0;
-  const char* const end = version.data() + version.size();
-  if (!latest && (std::from_chars(version.data(), end, number).ptr != end || number < 1)) {
+  const std::int32_t number = latest ? 0 : ParseNumber<std::int32_t>(version).value_or(0);
+  if (!latest && number < 1) {
     return call.Refuse(RegistryError::kInvalidVersion, "a version must be from 1 to 2147483647, or \"latest\"");
   }
   LS_TRY(WithVersions(call, name, subject, with_deleted).status());

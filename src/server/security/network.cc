@@ -3,8 +3,9 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
 #include <string>
+
+#include "base/parse_number.h"
 
 namespace lakestream::server {
 
@@ -20,11 +21,9 @@ std::optional<Network> Network::Parse(std::string_view text) {
     return std::nullopt;
   }
   if (const std::size_t slash = text.find('/'); slash != std::string_view::npos) {
-    const char* const end = text.data() + text.size();
-    unsigned bits = 0;
-    const auto [rest, error] = std::from_chars(text.data() + slash + 1, end, bits);
-    if (error != std::errc() || rest != end || bits > address_bits) return std::nullopt;
-    network.prefix_bits_ = 128 - address_bits + bits;
+    const auto bits = ParseNumber<unsigned>(text.substr(slash + 1));
+    if (!bits || *bits > address_bits) return std::nullopt;
+    network.prefix_bits_ = 128 - address_bits + *bits;
   }
   return network;
 }

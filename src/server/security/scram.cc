@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/invariant.h"
+#include "base/parse_number.h"
 #include "codec/base64.h"
 
 namespace lakestream::server {
@@ -190,9 +190,7 @@ Result<std::string> ScramLogin::Prove(std::string_view challenge, std::string_vi
   std::string_view rest = challenge;
   const std::string_view nonce = TakeAttribute(rest, "r=").value_or("");
   const Result<std::string> salt = Base64Decode(TakeAttribute(rest, "s=").value_or("?"));
-  const std::string_view count = TakeAttribute(rest, "i=").value_or("");
-  int iterations = 0;
-  std::from_chars(count.data(), count.data() + count.size(), iterations);
+  const int iterations = LeadingNumber<int>(TakeAttribute(rest, "i=").value_or(""));
   const bool plausible = iterations >= kMinScramIterations && iterations <= 64 * kMaxScramIterations;
   if (!nonce.starts_with(nonce_) || !salt.ok() || !plausible) return MalformedScram();
   const std::string salted = SaltedPassword(mechanism_, iterations, *salt, password);

@@ -1,9 +1,9 @@
 #include "server/topics/replicas.h"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 
+#include "base/parse_number.h"
 #include "server/cluster/cluster_view.h"
 #include "server/core/request_context.h"
 
@@ -18,7 +18,7 @@ void DeclareReplicationFactor(std::int64_t factor, Properties& properties) {
 std::size_t ReplicationFactorOf(const Topic& topic) {
   std::size_t factor = 1;
   for (const auto& [name, value] : topic.stream.properties) {
-    if (name == kReplicationFactorProperty) std::from_chars(value.data(), value.data() + value.size(), factor);
+    if (name == kReplicationFactorProperty) factor = LeadingNumber(value, factor);
   }
   return factor;
 }

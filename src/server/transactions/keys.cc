@@ -3,9 +3,9 @@
 #include <openssl/sha.h>
 
 #include <array>
-#include <charconv>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "codec/hex.h"
 #include "format/transaction_records.h"
 #include "server/group_state/group_store.h"
@@ -29,18 +29,11 @@ std::string DigestOf(std::string_view transactional_id) {
   return HexEncode(hash).substr(0, kTransactionDigestLength);
 }
 
-int SlotOf(std::string_view digest) {
-  int first_byte = 0;
-  std::from_chars(digest.data(), digest.data() + 2, first_byte, 16);
-  return first_byte % kSlots;
-}
+int SlotOf(std::string_view digest) { return LeadingHex<std::uint8_t>(digest).value_or(0) % kSlots; }
 
 std::int64_t UserHash(std::string_view user) {
   constexpr std::size_t kDigits = 8;
-  const std::string digest = DigestOf(user);
-  std::int64_t hash = 0;
-  std::from_chars(digest.data(), digest.data() + kDigits, hash, 16);
-  return hash;
+  return static_cast<std::int64_t>(LeadingHex<std::uint64_t>(DigestOf(user), kDigits).value_or(0));
 }
 
 RecordKey TransactionKey(const std::string& digest) {
