@@ -109,6 +109,7 @@ Status StorePassword(Environment& environment, const UserOptions& options, bool 
       user.credentials[mechanism] = server::ScramCredential::FromPassword(
           mechanism, options.iterations, server::SecureRandomBytes(server::kScramSaltBytes), password);
     }
+    user.one_password = true;
     return OkStatus();
   };
   LS_TRY(
@@ -174,6 +175,11 @@ Status ListUsers(Environment& environment, const UserOptions& options) {
       mechanisms.Append(JsonValue::String(server::ScramName(mechanism)));
     }
     text += '\n';
+    if (user.credentials.size() > 1 && !user.one_password && !environment.quiet()) {
+      PrintNote(Printable(user.name) +
+                " may have two passwords: SCRAM-SHA-256, which PLAIN and HTTP use, remains when SCRAM-SHA-512 changes; "
+                "\"lakestream user password\" replaces both");
+    }
     JsonValue item = JsonValue::Object();
     item.Add("name", JsonValue::String(user.name)).Add("mechanisms", std::move(mechanisms));
     json.Append(std::move(item));

@@ -361,7 +361,8 @@ Task<Result<ScramCredential>> Authenticator::FindCredential(OpContext op, Login&
   const auto found = wanted ? user->credentials.find(*wanted) : user->credentials.begin();
   if (found != user->credentials.end()) co_return found->second;
   const auto configured = jaas_users_.find(std::make_tuple(name, login.listener, login.mechanism));
-  if (configured != jaas_users_.end()) {
+  // A revoked credential had overridden the configured password, which must not come back.
+  if (configured != jaas_users_.end() && !user->one_password) {
     login.user = name;
     login.stored = false;
     co_return configured->second;

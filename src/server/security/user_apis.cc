@@ -2,6 +2,7 @@
 #include <map>
 #include <set>
 
+#include "base/logging.h"
 #include "kafka/protocol/messages/alter_user_scram_credentials.h"
 #include "kafka/protocol/messages/describe_user_scram_credentials.h"
 #include "server/core/router.h"
@@ -69,6 +70,14 @@ Task<protocol::DescribeUserScramCredentialsResponse> DescribeUsers(
 struct UserChange {
   protocol::AlterUserScramCredentialsResponse::AlterUserScramCredentialsResult result;
   std::map<ScramMechanism, std::optional<ScramCredential>> credentials;  // nullopt deletes
+  // What ApplyTo has done to the other credential, if the request names only one.
+  bool other_revoked = false;
+  bool other_remains = false;
+  bool deletion_may_follow = false;  // of the other credential, although the user's record is gone
+
+  ScramMechanism other() const {
+    return credentials.contains(ScramMechanism::kSha256) ? ScramMechanism::kSha512 : ScramMechanism::kSha256;
+  }
 
   bool failed() const { return result.error_code != ErrorCode::kNone; }
   void Fail(ErrorCode code, std::string_view message) {
@@ -105,19 +114,44 @@ struct UserChange {
   void Log(const RequestContext& context, bool in_doubt) const {
     for (const auto& [mechanism, credential] : credentials) {
       LogAdminChange(context, {credential ? "set_credential" : "delete_credential", "User", result.user, in_doubt},
-                     {{"mechanism", mechanism == ScramMechanism::kSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512"}});
+                     {{"mechanism", ScramName(mechanism)}});
+    }
+    if (other_revoked) {
+      LogAdminChange(context, {"delete_credential", "User", result.user, in_doubt},
+                     {{"mechanism", ScramName(other())}, {"reason", "made_together"}});
+    }
+    if (other_remains) {
+      const Status line = AlreadyExists("the user's other credential remains, and its password still works");
+      LogMessage(LogLevel::kWarning, line.With("user", result.user).With("mechanism", ScramName(other())).message());
     }
   }
 
-  Status ApplyTo(User& user) const {
+  Status ApplyTo(User& user) {
+    const bool names_one = credentials.size() == 1;
+    other_revoked = names_one && user.one_password && user.credentials.size() == 2;
+    if (other_revoked) user.credentials.erase(other());
     for (const auto& [mechanism, credential] : credentials) {
       if (credential) {
         user.credentials[mechanism] = *credential;
-      } else if (user.credentials.erase(mechanism) == 0) {
+      } else if (user.credentials.erase(mechanism) == 0 && !user.one_password) {
         return NotFound("the credential does not exist");
       }
     }
+    other_remains = names_one && user.credentials.contains(other());
+    deletion_may_follow = names_one && user.one_password && user.credentials.empty();
+    if (user.credentials.size() == 2) user.one_password = !names_one;
     return OkStatus();
+  }
+
+  // A script may delete a user's two credentials in two requests, of which the first has deleted both.
+  Task<Status> Store(const UserStore& users, OpContext op) {
+    Task<Status> update = users.Update(op, result.user, std::bind_front(&UserChange::ApplyTo, this));
+    Status stored = co_await update;
+    if (stored.ok() && deletion_may_follow) (void)co_await users.NoteRevoked(op, result.user, other());
+    if (stored.code() == StatusCode::kNotFound && credentials.size() == 1) {
+      stored = co_await users.TakeRevoked(op, result.user, credentials.begin()->first);
+    }
+    co_return stored;
   }
 };
 
@@ -142,8 +176,7 @@ Task<protocol::AlterUserScramCredentialsResponse> AlterUsers(Runtime* runtime, c
     UserChange& change = entry.second;
     change.result.user = entry.first;
     if (!change.failed()) {
-      Task<Status> update = users->Update(op, entry.first, std::bind_front(&UserChange::ApplyTo, &change));
-      const Status stored = co_await update;
+      const Status stored = co_await change.Store(*users, op);
       SetSecurityError(change.result, stored);
       if (MayBeStored(stored)) change.Log(context, !stored.ok());
     }

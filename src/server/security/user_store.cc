@@ -15,6 +15,8 @@ namespace lakestream::server {
 namespace {
 
 constexpr std::string_view kUserKeyPrefix = "/lakestream/gateway/users/";
+constexpr const char* kRevokedKey = "/lakestream/gateway/revoked-credentials";
+constexpr std::size_t kMaxRevoked = 1000;
 constexpr int kUserFormat = 1;
 constexpr std::size_t kMaxUserNameBytes = 1024;
 
@@ -23,6 +25,22 @@ std::string UserKey(std::string_view name) { return std::string(kUserKeyPrefix) 
 Result<std::string> TakeBase64(JsonFields& fields, std::string_view name) {
   LS_ASSIGN(const std::string text, fields.TakeString(name));
   return Base64Decode(text);
+}
+
+std::string RevokedLine(std::string_view name, ScramMechanism mechanism) {
+  return HexEncode(AsBytes(Sha256(name))) + " " + std::string(ScramName(mechanism)) + "\n";
+}
+
+/// For a record without `one_password`. The command and the console always set both credentials, with binary salts of
+/// one size. Java's salts can have that size too, but are text.
+bool LookMadeTogether(const User& user) {
+  const auto ours = [&user](const auto& entry) {
+    const ScramCredential& credential = entry.second;
+    return credential.iterations == user.credentials.begin()->second.iterations &&
+           credential.salt.size() == kScramSaltBytes &&
+           std::ranges::any_of(credential.salt, [](char byte) { return byte < ' ' || byte > '~'; });
+  };
+  return std::ranges::count_if(user.credentials, ours) == 2;
 }
 
 Result<User> ParseUser(std::string_view value, std::string_view key) {
@@ -45,6 +63,7 @@ Result<User> ParseUser(std::string_view value, std::string_view key) {
     LS_ASSIGN(credential.stored_key, TakeBase64(parts, "stored_key"));
     LS_ASSIGN(credential.server_key, TakeBase64(parts, "server_key"));
   }
+  LS_ASSIGN(user.one_password, fields.TakeOptionalBool("one_password", LookMadeTogether(user)));
   return user;
 }
 
@@ -85,6 +104,7 @@ std::string EncodeUser(const User& user) {
   json.Add("version", JsonValue::Int(kUserFormat))
       .Add("name", JsonValue::String(user.name))
       .Add("credentials", std::move(credentials));
+  if (user.one_password || user.credentials.size() > 1) json.Add("one_password", JsonValue::Bool(user.one_password));
   return DumpJson(json);
 }
 
@@ -129,6 +149,23 @@ Task<Status> UserStore::Update(OpContext op, const std::string& name, std::funct
     return user.credentials.empty() ? std::string() : EncodeUser(user);
   };
   return UpdateRecord(runtime_, metadata_, std::move(op), UserKey(name), std::move(rewrite));
+}
+
+Task<Status> UserStore::NoteRevoked(OpContext op, const std::string& name, ScramMechanism mechanism) const {
+  RecordEdit add = [line = RevokedLine(name, mechanism)](std::string_view lines) -> Result<std::string> {
+    if (lines.find(line) != std::string_view::npos) return std::string(lines);
+    return line + std::string(lines.substr(0, (kMaxRevoked - 1) * line.size()));
+  };
+  return UpdateRecord(runtime_, metadata_, std::move(op), kRevokedKey, std::move(add));
+}
+
+Task<Status> UserStore::TakeRevoked(OpContext op, const std::string& name, ScramMechanism mechanism) const {
+  RecordEdit take = [line = RevokedLine(name, mechanism)](std::string_view lines) -> Result<std::string> {
+    const std::size_t at = lines.find(line);
+    if (at == std::string_view::npos) return NotFound("the credential does not exist");
+    return std::string(lines).erase(at, line.size());
+  };
+  return UpdateRecord(runtime_, metadata_, std::move(op), kRevokedKey, std::move(take));
 }
 
 }  // namespace lakestream::server

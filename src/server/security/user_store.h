@@ -21,6 +21,8 @@ struct User {
   std::int64_t created_ms = 0;
   /// Set by Update if the stored record cannot be decoded. The user then has no credentials.
   bool damaged = false;
+  /// The credentials were made together, and so stand for one password. If one is missing, a change has revoked it.
+  bool one_password = false;
 };
 
 /// Errors: kInvalidArgument unless the name is 1 to 1,024 bytes of UTF-8 without control characters.
@@ -43,6 +45,12 @@ class UserStore {
   /// Changes a user's credentials in one atomic step. `edit` runs on the blocking pool, and again after a conflict.
   /// If it fails, nothing changes. Otherwise a damaged record is replaced.
   Task<Status> Update(OpContext op, const std::string& name, std::function<Status(User&)> edit) const;
+
+  /// Remembers that a user's last credential was deleted along with the one that a client named. Only the latest
+  /// 1,000 are kept.
+  Task<Status> NoteRevoked(OpContext op, const std::string& name, ScramMechanism mechanism) const;
+  /// Forgets such a note. Errors: kNotFound if there is none.
+  Task<Status> TakeRevoked(OpContext op, const std::string& name, ScramMechanism mechanism) const;
 
  private:
   Runtime& runtime_;

@@ -1,5 +1,6 @@
 """Creates users and ACLs over the wire, on a gateway or on Apache Kafka."""
 
+import contextlib
 import functools
 import hashlib
 import re
@@ -66,6 +67,16 @@ def count_acls(connection, **conditions):
 
 def login(server, user, password=PASSWORD, mechanism="SCRAM-SHA-256"):
     return wire.Connection(server.addresses["SASL_PLAINTEXT"], sasl=(mechanism, user, password))
+
+
+def mechanisms_accepting(server, user, password):
+    accepting = []
+    for mechanism in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
+        link = wire.Connection(server.addresses["SASL_PLAINTEXT"])
+        with link, contextlib.suppress(wire.AuthenticationError):
+            link.authenticate(mechanism, user, password)
+            accepting.append(mechanism)
+    return accepting
 
 
 def advertised_versions(connection):
