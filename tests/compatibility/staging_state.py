@@ -29,14 +29,14 @@ class Deployment:
         self.name, self.server = name, server
         self.env = (server.environment() if server else os.environ) | {"TMPDIR": str(scratch)}
 
-    def command(self, *arguments):
+    def command(self, *arguments, input=""):
         command = [launcher.LAKESTREAM, *map(str, arguments)]
-        result = subprocess.run(command, input="", capture_output=True, text=True, timeout=120, env=self.env)
+        result = subprocess.run(command, input=input, capture_output=True, text=True, timeout=120, env=self.env)
         assert result.returncode == 0, (command, result.returncode, result.stdout, result.stderr)
         return result.stdout
 
-    def run(self, *arguments):
-        return self.command(*arguments, "--deployment", self.name)
+    def run(self, *arguments, input=""):
+        return self.command(*arguments, "--deployment", self.name, input=input)
 
     def serve(self, settings=None, arguments=()):
         return launcher.Gateway(SETTINGS | (settings or {}), self.name, arguments=arguments, env=self.env)
