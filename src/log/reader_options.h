@@ -22,6 +22,8 @@ struct ReaderOptions {
   Duration max_clock_skew = std::chrono::seconds(1);
   /// The deployment's format version: 3, or 1 or 2 for a legacy deployment.
   int format_version = 3;
+  /// Ursa created the deployment. Its hard trims may pass the trim marker, so a log starts with its first index record.
+  bool adopted = false;
 };
 
 }  // namespace lakestream

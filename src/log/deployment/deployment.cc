@@ -132,6 +132,7 @@ Status Deployment::Parts::StartEngine() {
   if (record.settle_time_ms) writer_options.settle_time = std::chrono::milliseconds(*record.settle_time_ms);
   options.times = writer_options.times;
   options.reader.format_version = record.format_version;
+  options.reader.adopted = record.adopted;
   writer_options.embedded_names = stores->urls().wal.kind == StoreUrl::Kind::kFile;
   writer_options.name_tag = static_cast<std::uint16_t>(runtime.random.Below(1 << 16));
   sessions = std::make_unique<EpochGuard>(runtime, meta, record);

@@ -350,7 +350,8 @@ Result<std::optional<LogEnds>> LogIndex::EndsOf(LogId log, const ReadAnswer* ans
   Keep(log, extent.trim_marker, std::vector<IndexRecordPtr>(1, ends.last));
   if (first == nullptr) return std::optional(ends);
   LS_ASSIGN(const IndexRecordPtr begin, first->key == last->key ? ends.last : Decode(*first));
-  extent.first = std::max(begin->span.start, extent.trim_marker);
+  // Otherwise the log starts at its marker, as it does for fsck. A read from there tells a gap from a concurrent trim.
+  if (options_.adopted) extent.first = std::max(begin->span.start, extent.trim_marker);
   extent.stored_size = extent.cumulative_size - (begin->span.cumulative_size - begin->span.bytes);
   if (begin->span.end > extent.trim_marker) return std::optional(ends);
   *known_marker = extent.trim_marker;
