@@ -60,6 +60,7 @@ class Pages(BrowserTestCase):
         self.show(gateway, "group", "No consumer is running", group="g")
         browser.click("Reset offsets")
         browser.fill(target="latest")
+        browser.click("Preview")
         browser.click("Reset")
         browser.expect("Reset 5 partitions")
         self.assertEqual(committed(client, "g"), {("t", p): sum(one[0] == p for one in stored) for p in range(5)})

@@ -336,7 +336,10 @@ Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call) {
   if (!group.exists()) co_return NotFound("There is no such group.");
   LS_CO_ASSIGN(GroupPositions positions, co_await CommittedPositions(call, stored));
   JsonValue members = DescribeMembers(call, group, positions);
-  const Page page = call.PageOf(positions.size(), 200);
+  if (const std::string only = call.arguments.Text("topic"); !only.empty()) {
+    std::erase_if(positions, [&only](const auto& one) { return one.first.first != only; });
+  }
+  const Page page = call.PageOf(positions.size(), 2000);
   const GroupPositions shown(std::next(positions.begin(), static_cast<std::ptrdiff_t>(page.begin)),
                              std::next(positions.begin(), static_cast<std::ptrdiff_t>(page.end)));
   // The total lag takes a lookup of every partition, which a first view does not wait for.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "base/try.h"
 #include "kafka/protocol/messages/alter_client_quotas.h"
@@ -24,6 +25,7 @@
 #include "kafka/protocol/messages/list_offsets.h"
 #include "kafka/protocol/messages/list_transactions.h"
 #include "kafka/protocol/messages/offset_commit.h"
+#include "kafka/protocol/messages/offset_fetch.h"
 #include "kafka/protocol/messages/produce.h"
 #include "server/console/console_call.h"
 #include "server/console/kafka_json.h"
@@ -89,21 +91,49 @@ bool MayCommitAny(const ConsoleCall& call, const wire::OffsetCommitRequest& requ
   return false;
 }
 
+/// Both responses list the partitions in the order of the request.
+Task<Status> CommitAndLog(const ConsoleCall& call, KafkaExchange& exchange) {
+  const auto& request = *static_cast<const wire::OffsetCommitRequest*>(exchange.request);
+  wire::OffsetFetchRequest ask;
+  ask.group_id = request.group_id;
+  ask.topics.emplace();
+  for (const auto& topic : request.topics) {
+    ask.topics->emplace_back().name = topic.name;
+    for (const auto& partition : topic.partitions)
+      ask.topics->back().partition_indexes.push_back(partition.partition_index);
+  }
+  wire::OffsetFetchResponse old;
+  KafkaExchange lookup(7, ask, old);
+  const Status read = co_await Exchange(call, lookup);
+  if (!read.ok() || old.topics.size() != request.topics.size()) {
+    co_return Unavailable("The group's offsets cannot be read. Nothing was reset.");
+  }
+  const Status sent = co_await Exchange(call, exchange);
+  const auto& response = *static_cast<const wire::OffsetCommitResponse*>(exchange.response);
+  std::vector<OffsetReset> resets;
+  bool in_doubt = false;
+  for (std::size_t t = 0; t < request.topics.size(); ++t) {
+    for (std::size_t p = 0; p < request.topics[t].partitions.size(); ++p) {
+      using enum wire::ErrorCode;
+      const wire::ErrorCode error = sent.ok() ? response.topics[t].partitions[p].error_code : kCoordinatorNotAvailable;
+      if (error != kNone && error != kCoordinatorNotAvailable && error != kNotCoordinator) continue;
+      in_doubt = in_doubt || error != kNone;
+      const auto& wanted = request.topics[t].partitions[p];
+      resets.push_back({request.topics[t].name, wanted.partition_index, old.topics[t].partitions[p].committed_offset,
+                        wanted.committed_offset});
+    }
+  }
+  LogOffsetResets(call.context, request.group_id, resets, in_doubt);
+  co_return sent;
+}
+
 /// A Kafka client would turn to the group's coordinator, which a browser cannot reach.
 Task<Status> ResetOffsets(const ConsoleCall& call, KafkaExchange& exchange) {
   const auto& request = *static_cast<const wire::OffsetCommitRequest*>(exchange.request);
   const std::string& group = request.group_id;
   LS_CO_TRY(co_await call.state.topics.Refresh(call.op));
   if (!MayCommitAny(call, request)) co_return co_await Exchange(call, exchange);
-  LS_CO_TRY(co_await call.state.groups.Coordinate(call.context, group, Exchange(call, exchange)));
-  for (const auto& topic : static_cast<const wire::OffsetCommitResponse*>(exchange.response)->topics) {
-    std::size_t count = 0;
-    for (const auto& partition : topic.partitions) count += partition.error_code == wire::ErrorCode::kNone ? 1 : 0;
-    if (count == 0) continue;
-    LogAdminChange(call.context, {"reset_offsets", "Group", group},
-                   {{"topic", topic.name}, {"partitions", std::to_string(count)}});
-  }
-  co_return OkStatus();
+  co_return co_await call.state.groups.Coordinate(call.context, group, CommitAndLog(call, exchange));
 }
 
 Task<Status> DeleteGroup(const ConsoleCall& call, KafkaExchange& exchange) {

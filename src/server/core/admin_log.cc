@@ -28,4 +28,23 @@ void LogAdminChange(const RequestContext& context, const AdminChange& change, Ad
   LogMessage(LogLevel::kInfo, line.message());
 }
 
+void LogOffsetResets(const RequestContext& context, std::string_view group, std::span<const OffsetReset> resets,
+                     bool in_doubt) {
+  constexpr std::size_t kPerLine = 50;
+  while (!resets.empty()) {
+    const std::string_view topic = resets.front().topic;
+    std::string before;
+    std::string after;
+    std::size_t count = 0;
+    for (; count < kPerLine && count < resets.size() && resets[count].topic == topic; ++count) {
+      const std::string prefix = (count == 0 ? "" : ",") + std::to_string(resets[count].partition) + ":";
+      before.append(prefix).append(std::to_string(resets[count].before));
+      after.append(prefix).append(std::to_string(resets[count].after));
+    }
+    LogAdminChange(context, {"reset_offsets", "Group", group, in_doubt},
+                   {{"topic", topic}, {"partitions", std::to_string(count)}, {"old", before}, {"new", after}});
+    resets = resets.subspan(count);
+  }
+}
+
 }  // namespace lakestream::server

@@ -39,11 +39,13 @@ Task<Result<std::int64_t>> ShareStore::Write(OpContext context, LogId log, Share
   co_return written.version;
 }
 
-Task<Status> ShareStore::Reset(OpContext context, LogId log, std::int64_t incarnation, std::int64_t start) const {
+Task<Status> ShareStore::Reset(OpContext context, LogId log, std::int64_t incarnation, std::int64_t start,
+                               std::int64_t* old_start) const {
   constexpr int kAttempts = 10;
   const auto decide = [&]() -> Task<Result<RecordChange>> {
     LS_CO_ASSIGN(const std::vector<StoredShare> stored, co_await Read(context, std::vector<LogId>(1, log)));
     const ShareRecord* const before = stored[0].Of(incarnation);
+    if (before != nullptr && *old_start < 0) *old_start = before->start;  // a later attempt may read its own write
     const ShareRecord record{0, incarnation, start, before != nullptr ? before->dead_letters : 0};
     co_return RecordChange::Write(stored[0].version, EncodeShareRecord(record));
   };

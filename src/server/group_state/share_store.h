@@ -37,7 +37,9 @@ class ShareStore {
   Task<Result<std::int64_t>> Write(OpContext context, LogId log, ShareRecord record,
                                    std::optional<std::int64_t> version) const;
   /// Makes `start` the first offset to deliver, and fences the record's holder. Errors: those of UpdateRecord.
-  Task<Status> Reset(OpContext context, LogId log, std::int64_t incarnation, std::int64_t start) const;
+  /// `old_start` must be -1, and becomes the start that the record had, if any.
+  Task<Status> Reset(OpContext context, LogId log, std::int64_t incarnation, std::int64_t start,
+                     std::int64_t* old_start) const;
   /// Frees the records of an incarnation that the group has dropped. Errors: the store's.
   Task<Status> Delete(OpContext context, std::span<const LogId> logs, std::int64_t incarnation) const;
 

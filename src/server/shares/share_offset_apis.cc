@@ -167,6 +167,7 @@ Task<ErrorCode> ChangeEmptyGroup(ShareContext& context, const RequestContext& re
 struct ShareReset {
   TopicPtr topic;
   LogId log;
+  std::int32_t partition = 0;
   std::int64_t start = 0;
   ErrorCode* result = nullptr;
   std::int64_t incarnation = 0;
@@ -177,10 +178,13 @@ Task<void> ResetShares(ShareContext& context, const RequestContext& request, std
   const groups::ShareStore store(context.runtime, context.gateway.metadata, groups::GroupKey::Of(group_id).digest);
   const OpContext op = request.op().WithDeadline(context.runtime.Now() + kShareAdminTimeout);
   bool in_doubt = false;
+  std::vector<OffsetReset> changes;
+  changes.reserve(resets.size());  // the writes point into it
   for (std::size_t at = 0; at < resets.size();) {
     std::vector<Task<Status>> writes;
     for (const ShareReset& one : resets.subspan(at, std::min(groups::kSharesAtOnce, resets.size() - at))) {
-      writes.push_back(store.Reset(op, one.log, one.incarnation, one.start));
+      changes.push_back({one.topic->name, one.partition, -1, one.start});
+      writes.push_back(store.Reset(op, one.log, one.incarnation, one.start, &changes.back().before));
     }
     const std::vector<Status> results = co_await WhenAll(context.runtime, std::move(writes));
     for (const Status& result : results) {
@@ -189,9 +193,7 @@ Task<void> ResetShares(ShareContext& context, const RequestContext& request, std
       ++at;
     }
   }
-  if (resets.empty()) co_return;
-  LogAdminChange(request, {"reset_offsets", "Group", group_id, in_doubt},
-                 {{"partitions", std::to_string(resets.size())}});
+  LogOffsetResets(request, group_id, changes, in_doubt);
 }
 
 Task<wire::AlterShareGroupOffsetsResponse> HandleAlterShareOffsets(ShareContext& context, RequestContext& request,
@@ -219,7 +221,8 @@ Task<wire::AlterShareGroupOffsetsResponse> HandleAlterShareOffsets(ShareContext&
       const std::optional<LogId> log = found.topic->LogOf(partition.partition_index);
       if (partition.start_offset < 0) result = ErrorCode::kInvalidRequest;
       if (!log) result = ErrorCode::kUnknownTopicOrPartition;
-      if (result == ErrorCode::kNone) resets.push_back({found.topic, *log, partition.start_offset, &result});
+      if (result == ErrorCode::kNone)
+        resets.push_back({found.topic, *log, partition.partition_index, partition.start_offset, &result});
     }
   }
   const auto incarnation = static_cast<std::int64_t>(context.runtime.random.Next());

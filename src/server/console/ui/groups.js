@@ -7,7 +7,7 @@ import { openDialog } from "./dialog.js";
 import { h } from "./dom.js";
 import { UNKNOWN, count, plural, runs, time } from "./format.js";
 import { go, href, link } from "./page.js";
-import { resetOffsets } from "./reset.js";
+import { resetOffsets, skipRecord } from "./reset.js";
 import { PAGE_ROWS, listing, pager, table } from "./table.js";
 import { topicHeading } from "./topics.js";
 import { kcat } from "./welcome.js";
@@ -129,6 +129,10 @@ export function groupPage(page) {
     share = group.type === "share";
     return { group, now };
   };
+  /** @type {Column<GroupPosition>} */
+  const skip = { title: "Next record", cell: (row) =>
+    row.offset >= 0 && row.offset < row.stable && button("Skip one", () => skipRecord(id, row, content.reload)) };
+  const columns = () => (share || page.session.read_only ? POSITION_COLUMNS : [...POSITION_COLUMNS, skip]);
   /** @type {HTMLElement & { reload: () => void }} */
   const content = page.watch(load, ({ group }) => [
     group.problems.map(({ kind, message }) => notice(PROBLEMS[kind][1], PROBLEMS[kind][0], message)),
@@ -142,7 +146,7 @@ export function groupPage(page) {
     card("Lag over time", "while this page is open",
       chart(points, [["Records", ({ lag }) => (lag < 0 ? NaN : lag)]], { format: count, least: 2 })),
     membersCard(group),
-    group.total > 0 && card("Partitions", "", table(POSITION_COLUMNS, group.partitions),
+    group.total > 0 && card("Partitions", "", table(columns(), group.partitions),
       pager(page, group.total, content.reload)),
   ], 2000, 10);
   const actions = !page.session.read_only && [
