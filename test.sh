@@ -6,6 +6,7 @@
 #   ./test.sh --ci               the gate: lint, and then all deterministic tests. With CI=true, a skipped test fails
 #   ./test.sh --deep [PART...]   the deep tier, or some of its parts:
 #       long      tests labelled "deep": long fault runs and slow suites
+#       repeats   what the gate shortens: 40 fixed simulator seeds, simulated days, and each header compiled alone
 #       seeds     the simulator and the store comparisons on fresh seeds; LAKESTREAM_SEED=N repeats a run
 #       mutants   the simulator must detect each violation of a protocol rule
 #       asan      g++ with ASan and UBSan, on the unit tests, the simulator, tests/short.txt and the Python package

@@ -50,12 +50,14 @@ lakestream_test(sim
   DEPS sim TIMEOUT 300)
 
 if(LAKESTREAM_TESTS)
-  # A short fixed range, in which every rare state is reached, and another one twice. With sanitizers a run takes
+  # A short fixed range, a longer one that reaches every rare state, and one twice. With sanitizers a run takes
   # thirty times as long; its trace is compared with that of the release build (./test.sh --deep traces).
   if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
     add_test(NAME sim.seeds COMMAND lakestream-sim --seeds 1..1)
   else()
-    add_test(NAME sim.seeds COMMAND lakestream-sim --seeds 1..40 --require-probes)
+    add_test(NAME sim.seeds COMMAND lakestream-sim --seeds 1..8)
+    add_test(NAME sim.probes COMMAND lakestream-sim --seeds 1..40 --require-probes)
+    set_tests_properties(sim.probes PROPERTIES TIMEOUT 3000 PROCESSORS 2 COST 1000)
     add_test(NAME sim.twice COMMAND lakestream-sim --seeds 1001..1002 --twice)
     # With sanitizers a day takes minutes, in which they see nothing that shorter runs do not show them.
     add_test(NAME sim.day COMMAND lakestream-sim --scenario day --seeds 1..2)
@@ -65,6 +67,7 @@ if(LAKESTREAM_TESTS)
     add_test(NAME sim.progress_sabotage COMMAND lakestream-progress sabotage)
     set_tests_properties(sim.progress_sabotage PROPERTIES TIMEOUT 900 LABELS deep)
     set_tests_properties(sim.twice sim.day sim.day_with_a_stuck_log sim.progress PROPERTIES TIMEOUT 900 PROCESSORS 2)
+    set_tests_properties(sim.probes sim.day sim.day_with_a_stuck_log PROPERTIES LABELS "deep;repeats")
     set_tests_properties(sim.progress_situations PROPERTIES TIMEOUT 900)
   endif()
   math(EXPR timeout "3000 * ${LAKESTREAM_SLOWDOWN}")

@@ -55,7 +55,13 @@ def run_remaining(preset: str, tests: list[Test], record: PartRecord) -> None:
 
 def long_tests(record: PartRecord) -> None:
     build("release", "all")
-    run_remaining("release", [test for test in list_tests("release") if "deep" in test.labels], record)
+    deep = [test for test in list_tests("release") if "deep" in test.labels]
+    run_remaining("release", [test for test in deep if "repeats" not in test.labels], record)
+
+
+def repeats(record: PartRecord) -> None:
+    build("release", "lakestream-sim")
+    run_remaining("release", [test for test in list_tests("release") if "repeats" in test.labels], record)
 
 
 def sanitize(record: PartRecord, folders: list[str]) -> None:
@@ -141,6 +147,7 @@ def run_deep_tier(names: list[str], resume: bool) -> bool:
     folders: list[str] = []
     parts: dict[str, Callable[[PartRecord], object]] = {
         "long": long_tests,
+        "repeats": repeats,
         "seeds": lambda _: fresh_seeds(seed),
         "mutants": lambda _: run("tools/mutants.py", "run"),
         **dict.fromkeys(SANITIZERS, lambda record: sanitize(record, folders)),

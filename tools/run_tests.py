@@ -6,11 +6,13 @@ import os
 import signal
 import sys
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import short_setup
 from changed_folders import affected_folders, changed_files
-from ctest_runs import PASSED, ROOT, Ctest, Failed, Test, compile_targets, configure, list_tests, listed_as_short, run
+from ctest_runs import PASSED, ROOT, Ctest, Failed, Test, compile_targets, configure, list_tests, listed_as_short
 from deep_tier import run_deep_tier
 from python_classes import unselected
 
@@ -19,9 +21,18 @@ LEFT_OUT = """\
 This was a selection. It left out Oxia, the Java and Node.js clients, the console in a browser, the simulator and the
 models, crashes, power cuts and network faults, the fuzz corpus, packaging, the benchmarks, lint, and most end-to-end
 cases of each feature. ./test.sh --ci runs all of these, and ./test.sh --deep adds sanitizers and long runs."""
-# The simulator's long runs, which --changed replaces with CHANGED_SEEDS.
-LONG_SIMULATIONS = ("sim.seeds", "sim.day", "sim.day_with_a_stuck_log", "sim.progress")
-CHANGED_SEEDS = "1..8"
+# --changed leaves it out.
+LONG_SIMULATION = "sim.progress"
+phase_seconds: dict[str, float] = {}
+
+
+@contextmanager
+def phase(name: str) -> Iterator[None]:
+    started = time.monotonic()
+    try:
+        yield
+    finally:
+        phase_seconds[name] = time.monotonic() - started
 
 
 def gate_tests() -> list[Test]:
@@ -31,6 +42,7 @@ def gate_tests() -> list[Test]:
     return [test for test in tests if not {"deep", "early"} & set(test.labels)]
 
 
+@phase("lint")
 def check_sources() -> None:
     """Lint and the other checks that need no build. Listing all tests would start the programs of the last one."""
     configure("release")
@@ -58,6 +70,7 @@ def short_tests(tests: list[Test]) -> list[Test]:
     return unit_tests + [test for test in tests if test.name in listed]
 
 
+@phase("tests")
 def run_on_full_setup(ctest: Ctest, tests: list[Test]) -> None:
     """Those of tests/short.txt see only what plain ./test.sh installs."""
     listed = listed_as_short()
@@ -79,7 +92,8 @@ def short(ctest: Ctest) -> None:
 
 def gate(ctest: Ctest) -> None:
     check_sources()
-    compile_targets("release", "all")
+    with phase("build"):
+        compile_targets("release", "all")
     tests = gate_tests()
     short_tests(tests)  # fails if the list is out of date
     run_on_full_setup(ctest, tests)
@@ -91,12 +105,11 @@ def changed(ctest: Ctest, revision: str | None) -> None:
     print(f"Changed files: {len(files)}. Folders to test besides the short tests and lint:", *folders or ["none"])
     folders.append("tests/house")
     check_sources()
-    compile_targets("release", *SHORT_TARGETS, *(f"{folder}/all" for folder in folders))
+    with phase("build"):
+        compile_targets("release", *SHORT_TARGETS, *(f"{folder}/all" for folder in folders))
     tests = gate_tests()
     affected = [test for test in tests if test.is_in(*folders)]
-    run_on_full_setup(ctest, [test for test in {*short_tests(tests), *affected} if test.name not in LONG_SIMULATIONS])
-    if "sim" in folders:
-        run("build/release/bin/lakestream-sim", "--seeds", CHANGED_SEEDS)
+    run_on_full_setup(ctest, [test for test in {*short_tests(tests), *affected} if test.name != LONG_SIMULATION])
 
 
 def main() -> int:
@@ -128,7 +141,8 @@ def main() -> int:
             (gate if arguments.ci else short)(ctest)
     except Failed as failure:
         verdict = f"FAILED: {failure}"
-    print(f"\n{tier:8}{(time.monotonic() - started) / 60:5.1f} min  {verdict}\n\n{ctest.closing_lines.rstrip()}")
+    print("", *(f"{name:8}{seconds / 60:5.1f} min" for name, seconds in phase_seconds.items()), sep="\n")
+    print(f"{tier:8}{(time.monotonic() - started) / 60:5.1f} min  {verdict}\n\n{ctest.closing_lines.rstrip()}")
     if tier == "short":
         print(f"\n{LEFT_OUT}")
     return 0 if verdict == "passed" else 1

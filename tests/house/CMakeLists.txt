@@ -34,6 +34,7 @@ if(TARGET python_nanobind)
   list(APPEND includes $<TARGET_PROPERTY:python_nanobind,INCLUDE_DIRECTORIES>)
 endif()
 set_tests_properties(house_headers PROPERTIES TIMEOUT 2400 PROCESSORS 4 ENVIRONMENT "CPLUS_INCLUDE_PATH=$<JOIN:${includes},:>")
+set_tests_properties(house_headers PROPERTIES LABELS "deep;repeats")
 set_tests_properties(house PROPERTIES TIMEOUT 600)
 set_tests_properties(house_selftest PROPERTIES TIMEOUT 120)
 
