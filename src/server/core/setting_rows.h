@@ -251,7 +251,7 @@ inline constexpr auto kRows = std::to_array<Row>({
     Section("Consumer groups"),
     Int("group.initial.rebalance.delay.ms", 3 * kSecond, 0, kMaxInt,
         "How long an empty classic group waits for more members."),
-    Int("group.min.session.timeout.ms", 6 * kSecond, 1, kMaxInt, "Shortest session timeout of a classic member."),
+    Int("group.min.session.timeout.ms", 6 * kSecond, 0, kMaxInt, "Shortest session timeout of a classic member."),
     Int("group.max.session.timeout.ms", 30 * kMinute, 1, kMaxInt, "Longest session timeout of a classic member."),
     Int("group.consumer.session.timeout.ms", 45 * kSecond, 1, kMaxInt, "Session timeout in the consumer protocol."),
     Int("group.consumer.heartbeat.interval.ms", 5 * kSecond, 1, kMaxInt, "Heartbeat interval in the consumer protocol."),
