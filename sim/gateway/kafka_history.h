@@ -97,7 +97,8 @@ struct KafkaHistory {
   std::vector<ConsumerPosition> positions;
   std::vector<ShareEvent> share_events;
   bool shares_from_earliest = false;
-  std::vector<std::string> fatal_errors;  ///< that would stop a real producer
+  std::vector<std::string> fatal_errors;   ///< that would stop a real producer
+  std::vector<std::string> empty_fetches;  ///< of one partition below its stable offset, without an error
   std::vector<Line> trace;
   KeyHistory keys;
   TableHistory table;

@@ -230,6 +230,9 @@ Task<void> ReplayOnce(KafkaClient& client, std::int32_t partition, bool at_rest)
                                          wanted.fetch_offset, partition, data.records.size(), data.log_start_offset,
                                          data.last_stable_offset, static_cast<int>(data.error_code));
     client.Note(text);
+    if (data.records.size() == 0 && wanted.fetch_offset < data.last_stable_offset) {
+      client.history().empty_fetches.push_back(text);
+    }
     replay.deleted_below = history.deleted_below[partition];
     if (data.error_code == ErrorCode::kOffsetOutOfRange && wanted.fetch_offset < replay.deleted_below) {
       wanted.fetch_offset = replay.deleted_below;

@@ -171,6 +171,7 @@ Task<bool> FetchOnce(KafkaClient& client, std::int32_t partition, std::int64_t& 
   // A consumer would reset its position.
   if (data.error_code == wire::ErrorCode::kOffsetOutOfRange) client.history().fatal_errors.push_back(text);
   if (data.error_code != wire::ErrorCode::kNone) co_return false;
+  if (data.records.size() == 0 && next < data.last_stable_offset) client.history().empty_fetches.push_back(text);
   DecodeFetched(data.records.Flatten().span(), partition, next, records);
   co_return next >= data.high_watermark;
 }

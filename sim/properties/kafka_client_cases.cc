@@ -22,7 +22,14 @@ MadeHistory FailedCommitAppears() {
   return h;
 }
 
+MadeHistory AnEmptyFetch() {
+  MadeHistory h = TwoRecords<1>();
+  h.evidence.kafka.empty_fetches = {"fetches 1 of partition 0: 0 bytes"};
+  return h;
+}
+
 const PropertyCaseRegistration kRegistered[] = {
+    PropertyCaseRegistration({"fetches_advance", TwoRecords<1>, AnEmptyFetch}),
     PropertyCaseRegistration({"sequences_are_exact", TwoRecords<1>, TwoRecords<0>}),
     PropertyCaseRegistration({"sequences_are_exact", TwoRecords<1>, TwoRecords<2>}),
     PropertyCaseRegistration({"records_keep_their_offsets", TwoRecords<1>, TwoRecords<2>}),

@@ -68,7 +68,14 @@ Contradiction CheckCommits(const Evidence& evidence) {
   return std::nullopt;
 }
 
+Contradiction CheckFetchesAdvance(const Evidence& evidence) {
+  if (evidence.kafka.empty_fetches.empty()) return std::nullopt;
+  return "a client could take this for a hole: " + evidence.kafka.empty_fetches.front();
+}
+
 const PropertyRegistration kRegistered[] = {
+    PropertyRegistration({"fetches_advance", "a Fetch of one partition below its end gets a batch or an error",
+                          CheckFetchesAdvance, Needs::kStores}),
     PropertyRegistration({"sequences_are_exact", "an idempotent producer gets no duplicate, gap or reordering",
                           CheckSequences, Needs::kStores}),
     PropertyRegistration({"records_keep_their_offsets", "what Produce acknowledged or Fetch returned stays there",

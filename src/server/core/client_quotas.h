@@ -31,6 +31,8 @@ class ClientQuotas {
   virtual bool ChargeRequest(RequestContext& context) = 0;
   /// Counts the handler's work too, for which the client's next request is throttled.
   virtual void ChargeResponse(const RequestContext& context, Duration work) = 0;
+  /// Whether the client has used up its consumer_byte_rate.
+  virtual bool ExceedsFetchQuota(const RequestContext& context) = 0;
   /// See RequestContext::AdmitMutations.
   virtual bool AdmitMutations(RequestContext& context, std::int64_t partitions, bool can_retry) = 0;
   virtual ConnectionVerdict AdmitConnection(std::string_view address) = 0;

@@ -58,6 +58,8 @@ struct ClientSession {
   std::optional<std::int64_t> group_started_ms;
   bool asked_for_coordinator = false;
   bool has_fetched = false;
+  /// The ClusterView::members_since for which a Fetch was last refused, to make the client refresh its metadata.
+  std::int32_t hinted_members_since = 0;
   ClientSoftware software = ClientSoftware::kOther;  ///< as named there
   std::shared_ptr<void> sasl_state;                  ///< belongs to the SASL handlers
   /// While set, frames have no Kafka header and go to this function (SaslHandshake v0). A result is sent as a frame.
@@ -115,6 +117,7 @@ class RequestContext {
   bool AdmitMutations(std::int64_t partitions, bool can_retry) {
     return quotas_ == nullptr || quotas_->AdmitMutations(*this, partitions, can_retry);
   }
+  bool ExceedsFetchQuota() const { return quotas_ != nullptr && quotas_->ExceedsFetchQuota(*this); }
   /// Counts work that does not follow from the sizes of the request and the response toward request_percentage.
   /// Thread safety: any thread.
   void ChargeWork(Duration each, std::size_t count = 1) const {

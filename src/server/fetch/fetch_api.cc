@@ -57,6 +57,8 @@ class FetchCall {
         max_bytes_(std::clamp<std::int64_t>(request.max_bytes, 1, state.max_response_bytes)),
         min_bytes_(std::min<std::int64_t>(request.min_bytes, max_bytes_)),
         wait_until_(runtime_.Now() + std::chrono::milliseconds(std::max(request.max_wait_ms, 0))),
+        exempt_members_since_(context.session().has_fetched ? context.session().hinted_members_since
+                                                            : state.gateway.membership.view()->members_since),
         set_(state.partitions, plan.slots.size(), request.isolation_level != 0) {}
 
   Task<void> Run();
@@ -72,6 +74,7 @@ class FetchCall {
     std::int32_t preferred_replica = -1;
     KafkaPartition* partition = nullptr;  ///< null if the error is final
     bool diverged = false;                ///< judging by last_fetched_epoch
+    bool hinted = false;                  ///< it is refused only to make the client refresh its metadata
     bool read_failed = false;             ///< it keeps its error while the request waits for other partitions
 
     /// Whether the client is told to continue at another gateway or offset.
@@ -104,6 +107,7 @@ class FetchCall {
   Task<bool> Read();
   /// Whether the last read got nothing, because its partitions are slow or have failed, and the request may wait on.
   bool Stalled() const;
+  bool HasSeveralPartitions() const { return items_.size() > 1 || plan_.has_idle; }
   bool WaitIsOver() const { return runtime_.Now() >= wait_until_ || context_.op().cancel.stop_requested(); }
   Duration ReadTimeout(const std::vector<KafkaPartition*>& readable);
   ErrorCode UnknownTopicError() const {
@@ -119,6 +123,9 @@ class FetchCall {
   const std::int64_t min_bytes_;
   MonotonicTime wait_until_;
   std::int32_t members_since_ = 0;  ///< as of the last Resolve
+  /// Only a later change of members refuses an old epoch. A client that ignores that hint is served when it tries
+  /// again, on this connection or as the first Fetch of a new one.
+  const std::int32_t exempt_members_since_;
   PartitionSet set_;
   std::vector<Item> items_;
   std::shared_ptr<FetchMemory::Grant> grant_;
@@ -164,9 +171,11 @@ bool FetchCall::Resolve(bool fresh) {
       complete = false;
       error = topic == nullptr ? UnknownTopicError() : ErrorCode::kUnknownTopicOrPartition;
       if (!fresh || !readable) error = ErrorCode::kNotLeaderOrFollower;
-    } else if (wanted.current_leader_epoch >= 0 && wanted.current_leader_epoch < members_since_) {
+    } else if (members_since_ > exempt_members_since_ && wanted.current_leader_epoch >= 0 &&
+               wanted.current_leader_epoch < members_since_) {
       // Any gateway can serve the partition, so nothing else makes the client learn the present gateways.
       error = ErrorCode::kFencedLeaderEpoch;
+      items_[i].hinted = true;
     } else if (Diverges(*topic, *log, wanted.fetch_offset, wanted.current_leader_epoch)) {
       // The client must validate its position first: a batch with the new epoch would make it look valid.
       error = ErrorCode::kFencedLeaderEpoch;
@@ -259,7 +268,7 @@ Task<bool> FetchCall::Read() {
   if (grant_ == nullptr) co_return true;
 
   bool limited = false;
-  const ReadPace pace = {.min_bytes = min_bytes_, .impatient = items_.size() > 1 || plan_.has_idle};
+  const ReadPace pace = {.min_bytes = min_bytes_, .impatient = HasSeveralPartitions()};
   const OpContext reading = context_.op().WithDeadline(runtime_.Now() + ReadTimeout(readable));
   const std::int64_t bytes = co_await set_.Read(reading, readable, grant_->bytes(), max_bytes_, pace);
   grant_->Resize(bytes);
@@ -317,6 +326,10 @@ Task<void> FetchCall::Run() {
   state_.fetched_bytes += bytes;
   if (bytes > 0) {
     context_.HoldUntilSent(std::move(grant_));
+  } else if (!HasSeveralPartitions() && std::ranges::any_of(items_, &Item::HasRecords)) {
+    // Kafka would return a batch (KIP-74), so brod takes an empty response for a hole and skips the offset. It retries
+    // this code quietly, whereas KAFKA_STORAGE_ERROR restarts its consumer.
+    items_.front().error = ErrorCode::kNotLeaderOrFollower;
   } else if (std::ranges::any_of(items_, &Item::transient)) {
     (void)co_await SleepFor(runtime_, context_.op().WithDeadline(wait_until_), kFailureDelay);
   }
@@ -329,6 +342,7 @@ FetchResponse FetchCall::TakeResponse() {
   for (std::size_t i = 0; i < items_.size(); ++i) {
     const FetchSlot& slot = plan_.slots[i];
     const Item& item = items_[i];
+    if (item.hinted) context_.session().hinted_members_since = members_since_;
     const bool ok = item.error == ErrorCode::kNone;
     const PartitionRange none{.start = Offset(-1), .stable = Offset(-1), .end = Offset(-1)};
     const PartitionRange& range = ok ? item.partition->range() : none;
@@ -380,7 +394,6 @@ bool MayReadAll(const FetchState& state, const RequestContext& context, const Fe
 }
 
 Task<FetchResponse> HandleFetch(FetchState& state, RequestContext& context, FetchRequest request) {
-  context.session().has_fetched = true;
   // A request that is denied in any part ends its session, and gets no new one.
   const bool uses_session =
       request.session_epoch >= 0 && (request.topics.empty() || MayReadAll(state, context, request));
@@ -391,9 +404,17 @@ Task<FetchResponse> HandleFetch(FetchState& state, RequestContext& context, Fetc
   if (plan.error != ErrorCode::kNone) co_return response;
   request.topics = {};
   FetchCall call(state, context, request, plan);
+  context.session().has_fetched = true;
   co_await call.Run();
   // A session's partitions are not in the request.
   context.ChargeWork(NeedsFreshLookups(request) ? kLookupWork : kScannedRecordWork, plan.slots.size());
+  // As in Kafka, a client that is over its quota gets no partitions. Otherwise a new connection would escape it.
+  if (context.ExceedsFetchQuota()) {
+    state.sessions.Withhold(plan);
+    if (plan.incremental) response.session_id = plan.session_id;
+    response.throttle_time_ms = 1;  // Java rejects a full response without partitions unless it is throttled
+    co_return response;
+  }
   response = call.TakeResponse();
   state.sessions.Finish(plan, response, call.IdlePartitions());
   co_return response;

@@ -347,6 +347,11 @@ void FetchSessions::Finish(const FetchPlan& plan, const FetchResponse& response,
   session->NoteSent(response);
 }
 
+void FetchSessions::Withhold(const FetchPlan& plan) {
+  const MutexLock lock(mutex_);
+  if (!plan.incremental && SessionOfLocked(plan) != nullptr) EraseLocked(plan.session_id);
+}
+
 std::size_t FetchSessions::size() const {
   const MutexLock lock(mutex_);
   return sessions_.size();

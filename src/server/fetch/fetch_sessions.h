@@ -87,6 +87,8 @@ class FetchSessions {
   /// slot of the plan, `idle` has its partition if that may become idle, and otherwise null.
   void Finish(const FetchPlan& plan, const kafka::protocol::FetchResponse& response,
               std::span<const KafkaPartition* const> idle);
+  /// Takes the place of Finish if the client gets nothing. As in Kafka, a session that the plan has opened ends.
+  void Withhold(const FetchPlan& plan);
   std::size_t size() const;
 
  private:

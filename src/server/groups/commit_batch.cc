@@ -37,8 +37,11 @@ void CommitBatch::Add(const TopicPtr& topic, std::int32_t partition, CommittedOf
   // Other clients may not send the epoch of what they have read. sarama repeats the one with which it started.
   if (epoch >= topic->latest_epoch || context_.software() == ClientSoftware::kOther) return;
   const PartitionEpochs epochs(*topic, *topic->LogOf(partition), membership);
-  // A tool may have copied the epoch from another cluster, unless this partition has batches with it.
-  const bool own = !member_id_.empty() || (epochs.Floor(epoch) == epoch && epochs.At(Offset(0)) <= epoch);
+  // A tool may have copied the epoch from another cluster, unless this partition has batches with it. But a client that
+  // asked for the group's offsets before the event may be a consumer that uses assign().
+  const bool was_running = started_ms_ != 0 && started_ms_ <= topic->reassigned_ms;
+  const bool own =
+      !member_id_.empty() || was_running || (epochs.Floor(epoch) == epoch && epochs.At(Offset(0)) <= epoch);
   if (!own || !epochs.Diverges(offset, epoch)) return;
   const DivergingCommit facts{.offset = offset.value(),
                               .epoch_end = epochs.EndOf(epoch)->value(),

@@ -103,6 +103,11 @@ struct QuotasService::Impl final : ClientQuotas {
     if (client) requests.Charge(*client, kPercent * std::chrono::duration<double>(spent).count(), runtime.Now());
   }
 
+  bool ExceedsFetchQuota(const RequestContext& context) override {
+    const std::optional<RateLimiter::Client> client = Find(kFetchQuota, context);
+    return client && consumers.Charge(*client, 0, runtime.Now()).amount < 0;
+  }
+
   // As in Kafka, the change that overdraws the quota is still made, so a large topic can always be created.
   bool AdmitMutations(RequestContext& context, std::int64_t partitions, bool can_retry) override {
     const std::optional<RateLimiter::Client> client = Find(kMutationQuota, context);
@@ -153,16 +158,12 @@ struct QuotasService::Impl final : ClientQuotas {
     if (allowed < request.max_bytes) request.max_bytes = static_cast<std::int32_t>(allowed);
     Task<FetchResponse> call = next(context, std::move(request));
     FetchResponse response = co_await call;
-    // As in Kafka, a client that is over its quota gets no records. Otherwise a new connection would escape it.
-    const bool overdrawn = consumers.Charge(client, 0, runtime.Now()).amount < 0;
     double bytes = 0;
-    for (auto& topic : response.responses) {
-      for (auto& partition : topic.partitions) {
-        if (overdrawn) partition.records = BufferChain();
-        bytes += static_cast<double>(partition.records.size());
-      }
+    for (const auto& topic : response.responses) {
+      for (const auto& partition : topic.partitions) bytes += static_cast<double>(partition.records.size());
     }
-    response.throttle_time_ms = Mute(kFetchQuota, context, consumers.Charge(client, bytes, runtime.Now()).throttle);
+    const Duration throttle = consumers.Charge(client, bytes, runtime.Now()).throttle;
+    response.throttle_time_ms = std::max(response.throttle_time_ms, Mute(kFetchQuota, context, throttle));
     co_return response;
   }
 

@@ -313,6 +313,19 @@ TEST_F(GatewayEpochs, AToolsCommitIsNotTakenForOneOfTheDeletedTopic) {
   EXPECT_EQ(Commit({2, 0}, "librdkafka"), Position(2, epoch));
 }
 
+TEST_F(GatewayEpochs, AConsumerWithoutMembershipDoesNotCommitItsPositionInTheDeletedTopic) {
+  const wire::OffsetFetchRequest ask{.group_id = "g", .topics = std::nullopt};
+  Client consumer = As();
+  consumer.Call(ask, 7);
+  Recreate();
+  Write(3);
+  EXPECT_EQ(Commit({2, 0}, consumer).first, 0);
+  Advance(1ms);
+  Client tool = As();
+  tool.Call(ask, 7);
+  EXPECT_EQ(Commit({9, 0}, tool).first, 9);
+}
+
 TEST_F(GatewayEpochs, AMemberThatStartedAfterTheDeletionIsBelievedByEveryCoordinator) {
   Require(As().DeleteTopic("t"));
   ClassicMember member = Join(As());

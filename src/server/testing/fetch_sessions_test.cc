@@ -498,6 +498,12 @@ TEST_F(GatewayRandomSessions, IncrementalResponsesLeadToTheStateOfAFullFetch) {
     consumer_.Poll();
     seen["incremental"] += consumer_.epoch > 0 && consumer_.error == kNone ? 1 : 0;
     if (consumer_.error != kNone) consumer_.Poll();
+    // A change of gateways refuses one Fetch of a connection, and the full one below has a new connection.
+    const auto refused = [](const auto& one) { return one.second.error == kFencedLeaderEpoch; };
+    if (std::ranges::any_of(consumer_.known, refused)) {
+      ++seen[std::string(ErrorName(kFencedLeaderEpoch))];
+      consumer_.Poll();
+    }
 
     SessionConsumer full{gateway_.Connect("ann"), consumer_.options, consumer_.wanted};
     full.Poll(0);

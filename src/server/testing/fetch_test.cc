@@ -85,6 +85,29 @@ TEST_F(GatewayFetch, LargeBatchesAreChargedBeforeTheyAreRead) {
   EXPECT_EQ(gateway.Metric("pool_usage_ratio", "fetch_large_batches"), 0);
 }
 
+TEST_F(GatewayFetch, APartitionThatGetsNoMemoryIsRefusedAndNotEmpty) {
+  TestGateway& gateway = StartWithUsers({{"fetch.memory.bytes", std::to_string(2 * kMiB)}});
+  gateway.Connect("team").Produce("team", BatchOfSize(3 * kMiB / 4));
+  for (const std::int32_t max_wait_ms : {0, 1000}) {
+    gateway.Stop();  // to empty its cache
+    gateway.Start().object_faults().Always(ObjectOp::kGet, "", Fault::Delay(2s));
+    std::vector<Client> clients;
+    std::vector<Pending<wire::FetchResponse>> reads;
+    for (int i = 0; i < 8; ++i) {
+      reads.push_back(clients.emplace_back(gateway.Connect("team")).Send(FetchFrom("team", 0, max_wait_ms), 10));
+    }
+    int refused = 0;
+    for (int i = 0; i < 8; ++i) {
+      const auto partition = clients[i].Receive(reads[i]).responses.at(0).partitions.at(0);
+      if (partition.records.size() > 0) continue;
+      EXPECT_EQ(partition.error_code, kNotLeaderOrFollower);
+      ++refused;
+    }
+    EXPECT_GT(refused, 0);
+    EXPECT_EQ(clients.back().Fetch("team").size(), 1U);
+  }
+}
+
 TEST_F(GatewayFetch, UsersShareTheSessions) {
   TestGateway& gateway = StartWithUsers({{"max.incremental.fetch.session.cache.slots", "4"}});
   const auto open = [](Client client, const std::string& topic, int count) {

@@ -59,6 +59,27 @@ TEST_F(GatewayQuotas, ANewConnectionDoesNotEscapeTheFetchQuota) {
   EXPECT_EQ(fetch("b"), 1U);
 }
 
+TEST_F(GatewayQuotas, AThrottledFetchHasNoPartitionsAndOpensNoSession) {
+  TestGateway& gateway = Start();
+  Client admin = gateway.Connect();
+  admin.CreateTopic("t");
+  admin.Produce("t", BatchOfSize(2000));
+  admin.SetQuota("client-id", std::nullopt, "consumer_byte_rate", 100);
+  wire::FetchRequest open = FetchFrom("t");
+  open.session_epoch = 0;
+  const std::int32_t session = gateway.Connect().Call(open, 12).session_id;
+  wire::FetchRequest next{.session_id = session, .session_epoch = 1};
+  for (const wire::FetchRequest* request : {&open, &next}) {
+    const wire::FetchResponse response = gateway.Connect().Call(*request, 12);
+    EXPECT_TRUE(response.responses.empty());
+    EXPECT_GT(response.throttle_time_ms, 1000);
+    EXPECT_EQ(response.session_id, request->session_id);
+  }
+  Advance(20s);
+  ++next.session_epoch;
+  EXPECT_EQ(RecordsOf(gateway.Connect().Call(next, 12)).size(), 1U);
+}
+
 TEST_F(GatewayQuotas, ARequestQuotaThrottlesEveryApiForAtMostOneWindow) {
   TestGateway& gateway = Start({{"quota.window.size.seconds", "2"}});
   Client admin = gateway.Connect();

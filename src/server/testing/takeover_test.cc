@@ -42,7 +42,9 @@ class GatewayChange : public GatewayTest {
     return response.responses.at(0).partitions.at(0).error_code;
   }
   static ErrorCode TryFetch(TestGateway& gateway, std::int32_t epoch) {
-    return FirstError(gateway.Connect().Call(FetchIn(epoch), 12));
+    Client client = gateway.Connect();
+    client.Fetch("t");  // a connection's first Fetch is never refused
+    return FirstError(client.Call(FetchIn(epoch), 12));
   }
 
   /// Sends a batch to all partitions, and counts those that have it at the offset of its sequence number.
@@ -67,6 +69,20 @@ TEST_F(GatewayChange, AFetchFromBeforeAJoinIsRefused) {
     EXPECT_EQ(TryFetch(*gateway, before), kFencedLeaderEpoch);
     EXPECT_EQ(TryFetch(*gateway, EpochAt(first)), kNone);
     EXPECT_EQ(TryFetch(*gateway, -1), kNone);
+  }
+}
+
+TEST_F(GatewayChange, AClientThatKeepsItsOldEpochIsRefusedOnceForEachChange) {
+  const wire::FetchRequest old = FetchIn(EpochAt(first));
+  Client client = first.Connect();
+  Require(FirstError(client.Call(old, 12)));
+  for (int change = 0; change < 2; ++change) {
+    Join();
+    EXPECT_EQ(FirstError(client.Call(old, 12)), kFencedLeaderEpoch);
+    for (int i = 0; i < 3; ++i) {
+      EXPECT_EQ(FirstError(client.Call(old, 12)), kNone);
+      EXPECT_EQ(FirstError(first.Connect().Call(old, 12)), kNone) << "on a new connection";
+    }
   }
 }
 
