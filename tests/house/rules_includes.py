@@ -29,7 +29,7 @@ LAYERS = {
     'api': _BELOW_SERVER,
     'schema': {'base', 'codec', 'format', 'runtime', 'meta'},
     'export': _BELOW_SERVER | {'api', 'schema'},
-    'iceberg/format': {'base', 'codec', 'format', 'kafka', 'schema', 'export'},
+    'iceberg/format': {'base', 'codec', 'format', 'model', 'kafka', 'schema', 'export'},
     'iceberg': _BELOW_SERVER | {'api', 'schema', 'export', 'iceberg/format'},
     'iceberg/admin': _BELOW_SERVER | {'api', 'schema', 'export', 'iceberg/format', 'iceberg'},
     'server': _BELOW_SERVER | _ICEBERG | {'api', 'schema', 'export', 'runtime/asio'},
