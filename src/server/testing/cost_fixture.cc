@@ -168,7 +168,7 @@ void CostTest::ExpectBudget(const std::string& operation, const sim::StoreCost& 
     const std::int64_t budget = std::stoll(budgets[i]);
     const std::string what = operation + ": " + kBudgetColumns[i].name;
     EXPECT_LE(counts[i], budget) << what << " exceed their budget in " << kBudgetFile;
-    EXPECT_LE(budget, 2 * counts[i] + 10)
+    EXPECT_LE(budget, counts[i] + counts[i] / 10 + 1)
         << what << " fell to " << counts[i] << ", so lower their budget in " << kBudgetFile;
   }
 }
