@@ -441,10 +441,19 @@ TEST(Extent, SaysWhereALogBeginsAndEnds) {
   world.SetMarker(kLog, 6);
   world.RemoveIndex(kLog, 0, 6);
   EXPECT_EQ(extent().first, Offset(6));
-  // A record that begins above the marker: its start is what can be read first.
+  // Records that are missing above the marker are a gap, which must not look like retention.
   world.RemoveIndex(kLog, 0, 8);
-  EXPECT_EQ(extent().first, Offset(8));
+  EXPECT_EQ(extent().first, Offset(6));
   EXPECT_EQ(extent().cumulative_size, 15);
+}
+
+TEST(Extent, ALogOfUrsaBeginsWithItsFirstRecord) {
+  ReaderOptions options;
+  options.adopted = true;
+  ReaderWorld world(1, options);
+  for (int i = 0; i < 5; ++i) world.Append(kLog, "o" + std::to_string(i), {{2, "xyz"}});
+  world.RemoveIndex(kLog, 0, 6);
+  EXPECT_EQ(world.sim.Run(world.reader.Extent(OpContext(), kLog))->first, Offset(6));
 }
 
 }  // namespace

@@ -498,9 +498,9 @@ TEST_F(GatewayRandomSessions, IncrementalResponsesLeadToTheStateOfAFullFetch) {
     consumer_.Poll();
     seen["incremental"] += consumer_.epoch > 0 && consumer_.error == kNone ? 1 : 0;
     if (consumer_.error != kNone) consumer_.Poll();
-    // A change of gateways refuses one Fetch of a connection, and the full one below has a new connection.
+    // A change of gateways refuses one Fetch of a connection, but never its first, such as the full one below.
     const auto refused = [](const auto& one) { return one.second.error == kFencedLeaderEpoch; };
-    if (std::ranges::any_of(consumer_.known, refused)) {
+    for (int i = 0; i < 2 && std::ranges::any_of(consumer_.known, refused); ++i) {
       ++seen[std::string(ErrorName(kFencedLeaderEpoch))];
       consumer_.Poll();
     }

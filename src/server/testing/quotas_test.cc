@@ -52,7 +52,7 @@ TEST_F(GatewayQuotas, ANewConnectionDoesNotEscapeTheFetchQuota) {
   const auto fetch = [&gateway](const std::string& client_id) {
     const wire::FetchResponse response = gateway.Connect("ann", client_id).Call(FetchFrom("t"), 12);
     EXPECT_EQ(response.throttle_time_ms / 1000, 990);
-    return RecordsOf(response).size();
+    return response.responses.empty() ? 0 : RecordsOf(response).size();
   };
   EXPECT_EQ(fetch("a"), 1U);
   EXPECT_EQ(fetch("a"), 0U);
