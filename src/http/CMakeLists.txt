@@ -4,6 +4,6 @@ find_package(CURL 7.80 REQUIRED)
 lakestream_library(http
   SOURCES http_client.cc http_text.cc http_transfer.cc throttling.cc
   DEPS base runtime
-  PRIVATE_DEPS CURL::libcurl)
+  PRIVATE_DEPS CURL::libcurl runtime_posix)
 
 lakestream_test(http SOURCES throttling_test.cc DEPS http)

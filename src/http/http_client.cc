@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <future>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "http/http_transfer.h"
 #include "http/system_authorities.h"
 #include "http/throttling.h"
+#include "runtime/posix/host_addresses.h"
 #include "runtime/posix/quiet_thread.h"
 
 namespace lakestream::http {
@@ -75,6 +77,9 @@ class HttpClient::Impl {
     }
     for (auto& [id, transfer] : queued) {
       CURLcode result = transfer->Prepare(ca_bundle_);
+      if (result == CURLE_OK && reached_.contains(transfer->host())) {
+        transfer->UseAddresses(names_.Find(transfer->host()).addresses);
+      }
       if (result == CURLE_OK && curl_multi_add_handle(multi_, transfer->handle()) != CURLM_OK) {
         result = CURLE_FAILED_INIT;
       }
@@ -94,6 +99,10 @@ class HttpClient::Impl {
     if (node.empty()) return;
     HttpTransfer& transfer = *node.mapped();
     ids_.erase(transfer.handle());
+    constexpr std::size_t kMaxReachedHosts = 64;
+    if (reached_.size() < kMaxReachedHosts && transfer.ReachedHost() && reached_.insert(transfer.host()).second) {
+      names_.Find(transfer.host());
+    }
     curl_multi_remove_handle(multi_, transfer.handle());
     transfer.Finish(result);
   }
@@ -107,6 +116,9 @@ class HttpClient::Impl {
   std::uint64_t last_id_ LS_GUARDED_BY(mutex_) = 0;
   bool stopping_ LS_GUARDED_BY(mutex_) = false;
 
+  // Hosts that have been reached once are looked up in the background, so that an outage of DNS stops no transfer.
+  HostAddresses names_{std::chrono::seconds(5)};
+  std::set<std::string> reached_;       // used only by thread_
   Transfers active_;                    // used only by thread_
   std::map<CURL*, std::uint64_t> ids_;  // used only by thread_
   std::jthread thread_;                 // last, so that it is joined before the other members are destroyed

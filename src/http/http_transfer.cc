@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <memory>
 #include <utility>
 
 #include "base/parse_number.h"
@@ -26,6 +27,7 @@ HttpTransfer::HttpTransfer(HttpRequest request, HttpClient::Callback callback)
 HttpTransfer::~HttpTransfer() {
   curl_easy_cleanup(easy_);
   curl_slist_free_all(header_list_);
+  curl_slist_free_all(address_list_);
 }
 
 bool HttpTransfer::AddHeader(const std::string& line) {
@@ -83,7 +85,44 @@ CURLcode HttpTransfer::Prepare(const std::string& ca_bundle) {
   }
   if (request_.method == "HEAD") set(CURLOPT_NOBODY, 1L);
   set(CURLOPT_CUSTOMREQUEST, request_.method.c_str());
+#if LIBCURL_VERSION_NUM >= 0x075700
+  // Otherwise removing the handle waits for its lookup, and with it every other transfer. An older library refuses it.
+  curl_easy_setopt(easy_, CURLOPT_QUICK_EXIT, 1L);
+#endif
+  ParseHost();
   return result;
+}
+
+void HttpTransfer::ParseHost() {
+  const std::unique_ptr<CURLU, void (*)(CURLU*)> url(curl_url(), curl_url_cleanup);
+  if (!url || curl_url_set(url.get(), CURLUPART_URL, request_.url.c_str(), CURLU_PATH_AS_IS) != CURLUE_OK) return;
+  const auto part = [&url](CURLUPart which) {
+    char* text = nullptr;
+    std::string copy = curl_url_get(url.get(), which, &text, CURLU_DEFAULT_PORT) == CURLUE_OK ? text : "";
+    curl_free(text);
+    return copy;
+  };
+  host_ = part(CURLUPART_HOST);
+  port_ = part(CURLUPART_PORT);
+  if (host_.starts_with('[')) host_.clear();
+}
+
+void HttpTransfer::UseAddresses(const std::vector<std::string>& addresses) {
+  std::string list;
+  for (const std::string& address : addresses) {
+    if (address == host_ || address.find('%') != std::string::npos) continue;  // libcurl takes no scope here
+    const bool v6 = address.find(':') != std::string::npos;
+    list.append(list.empty() ? "" : ",").append(v6 ? "[" + address + "]" : address);
+  }
+  if (list.empty()) return;
+  address_list_ = curl_slist_append(nullptr, (host_ + ":" + port_ + ":" + list).c_str());
+  curl_easy_setopt(easy_, CURLOPT_RESOLVE, address_list_);
+}
+
+bool HttpTransfer::ReachedHost() const {
+  long port = 0;
+  curl_easy_getinfo(easy_, CURLINFO_PRIMARY_PORT, &port);
+  return !host_.empty() && ParseNumber<long>(port_) == port;
 }
 
 void HttpTransfer::Rewind() {

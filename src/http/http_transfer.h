@@ -5,6 +5,7 @@
 #include <array>
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include "http/http_client.h"
 
@@ -20,6 +21,12 @@ class HttpTransfer {
 
   /// Creates the easy handle.
   CURLcode Prepare(const std::string& ca_bundle);
+  /// The host of the URL, or nothing if that is an IPv6 address or invalid. After Prepare.
+  const std::string& host() const { return host_; }
+  /// Spares the transfer a lookup of its host.
+  void UseAddresses(const std::vector<std::string>& addresses);
+  /// Whether it has connected to the host itself, and not to a proxy.
+  bool ReachedHost() const;
   CURL* handle() const { return easy_; }
   /// Runs the callback. CURLE_ABORTED_BY_CALLBACK stands for cancellation.
   void Finish(CURLcode result);
@@ -33,6 +40,7 @@ class HttpTransfer {
   static std::size_t OnWrite(char* data, std::size_t, std::size_t size, void* self);
 
   bool AddHeader(const std::string& line);
+  void ParseHost();
   void Rewind();
   Status ErrorOf(CURLcode result) const;
 
@@ -40,6 +48,9 @@ class HttpTransfer {
   const HttpClient::Callback callback_;
   CURL* easy_ = nullptr;
   curl_slist* header_list_ = nullptr;
+  curl_slist* address_list_ = nullptr;
+  std::string host_;
+  std::string port_;
   std::array<char, CURL_ERROR_SIZE> error_text_{};
   std::size_t part_ = 0;  // read position in the request body
   std::size_t part_offset_ = 0;

@@ -1,5 +1,5 @@
 lakestream_library(runtime_posix
-  SOURCES directories.cc disk_turns.cc file_scratch.cc new_folder.cc posix.cc
+  SOURCES directories.cc disk_turns.cc file_scratch.cc host_addresses.cc new_folder.cc posix.cc
   DEPS base runtime
   PRIVATE_DEPS fmt::fmt)
 
