@@ -206,7 +206,7 @@ Task<Status> DeploymentStores::Load() {
   }
 
   if (urls_.metadata.kind == StoreUrl::Kind::kPostgres) {
-    AttachWitnessStore(*meta_backend_, std::make_unique<RootWitnesses>(roots_[0]->unguarded(), record_.owner_id));
+    LS_CO_TRY(co_await AttachRootWitnesses(*meta_backend_, roots_[0]->unguarded(), record_.owner_id));
   }
 
   write_refusal_ = WriteRefusal();

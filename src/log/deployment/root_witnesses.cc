@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "meta/postgres/postgres_metadata_store.h"
 #include "objstore/iterator.h"
 
 namespace lakestream {
@@ -13,8 +14,9 @@ constexpr std::size_t kMaxWitnesses = 10'000;
 
 }  // namespace
 
-RootWitnesses::RootWitnesses(ObjectStore& root, std::string_view owner_id)
-    : root_(root), prefix_(std::string(kWitnessFolder).append(owner_id).append("/")) {}
+RootWitnesses::RootWitnesses(ObjectStore& root, std::string_view owner_id, Kind kind)
+    : root_(root),
+      prefix_(std::string(kWitnessFolder).append(owner_id).append(kind == Kind::kCounts ? "/" : ".timeline-")) {}
 
 Task<Status> RootWitnesses::Add(OpContext context, std::string name) {
   const Status put = co_await root_.Put(std::move(context), prefix_ + name, BufferChain(), PutMode::kCreate);
@@ -40,6 +42,11 @@ Task<Status> RootWitnesses::RemoveAll(OpContext context) {
   std::erase(names, std::string());
   if (names.empty()) co_return OkStatus();
   co_return co_await Remove(context, std::move(names));
+}
+
+Task<Status> AttachRootWitnesses(MetadataStore& store, ObjectStore& root, std::string_view owner_id) {
+  return AttachWitnessStores(store, std::make_unique<RootWitnesses>(root, owner_id),
+                             std::make_unique<RootWitnesses>(root, owner_id, RootWitnesses::Kind::kTimelines));
 }
 
 }  // namespace lakestream

@@ -32,6 +32,7 @@
 #include "log/writer/wal_name.h"
 #include "meta/first_keys.h"
 #include "meta/lmdb/no_sync_mark.h"
+#include "meta/postgres/postgres_survey.h"
 #include "objstore/s3/s3_probe.h"
 #include "runtime/when_all.h"
 
@@ -136,9 +137,9 @@ class Doctor {
   Task<bool> ReachMetadata() {
     if (!distributed()) co_return true;
     if (urls_.metadata.kind == StoreUrl::Kind::kPostgres) {
-      const Status reached = co_await ReachPostgres();
-      if (!reached.ok()) metadata_.Fail("access", reached, PostgresRemedy(reached.code()));
-      co_return reached.ok();
+      const Result<bool> reached = co_await ReachPostgres();
+      if (!reached.ok()) metadata_.Fail("access", reached.status(), PostgresRemedy(reached.status().code()));
+      co_return reached.ok() && *reached;
     }
     const MonotonicTime deadline = runtime_.Now() + timeout();
     const Status connected = co_await ConnectAndReadShards(deadline);
@@ -152,14 +153,27 @@ class Doctor {
     co_return true;
   }
 
-  Task<Status> ReachPostgres() {
-    LS_CO_ASSIGN(const PostgresOptions postgres, PostgresOptionsOf(options_));
+  /// Returns false if the checks must end here.
+  Task<Result<bool>> ReachPostgres() {
+    LS_CO_ASSIGN(PostgresOptions postgres, PostgresOptionsOf(options_));
+    ShareServerChoice(postgres);
+    const std::function<PostgresSurvey()> survey = [&] { return SurveyPostgresHosts(postgres, runtime_.clock); };
+    const PostgresSurvey hosts = co_await RunBlocking(runtime_, survey);
+    // Any other advice could be about the wrong server.
+    for (const std::string& found : hosts.extra_primaries) {
+      metadata_.Add("primaries", Health::kFailed, found, kExtraPrimaryRemedy);
+    }
+    if (!hosts.extra_primaries.empty()) co_return false;
     const std::function<Result<PostgresReport>()> inspect = [&] { return InspectPostgres(postgres, runtime_.clock); };
     LS_CO_ASSIGN(const PostgresReport server, co_await RunBlocking(runtime_, inspect));
     CheckPostgres(server, postgres, metadata_);
-    if (!server.has_schema || server.pooled) co_return OkStatus();
+    for (const std::string& found : hosts.dead_hosts) metadata_.Add("hosts", Health::kWarning, found, kDeadHostRemedy);
+    for (const std::string& found : hosts.old_snapshots) {
+      metadata_.Add("vacuum", Health::kWarning, found, kOldSnapshotRemedy);
+    }
+    if (!server.has_schema || server.pooled) co_return true;
     LS_CO_ASSIGN(client_, co_await OpenMetadataStore(runtime_, options_.metadata_url, options_, IfAbsent::kFail));
-    co_return OkStatus();
+    co_return true;
   }
 
   Task<Status> ConnectAndReadShards(MonotonicTime deadline) {

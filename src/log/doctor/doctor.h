@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -20,7 +21,7 @@ struct Diagnosis {
 };
 
 /// A check of records that belong to a higher layer.
-using RecordCheck = Task<std::vector<Diagnosis>> (*)(MetadataStore& meta, OpContext context);
+using RecordCheck = std::function<Task<std::vector<Diagnosis>>(MetadataStore& meta, OpContext context)>;
 
 /// Checks that this host can use the deployment, or create one with these options. Unless `options.read_only` is set
 /// or the deployment is Ursa's, it writes and removes a few probe objects and ephemeral records. An unreachable store

@@ -3,12 +3,12 @@ find_path(LIBPQ_INCLUDE_DIR libpq-fe.h PATH_SUFFIXES postgresql REQUIRED)
 lakestream_library(meta_postgres
   SOURCES call.cc client.cc connection.cc continuity.cc continuity_machine.cc hints.cc postgres_admin.cc
     postgres_metadata_store.cc postgres_options.cc routines.cc schema.cc session_keeper.cc vacuum.cc witness.cc
-    hint_log.cc postgres_ranges.cc
-  DEPS meta
-  PRIVATE_DEPS fmt::fmt meta_lmdb runtime_posix -ldl
+    hint_log.cc postgres_ranges.cc libpq.cc server_link.cc server_search.cc server_watch.cc postgres_survey.cc
+  DEPS meta runtime_posix
+  PRIVATE_DEPS fmt::fmt meta_lmdb -ldl
   SYSTEM_INCLUDES ${LIBPQ_INCLUDE_DIR})
 
-lakestream_test(meta_postgres SOURCES continuity_sim_test.cc DEPS meta_postgres runtime_sim)
+lakestream_test(meta_postgres SOURCES continuity_sim_test.cc server_link_test.cc DEPS meta_postgres runtime_sim)
 
 if(NOT LAKESTREAM_TESTS)
   return()

@@ -91,9 +91,11 @@ Status RunLookups(Connection& connection, const Batch& batch, const std::functio
   }
   if (lookups.empty()) return OkStatus();
   Parameters parameters;
-  parameters.Ints(kinds).ByteStrings(from).ByteStrings(to).Ints(limits);
-  LS_ASSIGN(const Rows rows, connection.Run("select * from @.read($1, $2, $3, $4)", parameters, unwanted));
+  parameters.Ints(kinds).ByteStrings(from).ByteStrings(to).Ints(limits).Int(connection.run());
+  const std::string statement = "select * from @.read($1, $2, $3, $4) union all select 0, '', '', 0, 0, 0 where $5 <> ";
+  LS_ASSIGN(const Rows rows, connection.Run(statement + kServerRun, parameters, unwanted));
   for (int row = 0; row < rows.size(); ++row) {
+    if (rows.Int(row, 0) == 0) return connection.OtherServer();
     const auto index = static_cast<std::size_t>(rows.Int(row, 0) - 1);
     if (index >= lookups.size() || rows.Bytes(row, 1).empty()) return Corrupt("PostgreSQL returned an unexpected row");
     Lookup& lookup = *lookups[index];

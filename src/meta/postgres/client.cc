@@ -54,6 +54,7 @@ Client::Client(Runtime& runtime, const PostgresOptions& options, const OpenedSch
                [this] { return continuity_.position(); },
                [this](const Observation& observation) { return continuity_.Observe(observation); }}),
       continuity_(runtime, options, schema.generation, keeper_, [this] { Schedule(Call::Kind::kResume); }),
+      watch_(runtime, options, stop_.get(), keeper_, continuity_),
       vacuum_(options, runtime.clock, stop_.get()) {
   keeper_.OnShutdown([this] { continuity_.NoteShutdown(); });
   connections_.push_back(std::move(writer));
@@ -72,6 +73,7 @@ Client::Client(Runtime& runtime, const PostgresOptions& options, const OpenedSch
     }
   });
   threads_.emplace_back([this] { continuity_.MaintainWitnesses(); });
+  threads_.emplace_back([this] { watch_.Run(); });
   if (!schema.staging) return;
   connections_.push_back(std::make_unique<Connection>(options, runtime.clock, stop_.get()));
   threads_.emplace_back([this, &used = *connections_.back()] { Serve(Role::kStager, used); });
@@ -91,6 +93,7 @@ void Client::Stop() {
   eventfd_write(stop_.get(), 1);
   for (std::condition_variable& wakeup : wakeups_) wakeup.notify_all();
   continuity_.Interrupt();
+  watch_.Interrupt();
   vacuum_.Interrupt();
   for (std::thread& thread : threads_) thread.join();
   threads_.clear();

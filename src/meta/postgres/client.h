@@ -12,6 +12,7 @@
 #include "base/mutex.h"
 #include "meta/postgres/call.h"
 #include "meta/postgres/continuity.h"
+#include "meta/postgres/server_watch.h"
 #include "meta/postgres/session_keeper.h"
 #include "meta/postgres/vacuum.h"
 #include "runtime/posix/posix.h"
@@ -40,6 +41,7 @@ class Client {
   Hints& hints() { return hints_; }
   SessionKeeper& keeper() { return keeper_; }
   Continuity& continuity() { return continuity_; }
+  ServerWatch& watch() { return watch_; }
   Vacuum& vacuum() { return vacuum_; }
 
  private:
@@ -89,6 +91,7 @@ class Client {
   Hints hints_;
   SessionKeeper keeper_;
   Continuity continuity_;
+  ServerWatch watch_;
   Vacuum vacuum_;
   std::vector<std::unique_ptr<Connection>> connections_;
 

@@ -1,7 +1,5 @@
 #include "meta/postgres/connection.h"
 
-#include <dlfcn.h>
-#include <libpq-fe.h>
 #include <poll.h>
 
 #include <algorithm>
@@ -9,7 +7,10 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
+#include "meta/postgres/libpq.h"
+#include "meta/postgres/server_search.h"
 
 namespace lakestream::postgres {
 namespace {
@@ -20,41 +21,7 @@ constexpr unsigned kByteaArrayType = 1001;
 constexpr unsigned kInt8ArrayType = 1016;
 constexpr Duration kReconnectInterval = std::chrono::milliseconds(200);
 constexpr Duration kUnwantedCheckInterval = std::chrono::seconds(1);
-
-// clang-format off
-#define LS_LIBPQ_FUNCTIONS(F) \
-  F(PQconnectdbParams) F(PQconninfoParse) F(PQconninfoFree) F(PQfinish) F(PQstatus) F(PQerrorMessage) \
-  F(PQconnectionNeedsPassword) F(PQsetnonblocking) F(PQsetNoticeReceiver) F(PQsocket) F(PQbackendPID) F(PQsslInUse) \
-  F(PQsendQuery) F(PQsendQueryParams) F(PQflush) F(PQconsumeInput) F(PQisBusy) F(PQgetResult) F(PQresultStatus) \
-  F(PQresultErrorField) F(PQntuples) F(PQgetvalue) F(PQgetlength) F(PQgetisnull) F(PQclear) F(PQnotifies) F(PQfreemem)
-// clang-format on
-
-struct Libpq {
-#define LS_DECLARE(name) decltype(&::name) name = nullptr;  // NOLINT(bugprone-macro-parentheses): a declarator
-  LS_LIBPQ_FUNCTIONS(LS_DECLARE)
-#undef LS_DECLARE
-};
-
-Result<Libpq> LoadLibpq() {
-  void* handle = dlopen("$ORIGIN/libbundled-pq.so", RTLD_LAZY | RTLD_LOCAL);  // exists in the Python wheel
-  if (handle == nullptr) handle = dlopen("libpq.so.5", RTLD_LAZY | RTLD_LOCAL);
-  if (handle == nullptr) {
-    return Unimplemented("PostgreSQL needs libpq, which cannot be loaded; install libpq5").With("why", dlerror());
-  }
-  Libpq library;
-#define LS_RESOLVE(name)                                                         \
-  library.name = reinterpret_cast<decltype(library.name)>(dlsym(handle, #name)); \
-  if (library.name == nullptr) return Unimplemented("libpq lacks a function").With("name", #name);
-  LS_LIBPQ_FUNCTIONS(LS_RESOLVE)
-#undef LS_RESOLVE
-  return library;
-}
-
-const Result<Libpq>& LoadedLibpq() {
-  static const auto* const library = new Result<Libpq>(LoadLibpq());
-  return *library;
-}
-const Libpq& Pq() { return *LoadedLibpq(); }
+constexpr Duration kLinkCheckInterval = std::chrono::milliseconds(250);
 
 void AppendBigEndian(std::string& out, std::uint64_t value, int bytes) {
   for (int shift = 8 * (bytes - 1); shift >= 0; shift -= 8) out += static_cast<char>(value >> shift);
@@ -69,39 +36,7 @@ std::string ArrayHeader(unsigned element_type, std::size_t size) {
   return header;
 }
 
-std::string OneLine(const char* message) {
-  std::string line;
-  for (const char c : std::string_view(message == nullptr ? "" : message)) {
-    const bool space = c == '\n' || c == '\t' || c == ' ';
-    if (!space || (!line.empty() && line.back() != ' ')) line += space ? ' ' : c;
-  }
-  if (line.ends_with(' ')) line.pop_back();
-  return line;
-}
-
 std::string FieldOf(const PGresult* result, int field) { return OneLine(Pq().PQresultErrorField(result, field)); }
-
-Status CheckUrl(const std::string& url) {
-  char* error = nullptr;
-  PQconninfoOption* const parsed = Pq().PQconninfoParse(url.c_str(), &error);
-  const std::string why = OneLine(error);
-  Pq().PQfreemem(error);
-  if (parsed == nullptr) return InvalidArgument("the PostgreSQL URL is invalid").With("why", why);
-  Pq().PQconninfoFree(parsed);
-  return OkStatus();
-}
-
-/// Of the values of target_session_attrs, only this one and "primary" never select a standby.
-bool AsksForReadWrite(const std::string& url) {
-  PQconninfoOption* const parsed = Pq().PQconninfoParse(url.c_str(), nullptr);
-  const char* wanted = std::getenv("PGTARGETSESSIONATTRS");
-  for (const PQconninfoOption* option = parsed; option != nullptr && option->keyword != nullptr; ++option) {
-    if (std::string_view(option->keyword) == "target_session_attrs" && option->val != nullptr) wanted = option->val;
-  }
-  const bool read_write = wanted != nullptr && std::string_view(wanted) == "read-write";
-  Pq().PQconninfoFree(parsed);
-  return read_write;
-}
 
 Status StatusOfSqlState(std::string_view state) {
   if (state == "LS001") return Unavailable("PostgreSQL has restarted, or a session of this process has expired");
@@ -185,12 +120,12 @@ Status Connection::Open() {
   // A write to a connection that the server has closed would have an unknown outcome.
   while (connection_ != nullptr) {
     pollfd socket{Pq().PQsocket(connection_), POLLIN, 0};
-    if (poll(&socket, 1, 0) <= 0) return OkStatus();
+    if (poll(&socket, 1, 0) <= 0) break;
     if (Pq().PQconsumeInput(connection_) == 0 || Pq().PQstatus(connection_) != CONNECTION_OK) Close();
     if (connection_ != nullptr) Pq().PQisBusy(connection_);  // delivers the server's last words to Notice
   }
-  LS_TRY(LoadedLibpq().status());
-  LS_TRY(CheckUrl(options_.url));
+  if (connection_ != nullptr && !Abandoned()) return OkStatus();
+  Close();
   const MonotonicTime now = clock_.Monotonic();
   if (!AwaitSocket(false, std::max(next_attempt_, now) - now)) return Unavailable("the metadata store has stopped");
   const Status connected = Connect();
@@ -199,48 +134,72 @@ Status Connection::Open() {
 }
 
 Status Connection::Connect() {
-  std::vector<const char*> names;
-  std::vector<const char*> values;
-  const auto set = [&](const char* name, const char* value) {
-    names.push_back(name);
-    values.push_back(value);
-  };
-  // The URL overrides what comes before it.
-  if (std::getenv("PGCONNECT_TIMEOUT") == nullptr) set("connect_timeout", "5");
-  set("fallback_application_name", "lakestream");
-  set("dbname", options_.url.c_str());
-  set("target_session_attrs", read_only_session_ || AsksForReadWrite(options_.url) ? "read-write" : "primary");
-  for (const auto& [name, value] : options_.secrets) set(name.c_str(), value.c_str());
-  set(nullptr, nullptr);
-  connection_ = Pq().PQconnectdbParams(names.data(), values.data(), 1);
-  if (Pq().PQstatus(connection_) != CONNECTION_OK || Pq().PQsetnonblocking(connection_, 1) != 0) {
-    const std::string why = OneLine(Pq().PQerrorMessage(connection_));
-    // libpq provides no SQLSTATE for a failed connection.
-    const bool denied =
-        Pq().PQconnectionNeedsPassword(connection_) != 0 || why.find("authentication failed") != std::string::npos;
-    Close();
-    return Status(denied ? StatusCode::kPermissionDenied : StatusCode::kUnavailable, "cannot connect to PostgreSQL")
-        .With("why", why);
-  }
-  const PQnoticeReceiver on_notice = [](void* self, const PGresult* notice) {
-    static_cast<Connection*>(self)->Notice(notice);
-  };
-  Pq().PQsetNoticeReceiver(connection_, on_notice, this);
+  if (!options_.link) options_.link = std::make_shared<ServerLink>();
+  ServerSearch search(options_, clock_, stop_fd_, ServerSearch::Scope::kCurrentFirst, read_only_session_);
+  LS_ASSIGN(const std::unique_ptr<Connection> found, search.Run());
+  if (!found->is_open()) return Unavailable("the connection to PostgreSQL failed");
+  Hold(std::exchange(found->connection_, nullptr));
+  run_ = found->run_;
   ++generation_;
   read_only_session_ = false;
   return Configure();
 }
 
+void Connection::Hold(pg_conn* connection) {
+  connection_ = connection;
+  const PQnoticeReceiver on_notice = [](void* self, const PGresult* notice) {
+    static_cast<Connection*>(self)->Notice(notice);
+  };
+  Pq().PQsetNoticeReceiver(connection_, on_notice, this);
+}
+
 // A timeout would end a commit's wait for its standby and show the commit to others. Without the check, a backend that
-// waits for a lock outlasts its client. A pooler's backends are shared, so they are left as they are.
+// waits for a lock outlasts its client, and without the TCP settings, so does that of a vanished host. Those yield to
+// the URL, the role and the database. A pooler's backends are shared, so they are left as they are.
 Status Connection::Configure() {
   const Result<Rows> configured = Run(R"sql(
     select set_config(name, value, false)
-    from (values ('statement_timeout', '0'), ('transaction_timeout', '0'), ('client_connection_check_interval', '500'))
-      v(name, value)
-    where pg_backend_pid() = $1 and current_setting(name, true) is not null)sql",
+    from (values ('statement_timeout', '0'), ('transaction_timeout', '0'), ('client_connection_check_interval', '500'),
+      ('tcp_keepalives_idle', '10'), ('tcp_keepalives_interval', '5'), ('tcp_keepalives_count', '4'),
+      ('tcp_user_timeout', '30000')) v(name, value) join pg_settings using (name)
+    where pg_backend_pid() = $1 and not (name like 'tcp%' and source in ('client', 'user', 'database', 'database user')))sql",
                                       Parameters().Int(Pq().PQbackendPID(connection_)));
   return is_open() ? OkStatus() : configured.status();
+}
+
+Result<ServerIdentity> Connection::Identify() {
+  LS_ASSIGN(const Rows may, Run("select has_function_privilege('pg_control_system()', 'execute')::int::int8, "
+                                "to_regclass('@.store')::oid::int8"));
+  ServerIdentity identity;
+  identity.run = run_;
+  if (may.IsNull(0, 1)) return identity;
+  const std::string system = may.Int(0, 0) != 0 ? "(select system_identifier from pg_control_system())" : "0::int8";
+  const Result<Rows> store = Run(std::string("select ").append(kServerRun) + ", " + system +
+                                 ", generation, history, @.history() from @.store");
+  // The routines of a renamed schema fail until they are installed again.
+  if (store.status().code() == StatusCode::kFenced || (store.ok() && store->size() != 1)) return identity;
+  LS_TRY(store.status());
+  if (store->Int(0, 0) != run_) return OtherServer();
+  identity.timeline = {store->Int(0, 1), store->Int(0, 2), LeadingHex<std::uint32_t>(store->Bytes(0, 4)).value_or(0)};
+  identity.standing = StandingOf(store->Bytes(0, 3), store->Bytes(0, 4));
+  return identity;
+}
+
+void Connection::NoteAcceptance() {
+  const std::optional<Primary> current = options_.link->current();
+  if (!is_open() || !current || current->identity.standing == ServerIdentity::Standing::kAccepted) return;
+  if (const Result<ServerIdentity> identity = Identify(); identity.ok()) options_.link->Note(*identity);
+}
+
+bool Connection::Abandoned() const { return options_.link && !options_.link->Uses(run_); }
+
+Status Connection::OtherServer() { return Drop("a pooler has passed the statement to another server"); }
+
+Status Connection::BeginSnapshot(std::string_view settings) {
+  const std::string script =
+      std::string("begin isolation level repeatable read read only; ").append(settings) + "select ";
+  LS_ASSIGN(const Rows server, AwaitResult(Pq().PQsendQuery(connection_, (script + kServerRun).c_str()) != 0, nullptr));
+  return ParseNumber<std::int64_t>(server.Bytes(0, 0)) == run_ ? OkStatus() : OtherServer();
 }
 
 void Connection::Notice(const pg_result* notice) {
@@ -306,6 +265,7 @@ Result<Rows> Connection::AwaitResult(bool sent, const std::function<bool()>& unw
   const MonotonicTime began = clock_.Monotonic();
   Result<Rows> rows = Rows();
   while (true) {
+    if (Abandoned()) return Drop("this process now uses another server");
     const int unflushed = sent ? Pq().PQflush(connection_) : -1;
     if (unflushed < 0) return Drop(OneLine(Pq().PQerrorMessage(connection_)));
     if (unflushed == 0 && Pq().PQisBusy(connection_) == 0) {
@@ -321,7 +281,7 @@ Result<Rows> Connection::AwaitResult(bool sent, const std::function<bool()>& unw
     if (waited >= options_.request_timeout || (waited >= kUnwantedCheckInterval && unwanted && unwanted())) {
       return Drop("no response for " + FormatDuration(std::chrono::floor<std::chrono::milliseconds>(waited)));
     }
-    if (!AwaitSocket(unflushed > 0, std::min(options_.request_timeout - waited, kUnwantedCheckInterval))) {
+    if (!AwaitSocket(unflushed > 0, std::min(options_.request_timeout - waited, kLinkCheckInterval))) {
       return Drop("the metadata store has stopped");
     }
     sent = Pq().PQconsumeInput(connection_) != 0;

@@ -11,12 +11,16 @@
 
 #include "lakestream/status.h"
 #include "meta/postgres/postgres_options.h"
+#include "meta/postgres/server_link.h"
 #include "runtime/clock.h"
 
 struct pg_conn;
 struct pg_result;
 
 namespace lakestream::postgres {
+
+/// SQL for ServerIdentity::run, which does not need the schema.
+inline constexpr const char* kServerRun = "(extract(epoch from pg_postmaster_start_time()) * 1e6)::int8";
 
 /// The parameters of a statement, in PostgreSQL's binary format.
 class Parameters {
@@ -57,13 +61,14 @@ class Rows {
 /// Thread safety: none.
 class Connection {
  public:
-  /// Once `stop_fd` is readable, calls end early, except for an attempt to connect.
+  /// Once `stop_fd` is readable, calls end early.
   Connection(PostgresOptions options, const Clock& clock, int stop_fd = -1);
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  /// Connects to the primary, unless the connection is still open.
+  /// Connects to the server of `options.link`, unless the connection is still open. A statement fails, with an unknown
+  /// outcome, once the link has moved to another server.
   /// Errors: unavailable, permission_denied, invalid_argument, unimplemented (no libpq).
   Status Open();
   void Close();
@@ -77,6 +82,16 @@ class Connection {
   bool encrypted() const;
   /// Whether a pooler, such as PgBouncer, stands between this client and the server. Requires: open.
   Result<bool> Pooled();
+
+  /// The run of the server that Open found. Behind a pooler, each transaction that reads must compare it with
+  /// kServerRun.
+  std::int64_t run() const { return run_; }
+  /// Closes the connection after such a comparison has failed, and returns the error.
+  Status OtherServer();
+  /// Begins a read-only transaction on that server. `settings` are statements that each end with ";". Requires: open.
+  Status BeginSnapshot(std::string_view settings = "");
+  /// Tells the link if writers have accepted the server since it was found.
+  void NoteAcceptance();
 
   /// Runs one statement. It gives up after the timeout, or when `unwanted` returns true. Requires: open.
   Result<Rows> Run(std::string_view sql, const Parameters& parameters = Parameters(),
@@ -94,7 +109,12 @@ class Connection {
   void Listen(Duration time, const std::function<void(std::string_view)>& on_payload);
 
  private:
+  friend class ServerSearch;
+
   Status Connect();
+  void Hold(pg_conn* connection);
+  Result<ServerIdentity> Identify();
+  bool Abandoned() const;
   Status Configure();
   void Notice(const pg_result* notice);
   void NoteIfShutdown(const pg_result* message) const;
@@ -109,6 +129,7 @@ class Connection {
   const Clock& clock_;
   const int stop_fd_;
   pg_conn* connection_ = nullptr;
+  std::int64_t run_ = 0;
   std::uint64_t generation_ = 0;
   MonotonicTime next_attempt_;
   std::function<void()> on_shutdown_;

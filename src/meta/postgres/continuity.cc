@@ -79,6 +79,7 @@ Status Continuity::Resume(Connection& connection, const std::function<void()>& o
   Result<ResumeAction> next = upgraded.ok() ? Compare(connection) : upgraded;
   if (next.ok()) on_settled();
   while (next.ok() && next->kind != ResumeAction::Kind::kDone) next = Perform(connection, next->kind);
+  if (next.ok()) connection.NoteAcceptance();
   const MutexLock lock(mutex_);
   if (!next.ok()) machine_.OnResumeFailed();
   return next.status();
@@ -132,6 +133,11 @@ Result<ResumeAction> Continuity::Compare(Connection& connection) {
 WriterPosition Continuity::position() const {
   const MutexLock lock(mutex_);
   return machine_.position();
+}
+
+bool Continuity::HasWitness() const {
+  const MutexLock lock(mutex_);
+  return machine_.vouches();
 }
 
 bool Continuity::Observe(const Observation& observation) {

@@ -46,6 +46,9 @@ class Continuity {
   bool Observe(const Observation& observation);
   void NoteShutdown();
 
+  /// Whether this process has written, and can write to the WAL root.
+  bool HasWitness() const;
+
   /// Keeps the witnesses current until Interrupt is called. Blocks.
   void MaintainWitnesses();
   void Interrupt();

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <deque>
+#include <map>
 
 #include "base/try.h"
 #include "meta/change_file.h"
@@ -20,6 +21,7 @@ using postgres::Parameters;
 using postgres::Rows;
 
 constexpr Duration kBulkTimeout = std::chrono::hours(1);
+constexpr Duration kRenewalPatience = std::chrono::seconds(3);
 constexpr std::int64_t kMaxOneSnapshotBytes = std::int64_t{2} << 20;
 
 // Writers read the table "store" first. So its lock waits for running writes, and later ones see what was changed.
@@ -199,7 +201,7 @@ Status ExportPostgres(const PostgresOptions& options, const Clock& clock, const 
   LS_ASSIGN(const Rows size, connection.Run("select pg_table_size('@.records')"));
   if (schema.staging && size.Int(0, 0) > kMaxOneSnapshotBytes)
     return ExportWithBriefSnapshot(connection, file, observer);
-  LS_TRY(connection.RunScript("begin isolation level repeatable read read only"));
+  LS_TRY(connection.BeginSnapshot());
   LS_ASSIGN(const Rows layout, connection.Run("select layout from @.store"));
   const RecordSource source = [&](const RecordSink& sink) {
     return ExportSnapshot(connection, [&](const SnapshotRecord& record) {
@@ -264,6 +266,22 @@ Result<std::vector<std::int64_t>> PostgresSessionProcesses(const PostgresOptions
   std::vector<std::int64_t> processes;
   for (int row = 0; row < sessions.size(); ++row) processes.push_back(sessions.Int(row, 0));
   return processes;
+}
+
+Result<bool> RenewsPostgresSession(const PostgresOptions& options, const Clock& clock) {
+  Connection connection(options, clock);
+  LS_TRY(connection.Open());
+  std::map<std::int64_t, std::string> expiries;
+  for (const MonotonicTime until = clock.Monotonic() + kRenewalPatience; clock.Monotonic() < until;) {
+    LS_ASSIGN(const Rows sessions, connection.Run("select id, expires from @.sessions where expires > now()"));
+    if (sessions.size() == 0) break;
+    for (int row = 0; row < sessions.size(); ++row) {
+      const std::string_view expires = sessions.Bytes(row, 1);
+      if (expiries.try_emplace(sessions.Int(row, 0), expires).first->second != expires) return true;
+    }
+    LS_TRY(connection.RunScript("select pg_sleep(0.1)"));
+  }
+  return false;
 }
 
 Status CheckImport(const PostgresReport& server, ImportMode mode) {

@@ -46,6 +46,9 @@ Result<bool> UpgradePostgresLayout(const PostgresOptions& options, const Clock& 
 /// Ends the sessions that have expired, which could write until then, and returns the process ID of each other one.
 Result<std::vector<std::int64_t>> PostgresSessionProcesses(const PostgresOptions& options, const Clock& clock);
 
+/// Whether a process renews a session within three seconds. One that has just been killed does not.
+Result<bool> RenewsPostgresSession(const PostgresOptions& options, const Clock& clock);
+
 struct PostgresReport {
   std::string server_version;
   bool pooled = false;

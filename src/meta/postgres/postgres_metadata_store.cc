@@ -234,11 +234,18 @@ class Store final : public MetadataStore, public MetadataAdmin {
       return OkStatus();
     };
     LS_CO_TRY(co_await RunBlocking(runtime_, stop));
+    co_await client_->watch().Publish(context);
     co_await client_->continuity().Close(std::move(context));
     co_return OkStatus();
   }
 
-  void Attach(std::unique_ptr<WitnessStore> witnesses) { client_->continuity().Attach(std::move(witnesses)); }
+  Task<Status> Attach(std::unique_ptr<WitnessStore> witnesses, std::unique_ptr<WitnessStore> timelines) {
+    co_await client_->watch().Attach(std::move(timelines));
+    client_->continuity().Attach(std::move(witnesses));
+    if (options_.link->current()) co_return OkStatus();
+    const std::function<Status()> search = [this] { return Connection(options_, runtime_.clock).Open(); };
+    co_return co_await RunBlocking(runtime_, search);
+  }
 
   MetadataCapabilities capabilities() const override {
     MetadataCapabilities capabilities;
@@ -349,7 +356,8 @@ class Store final : public MetadataStore, public MetadataAdmin {
   const std::shared_ptr<Client> client_;
 };
 
-Result<std::unique_ptr<MetadataStore>> ConnectStore(Runtime& runtime, const PostgresOptions& options) {
+Result<std::unique_ptr<MetadataStore>> ConnectStore(Runtime& runtime, PostgresOptions options) {
+  if (!options.link) options.link = std::make_shared<ServerLink>();
   if (options.request_timeout <= Duration::zero())
     return InvalidArgument("postgres.request_timeout must be greater than 0");
   UniqueFd stop(eventfd(0, EFD_CLOEXEC));
@@ -372,8 +380,11 @@ Task<Result<std::unique_ptr<MetadataStore>>> OpenPostgresMetadataStore(Runtime& 
                      }));
 }
 
-void AttachWitnessStore(MetadataStore& store, std::unique_ptr<postgres::WitnessStore> witnesses) {
-  if (auto* const target = dynamic_cast<postgres::Store*>(&store)) target->Attach(std::move(witnesses));
+Task<Status> AttachWitnessStores(MetadataStore& store, std::unique_ptr<postgres::WitnessStore> witnesses,
+                                 std::unique_ptr<postgres::WitnessStore> timelines) {
+  auto* const target = dynamic_cast<postgres::Store*>(&store);
+  if (target == nullptr) co_return OkStatus();
+  co_return co_await target->Attach(std::move(witnesses), std::move(timelines));
 }
 
 }  // namespace lakestream

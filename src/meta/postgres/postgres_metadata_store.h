@@ -15,8 +15,10 @@ namespace lakestream {
 /// unimplemented (no libpq, or a newer layout).
 Task<Result<std::unique_ptr<MetadataStore>>> OpenPostgresMetadataStore(Runtime& runtime, PostgresOptions options);
 
-/// Lets a PostgreSQL store keep its commit counts outside the database, so that it notices a rollback. Does nothing to
-/// other stores. Call it at most once.
-void AttachWitnessStore(MetadataStore& store, std::unique_ptr<postgres::WitnessStore> witnesses);
+/// Lets a PostgreSQL store keep its commit counts and its accepted timelines outside the database, so that it notices a
+/// rollback and an old primary. Does nothing to other stores. Call it at most once.
+/// Errors: unavailable (the server has been replaced, and no other can be reached).
+Task<Status> AttachWitnessStores(MetadataStore& store, std::unique_ptr<postgres::WitnessStore> witnesses,
+                                 std::unique_ptr<postgres::WitnessStore> timelines);
 
 }  // namespace lakestream

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,10 @@
 #include "lakestream/status.h"
 
 namespace lakestream {
+
+namespace postgres {
+class ServerLink;
+}
 
 using PostgresSecrets = std::map<std::string, std::string>;
 
@@ -23,6 +28,8 @@ struct PostgresOptions {
   /// Prefixes of the keys that may still be written after commits were lost, because they assign no offsets.
   std::vector<std::string> coordination_prefixes;
   Duration request_timeout = std::chrono::seconds(10);
+  /// Connections that share it use one server. Without it, each makes a choice of its own.
+  std::shared_ptr<postgres::ServerLink> link;
 };
 
 bool IsPostgresUrl(std::string_view url);

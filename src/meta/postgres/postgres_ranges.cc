@@ -13,9 +13,8 @@ constexpr std::size_t kSpansPerCount = 500;
 constexpr std::size_t kSpansPerRead = 64;
 constexpr int kRowsPerRead = 2000;
 
-constexpr std::string_view kBeginReading =
-    "begin isolation level repeatable read read only; set local jit = off; set local enable_seqscan = off; "
-    "set local enable_bitmapscan = off";
+constexpr std::string_view kReadingSettings =
+    "set local jit = off; set local enable_seqscan = off; set local enable_bitmapscan = off; ";
 
 constexpr std::string_view kCountSpans = R"sql(
   select string_agg(int8send(older) || int8send(total) || int8send(newer), '' order by n)
@@ -67,7 +66,9 @@ class PostgresRangeReader final : public RangeReader {
 
   bool frozen() const override { return frozen_; }
 
-  Status Freeze() override { return std::exchange(frozen_, true) ? OkStatus() : connection_.RunScript(kBeginReading); }
+  Status Freeze() override {
+    return std::exchange(frozen_, true) ? OkStatus() : connection_.BeginSnapshot(kReadingSettings);
+  }
 
   Result<State> ReadState() override {
     LS_ASSIGN(const Rows rows, Run("select last_value + 1, layout from @.versions, @.store", Parameters()));
@@ -99,7 +100,7 @@ class PostgresRangeReader final : public RangeReader {
 
  private:
   Result<Rows> Run(std::string_view sql, const Parameters& parameters) {
-    if (!frozen_) LS_TRY(connection_.RunScript(kBeginReading));
+    if (!frozen_) LS_TRY(connection_.BeginSnapshot(kReadingSettings));
     LS_ASSIGN(Rows rows, connection_.Run(sql, parameters));
     if (!frozen_) LS_TRY(connection_.RunScript("commit"));
     return rows;

@@ -129,6 +129,10 @@ Status SessionKeeper::Heartbeat(const std::vector<std::shared_ptr<SessionState>>
       session->Lose();
     }
   }
+  last_response_ = clock_.Monotonic();
+  if (writer && !renewed.empty() && rows.Int(0, 3) == static_cast<std::int64_t>(ServerState::kAccepted)) {
+    last_commit_ = clock_.Monotonic();
+  }
   if (rows.Int(0, 1) > 0 && !setup_.options.read_only) setup_.on_expired();
   if (writer) LS_TRY(Report(rows));
   return hints_.CatchUp(connection_, rows.Int(0, 2), !polling_);

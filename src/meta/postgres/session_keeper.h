@@ -64,6 +64,10 @@ class SessionKeeper {
   void Lose(std::int64_t id);
   std::vector<std::shared_ptr<SessionState>> Alive();
 
+  /// When a heartbeat last succeeded, and when one last committed on an accepted server.
+  MonotonicTime last_response() const { return last_response_; }
+  MonotonicTime last_commit() const { return last_commit_; }
+
   /// Loses all sessions and disconnects. Requires: Step is no longer called.
   void Abandon();
 
@@ -86,6 +90,8 @@ class SessionKeeper {
   FailureLog failures_{"sessions in PostgreSQL cannot be renewed", LogLevel::kInfo};
   MonotonicTime last_heartbeat_;
   MonotonicTime last_renewal_;
+  std::atomic<MonotonicTime> last_response_{clock_.Monotonic()};
+  std::atomic<MonotonicTime> last_commit_{clock_.Monotonic()};
 
   Mutex mutex_;
   std::vector<std::shared_ptr<SessionState>> sessions_ LS_GUARDED_BY(mutex_);

@@ -18,17 +18,21 @@ constexpr Duration kMaxVacuumRest = std::chrono::minutes(1);
 
 }  // namespace
 
-std::string OldestSnapshot(Connection& connection) {
-  // A standby's feedback is the xmin of its WAL sender, which has no database.
+std::string OldestSnapshot(Connection& connection, SnapshotAge wanted) {
+  // A standby's feedback is the xmin of its WAL sender, which has no database. Other roles' times are hidden, and a
+  // vacuum holds no other back.
   const Result<Rows> oldest = connection.Run(R"sql(
     select holder from (
-      select greatest(age(backend_xmin), age(backend_xid)) age,
+      select greatest(age(backend_xmin), age(backend_xid)) age, xact_start began,
         format('backend %s of role %s, application "%s"', pid, usename, application_name) holder
       from pg_stat_activity
       where pid <> pg_backend_pid() and (datname = current_database() or datname is null or backend_xid is not null)
-      union all select age(transaction), format('prepared transaction "%s"', gid) from pg_prepared_xacts
-      union all select age(xmin), format('replication slot "%s"', slot_name) from pg_replication_slots) holders
-    where age is not null order by age desc limit 1)sql");
+        and pid not in (select pid from pg_stat_progress_vacuum)
+      union all select age(transaction), prepared, format('prepared transaction "%s"', gid) from pg_prepared_xacts
+      union all select age(xmin), null, format('replication slot "%s"', slot_name) from pg_replication_slots) holders
+    where age is not null and ($1 = 0 or age > 50000 or began < now() - interval '1 minute')
+    order by age desc limit 1)sql",
+                                             Parameters().Int(wanted == SnapshotAge::kOld ? 1 : 0));
   return oldest.ok() && oldest->size() > 0 ? std::string(oldest->Bytes(0, 0)) : std::string();
 }
 

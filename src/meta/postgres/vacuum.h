@@ -1,6 +1,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <cstdint>
 #include <string>
 
 #include "base/mutex.h"
@@ -8,9 +9,14 @@
 
 namespace lakestream::postgres {
 
+enum class SnapshotAge : std::uint8_t {
+  kAny,
+  kOld,  ///< more than a minute, or more than 50,000 transactions
+};
+
 /// Names what holds the oldest snapshot: a backend, a prepared transaction or a replication slot. Empty if nothing
 /// does.
-std::string OldestSnapshot(Connection& connection);
+std::string OldestSnapshot(Connection& connection, SnapshotAge wanted = SnapshotAge::kAny);
 
 /// Vacuums the table of staged records, whose rows live for about a second, far shorter than autovacuum's interval. It
 /// has a connection of its own, which is opened on first use. Thread safety: any thread, except Run.

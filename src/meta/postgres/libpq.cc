@@ -1,0 +1,89 @@
+#include "meta/postgres/libpq.h"
+
+#include <dlfcn.h>
+
+#include <string_view>
+#include <vector>
+
+namespace lakestream::postgres {
+namespace {
+
+Result<Libpq> OpenLibpq() {
+  void* handle = dlopen("$ORIGIN/libbundled-pq.so", RTLD_LAZY | RTLD_LOCAL);  // exists in the Python wheel
+  if (handle == nullptr) handle = dlopen("libpq.so.5", RTLD_LAZY | RTLD_LOCAL);
+  if (handle == nullptr) {
+    return Unimplemented("PostgreSQL needs libpq, which cannot be loaded; install libpq5").With("why", dlerror());
+  }
+  Libpq library;
+#define LS_RESOLVE(name)                                                         \
+  library.name = reinterpret_cast<decltype(library.name)>(dlsym(handle, #name)); \
+  if (library.name == nullptr) return Unimplemented("libpq lacks a function").With("name", #name);
+  LS_LIBPQ_FUNCTIONS(LS_RESOLVE)
+#undef LS_RESOLVE
+  return library;
+}
+
+const Result<Libpq>& LoadedLibpq() {
+  static const auto* const library = new Result<Libpq>(OpenLibpq());
+  return *library;
+}
+
+/// Frees `options`.
+ConnectionParameters ParametersOf(PQconninfoOption* options) {
+  ConnectionParameters parameters;
+  for (const PQconninfoOption* option = options; option != nullptr && option->keyword != nullptr; ++option) {
+    if (option->val != nullptr && *option->val != '\0') parameters[option->keyword] = option->val;
+  }
+  Pq().PQconninfoFree(options);
+  return parameters;
+}
+
+}  // namespace
+
+Status LoadLibpq() { return LoadedLibpq().status(); }
+
+const Libpq& Pq() { return *LoadedLibpq(); }
+
+std::string OneLine(const char* message) {
+  std::string line;
+  for (const char c : std::string_view(message == nullptr ? "" : message)) {
+    const bool space = c == '\n' || c == '\t' || c == ' ';
+    if (!space || (!line.empty() && line.back() != ' ')) line += space ? ' ' : c;
+  }
+  if (line.ends_with(' ')) line.pop_back();
+  return line;
+}
+
+Result<ConnectionParameters> ReadConnectionParameters(const PostgresOptions& options) {
+  char* error = nullptr;
+  PQconninfoOption* const parsed = Pq().PQconninfoParse(options.url.c_str(), &error);
+  const std::string why = OneLine(error);
+  Pq().PQfreemem(error);
+  if (parsed == nullptr) return InvalidArgument("the PostgreSQL URL is invalid").With("why", why);
+  Pq().PQconninfoFree(parsed);
+  // libpq merges its sources only when it connects. An invalid value stops it right after that, and a password keeps
+  // it from reading the password file.
+  PGconn* const refused = StartConnecting(options, {{"gssencmode", "none: only merging"}, {"password", "none"}});
+  if (refused == nullptr) return ResourceExhausted("libpq is out of memory");
+  ConnectionParameters parameters = ParametersOf(Pq().PQconninfo(refused));
+  Pq().PQfinish(refused);
+  return parameters;
+}
+
+PGconn* StartConnecting(const PostgresOptions& options, const ConnectionParameters& overrides) {
+  std::vector<const char*> names;
+  std::vector<const char*> values;
+  const auto set = [&](const char* name, const char* value) {
+    names.push_back(name);
+    values.push_back(value);
+  };
+  // Each overrides what comes before it.
+  set("fallback_application_name", "lakestream");
+  set("dbname", options.url.c_str());
+  for (const auto& [name, value] : options.secrets) set(name.c_str(), value.c_str());
+  for (const auto& [name, value] : overrides) set(name.c_str(), value.c_str());
+  set(nullptr, nullptr);
+  return Pq().PQconnectStartParams(names.data(), values.data(), 1);
+}
+
+}  // namespace lakestream::postgres

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <libpq-fe.h>
+
+#include <map>
+#include <string>
+
+#include "lakestream/status.h"
+#include "meta/postgres/postgres_options.h"
+
+namespace lakestream::postgres {
+
+// clang-format off
+#define LS_LIBPQ_FUNCTIONS(F) \
+  F(PQconnectStartParams) F(PQconnectPoll) F(PQconninfo) F(PQconninfoParse) F(PQconninfoFree) F(PQfinish) F(PQstatus) \
+  F(PQerrorMessage) F(PQconnectionNeedsPassword) F(PQsetnonblocking) F(PQsetNoticeReceiver) F(PQsocket) \
+  F(PQbackendPID) F(PQsslInUse) F(PQsendQuery) F(PQsendQueryParams) F(PQflush) F(PQconsumeInput) F(PQisBusy) \
+  F(PQgetResult) F(PQresultStatus) F(PQresultErrorField) F(PQntuples) F(PQgetvalue) F(PQgetlength) F(PQgetisnull) \
+  F(PQclear) F(PQnotifies) F(PQfreemem)
+// clang-format on
+
+struct Libpq {
+#define LS_DECLARE(name) decltype(&::name) name = nullptr;  // NOLINT(bugprone-macro-parentheses): a declarator
+  LS_LIBPQ_FUNCTIONS(LS_DECLARE)
+#undef LS_DECLARE
+};
+
+/// Loads the library on first use. Errors: unimplemented.
+Status LoadLibpq();
+/// Requires: LoadLibpq has succeeded.
+const Libpq& Pq();
+
+/// One of libpq's messages, which may be null, without its line breaks.
+std::string OneLine(const char* message);
+
+/// By libpq's names.
+using ConnectionParameters = std::map<std::string, std::string>;
+
+/// What the URL, the service file and the environment set. Errors: invalid_argument.
+Result<ConnectionParameters> ReadConnectionParameters(const PostgresOptions& options);
+
+/// Begins to connect without blocking, provided that the host is given by its address. `overrides` win over the URL,
+/// unless they are empty.
+PGconn* StartConnecting(const PostgresOptions& options, const ConnectionParameters& overrides);
+
+}  // namespace lakestream::postgres

@@ -1,0 +1,36 @@
+#include "meta/postgres/postgres_survey.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "meta/postgres/server_search.h"
+#include "meta/postgres/vacuum.h"
+
+namespace lakestream {
+
+void ShareServerChoice(PostgresOptions& options) {
+  if (!options.link) options.link = std::make_shared<postgres::ServerLink>();
+}
+
+PostgresSurvey SurveyPostgresHosts(PostgresOptions options, const Clock& clock, int stop_fd) {
+  using postgres::HostFinding;
+  using enum HostFinding::Role;
+  ShareServerChoice(options);
+  postgres::ServerSearch search(options, clock, stop_fd, postgres::ServerSearch::Scope::kAllHosts);
+  const Result<std::unique_ptr<postgres::Connection>> connection = search.Run();
+  const std::vector<HostFinding> hosts = search.Findings();
+  const auto used = std::ranges::find(hosts, kInUse, &HostFinding::role);
+  PostgresSurvey survey;
+  for (const HostFinding& host : hosts) {
+    if (host.role == kUnreachable) survey.dead_hosts.push_back("the PostgreSQL host " + host.name + " does not answer");
+    if (used == hosts.end() || (host.role != kOtherPrimary && host.role != kReplacedPrimary)) continue;
+    survey.extra_primaries.push_back("PostgreSQL has two primaries: " + used->name + " is in use, and " + host.name +
+                                     (host.role == kReplacedPrimary ? " has been replaced" : " is not"));
+  }
+  if (!connection.ok() || !(*connection)->is_open()) return survey;
+  const std::string holder = postgres::OldestSnapshot(**connection, postgres::SnapshotAge::kOld);
+  if (!holder.empty()) survey.old_snapshots.push_back("an old snapshot holds PostgreSQL's vacuum back: " + holder);
+  return survey;
+}
+
+}  // namespace lakestream
