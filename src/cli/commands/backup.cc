@@ -82,6 +82,8 @@ Status BackUp(Environment& environment, const BackupOptions& options) {
 }
 
 JsonValue RestoreJson(const RestoreReport& report, JsonValue lost) {
+  JsonValue superseded = JsonValue::Array();
+  for (const std::string& metadata : report.superseded) superseded.Append(JsonValue::String(Printable(metadata)));
   JsonValue json = JsonValue::Object();
   json.Add("made_ms", JsonValue::Int(report.made_ms))
       .Add("usable_until_ms", JsonValue::Int(report.usable_until_ms))
@@ -95,7 +97,8 @@ JsonValue RestoreJson(const RestoreReport& report, JsonValue lost) {
       .Add("lost_bytes", JsonValue::Int(report.lost_bytes))
       .Add("lost_journal_entries", JsonValue::Int(report.lost_journal_entries))
       .Add("open_transactions", JsonValue::Int(report.open_transactions))
-      .Add("hold", JsonValue::String(report.hold));
+      .Add("hold", JsonValue::String(report.hold))
+      .Add("superseded", std::move(superseded));
   return json;
 }
 
@@ -114,6 +117,9 @@ void PrintRestore(Output& out, const RestoreReport& report) {
                           Counted(report.open_transactions, "transaction")));
   }
   out.Write(fmt::format("restored {} as of {}\n", Counted(report.records, "record"), UtcText(report.made_ms)));
+  for (const std::string& metadata : report.superseded) {
+    out.Write(fmt::format("stopped the original at {}: its processes can no longer write\n", Printable(metadata)));
+  }
   out.Write(fmt::format("epoch {}, {} ended, new log ids are above {}\n", report.epoch,
                         Counted(report.sessions_ended, "session"), report.given_out));
   out.Write(fmt::format("garbage collection is suspended until \"lakestream hold release {}\"\n", report.hold));
@@ -145,8 +151,8 @@ Status Restore(Environment& environment, const RestoreOptions& options) {
   if (int{options.in_place} + int{options.latest} + int{!options.backup.empty()} != 1) {
     return InvalidArgument("give either BACKUP or --in-place, or --latest");
   }
-  if (options.force && !options.latest && !options.adopt_copy) {
-    return InvalidArgument("--force applies only to --latest and --adopt-copy");
+  if (options.force && options.in_place && !options.adopt_copy) {
+    return InvalidArgument("--force does not apply to --in-place without --adopt-copy");
   }
   LS_ASSIGN(const DeploymentOptions target, LocateDeployment(options.to));
   JsonValue lost = JsonValue::Array();
@@ -173,7 +179,7 @@ Status Restore(Environment& environment, const RestoreOptions& options) {
   const auto restore = [&] {
     if (options.latest) return RestoreLatest(runtime, OpContext(), target, options.force, on_lost, copy);
     if (options.in_place) return RestoreInPlace(runtime, OpContext(), target, on_lost, copy);
-    return RestoreMetadata(runtime, OpContext(), options.backup, target, on_lost, copy);
+    return RestoreMetadata(runtime, OpContext(), options.backup, target, on_lost, copy, options.force);
   };
   LS_ASSIGN(const RestoreReport report, Wait(restore()));
   environment.NoteChanged("the metadata was restored");

@@ -17,6 +17,7 @@
 #include "log/backup/transaction_repair.h"
 #include "log/backup/lost_objects.h"
 #include "log/backup/manifest.h"
+#include "log/backup/original_life.h"
 #include "log/backup/snapshot_pin.h"
 #include "log/backup/temporary_folder.h"
 #include "log/catalog/catalog_homes.h"
@@ -33,6 +34,7 @@
 #include "meta/lmdb/lmdb_metadata_store.h"
 #include "meta/lmdb/lmdb_snapshot.h"
 #include "meta/postgres/postgres_admin.h"
+#include "meta/postgres/postgres_survey.h"
 #include "runtime/posix/new_folder.h"
 
 namespace lakestream {
@@ -78,6 +80,9 @@ class Restore {
   /// The metadata that was backed up is known to be gone, wherever it was, and so is any that has replaced it since.
   void ReplaceOriginal() { replaces_original_ = true; }
 
+  /// Takes roots in a bucket even from a deployment that is running.
+  void Force() { force_ = true; }
+
   /// `copy` may be null.
   void Adopt(std::shared_ptr<const CopyAdoption> copy) {
     copy_ = std::move(copy);
@@ -99,6 +104,8 @@ class Restore {
     if (IsImported() && !replaced_owner_.empty()) {
       RootWitnesses obsolete(wal(), replaced_owner_);
       (void)co_await obsolete.RemoveAll(context_);  // nothing reads those that remain
+      RootWitnesses timelines(wal(), replaced_owner_, RootWitnesses::Kind::kTimelines);
+      (void)co_await timelines.RemoveAll(context_);
     }
     co_return report_;
   }
@@ -183,6 +190,8 @@ class Restore {
     Task<Status> compare = Compare(job);
     LS_CO_TRY(co_await compare);
     if (survey_) co_return OkStatus();
+    // After the comparison, so that a drill with read-only credentials still checks the backup.
+    if (!force_) LS_CO_TRY(co_await CheckOriginalsHaveStopped(runtime_, context_, target_, manifest_.metadata, originals_));
     if (copy_) LS_CO_TRY(co_await AdoptCopy());
     LS_CO_TRY(co_await place.Prepare());
     Task<Status> ids = MoveOn(job.greatest_log.value_or(LogId(0)));
@@ -226,8 +235,8 @@ class Restore {
     co_return OkStatus();
   }
 
-  /// The markers of the metadata that this restore replaces. The marker of metadata that may exist elsewhere is
-  /// kept: the two then share the root, and neither deletes what the other writes.
+  /// The markers of the metadata that this restore replaces. In local roots, the marker of metadata that may exist
+  /// elsewhere is kept: the two then share the root, and neither deletes what the other writes.
   Task<Result<MarkerKeys>> FindReplacedMarkers() {
     MarkerKeys replaced;
     for (std::size_t i = 0; i < roots_.size(); ++i) {
@@ -241,13 +250,23 @@ class Restore {
         ours = true;
         // A promoted standby is the same store at another address.
         const bool own = mode_ == ImportMode::kReplace && key == OwnerMarkerKey(record_.owner_id);
-        if (own || replaces_original_ || !MayStillUseRoot(marker, urls_.metadata, root.url(), recorded)) replaced[i].push_back(key);
+        const bool gone = own || replaces_original_ || !MayStillUseRoot(marker, urls_.metadata, root.url(), recorded);
+        if (gone || urls_.wal.kind == StoreUrl::Kind::kS3) replaced[i].push_back(key);
+        if (!gone && i == 0 && urls_.wal.kind == StoreUrl::Kind::kS3) NoteOriginal(key, marker);
       }
       if (ours) continue;
       const Status taken = PreconditionFailed("the root belongs to another deployment, not to the backup's; check the URLs");
       co_return co_await root.Blame(context_, taken, keys.front());
     }
     co_return replaced;
+  }
+
+  void NoteOriginal(const std::string& key, const OwnerMarker& marker) {
+    // A marker may be empty.
+    const std::string& url = marker.metadata_url.empty() ? manifest_.metadata : marker.metadata_url;
+    originals_.push_back(Original{key, url});
+    const Result<StoreUrl> parsed = StoreUrl::Parse(url);
+    report_.superseded.push_back(parsed.ok() ? parsed->Location() : key);
   }
 
   Task<Status> TakeOverRoots(MarkerKeys replaced) {
@@ -359,6 +378,8 @@ class Restore {
   DeploymentRecord record_;
   bool survey_ = false;
   bool replaces_original_ = false;
+  bool force_ = false;
+  std::vector<Original> originals_;
   std::shared_ptr<const CopyAdoption> copy_;
   std::string replaced_owner_;
   Roots roots_;
@@ -393,12 +414,33 @@ Task<Status> ConsultWitnesses(Runtime& runtime, OpContext context, DeploymentOpt
   co_return co_await stores->Stop(context);
 }
 
+/// Whether the WAL root records that writers have accepted a later timeline than the server's.
+Task<Result<bool>> HasBeenReplaced(Runtime& runtime, OpContext context, DeploymentOptions target) {
+  LS_CO_ASSIGN(const DeploymentUrls urls,
+               DeploymentUrls::Parse(target.metadata_url, target.wal_url, target.compacted_url));
+  LS_CO_ASSIGN(const Roots roots, co_await OpenRoots(runtime, urls, target.s3, false));
+  LS_CO_ASSIGN(const std::unique_ptr<MetadataStore> store,
+               co_await OpenMetadataStore(runtime, target.metadata_url, target, IfAbsent::kFail));
+  const Result<VersionedRecord> stored = co_await RereadDeploymentRecord(*store, context);
+  Status usable;
+  if (stored.ok()) usable = co_await AttachRootWitnesses(*store, roots[0]->unguarded(), stored->record.owner_id);
+  (void)co_await store->Stop(context);
+  co_return !usable.ok();
+}
+
 /// Succeeds if the store refuses writes, or if the witnesses or the objects are ahead of it.
 Task<Status> CheckRolledBack(Runtime& runtime, OpContext context, DeploymentOptions target) {
   LS_CO_ASSIGN(const PostgresOptions postgres, PostgresOptionsOf(target));
-  const std::function<Result<PostgresReport>()> inspect = [&] { return InspectPostgres(postgres, runtime.clock); };
+  const std::function<Result<PostgresReport>()> inspect = [&]() -> Result<PostgresReport> {
+    // Each step of a restore chooses its server anew.
+    const PostgresSurvey hosts = SurveyPostgresHosts(postgres, runtime.clock);
+    if (hosts.extra_primaries.empty()) return InspectPostgres(postgres, runtime.clock);
+    return PreconditionFailed(hosts.extra_primaries.front() + "; stop one of them first");
+  };
   LS_CO_ASSIGN(PostgresReport server, co_await RunBlocking(runtime, inspect));
   if (server.writable.ok() && server.has_records) {
+    LS_CO_ASSIGN(const bool replaced, co_await HasBeenReplaced(runtime, context, target));
+    if (replaced) co_return OkStatus();
     LS_CO_TRY(co_await ConsultWitnesses(runtime, context, target));
     LS_CO_ASSIGN(server, co_await RunBlocking(runtime, inspect));
   }
@@ -460,7 +502,7 @@ Task<Result<RestoreReport>> RestoreLatest(Runtime& runtime, OpContext context, D
 Task<Result<RestoreReport>> RestoreMetadata(Runtime& runtime, OpContext context, std::string backup,
                                             DeploymentOptions target,
                                             std::function<void(const LostObject&)> on_lost,
-                                            std::shared_ptr<const CopyAdoption> copy) {
+                                            std::shared_ptr<const CopyAdoption> copy, bool force) {
   TemporaryFolder temporary;
   if (IsBucketUrl(backup)) {
     LS_CO_TRY(temporary.Create(target));
@@ -470,6 +512,7 @@ Task<Result<RestoreReport>> RestoreMetadata(Runtime& runtime, OpContext context,
   Restore restore(runtime, std::move(context), std::move(backup), std::move(target), std::move(on_lost),
                   ImportMode::kIntoEmpty);
   restore.Adopt(std::move(copy));
+  if (force) restore.Force();
   Task<Result<RestoreReport>> run = restore.Run();
   co_return co_await run;
 }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "lakestream/status.h"
 #include "lakestream/task.h"
@@ -36,6 +37,7 @@ struct RestoreReport {
   std::int64_t lost_journal_entries = 0;  ///< from the damage to the end of the journal that was restored
   std::int64_t open_transactions = 0;     ///< at the backup, so gateways abort them unless they were being committed
   std::string hold;                  ///< the hold on collection that now stands
+  std::vector<std::string> superseded;    ///< other metadata that had the roots, and can no longer write
 };
 
 /// Puts a copy that BackUpMetadata made in the place of a deployment's metadata that is gone. The objects have to be in
@@ -43,12 +45,13 @@ struct RestoreReport {
 /// ended, with its leases; log ids go on above all that index, leases and objects know; the deployment gets a new
 /// epoch; and collection is held until someone has looked and releases it. `on_lost` is told of each lost object.
 /// `backup` may be an s3:// URL. For PostgreSQL the result is prepared in a temporary folder and stored in one transaction.
+/// It takes roots in a bucket from every other metadata of the deployment, but without `force` not from one that runs.
 /// Errors: already_exists (there is metadata), not_found (no backup), unavailable (the objects are not there; another
-/// restore is at work), precondition_failed (other roots than the copy's), corrupt (a damaged backup, or with
+/// restore is at work), precondition_failed (other roots than the copy's; such a running one), corrupt (a damaged backup, or with
 /// `copy` incomplete roots).
 Task<Result<RestoreReport>> RestoreMetadata(Runtime& runtime, OpContext context, std::string backup,
                                             DeploymentOptions target, std::function<void(const LostObject&)> on_lost,
-                                            std::shared_ptr<const CopyAdoption> copy = nullptr);
+                                            std::shared_ptr<const CopyAdoption> copy = nullptr, bool force = false);
 
 /// Does the same with what FetchLatest finds, and takes the roots from the metadata that was backed up, wherever that
 /// was. Errors also: those of FetchLatest.
