@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -9,8 +10,6 @@
 
 namespace lakestream::model {
 
-/// A log that this many reads in a row have left out is served in the next.
-inline constexpr int kMaxSkippedReads = 3;
 /// A reader whose next record is younger than this is not lagging.
 inline constexpr std::int64_t kTailLagMs = 5000;
 inline constexpr std::size_t kFewObjects = 8;
@@ -29,7 +28,8 @@ struct WindowLog {
   std::vector<WindowPart> parts;
   Then then = Then::kUnknown;  ///< what follows the parts; kLimit is the log's own limit in this read
   bool follows = false;        ///< the reader has no fixed end, so it cannot wait for older logs to finish
-  int skipped = 0;             ///< reads in a row that left it out
+  /// Since a read first left it at this position with records to spare. Empty if none has.
+  std::optional<std::int64_t> waited_ms = std::nullopt;
 };
 
 struct WindowLimits {
@@ -47,7 +47,7 @@ struct Window {
 };
 
 /// Chooses at least one part if there is any. Logs that are served out of turn can double `objects` and `pack_bytes`.
-Window PlanWindow(std::span<const WindowLog> logs, const WindowLimits& limits, std::int64_t now_ms);
+Window PlanWindow(std::span<const WindowLog> logs, const WindowLimits& limits);
 
 /// Whether the log's requests may use the places that lagging readers leave free.
 bool IsTail(const WindowLog& log, std::int64_t now_ms);

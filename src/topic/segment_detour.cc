@@ -12,6 +12,8 @@ namespace lakestream {
 namespace {
 
 constexpr std::size_t kSegmentReadsAtOnce = 16;
+/// About a block, which is the least that a read of a large segment fetches.
+constexpr std::int64_t kSegmentFetchBytes = 1 << 20;
 constexpr std::size_t kBlocksAheadPerCall = 16;
 constexpr std::size_t kBlocksAheadPerLog = 8;
 
@@ -60,9 +62,18 @@ class DetourRead {
     const std::int64_t budget = shared ? max_bytes / 2 + 1 : max_bytes;
     Runtime& runtime = reader_.segments().runtime();
     const MonotonicTime last_start = LastWindowStart(context, runtime.Now());
-    for (std::size_t at = 0; at < from_segments_.size(); at += kSegmentReadsAtOnce) {
-      const std::int64_t allowed = (bytes_ > 0 || pace.impatient) && runtime.Now() >= last_start ? 0 : budget;
-      co_await ReadGroup(context, at, allowed, pace);
+    for (std::size_t at = 0, count = 0; at < from_segments_.size(); at += count) {
+      // Each log fetches whole blocks, so a group has only as many logs as are expected to get all they want.
+      const std::int64_t expected =
+          at > 0 ? bytes_ / static_cast<std::int64_t>(at) + 1
+                 : std::clamp<std::int64_t>(logs_[from_segments_[0]].target.bounds.max_bytes, 1, kSegmentFetchBytes);
+      const std::int64_t room = std::max<std::int64_t>(budget - bytes_, 0);
+      const bool sliver =
+          bytes_ >= std::max<std::int64_t>(pace.min_bytes, 1) && room < std::min(expected, kSegmentFetchBytes) / 2;
+      const bool late = (bytes_ > 0 || pace.impatient) && runtime.Now() >= last_start;
+      count = std::clamp<std::size_t>(static_cast<std::size_t>(room / expected), 1, kSegmentReadsAtOnce);
+      count = sliver || late ? from_segments_.size() - at : std::min(count, from_segments_.size() - at);
+      co_await ReadGroup(context, at, count, sliver || late ? 0 : budget, pace);
     }
     std::ranges::sort(from_log_);
     std::vector<TrackedLog*> rest;
@@ -76,8 +87,7 @@ class DetourRead {
   }
 
  private:
-  Task<void> ReadGroup(OpContext context, std::size_t at, std::int64_t budget, ReadPace pace) {
-    const std::size_t count = std::min(kSegmentReadsAtOnce, from_segments_.size() - at);
+  Task<void> ReadGroup(OpContext context, std::size_t at, std::size_t count, std::int64_t budget, ReadPace pace) {
     const int ahead = static_cast<int>(std::min(kBlocksAheadPerLog, kBlocksAheadPerCall / from_segments_.size()));
     std::vector<Task<Result<LogRead>>> tasks;
     for (std::size_t k = at; k < at + count; ++k) {

@@ -80,8 +80,12 @@ class ScanWindow {
       const ReadBounds left = {scan.allowance.records(), std::min(limits.bytes, scan.allowance.bytes()),
                                scan.bounds.until, scan.allowance.entries()};
       lanes_.push_back(Lane{&scan, PartSource(caches, scan.log, purpose, scan.record), left, scan.wanted});
-      logs_.push_back(
-          {.parts = {}, .follows = scan.follows, .skipped = limits.serves_first ? scan.history.skipped : 0});
+      logs_.push_back({.parts = {}, .follows = scan.follows});
+      if (!limits.serves_first) {
+        logs_.back().waited_ms = 0;
+      } else if (scan.history.left_at) {
+        logs_.back().waited_ms = ToMillis(now_ - *scan.history.left_at);
+      }
       any_healthy_ = any_healthy_ || !scan.history.failing_since;
     }
   }
@@ -218,7 +222,7 @@ class ScanWindow {
         lagging_ = true;
         limits_.objects = std::clamp<std::size_t>(kLaggingObjects / ++lagging_windows_, 2, limits_.objects);
       }
-      window_ = model::PlanWindow(logs_, limits_, now_ms_);
+      window_ = model::PlanWindow(logs_, limits_);
     }
   }
 
@@ -286,6 +290,7 @@ class ScanWindow {
   }
 
   const ReadCaches& caches_;
+  const MonotonicTime now_ = caches_.runtime.Now();
   const std::int64_t now_ms_ = ToMillis(caches_.runtime.clock.Wall());
   model::WindowLimits limits_;
   std::atomic<std::size_t>& lagging_windows_;
@@ -344,8 +349,9 @@ Task<void> LogScanner::Run(OpContext context, std::span<LogScan> scans, model::R
   const MonotonicTime now = caches_.runtime.Now();
   for (LogScan& scan : scans) {
     const bool served = scan.status.ok() && !scan.read.entries.empty();
-    if (served && scan.history.skipped == 0 && !scan.history.failing_since) continue;
-    const bool deferred = histories_.Remember(scan.log, scan.start, scan.read, scan.status, now);
+    const bool left = scan.follows && !scan.at_end && scan.read.next < scan.bounds.until;
+    if (served && !left && !scan.history.left_at && !scan.history.failing_since) continue;
+    const bool deferred = histories_.Remember(scan.log, scan.start, scan.read, scan.status, left, now);
     if (deferred && patience && context.Check(now).ok()) scan.status = OkStatus();
   }
 }

@@ -26,15 +26,16 @@ ScanHistory ScanHistories::Recall(LogId log, Offset at, MonotonicTime now) {
   return *history;
 }
 
-bool ScanHistories::Remember(LogId log, Offset from, const LogRead& read, const Status& status, MonotonicTime now) {
+bool ScanHistories::Remember(LogId log, Offset from, const LogRead& read, const Status& status, bool left,
+                             MonotonicTime now) {
   const MutexLock lock(mutex_);
   if (!read.entries.empty()) {
     histories_.Erase({log, from});
-    if (status.ok()) return false;
+    if (status.ok() && !left) return false;
   }
   if (histories_.size() >= kMaxScanHistories) histories_.PopOldest();
   ScanHistory& history = histories_.Touch({log, read.next}, now);
-  history.skipped = status.ok() ? history.skipped + 1 : 0;
+  if (left && (!status.ok() || !history.left_at)) history.left_at = now;
   if (status.ok() || status.code() == StatusCode::kCancelled) return false;
   history.failing_since = history.failing_since.value_or(now);
   history.failed_at = now;

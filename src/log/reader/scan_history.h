@@ -21,19 +21,19 @@ inline Duration SlowLogPatience(const CacheBudget& cache, Duration usual) {
 struct ScanHistory {
   bool slow() const { return failing_since && !damaged; }
 
-  int skipped = 0;
+  std::optional<MonotonicTime> left_at;        ///< when a read first ended there, before the end of the log
   std::optional<MonotonicTime> failing_since;  ///< its next object is damaged, unavailable or slow
   MonotonicTime failed_at;
   bool damaged = false;  ///< the store responded, so waiting for it again costs little
 };
 
-/// The histories of the logs that a read has failed on or left without entries. Thread safety: any thread.
+/// The histories of the logs that a read has failed on or left before their end. Thread safety: any thread.
 class ScanHistories {
  public:
   ScanHistory Recall(LogId log, Offset at, MonotonicTime now);
   /// Records a read that ended with `status`. Returns whether that is a timeout which a caller with other logs should
   /// not report yet.
-  bool Remember(LogId log, Offset from, const LogRead& read, const Status& status, MonotonicTime now);
+  bool Remember(LogId log, Offset from, const LogRead& read, const Status& status, bool left, MonotonicTime now);
 
  private:
   Mutex mutex_;

@@ -244,7 +244,7 @@ Task<Result<LogRead>> SegmentReader::Read(OpContext context, ReadTarget target, 
   LogRead read;
   read.next = target.from;
   const Status status = co_await ReadCurrent(own, target, covered, ahead, hurried, &read);
-  const bool deferred = impatient && histories_.Remember(target.log, target.from, read, status, runtime_.Now());
+  const bool deferred = impatient && histories_.Remember(target.log, target.from, read, status, false, runtime_.Now());
   if (status.ok() || deferred || !read.entries.empty()) co_return read;
   co_return status;
 }

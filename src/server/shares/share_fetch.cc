@@ -26,6 +26,8 @@ constexpr Duration kMinWithheldDelay = std::chrono::milliseconds(2);
 constexpr Duration kSteeringInterval = std::chrono::seconds(20);
 constexpr std::size_t kMaxShareMemberId = 36;
 constexpr std::int64_t kMinShareReadBytes = std::int64_t{1} << 20U;
+/// Each partition in a response costs a stored acknowledgement, so the demand is not divided any finer.
+constexpr std::int64_t kMinShareRecords = 32;
 /// The memory of a session's partition while a request reads it.
 constexpr std::size_t kWantedShareBytes = 768;
 
@@ -288,6 +290,7 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
   std::int64_t bytes = 0;
   bool complete = false;
   withheld_ = false;
+  std::vector<Item*> ready;
   for (Item& item : items_) {
     if (item.error == ErrorCode::kNone && !item.reader->status().ok()) Fail(item, item.reader->status());
     if (item.error != ErrorCode::kNone || !item.positioned || item.stalled) continue;
@@ -300,7 +303,14 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
     }
     if (!reader.HasRecords()) continue;
     bytes += reader.EstimateBytesLeft();
-    if (complete || records >= demand_.records || chosen.size() == groups::kSharesAtOnce) continue;
+    if (ready.size() < groups::kSharesAtOnce) ready.push_back(&item);
+  }
+  // Dividing the demand keeps the partitions level, so that one window serves them all from the same objects.
+  const std::int64_t least_bytes =
+      std::max(kMinShareReadBytes / std::max<std::int64_t>(std::ssize(ready), 1), kMinShareReadBytes / 16);
+  for (std::size_t i = 0; i < ready.size() && !complete && records < demand_.records; ++i) {
+    Item& item = *ready[i];
+    KafkaPartition& reader = *item.reader;
     item.demand = demand_;
     item.demand.holds_none = false;
     item.attempt = item.slot->share->NextAttempt();
@@ -314,14 +324,17 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
       session_->has_last_attempt = false;
       item.demand.holds_none = true;
     }
-    item.demand.records = std::min({demand_.records - records, reader.limit() - reader.position(), rules_->max_locks});
+    const std::int64_t sharers = complete ? 1 : std::ssize(ready) - static_cast<std::int64_t>(i);
+    const std::int64_t left = demand_.records - records;
+    const std::int64_t share = std::max((left + sharers - 1) / sharers, std::min(left, kMinShareRecords));
+    item.demand.records = std::min({share, reader.limit() - reader.position(), rules_->max_locks});
     records += item.demand.records;
     // The backlog may be far larger than what can be acquired, and would take memory from other readers.
     const PartitionRange& range = reader.range();
     const double each = model::EstimateRecordBytes(range.start, range.end, range.stored_size, range.cumulative_size);
     const std::int64_t average = static_cast<std::int64_t>(each) + 1;
     const std::int64_t expected = 2 * std::min(average, max_bytes_) * item.demand.records;
-    reader.Seek(reader.position(), std::min(max_bytes_, std::max(expected, kMinShareReadBytes)));
+    reader.Seek(reader.position(), std::min(max_bytes_, std::max(expected, least_bytes)));
     chosen.push_back(&item);
   }
   if (!due && bytes < min_bytes) chosen.clear();
@@ -380,10 +393,7 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
   });
   if (chosen.empty()) co_return false;
   const OpContext reading = request_.op().WithDeadline(runtime_.Now() + kShareReadTimeout);
-  // One window at a time keeps many partitions level, so that they find each other's packs in the cache.
-  constexpr std::size_t kFewPartitions = 8;
-  const ReadPace pace = {.min_bytes = items_.size() > kFewPartitions ? min_bytes_ : max_bytes_,
-                         .impatient = items_.size() > 1};
+  const ReadPace pace = {.min_bytes = min_bytes_, .impatient = items_.size() > 1};
   co_await set_->Read(reading, readers, room.grant->bytes(), max_bytes_, pace);
   co_await ConfirmHolders(reading, chosen);
 
