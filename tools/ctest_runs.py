@@ -24,6 +24,8 @@ SANITIZER_OPTIONS = {
     # Kill tests start threads in a forked child.
     "TSAN_OPTIONS": f"halt_on_error=1:second_deadlock_stack=1:die_after_fork=0:suppressions={ROOT}/tools/tsan.supp",
 }
+DURATIONS = ROOT / "tests/durations.txt"
+MIN_RECORDED_SECONDS = 10
 SYMBOLIZER = "/usr/bin/llvm-symbolizer-16"
 SANITIZER_FINDING = re.compile(r"(?:ERROR|WARNING|FATAL): \w+Sanitizer:|runtime error:")
 # How gtest, unittest and plain scripts report a skip.
@@ -169,6 +171,21 @@ def with_variables(tree: Path, variables: dict[str, dict[str, str]]) -> Path:
     return folder
 
 
+def schedule_by_durations(tree: Path) -> None:
+    """ctest starts the longest tests first if it knows their durations, which in a fresh clone it does not."""
+    costs = tree / "Testing/Temporary/CTestCostData.txt"
+    rows = [line.split() for line in DURATIONS.read_text().splitlines() if line and not line.startswith("#")]
+    costs.parent.mkdir(parents=True, exist_ok=True)
+    costs.write_text("".join(f"{name} 1 {seconds}\n" for seconds, name in rows) + "---\n")
+
+
+def write_durations(outcomes: list[Outcome], path: Path) -> None:
+    header = [line for line in DURATIONS.read_text().splitlines() if line.startswith("#")]
+    slow = [each for each in outcomes if each.seconds >= MIN_RECORDED_SECONDS and " " not in each.name]
+    rows = [f"{each.seconds:.0f} {each.name}" for each in sorted(slow, key=lambda each: each.name)]
+    path.write_text("\n".join([*header, *rows]) + "\n")
+
+
 def skip_reasons(output: str, skipped: bool) -> list[str]:
     reasons = sorted(set(UNITTEST_SKIP.findall(output)))
     if not reasons and (counted := re.findall(r"^OK \((skipped=\d+)", output, re.MULTILINE)):  # unittest without -v
@@ -214,12 +231,14 @@ class Ctest:
         self.preset = preset
         self.on_outcome = on_outcome
         self.outcomes: list[Outcome] = []
+        self.folder_seconds: dict[str, float] = defaultdict(float)
         self.closing_lines = ""
         self.reports = ROOT / "build" / preset / "sanitizer-reports"
 
     def run(self, tests: list[Test], variables: dict[str, dict[str, str]] | None = None, below: str = "") -> None:
         """`variables` maps the names of some tests to additions to their environment."""
         tree = self.reports.parent / below
+        schedule_by_durations(tree)
         if variables:
             tree = with_variables(tree, variables)
         shutil.rmtree(self.reports, ignore_errors=True)
@@ -234,6 +253,8 @@ class Ctest:
         finally:
             slowest = sorted(self.outcomes, key=lambda outcome: -outcome.seconds)[:10]
             print("\nThe slowest tests:", *(f"{each.seconds:7.1f} s  {each.name}" for each in slowest), sep="\n")
+            folders = sorted(self.folder_seconds.items(), key=lambda item: -item[1])[:10]
+            print("\nThe folders with the most time:", *(f"{s:7.0f} s  {name}" for name, s in folders), sep="\n")
             findings = sanitizer_findings(self.reports)
             for path in findings[:10]:
                 print(f"\n{path}:\n{path.read_text(errors='replace')}")
@@ -268,6 +289,7 @@ class Ctest:
                 if outcome.result in (FAILED, TIMED_OUT):
                     print(output, flush=True)
                 self.outcomes.append(outcome)
+                self.folder_seconds["/".join(test.folder.parts[:2])] += outcome.seconds
                 self.on_outcome(test, outcome)
             elif "rror" in line or "Could not" in line or "Unable" in line:
                 print(line, end="", flush=True)

@@ -12,7 +12,18 @@ from pathlib import Path
 
 import short_setup
 from changed_folders import affected_folders, changed_files
-from ctest_runs import PASSED, ROOT, Ctest, Failed, Test, compile_targets, configure, list_tests, listed_as_short
+from ctest_runs import (
+    PASSED,
+    ROOT,
+    Ctest,
+    Failed,
+    Test,
+    compile_targets,
+    configure,
+    list_tests,
+    listed_as_short,
+    write_durations,
+)
 from deep_tier import run_deep_tier
 from python_classes import unselected
 
@@ -23,16 +34,23 @@ models, crashes, power cuts and network faults, the fuzz corpus, packaging, the 
 cases of each feature. ./test.sh --ci runs all of these, and ./test.sh --deep adds sanitizers and long runs."""
 # --changed leaves it out.
 LONG_SIMULATION = "sim.progress"
-phase_seconds: dict[str, float] = {}
+phase_lines: list[str] = []
+
+
+def idle_seconds() -> float:
+    """Of the average core, since the machine's start."""
+    ticks = Path("/proc/stat").read_text().split()[4:6]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK") / (os.cpu_count() or 1)
 
 
 @contextmanager
 def phase(name: str) -> Iterator[None]:
-    started = time.monotonic()
+    started, idle = time.monotonic(), idle_seconds()
     try:
         yield
     finally:
-        phase_seconds[name] = time.monotonic() - started
+        seconds = time.monotonic() - started
+        phase_lines.append(f"{name:8}{seconds / 60:5.1f} min  cores {(idle_seconds() - idle) / seconds:.0%} idle")
 
 
 def gate_tests() -> list[Test]:
@@ -96,7 +114,10 @@ def gate(ctest: Ctest) -> None:
         compile_targets("release", "all")
     tests = gate_tests()
     short_tests(tests)  # fails if the list is out of date
-    run_on_full_setup(ctest, tests)
+    try:
+        run_on_full_setup(ctest, tests)
+    finally:
+        write_durations(ctest.outcomes, ROOT / "build/release/durations.txt")
 
 
 def changed(ctest: Ctest, revision: str | None) -> None:
@@ -141,7 +162,7 @@ def main() -> int:
             (gate if arguments.ci else short)(ctest)
     except Failed as failure:
         verdict = f"FAILED: {failure}"
-    print("", *(f"{name:8}{seconds / 60:5.1f} min" for name, seconds in phase_seconds.items()), sep="\n")
+    print("", *phase_lines, sep="\n")
     print(f"{tier:8}{(time.monotonic() - started) / 60:5.1f} min  {verdict}\n\n{ctest.closing_lines.rstrip()}")
     if tier == "short":
         print(f"\n{LEFT_OUT}")
