@@ -66,6 +66,48 @@ groups:
         annotations:
           summary: Appends wait for the WAL root instead of being staged. The log and lakestream doctor say why.
           runbook_url: file:///usr/share/doc/lakestream/docs/reference/alerts.md#lakestreamstagingpaused
+      - alert: LakestreamGatewayCutOff
+        expr: lakestream_gateway_cut_off > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The gateway has lost the metadata store, and has sent its clients to the other gateways.
+          runbook_url: file:///usr/share/doc/lakestream/docs/reference/alerts.md#lakestreamgatewaycutoff
+      - alert: LakestreamTwoPrimaries
+        expr: lakestream_gateway_extra_primaries > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Two servers in the PostgreSQL URL are primaries. The log names both.
+          runbook_url: file:///usr/share/doc/lakestream/docs/reference/alerts.md#lakestreamtwoprimaries
+      - alert: LakestreamDatabaseHostDown
+        expr: lakestream_gateway_dead_database_hosts > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A host in the PostgreSQL URL does not answer. The log names it.
+          runbook_url: file:///usr/share/doc/lakestream/docs/reference/alerts.md#lakestreamdatabasehostdown
+      - alert: LakestreamOldSnapshot
+        expr: lakestream_gateway_old_snapshot > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: An old snapshot holds vacuum back in PostgreSQL. The log names its holder.
+          runbook_url: file:///usr/share/doc/lakestream/docs/reference/alerts.md#lakestreamoldsnapshot
+      - alert: LakestreamWrongClock
+        expr: lakestream_gateway_wrong_clocks > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A gateway's clock differs from the metadata store's by more than five seconds. The log names it.
+          runbook_url: file:///usr/share/doc/lakestream/docs/reference/alerts.md#lakestreamwrongclock
+      - alert: LakestreamSilentAddress
+        expr: lakestream_gateway_silent_addresses > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Another gateway's advertised address does not answer. The log names it.
+          runbook_url: file:///usr/share/doc/lakestream/docs/reference/alerts.md#lakestreamsilentaddress
       - alert: LakestreamDiskFilling
         expr: lakestream_disk_free_bytes / lakestream_disk_size_bytes < 0.15
         for: 10m

@@ -239,6 +239,54 @@ tests:
         exp_samples: [{value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'lakestream_gateway_cut_off', values: 0x10 1x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamGatewayCutOff", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'lakestream_gateway_extra_primaries', values: 0x10 1x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamTwoPrimaries", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'lakestream_gateway_dead_database_hosts', values: 0x10 1x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamDatabaseHostDown", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'lakestream_gateway_old_snapshot', values: 0x10 1x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamOldSnapshot", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'lakestream_gateway_wrong_clocks', values: 0x10 1x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamWrongClock", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'lakestream_gateway_silent_addresses', values: 0x10 1x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count(ALERTS{alertname="LakestreamSilentAddress", alertstate="firing"}) == count(ALERTS)
+        eval_time: 1h
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'lakestream_writer_staging_paused', values: 0x10 1x60}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 10m}

@@ -13,6 +13,7 @@
 #include "server/backups/backup_service.h"
 #include "server/cluster/standbys.h"
 #include "server/console/console_service.h"
+#include "server/core/holder_probe.h"
 #include "server/core/metric_sink.h"
 #include "server/core/refusals.h"
 #include "server/core/settings.h"
@@ -20,7 +21,9 @@
 #include "server/groups/groups_service.h"
 #include "server/http/http_access.h"
 #include "server/http/http_server.h"
+#include "server/monitor/host_watch.h"
 #include "server/monitor/monitor_service.h"
+#include "server/net/member_probe.h"
 #include "server/net/tls.h"
 #include "server/partition/partitions.h"
 #include "server/produce/produce_service.h"
@@ -83,6 +86,10 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
       server_(context_.runtime, settings, limits_, router_, std::move(listeners)),
       security_(Add<SecurityService>(server_)) {
   membership_.OnChange([this] { recent_members_.Note(*membership_.view(), context_.runtime.Now()); });
+  server_.AnswerProbes([this, member_probe = MemberProbe(context_.deployment_id)](std::string_view probe) {
+    if (probe == member_probe) return membership_.cut_off() ? kCutOffResponse : kMemberResponse;
+    return membership_.standbys().NoteProbe(probe) ? kProbeResponse : std::string_view();
+  });
   TopicsService& topics = Add<TopicsService>();
   Transactions& transactions = Add<Transactions>(topics);
   Partitions& partitions = Add<Partitions>(topics, transactions);
@@ -93,6 +100,7 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
   shares_ = &Add<ShareService>(fetch, groups);
   Add<QuotasService>();
   monitor_ = &Add<MonitorService>(topics, partitions, groups);
+  Add<HostWatch>(server_);
   Add<RegistryService>(topics);
   Add<TablesService>(topics, tables);
   Add<BackupService>();
@@ -135,10 +143,7 @@ void Gateway::ServeHttp(std::unique_ptr<Listener> listener, std::function<std::s
       std::make_unique<HttpServer>(context_.runtime, limits_, http_router_, http_access_.get(), std::move(listener));
 }
 
-void Gateway::ServeAsHolder(HolderRole role) {
-  membership_.standbys().SetRole(std::move(role));
-  server_.AnswerProbes(std::bind_front(&Standbys::NoteProbe, &membership_.standbys()));
-}
+void Gateway::ServeAsHolder(HolderRole role) { membership_.standbys().SetRole(std::move(role)); }
 
 Task<Status> Gateway::Start() {
   const OpContext context = OpContext().WithDeadline(context_.runtime.Now() + kStartTimeout);

@@ -1,8 +1,9 @@
 # Deployments on a real PostgreSQL server. The conformance suite is in src/meta/postgres.
 include(../PythonTests.cmake)
 
-lakestream_runs(lakestream lakestream-sim history_client api_test)
-lakestream_python_tests(postgres ENVIRONMENT LAKESTREAM=$<TARGET_FILE:lakestream>)
+lakestream_runs(lakestream lakestream-sim history_client api_test fault_clock)
+lakestream_python_tests(postgres ENVIRONMENT LAKESTREAM=$<TARGET_FILE:lakestream>
+  LAKESTREAM_CLOCK=$<TARGET_FILE:fault_clock>)
 
 set(python Python3::Interpreter -B)
 set(fault_loop ${python} ${CMAKE_CURRENT_SOURCE_DIR}/history_faults.py $<TARGET_FILE:lakestream>

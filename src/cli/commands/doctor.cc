@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,14 +13,19 @@
 #include "cli/command.h"
 #include "cli/environment.h"
 #include "cli/exit_code.h"
+#include "cli/gateway_probe.h"
 #include "cli/settings/setting_sources.h"
 #include "codec/utf8.h"
 #include "format/json.h"
+#include "log/deployment/record_store.h"
 #include "meta/iterators.h"
 #include "runtime/wait.h"
 #include "server/cluster/mismatch.h"
 #include "server/core/settings.h"
+#include "server/monitor/clock_report.h"
+#include "server/monitor/host_watch.h"
 #include "server/monitor/staging_report.h"
+#include "server/net/member_probe.h"
 #include "server/net/tls.h"
 
 namespace lakestream {
@@ -132,7 +138,32 @@ Task<std::vector<Diagnosis>> DiagnoseStaging(MetadataStore& meta, OpContext cont
   co_return diagnoses;
 }
 
-Task<std::vector<Diagnosis>> DiagnoseGateways(MetadataStore& meta, OpContext context) {
+/// The addresses of the live gateways, which are tried once the stores have been checked.
+struct AdvertisedAddresses {
+  std::string deployment_id;
+  std::vector<server::Endpoint> endpoints;
+};
+
+/// Blocks.
+std::vector<Diagnosis> DiagnoseAddresses(const Clock& clock, const AdvertisedAddresses& advertised) {
+  HostAddresses names(std::chrono::seconds(5));
+  const std::vector<server::ProbeResult> results =
+      ProbeGateways(clock, names, advertised.endpoints, server::MemberProbe(advertised.deployment_id));
+  std::vector<Diagnosis> diagnoses;
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const server::Endpoint& endpoint = advertised.endpoints[i];
+    const std::string& response = results[i].response;
+    if (response == server::kMemberResponse || response == server::kCutOffResponse) continue;
+    // An earlier release does not know the probe.
+    if (results[i].connected && GatewayResponds(endpoint.Address(), UsesTls(endpoint.protocol))) continue;
+    diagnoses.push_back({"gateway.reachable", Health::kWarning,
+                         "the advertised address " + endpoint.Address() + " does not answer from this host",
+                         server::kSilentAddressRemedy});
+  }
+  return diagnoses;
+}
+
+Task<std::vector<Diagnosis>> DiagnoseGateways(AdvertisedAddresses* advertised, MetadataStore& meta, OpContext context) {
   const Result<std::vector<server::Node>> nodes = co_await ListLiveGateways(meta, context);
   const std::string check = "gateway.addresses";
   std::vector<Diagnosis> diagnoses;
@@ -140,7 +171,17 @@ Task<std::vector<Diagnosis>> DiagnoseGateways(MetadataStore& meta, OpContext con
     diagnoses.push_back({check, Health::kSkipped, std::string(nodes.status().message()), ""});
     co_return diagnoses;
   }
-  if (!nodes->empty()) diagnoses = co_await DiagnoseStaging(meta, context);
+  if (nodes->empty()) co_return diagnoses;
+  diagnoses = co_await DiagnoseStaging(meta, context);
+  const Result<std::vector<std::string>> clocks = co_await server::FindWrongClocks(meta, context);
+  for (const std::string& wrong : clocks.ok() ? *clocks : std::vector<std::string>()) {
+    diagnoses.push_back({"gateway.clock", Health::kWarning, wrong, server::kWrongClockRemedy});
+  }
+  const Result<VersionedRecord> deployment = co_await RereadDeploymentRecord(meta, context);
+  if (deployment.ok()) advertised->deployment_id = deployment->record.deployment_id;
+  for (const server::Node& node : *nodes) {
+    advertised->endpoints.insert(advertised->endpoints.end(), node.endpoints.begin(), node.endpoints.end());
+  }
   for (auto node = nodes->begin(); node != nodes->end(); ++node) {
     Status shared;
     for (auto other = nodes->begin(); other != node && shared.ok(); ++other)
@@ -156,7 +197,12 @@ int RunDoctor(Environment& environment, const DoctorOptions& options) {
   Result<DeploymentOptions> located = environment.Locate();
   if (!located.ok()) return Ended(located.status());
   located->read_only = located->read_only || options.read_only;
-  std::vector<Diagnosis> diagnoses = Wait(Diagnose(environment.runtime(), *located, DiagnoseGateways));
+  AdvertisedAddresses advertised;
+  std::vector<Diagnosis> diagnoses =
+      Wait(Diagnose(environment.runtime(), *located, std::bind_front(DiagnoseGateways, &advertised)));
+  for (Diagnosis& diagnosis : DiagnoseAddresses(environment.runtime().clock, advertised)) {
+    diagnoses.push_back(std::move(diagnosis));
+  }
   for (Diagnosis& diagnosis : DiagnoseSettings(options.settings, *located)) diagnoses.push_back(std::move(diagnosis));
   for (const Diagnosis& diagnosis : diagnoses) environment.out().Write(DiagnosisText(diagnosis, options.json));
   const auto failures = std::ranges::count(diagnoses, Health::kFailed, &Diagnosis::health);

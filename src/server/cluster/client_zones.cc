@@ -71,7 +71,7 @@ Task<ZoneId> ClientZones::RouteOf(const RequestContext& request) const {
   const OpContext brief = request.op().WithDeadline(gateway_.runtime.Now() + kDetourPatience);
   const Result<ReadAnswer> stored = co_await gateway_.metadata.Get(brief, NodesPartition(), DetourKey(client));
   if (!stored.ok() || !*stored) co_return named;
-  const Result<ZoneId> detour = DecodeDetour((*stored)->value.span(), client, ToMillis(gateway_.runtime.clock.Wall()));
+  const Result<ZoneId> detour = DecodeDetour((*stored)->value.span(), client, gateway_.membership.clock().NowMs());
   co_return detour.ok() ? *detour : named;
 }
 
@@ -82,7 +82,7 @@ Task<void> ClientZones::Steer(const RequestContext& request, ZoneId zone, bool r
   const std::uint32_t client = ClientHash(request, Of(request));
   std::string value;
   AppendInt64(value, client);
-  AppendInt64(value, ToMillis(gateway_.runtime.clock.Wall()));
+  AppendInt64(value, gateway_.membership.clock().NowMs());
   AppendInt32(value, zone);
   const OpContext brief = request.op().WithDeadline(gateway_.runtime.Now() + kDetourPatience);
   (void)co_await gateway_.metadata.Put(brief, NodesPartition(), DetourKey(client), Buffer(std::move(value)));

@@ -52,6 +52,7 @@ class Membership::Impl {
         sessions(runtime, metadata, session_timeout),
         epoch(runtime, metadata, rising_epochs),
         standbys(runtime),
+        clock(runtime.clock),
         runtime_(runtime),
         metadata_(metadata),
         fixed_id_(static_cast<std::int32_t>(settings.Int("node.id"))),
@@ -98,6 +99,13 @@ class Membership::Impl {
     if (view_->self_id < 0) return Unavailable("this gateway is not a member of the cluster");
     if (runtime_.Now() - refreshed_ > kUnhealthyAfter) return Unavailable("the metadata store is unreachable");
     return OkStatus();
+  }
+
+  // The session decides, because an old primary still answers reads.
+  bool cut_off() const {
+    const MutexLock lock(mutex_);
+    if (registration_) return !registration_->ProvablyAlive();
+    return !populated_->nodes.empty() && runtime_.Now() - refreshed_ > kUnhealthyAfter;
   }
 
   Status CheckAddress() const {
@@ -162,6 +170,7 @@ class Membership::Impl {
   ShardSessions sessions;
   LeaderEpoch epoch;
   Standbys standbys;
+  StoreClock clock;
   std::vector<std::function<void()>> callbacks;
   std::atomic<bool> bypasses_acls = false;
   std::atomic<bool> standing_by = false;
@@ -215,6 +224,11 @@ class Membership::Impl {
       if (record.instance == self_.instance) LS_CO_TRY(co_await Remove(context, record));
     }
     co_return OkStatus();
+  }
+
+  void NoteRegistration(std::shared_ptr<MetadataSession> session) {
+    const MutexLock lock(mutex_);
+    registration_.swap(session);
   }
 
   /// Why this gateway must not be a member now, if so.
@@ -307,9 +321,12 @@ class Membership::Impl {
       if (!has_registered_ || attempt > 0) {
         LS_CO_ASSIGN(id, co_await ReserveId(context, taken));
       }
+      const BootTime sent = runtime_.clock.Boot();
       const Result<WriteAnswer> created =
           co_await metadata_.CreateEphemeral(context, NodesPartition(), NodeKey(id), EncodeNodeRecord(self_), session);
       if (created.ok()) {
+        if (!metadata_.capabilities().embedded) clock.Sample(created->created_ms, sent);
+        NoteRegistration(session);
         self_.node.id = id;
         self_.version = created->version;
         session_ = session;
@@ -349,6 +366,7 @@ class Membership::Impl {
     Status registered;
     if (standing_by || withdrawing) {
       // Gateways of every release place partitions only on those with a record.
+      NoteRegistration(nullptr);
       registered = co_await Unregister(context, nodes);
       if (own_records > 0) roster.reset();
     } else if (!session_ || !session_->ProvablyAlive() || own_records != 1) {
@@ -435,6 +453,8 @@ class Membership::Impl {
   std::shared_ptr<MetadataSession> session_;
 
   mutable Mutex mutex_;
+  /// The session of the last record, unless this gateway wants none.
+  std::shared_ptr<MetadataSession> registration_ LS_GUARDED_BY(mutex_);
   Status shared_address_ LS_GUARDED_BY(mutex_);
   Status excluded_ LS_GUARDED_BY(mutex_);
   std::shared_ptr<const ClusterView> view_ LS_GUARDED_BY(mutex_) = std::make_shared<const ClusterView>();
@@ -456,6 +476,8 @@ void Membership::RequestRefresh() { impl_->RequestRefresh(); }
 Task<void> Membership::NoticeChanges(OpContext context) { return impl_->NoticeChanges(std::move(context)); }
 bool Membership::recently_moved() const { return impl_->recently_moved(); }
 Standbys& Membership::standbys() { return impl_->standbys; }
+StoreClock& Membership::clock() const { return impl_->clock; }
+bool Membership::cut_off() const { return impl_->cut_off(); }
 Duration Membership::session_timeout() const { return impl_->session_timeout; }
 Status Membership::Health() const { return impl_->Health(); }
 Status Membership::CheckAddress() const { return impl_->CheckAddress(); }

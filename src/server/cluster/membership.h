@@ -8,6 +8,7 @@
 #include "meta/metadata_store.h"
 #include "runtime/runtime.h"
 #include "server/cluster/cluster_view.h"
+#include "server/cluster/store_clock.h"
 
 namespace lakestream::server {
 
@@ -43,6 +44,10 @@ class Membership {
   /// Whether this gateway has just taken its node ID from another address, as a standby does.
   bool recently_moved() const;
   Standbys& standbys();
+  /// For every time that another gateway compares with its own.
+  StoreClock& clock() const;
+  /// Whether this gateway has lost the metadata store, so that its view may be out of date.
+  bool cut_off() const;
 
   /// A live session for ephemeral records in `partition`. There is one per shard, shared by all services: do not close
   /// it. If it is lost, the next call opens another. All are closed by Stop, after the services have stopped.

@@ -14,7 +14,7 @@ std::int64_t NoteClientStart(Coordinator& coordinator, const RequestContext& con
   ClientSession& session = context.session();
   const std::size_t group = std::hash<std::string>()(group_id);
   if (std::exchange(session.group_hash, group) != group) session.group_started_ms.reset();
-  const std::int64_t now_ms = ToMillis(coordinator.gateway().runtime.clock.Wall());
+  const std::int64_t now_ms = coordinator.gateway().membership.clock().NowMs();
   return session.group_started_ms.emplace(StartOfClient(session.group_started_ms, member_id, opening, now_ms));
 }
 
@@ -97,7 +97,7 @@ Task<ErrorCode> CommitBatch::LowerOldPositions() {
       co_return ErrorCode::kCoordinatorNotAvailable;
     }
     facts.started_ms = started_ms_;
-    facts.now_ms = ToMillis(runtime.clock.Wall());
+    facts.now_ms = coordinator_.gateway().membership.clock().NowMs();
     facts.lowered_for = coordinator_.lowering_times().Since(KeyOf(suspect), runtime.Now());
     suspect.result = commits_[suspect.index].second.offset = OffsetToStore(facts);
   }

@@ -14,6 +14,7 @@
 #include "server/group_state/group_bytes.h"
 #include "server/group_state/heap_bytes.h"
 #include "server/topics/topic_cache.h"
+#include "server/transactions/background.h"
 
 namespace lakestream::server::groups {
 namespace {
@@ -429,7 +430,10 @@ Task<Status> GroupSlot::ExpireIfDue(OpContext context, bool* topics_refreshed, c
   // A topic that is missing after this has been deleted: later commits take their topics from the cache.
   if (!std::exchange(*topics_refreshed, true)) LS_CO_TRY(co_await context_.topics.Refresh(context));
   const auto is_deleted = [this](const auto& progress) { return !context_.topics.Find(progress.topic); };
-  if (ToMillis(context_.runtime.clock.Wall()) < group.expires_ms && std::ranges::none_of(group.offsets, is_deleted) &&
+  // As for records, one fast clock deletes nothing early.
+  const std::int64_t now_ms =
+      std::min(ToMillis(context_.runtime.clock.Wall()), context_.transactions.background().NowMs());
+  if (now_ms < group.expires_ms && std::ranges::none_of(group.offsets, is_deleted) &&
       std::ranges::none_of(group.shared, is_deleted)) {
     co_return OkStatus();
   }

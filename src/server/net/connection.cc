@@ -1,5 +1,7 @@
 #include "server/net/connection.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -31,6 +33,8 @@ constexpr Duration kStallTimeout = 1s;
 constexpr Duration kCrowdingTimeout = 5s;
 constexpr Duration kLingerTimeout = 1s;
 constexpr Duration kMaxMuteStep = 1s;
+constexpr Duration kVanishedAfter = 2min;
+constexpr Duration kPeerCheckInterval = 5s;
 
 std::uint16_t ApiKeyOf(const Buffer& frame) {
   return frame.size() < 2 ? 0 : static_cast<std::uint16_t>(frame.data()[0] << 8 | frame.data()[1]);
@@ -105,11 +109,24 @@ void Connection::CheckDeadlines(MonotonicTime now) {
   Update([&] {
     mutex_.AssumeHeld();
     if (const std::optional<CloseReason> reason = Expired(now)) Close(*reason);
+    if (PeerHasVanished(now)) Close(CloseReason::kTimeout);
     output_.Unshare(now - kStallTimeout / 2);
     // While the socket is not being read, nothing else notices a disconnect, and a long poll can last for weeks.
     const bool unwatched = !replies_.empty() && read_blocked_ == Direction::kNone;
     if (unwatched && !cancelled_ && now - active_ > kStallTimeout) cancelled_ = PeerHasLeft(socket_->fd());
   });
+}
+
+// Keepalive does not run while a response is unacknowledged. TCP_USER_TIMEOUT would, but it also ends the connection of
+// a slow consumer whose window is full, although that answers every probe.
+bool Connection::PeerHasVanished(MonotonicTime now) {
+  if (state_ == State::kClosed || now - active_ < kPeerCheckInterval || now < next_peer_check_) return false;
+  next_peer_check_ = now + kPeerCheckInterval;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return getsockopt(socket_->fd(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+         std::chrono::milliseconds(info.tcpi_last_ack_recv) > kVanishedAfter &&
+         (info.tcpi_retransmits > 1 || info.tcpi_probes > 1);
 }
 
 std::optional<CloseReason> Connection::Expired(MonotonicTime now) const {
@@ -181,11 +198,14 @@ bool Connection::Screen() {
   }
   screened_ = true;
   const std::string_view text(first.data(), static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
-  if (!text.starts_with(kProbePrefix)) return true;
+  if (!text.starts_with(kProbePrefix)) {
+    if (environment_.only_probes) Close(CloseReason::kCutOff);
+    return state_ != State::kClosed;
+  }
   // Closing with unread input would reset the connection.
   (void)recv(socket_->fd(), first.data(), text.size(), 0);
-  if (environment_.on_probe(text))
-    (void)send(socket_->fd(), kProbeResponse.data(), kProbeResponse.size(), MSG_NOSIGNAL);
+  const std::string_view response = environment_.on_probe(text);
+  if (!response.empty()) (void)send(socket_->fd(), response.data(), response.size(), MSG_NOSIGNAL);
   Close(CloseReason::kClient);
   return false;
 }

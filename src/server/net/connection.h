@@ -37,9 +37,10 @@ enum class CloseReason : std::uint8_t {
   kTls,
   kLimit,
   kRevoked,
-  kShutdown
+  kShutdown,
+  kCutOff
 };
-inline constexpr std::size_t kCloseReasons = 9;
+inline constexpr std::size_t kCloseReasons = 10;
 
 /// What all connections of a server share. A connection does not use it after `on_closed` and its last handler.
 struct ConnectionEnvironment {
@@ -54,8 +55,9 @@ struct ConnectionEnvironment {
   /// Both are called with the connection's lock held. Established: authenticated, and a request has been handled.
   std::function<void(const PoolClient&)> on_established = nullptr;
   std::function<void(std::uint64_t id, CloseReason)> on_closed = nullptr;
-  /// Set on the holder of a bucket. Returns whether to respond to a HolderProbe.
-  std::function<bool(std::string_view)> on_probe = nullptr;
+  /// Returns the response to a probe, or nothing.
+  std::function<std::string_view(std::string_view)> on_probe = nullptr;
+  std::atomic<bool> only_probes = false;  ///< other connections are closed at their first bytes
   std::atomic<std::int64_t> received_bytes = 0;
   std::atomic<std::int64_t> sent_bytes = 0;
 };
@@ -109,6 +111,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Await(Direction direction) LS_REQUIRES(mutex_);
   void Finish(CloseReason reason) LS_REQUIRES(mutex_);
   void Close(CloseReason reason) LS_REQUIRES(mutex_);
+  bool PeerHasVanished(MonotonicTime now) LS_REQUIRES(mutex_);
   std::optional<CloseReason> Expired(MonotonicTime now) const LS_REQUIRES(mutex_);
   bool HoldsScarceMemory(MonotonicTime now) const LS_REQUIRES(mutex_);
   /// Whether responses have overfilled their pool, and this connection's user has its share of them already.
@@ -127,6 +130,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   CloseReason reason_ LS_GUARDED_BY(mutex_) = CloseReason::kClient;
   const std::unique_ptr<Socket> socket_;
   const std::unique_ptr<Transport> transport_;
+  MonotonicTime next_peer_check_ LS_GUARDED_BY(mutex_);
   bool screened_ LS_GUARDED_BY(mutex_) = false;
   bool authenticated_ LS_GUARDED_BY(mutex_) = false;
   bool established_ LS_GUARDED_BY(mutex_) = false;

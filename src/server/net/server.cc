@@ -23,7 +23,7 @@ namespace lakestream::server {
 namespace {
 
 constexpr std::array<const char*, kCloseReasons> kCloseReasonNames = {
-    "client", "request", "too_large", "timeout", "idle", "tls", "limit", "revoked", "shutdown"};
+    "client", "request", "too_large", "timeout", "idle", "tls", "limit", "revoked", "shutdown", "cut_off"};
 
 /// Beyond max.connections, for clients that may turn out to have a better claim than an established one.
 constexpr std::int64_t kSpareConnections = 64;
@@ -116,7 +116,15 @@ class Server::Impl {
     }
   }
 
-  void AnswerProbes(std::function<bool(std::string_view)> on_probe) { environment_.on_probe = std::move(on_probe); }
+  void AnswerProbes(std::function<std::string_view(std::string_view)> on_probe) {
+    environment_.on_probe = std::move(on_probe);
+  }
+
+  void TurnClientsAway(bool away) {
+    environment_.only_probes = away;
+    if (!away) return;
+    for (const auto& connection : AllConnections()) connection->Abort(CloseReason::kCutOff);
+  }
 
   bool HasConnections() { return !AllConnections().empty(); }
 
@@ -341,7 +349,10 @@ Status Server::Prepare() { return impl_->Prepare(); }
 std::unique_ptr<Transport> Server::Wrap(std::size_t listener, int fd) const {
   return impl_->Wrap(impl_->listener(listener), fd);
 }
-void Server::AnswerProbes(std::function<bool(std::string_view)> on_probe) { impl_->AnswerProbes(std::move(on_probe)); }
+void Server::AnswerProbes(std::function<std::string_view(std::string_view)> on_probe) {
+  impl_->AnswerProbes(std::move(on_probe));
+}
+void Server::TurnClientsAway(bool away) { impl_->TurnClientsAway(away); }
 bool Server::HasConnections() const { return impl_->HasConnections(); }
 void Server::DrainConnections() { impl_->DrainConnections(); }
 void Server::Start() { impl_->Start(); }

@@ -31,7 +31,9 @@ class Server final : public Connections {
   /// A transport as the listener with this index gives its clients. Null if out of memory.
   std::unique_ptr<Transport> Wrap(std::size_t listener, int fd) const;
   /// See ConnectionEnvironment::on_probe. Call it before Start.
-  void AnswerProbes(std::function<bool(std::string_view)> on_probe);
+  void AnswerProbes(std::function<std::string_view(std::string_view)> on_probe);
+  /// Closes all connections, and from then on answers only probes; or ends that. Requires: AnswerProbes.
+  void TurnClientsAway(bool away);
   void Start();
   /// Closes each connection after its running requests. New ones are still accepted.
   void DrainConnections();

@@ -50,7 +50,7 @@ Task<ListTransactionsResponse> ListTransactions(GatewayContext& gateway, Transac
   const std::function<bool(const std::string&)> matches = groups::RegexMatcher(pattern);
   const std::set<std::string_view> states(request.state_filters.begin(), request.state_filters.end());
   const std::set<std::int64_t> producers(request.producer_id_filters.begin(), request.producer_id_filters.end());
-  const std::int64_t now_ms = ToMillis(gateway.runtime.clock.Wall());
+  const std::int64_t now_ms = gateway.membership.clock().NowMs();
   bool complete = true;
   const TransactionStore::Visitor add = [&](StoredTransaction stored) {
     context.ChargeWork(kScannedRecordWork);

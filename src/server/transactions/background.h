@@ -6,6 +6,7 @@
 #include "meta/metadata_store.h"
 #include "runtime/background.h"
 #include "runtime/backoff.h"
+#include "server/cluster/store_clock.h"
 #include "server/core/log_throttle.h"
 #include "server/transactions/recent_writes.h"
 
@@ -16,10 +17,10 @@ inline constexpr Duration kStepTimeout = std::chrono::seconds(10);
 
 /// What the parts of the transaction service share. Thread safety: any thread.
 struct Background {
-  Background(Runtime& r, MetadataStore& store) : runtime(r), metadata(store), work(r) {}
+  Background(Runtime& r, MetadataStore& store, StoreClock& c) : runtime(r), metadata(store), clock(c), work(r) {}
 
   OpContext Step() const { return work.context().WithDeadline(runtime.Now() + kStepTimeout); }
-  std::int64_t NowMs() const { return ToMillis(runtime.clock.Wall()); }
+  std::int64_t NowMs() const { return clock.NowMs(); }
 
   /// Before another attempt at a contended record. The first few follow at once, since each conflict means progress.
   Task<Status> Pause(OpContext context, int attempt) const {
@@ -38,6 +39,7 @@ struct Background {
 
   Runtime& runtime;
   MetadataStore& metadata;
+  StoreClock& clock;
   RecentWrites writes{runtime, metadata};
   LogThrottle reports{std::chrono::seconds(10)};
   BackgroundWork work;

@@ -90,9 +90,12 @@ Task<void> Sweeper::SweepDueSlots(OpContext context) {
 
 Task<Status> Sweeper::SweepSlot(OpContext context, int slot, MonotonicTime since) {
   LS_CO_ASSIGN(const AsyncMutex::Lock turn, co_await scanning_[static_cast<std::size_t>(slot)].Acquire(context));
+  std::map<TransactionRef, MonotonicTime> seen;
   {
     const MutexLock lock(mutex_);
-    if (const auto found = census_.find(slot); found != census_.end() && found->second.at > since) co_return OkStatus();
+    const auto found = census_.find(slot);
+    if (found != census_.end() && found->second.at > since) co_return OkStatus();
+    if (found != census_.end()) seen = found->second.open_since;
   }
   Census census;
   census.hint = gateway_.metadata.PrefixHint(kTransactionPrefix);
@@ -110,8 +113,13 @@ Task<Status> Sweeper::SweepSlot(OpContext context, int slot, MonotonicTime since
     ++census.open;
     census.oldest_started_ms = std::min(census.oldest_started_ms, record.started_ms);
     const bool open = record.state == TransactionState::kOpen;
-    if (open ? now_ms > record.deadline_ms() : !IsYoung(record.changed_ms, now_ms)) {
-      endings.push_back(CloseIfEnded(stored.ref(), {}));
+    // The store's clock may have stalled or gone back, so the time is also measured here.
+    const MonotonicTime now = gateway_.runtime.Now();
+    const MonotonicTime first_seen = census.open_since[stored.ref()] =
+        seen.try_emplace(stored.ref(), now).first->second;
+    const bool overdue = ToMillis(now - first_seen) > record.deadline_ms() - record.started_ms;
+    if (overdue || (open ? now_ms > record.deadline_ms() : !IsYoung(record.changed_ms, now_ms))) {
+      endings.push_back(CloseIfEnded(stored.ref(), {}, overdue));
     }
   };
   LS_CO_TRY(co_await store_.Scan(context, slot, count));
@@ -127,7 +135,8 @@ Task<Status> Sweeper::SweepSlot(OpContext context, int slot, MonotonicTime since
 Task<Status> Sweeper::DeleteIdle(OpContext context, std::vector<StoredTransaction> idle, Census& census) {
   const auto changed_ms = [](const StoredTransaction& stored) { return stored.record.changed_ms; };
   std::ranges::sort(idle, {}, changed_ms);
-  const std::int64_t expired_ms = background_.NowMs() - id_expiration_ms_;
+  const std::int64_t now_ms = std::min(background_.NowMs(), ToMillis(gateway_.runtime.clock.Wall()));
+  const std::int64_t expired_ms = now_ms - id_expiration_ms_;
   for (const StoredTransaction& stored : idle) {
     std::int64_t& of_user = census.by_user[stored.record.user];
     if (stored.record.changed_ms > expired_ms && of_user < ids_per_user_ - ids_per_user_ / 10) continue;
@@ -226,9 +235,9 @@ Task<Status> Sweeper::SweepLedgers(std::vector<LogId> logs, bool tidy) {
   co_return FirstFailure(results);
 }
 
-Task<Status> Sweeper::CloseIfEnded(TransactionRef transaction, std::vector<LogId> logs) {
+Task<Status> Sweeper::CloseIfEnded(TransactionRef transaction, std::vector<LogId> logs, bool overdue) {
   const OpContext context = background_.Step();
-  LS_CO_ASSIGN(const TransactionOutcome outcome, co_await store_.Resolve(context, transaction, false));
+  LS_CO_ASSIGN(const TransactionOutcome outcome, co_await store_.Resolve(context, transaction, false, overdue));
   if (outcome == TransactionOutcome::kNone) co_return OkStatus();
   std::vector<Task<Status>> closes;
   closes.reserve(logs.size());

@@ -47,6 +47,7 @@ class Sweeper {
     std::int64_t ids = 0;
     std::int64_t open = 0;
     std::int64_t oldest_started_ms = INT64_MAX;
+    std::map<TransactionRef, MonotonicTime> open_since;  ///< when this gateway first saw each
   };
 
   bool Sweeps(int slot) const;
@@ -62,7 +63,7 @@ class Sweeper {
   Task<void> SweepWatchedLedgers();
   /// Requires: the logs are on one shard.
   Task<Status> SweepLedgers(std::vector<LogId> logs, bool tidy);
-  Task<Status> CloseIfEnded(TransactionRef transaction, std::vector<LogId> logs);
+  Task<Status> CloseIfEnded(TransactionRef transaction, std::vector<LogId> logs, bool overdue = false);
 
   GatewayContext& gateway_;
   TopicCache& topics_;

@@ -51,6 +51,7 @@ Task<Status> TransactionStore::Scan(OpContext context, int slot, const Visitor& 
 }
 
 Task<Result<Moment>> TransactionStore::Now(OpContext context) {
+  background_.clock.NoteUse();
   {
     const MutexLock lock(mutex_);
     if (restore_) co_return Moment{background_.NowMs(), *restore_};
@@ -113,10 +114,10 @@ Task<Result<Ruled>> TransactionStore::Enlist(OpContext context, std::string dige
                 });
 }
 
-Task<Result<TransactionOutcome>> TransactionStore::Resolve(OpContext context, TransactionRef transaction, bool force) {
-  Rule expire = [number = transaction.number, force](TransactionRecord& record, const Moment& moment) {
-    return Expire(record, moment, number, force);
-  };
+Task<Result<TransactionOutcome>> TransactionStore::Resolve(OpContext context, TransactionRef transaction, bool force,
+                                                           bool overdue) {
+  Rule expire = [number = transaction.number, force = force || overdue](
+                    TransactionRecord& record, const Moment& moment) { return Expire(record, moment, number, force); };
   LS_CO_ASSIGN(const Ruled ruled, co_await Change(std::move(context), transaction.digest, std::move(expire)));
   if (ruled.ruling.action == Ruling::Action::kWrite && !force) {
     ++stats_.timed_out;

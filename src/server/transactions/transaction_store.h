@@ -54,8 +54,10 @@ class TransactionStore {
   /// Waits until readers see the decision. Requires: the transaction is ending.
   Task<Status> AwaitClosed(OpContext context, const StoredTransaction& stored);
   /// How the transaction has ended; kNone if it is open. An overdue one is aborted, and with `force` any open one.
+  /// `overdue` says that the caller has measured the whole timeout itself.
   /// Requires: an entry or pending offsets of the transaction have been seen.
-  Task<Result<TransactionOutcome>> Resolve(OpContext context, TransactionRef transaction, bool force);
+  Task<Result<TransactionOutcome>> Resolve(OpContext context, TransactionRef transaction, bool force,
+                                           bool overdue = false);
   /// Marks the transaction's offsets for the group as committed, or deletes them. Requires: it is decided so.
   Task<Status> CloseOffsets(OpContext context, std::string group_digest, TransactionRef transaction, bool commit);
 

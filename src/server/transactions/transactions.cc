@@ -1,4 +1,5 @@
 #include "server/transactions/transactions.h"
+#include "server/cluster/membership.h"
 
 #include <string>
 
@@ -22,7 +23,7 @@ bool TransactionsEnabled(const GatewayContext& gateway) {
 
 struct Transactions::Impl {
   Impl(GatewayContext& gateway, TopicsService& topics)
-      : background(gateway.runtime, gateway.metadata),
+      : background(gateway.runtime, gateway.metadata, gateway.membership.clock()),
         ledgers(background),
         store(background, ledgers),
         sweeper(gateway, topics.cache(), background, ledgers, store) {}
