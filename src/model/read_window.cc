@@ -159,7 +159,11 @@ class WindowPlanner {
     std::ranges::stable_sort(logs, std::greater(), precedence);
     // A turn that does not use up the room takes an object, except for rare ones whose objects are chosen already.
     for (std::size_t turns = 0; !logs.empty() && left_.bytes > 0 && turns <= limits_.objects; ++turns) {
-      const double from_ms = static_cast<double>(StartOf(logs.front())) - kSameAgeMs;
+      // Quiet logs that were read up to the same time go on at different ones, a few of their intervals apart.
+      const std::vector<WindowPart>& parts = logs_[logs.front()].parts;
+      const auto start_ms = static_cast<double>(parts.front().appended_ms);
+      const auto fifth_ms = static_cast<double>(parts[std::min<std::size_t>(4, parts.size() - 1)].appended_ms);
+      const double from_ms = start_ms - std::max<double>(fifth_ms - start_ms, kSameAgeMs);
       const auto older = std::ranges::stable_partition(
           logs, [&](std::uint32_t i) { return static_cast<double>(StartOf(i)) >= from_ms; });
       if (window_.taken[logs.front()] == 0) Take(logs.front());

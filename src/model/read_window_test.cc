@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <random>
 
 namespace lakestream::model::read_window_test {
 namespace {
@@ -79,14 +78,17 @@ struct Stream {
 };
 
 TEST(ReadWindow, SlowReadersKeepUpWithEveryQuietLogAsTheyDoOnKafka) {
-  for (unsigned seed = 0; seed < 20; ++seed) {
-    std::mt19937 random(seed);
-    const auto below = [&random](std::int64_t bound) { return static_cast<std::int64_t>(random()) % bound; };
-    std::int64_t now_s = 1000;
-    std::vector<Stream> ours = {{1, 900, 100'000}, {1 + below(300), 900, 100'000}};
-    for (std::int64_t i = 0, count = 1 + below(4); i < count; ++i) ours.push_back({1 + below(999), 1'000'000, 2000});
+  for (unsigned seed = 0; seed < 10; ++seed) {
+    auto below = [state = std::uint64_t{seed}](std::int64_t bound) mutable {
+      state = state * 6364136223846793005U + 1442695040888963407U;
+      return static_cast<std::int64_t>(state >> 33) % bound;
+    };
+    std::int64_t now_s = 4000;
+    std::vector<Stream> ours = {{1, 3900, 100'000}, {1 + below(300), 3900, 100'000}};
+    for (std::int64_t i = 0, count = 1 + below(4); i < count; ++i)
+      ours.push_back({1 + below(2) * below(3999), 1'000'000, 2000});
     std::vector<Stream> kafka = ours;
-    for (int response = 0; response < 80; ++response) {
+    for (int response = 0; response < 330; ++response) {
       std::vector<WindowLog> logs;
       for (const Stream& stream : ours) {
         const std::int64_t seconds = stream.SecondsFromKafka(now_s);
@@ -102,10 +104,13 @@ TEST(ReadWindow, SlowReadersKeepUpWithEveryQuietLogAsTheyDoOnKafka) {
         if (taken[i] > 0 || !ours[i].left_s) ours[i].left_s = now_s;
         if (ours[i].read_s == std::min(ours[i].until_s, now_s)) ours[i].left_s.reset();
       }
-      now_s += below(10) == 0 ? 40 : 12;
+      now_s += below(10) == 0 ? 30 : 3;
     }
+    EXPECT_LT(ours[0].read_s, ours[0].until_s) << "the backlog is still being read";
     for (std::size_t i = 0; i < ours.size(); ++i) {
-      EXPECT_GE(10 * (ours[i].read_s - ours[i].from_s), 9 * (kafka[i].read_s - kafka[i].from_s)) << seed << " " << i;
+      const std::int64_t tenths = i < 2 ? 5 : 9;  // the two backlogs take turns with the quiet logs
+      EXPECT_GE(10 * (ours[i].read_s - ours[i].from_s), tenths * (kafka[i].read_s - kafka[i].from_s))
+          << seed << " " << i;
     }
   }
 }

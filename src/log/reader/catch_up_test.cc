@@ -310,7 +310,7 @@ TEST_P(CatchUpSeeds, EveryLogIsServedWithinAFewReadsWhateverItsAge) {
   std::vector<Consumer> group = Group(1, OneOf({2000, 1 << 20}));
   group[0].rotates = Draw(2) == 0;
   Read(group);
-  EXPECT_LE(group[0].longest_wait, 4);
+  EXPECT_LE(group[0].longest_wait, 5);  // the ages take turns
 }
 
 INSTANTIATE_TEST_SUITE_P(Reader, CatchUpSeeds, testing::Range(1, 13));

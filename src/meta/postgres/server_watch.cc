@@ -62,12 +62,13 @@ void ServerWatch::Review() {
 }
 
 Task<void> ServerWatch::List(OpContext context) {
+  const bool writer = continuity_.position().server != 0;  // which lists only during a fault
   std::shared_ptr<WitnessStore> store;
   {
     const MutexLock lock(mutex_);
     if (!timelines_ || runtime_.Now() < next_listing_) co_return;
     store = timelines_;
-    next_listing_ = runtime_.Now() + kTimelineListInterval;
+    next_listing_ = runtime_.Now() + (writer ? kTimelineRetryInterval : kTimelineListInterval);
   }
   const Result<std::vector<std::string>> names = co_await store->List(std::move(context));
   if (!names.ok()) co_return;

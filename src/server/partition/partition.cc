@@ -116,6 +116,9 @@ std::int64_t KafkaPartition::OnRead(const TargetRead& read, std::int64_t room, b
   }
   Result<BufferChain> records =
       AssembleRecords(entries, epochs(), position(), next, std::min(max_bytes(), room), first, index_);
+  if (index_ != nullptr && !read.read.places.empty()) {
+    index_->in_own_files = read.read.places.back().file_type != FileType::kRaw;
+  }
   status_ = records.status().With("log", log().value());
   if (records.ok()) records_ = *std::move(records);
   return static_cast<std::int64_t>(records_.size());

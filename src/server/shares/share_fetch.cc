@@ -306,6 +306,7 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
     if (ready.size() < groups::kSharesAtOnce) ready.push_back(&item);
   }
   // Dividing the demand keeps the partitions level, so that one window serves them all from the same objects.
+  // A partition in files of its own would only need more requests.
   const std::int64_t least_bytes =
       std::max(kMinShareReadBytes / std::max<std::int64_t>(std::ssize(ready), 1), kMinShareReadBytes / 16);
   for (std::size_t i = 0; i < ready.size() && !complete && records < demand_.records; ++i) {
@@ -324,7 +325,8 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
       session_->has_last_attempt = false;
       item.demand.holds_none = true;
     }
-    const std::int64_t sharers = complete ? 1 : std::ssize(ready) - static_cast<std::int64_t>(i);
+    const bool alone = complete || item.slot->in_own_files;
+    const std::int64_t sharers = alone ? 1 : std::ssize(ready) - static_cast<std::int64_t>(i);
     const std::int64_t left = demand_.records - records;
     const std::int64_t share = std::max((left + sharers - 1) / sharers, std::min(left, kMinShareRecords));
     item.demand.records = std::min({share, reader.limit() - reader.position(), rules_->max_locks});
@@ -411,6 +413,7 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
       item->slot->share->SkipHoles(holes);
     }
     const std::int64_t added = Acquire(*item, records);
+    if (!item->index.batches.empty()) item->slot->in_own_files = item->index.in_own_files;
     item->stalled = item->index.end <= reader.position().value() && reader.InRange();
     bytes += added;
     // Isolated records and large batches fit only into an empty response, so their partition comes first in the next.

@@ -18,8 +18,9 @@ inline constexpr std::int32_t kClosingEpoch = -1;
 struct ShareSession {
   struct Slot {
     HeldSharePtr share;
-    bool fetching = true;  ///< one that is not remains while it has locks
-    bool checked = false;  ///< since it was added, the share has been compared with the store
+    bool fetching = true;       ///< one that is not remains while it has locks
+    bool checked = false;       ///< since it was added, the share has been compared with the store
+    bool in_own_files = false;  ///< as of its last read
   };
 
   /// False if there is no memory for another partition.
