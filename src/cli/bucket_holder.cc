@@ -10,6 +10,7 @@
 #include "cli/exit_code.h"
 #include "cli/gateway_probe.h"
 #include "cli/output.h"
+#include "cli/service_manager.h"
 #include "codec/utf8.h"
 #include "server/cluster/standbys.h"
 
@@ -34,8 +35,8 @@ void BucketHolder::Configure(JournalOptions& journal, const std::vector<server::
   if (!options.standby) return;
   journal.standby_description = server::DescribeStandby(advertised);
   journal.standby = [&signals, tls = UsesTls(advertised.front().protocol), quiet = options.common.quiet,
-                     told = std::make_shared<std::string>()](const HolderContact& holder, const std::string& id,
-                                                             bool able) -> Result<bool> {
+                     told = std::make_shared<std::string>(), notified = std::make_shared<bool>()](
+                        const HolderContact& holder, const std::string& id, bool able) -> Result<bool> {
     using enum server::HolderProbe::Kind;
     if (signals.received() != 0) return Cancelled("the standby was stopped");
     const bool responds = holder.id.empty() ? GatewayResponds(holder.address, tls)
@@ -43,6 +44,8 @@ void BucketHolder::Configure(JournalOptions& journal, const std::vector<server::
     if (std::exchange(*told, holder.address) != holder.address && !quiet) {
       PrintNote("standing by holder=" + Printable(holder.address));
     }
+    // A rolling restart may go on to the holder once this process could replace it.
+    if (able && !std::exchange(*notified, true)) NotifyStarted("standing by");
     return responds;
   };
 }

@@ -18,14 +18,16 @@ import unittest.mock
 from pathlib import Path
 
 from testlib import launcher
-from testlib.common import CACHE, NO_METADATA, ROOT, make_certificate, skip, wait_until
-from testlib.image import program, run
+from testlib.common import NO_METADATA, ROOT, make_certificate, skip, wait_until
+from testlib.image import run
 from testlib.launcher import kcat
 from testlib.packages import package
 from testlib.servers.oxia_server import Oxia
 from testlib.servers.postgres_server import Postgres
 from testlib.servers.s3_proxy import S3Proxy
 from testlib.servers.s3_server import Minio
+
+from debian_root import unpack_debian
 
 # Nothing is inherited, since a variable such as SSL_CERT_FILE would stand in for the system's authorities.
 ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LAKESTREAM_HTTP_ADDRESS": "127.0.0.1:0", **NO_METADATA}
@@ -193,12 +195,7 @@ class DebianTestCase(BundleTestCase):
 
     @classmethod
     def install(cls):
-        base = CACHE / f"debian-{cls.release}.tar"
-        if not base.exists():
-            partial = CACHE / f"debian-{cls.release}.part{os.getpid()}.tar"
-            run(program("mmdebstrap"), "--variant=apt", cls.release, partial)
-            partial.rename(base)
-        run("tar", "-xf", base, "-C", cls.root)
+        unpack_debian(cls.release, cls.root)
         cls.prefix = cls.root / "usr"
         cls.inside("apt-get", "update")
         cls.apt_install(cls.previous or package("deb"))

@@ -1,6 +1,8 @@
-"""The systemd units of the Debian package. systemd cannot run here, so the test runs their commands itself."""
+"""The commands of the Debian package's systemd units. systemd_test.py runs them under the real systemd."""
 
 import re
+import signal
+import socket
 import subprocess
 import unittest
 
@@ -35,6 +37,34 @@ class Service(GatewayTest):
         process.terminate()
         self.assertEqual(process.wait(120), 0)
         self.assertNotRegex(log.read_text(), "ignoring|LAKESTREAM_")
+
+    def notifications(self, name):
+        receiver = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        receiver.bind(name.replace("@", "\0"))
+        receiver.settimeout(120)
+        return receiver
+
+    def test_a_service_reports_its_start_and_outlives_sighup(self):
+        options = {"LAKESTREAM_SERVE_OPTIONS": "--listen 127.0.0.1:0 --metrics 127.0.0.1:0 --http off"}
+        for unit, name in (("lakestream-server.service", f"{self.tmp}/notify"), ("lakestream.service", f"@{self.tmp}")):
+            self.assertEqual(assignments(unit)["Type"], "notify")
+            receiver = self.notifications(name)
+            process, _ = self.start(unit, NOTIFY_SOCKET=name, **options)
+            self.assertIn(b"READY=1", receiver.recv(4096).splitlines())
+            process.send_signal(signal.SIGHUP)
+            process.terminate()
+            self.assertEqual(process.wait(120), 0)
+
+    def test_a_start_that_fails_late_is_not_reported(self):
+        receiver = self.notifications(f"{self.tmp}/notify")
+        taken = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        options = f"--listen 127.0.0.1:0 --http off --metrics 127.0.0.1:{taken.getsockname()[1]}"
+        process, _ = self.start(
+            "lakestream-server.service", NOTIFY_SOCKET=f"{self.tmp}/notify", LAKESTREAM_SERVE_OPTIONS=options
+        )
+        self.assertEqual(process.wait(120), 1)
+        receiver.setblocking(False)
+        self.assertRaises(BlockingIOError, receiver.recv, 4096)
 
     def test_errors_that_a_restart_cannot_fix_stop_the_service(self):
         for unit in ("lakestream-server.service", "lakestream.service"):

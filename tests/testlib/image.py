@@ -53,7 +53,8 @@ def podman(*arguments, **options):
     return run(program("podman"), *_storage(), "--tmpdir", _folder() / "tmp", *portable, *arguments, **options)
 
 
-def _isolate():
+@functools.cache
+def isolate():
     """Leaves this process only a loopback interface of its own, so containers can use any port on every address."""
     if ctypes.CDLL(None).unshare(_CLONE_NEWNS | _CLONE_NEWNET) != 0:
         skip("namespaces cannot be created here")
@@ -77,7 +78,7 @@ def build():
         skip("building the image needs root")
     program("buildah")
     archive = package("image")
-    _isolate()
+    isolate()
     podman("tag", podman("load", "--input", archive).stdout.split()[-1], "localhost/lakestream")
 
 

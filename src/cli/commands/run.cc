@@ -7,12 +7,14 @@
 #include "cli/command.h"
 #include "cli/command_thread.h"
 #include "cli/exit_code.h"
+#include "cli/service_manager.h"
 #include "topic/cleaning/key_cleaner.h"
 
 namespace lakestream {
 namespace {
 
 Status KeepUp(Environment& environment, const UpkeepOptions& options) {
+  IgnoreHangUpUnlessOnTerminal();
   LS_ASSIGN(Deployment * deployment, environment.Open(false));
   LS_TRY(deployment->CheckMaintenanceAllowed());
   Upkeep upkeep(environment.runtime(), *deployment, options, MakeKeyCleaner(environment.runtime(), *deployment));
@@ -21,6 +23,7 @@ Status KeepUp(Environment& environment, const UpkeepOptions& options) {
                                    FormatDuration(options.compact_every), FormatDuration(options.retain_every),
                                    options.collect_every ? FormatDuration(*options.collect_every) : "auto"));
   LS_TRY(environment.ServeMetrics(*deployment, &upkeep));
+  NotifyStarted("running maintenance");
   const Status status = thread.Run(upkeep.Run(thread.context()));
   environment.EndMetrics();
   LS_TRY(status);

@@ -13,6 +13,7 @@
 #include "cli/bucket_holder.h"
 #include "cli/environment.h"
 #include "cli/exit_code.h"
+#include "cli/service_manager.h"
 #include "cli/stop_signals.h"
 #include "codec/utf8.h"
 #include "log/backup/backup_folder.h"
@@ -171,6 +172,7 @@ Status RunGateway(AsioRuntime& asio, const StreamCatalog& catalog, server::Setti
       PrintNote("the web console is at " + http_url + "/ui/");
     }
     if (!options.common.quiet) PrintNote(ready + " node=" + std::to_string(gateway.node_id()));
+    NotifyStarted("ready for Kafka clients");
     holder.TellReplacedHolder();
     AwaitSignal(asio, signals, holder);
     LogMessage(LogLevel::kInfo, "draining signal=" + std::to_string(signals.received()));
@@ -267,6 +269,7 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
 }  // namespace
 
 int RunServe(Environment& outer, const ServeOptions& given) {
+  IgnoreHangUpUnlessOnTerminal();
   const Result<DeploymentOptions> located = outer.Locate();
   if (!located.ok()) return Ended(located.status());
   if ((given.standby || given.takeover) && !IsBucketUrl(located->metadata_url)) {
