@@ -1,11 +1,13 @@
 """Installs and upgrades the Helm chart on a real kube-apiserver, and runs the pods that it describes in the image."""
 
 import json
+import re
 import ssl
 import unittest
 
 from testlib import image
 from testlib.common import ROOT
+from testlib.examples import blocks
 from testlib.kafka import wire
 from testlib.launcher import GatewayTest, kcat
 from testlib.servers.s3_server import Minio
@@ -106,6 +108,50 @@ class ChartDeep(GatewayTest):
         self.check("postgres")
 
 
+class ChartFitsDeep(GatewayTest):
+    def test_the_values_of_the_guide(self):
+        image.isolate()
+        api = self.enterContext(ApiServer(self.tmp))
+        labels = {"pod-security.kubernetes.io/enforce": "restricted"}
+        api.call("/api/v1/namespaces", {"metadata": {"name": "firm", "labels": labels}})
+        api.call("/api/v1/namespaces/firm/serviceaccounts", {"metadata": {"name": "kafka"}})
+        api.call("/apis/scheduling.k8s.io/v1/priorityclasses", {"metadata": {"name": "critical"}, "value": 7})
+        (values,) = (code for _, code in blocks("docs/guides/containers.md", "yaml") if "podServices" in code)
+        release = ["lake", CHART, "--namespace=firm"]
+        stores = "image=i,secrets.tls=tls,metadata=oxia://o,wal=s3://b/w,compacted=s3://b/c,backup.url=s3://b/b"
+        api.helm("install", *release, f"--set={stores}", "--values=-", input=values)
+
+        def services():
+            found = api.call("/api/v1/namespaces/firm/services")["items"]
+            return {one["metadata"]["name"]: one["spec"] for one in found if "internal" in one["metadata"]["name"]}
+
+        gateway = api.call("/apis/apps/v1/namespaces/firm/statefulsets/lake")["spec"]["template"]
+        job = api.call("/apis/batch/v1/namespaces/firm/cronjobs/lake-backup")["spec"]["jobTemplate"]
+        for name, template in (("backup", job["spec"]["template"]), ("lake-2", gateway)):
+            template["metadata"]["name"] = name
+            pod = api.call("/api/v1/namespaces/firm/pods", template)
+            spec, env = pod["spec"], api.environment(pod)
+            self.assertEqual((spec["serviceAccountName"], spec["priority"]), ("kafka", 7))
+            self.assertEqual({spec["securityContext"][key] for key in ("runAsUser", "runAsGroup", "fsGroup")}, {10001})
+            self.assertIn("streaming", json.dumps(spec["affinity"]["nodeAffinity"]))
+            self.assertEqual(env["AWS_REGION"], "eu-west-1")
+        self.assertEqual(
+            env["LAKESTREAM_ADVERTISED_LISTENERS"], "INTERNAL://lake-2-internal.firm.svc.cluster.local:9092"
+        )
+        before = services()
+        self.assertEqual(sorted(before), [f"lake-{i}-internal" for i in range(3)])
+        self.assertEqual(before["lake-2-internal"]["selector"], {"statefulset.kubernetes.io/pod-name": "lake-2"})
+        self.assertTrue(before["lake-2-internal"]["publishNotReadyAddresses"])
+
+        api.helm("upgrade", *release, "--reuse-values", "--set=spareServices=1,secrets.credentials=next")
+        after = services()
+        self.assertNotEqual(after.pop("lake-3-internal")["clusterIP"], "None")
+        self.assertEqual(after, before, "the addresses survive an upgrade")
+        changed = api.call("/apis/apps/v1/namespaces/firm/statefulsets/lake")["spec"]
+        self.assertEqual(changed["replicas"], 3)
+        self.assertEqual(changed["template"]["spec"]["containers"][0]["envFrom"], [{"secretRef": {"name": "next"}}])
+
+
 class ChartValuesDeep(unittest.TestCase):
     def render(self, **values):
         stores = {"metadata": "oxia://o", "wal": "s3://b/w", "compacted": "s3://b/c"}
@@ -120,7 +166,29 @@ class ChartValuesDeep(unittest.TestCase):
             self.assertIn(part, text)
         self.assertNotIn("CronJob", text)
 
+    def test_the_defaults_hold_without_the_newer_values(self):
+        """`helm upgrade --reuse-values` takes the defaults of the installed chart."""
+        newer = "podServices spareServices extraEnv userId serviceAccountName affinity priorityClassName".split()
+        values = {"backup": {"url": "s3://b/b"}, "external": {"domain": "example"}}
+        text = self.render(**values)
+        self.assertEqual(self.render(**values, **dict.fromkeys(newer)), text)
+        for part in ("INTERNAL://$(POD).lake-pods.default.svc.cluster.local:9092", "runAsUser: 65532\n"):
+            self.assertIn(part, text)
+        self.assertNotIn("-internal", text)
+
+    def test_the_cluster_can_supply_the_user_and_the_account(self):
+        self.assertNotRegex(self.render(userId="auto"), "runAsUser|runAsGroup|fsGroup|Error")
+        self.assertIn("runAsUser: 1000680000\n", self.render(userId=1000680000))
+        self.assertNotRegex(self.render(serviceAccountName="own"), "kind: ServiceAccount|Error")
+
+    def test_spare_services_come_before_their_pods(self):
+        text = self.render(replicas=1, spareServices=1, external={"domain": "example"})
+        self.assertEqual(re.findall(r"hostname: (\S+)\.example", text), ["lake-0", "lake-1"])
+        self.assertIn("replicas: 1\n", text)
+
     def test_mistakes_are_refused(self):
+        self.assertIn("/userId", self.render(userId=0))
+        self.assertIn("excludes", self.render(serviceAccountName="own", serviceAccountAnnotations={"a": "b"}))
         for values in ({"secret": {"credentials": "c"}}, {"secrets": {"credential": "c"}}):
             self.assertRegex(self.render(**values), "'(secret|credential)' not allowed")
         self.assertIn("cannot be NodePort", self.render(external={"domain": "example", "type": "NodePort"}))

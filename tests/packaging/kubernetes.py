@@ -18,7 +18,7 @@ _ADDRESS, _ETCD, _TOKEN = "https://127.0.0.1:6443", "http://127.0.0.1:2379", "te
 
 
 class ApiServer:
-    """Uses the usual ports, so it needs the private network of image.build()."""
+    """Uses the usual ports, so it needs the private network of image.isolate()."""
 
     def __init__(self, folder):
         self._folder = folder
@@ -72,9 +72,9 @@ class ApiServer:
         data = self.call(f"/api/v1/namespaces/{namespace}/{kind}/{name}")["data"]
         return {k: base64.b64decode(v).decode() for k, v in data.items()} if kind == "secrets" else data
 
-    def _environment(self, pod):
+    def environment(self, pod):
         metadata, (container,) = pod["metadata"], pod["spec"]["containers"]
-        fields = {f"metadata.labels['{name}']": value for name, value in metadata["labels"].items()}
+        fields = {f"metadata.labels['{name}']": value for name, value in metadata.get("labels", {}).items()}
         fields["metadata.name"] = metadata["name"]
         env = {}
         for source in container.get("envFrom", []):
@@ -109,7 +109,7 @@ class ApiServer:
         for mount in container["volumeMounts"]:
             options.append(f"--volume={self._volume(pod, mount['name'])}:{mount['mountPath']}")
         ports = {port["name"]: port["containerPort"] for port in container["ports"]}
-        with image.container(*container["args"], env=self._environment(pod), options=options) as started:
+        with image.container(*container["args"], env=self.environment(pod), options=options) as started:
             for kind in ("startupProbe", "readinessProbe"):
                 get = container[kind]["httpGet"]
                 probe = ["wget", "-qO-", f"http://127.0.0.1:{ports[get['port']]}{get['path']}"]

@@ -28,12 +28,18 @@ secrets:
   # Of type kubernetes.io/tls. It is mounted at /etc/lakestream/tls, and a renewal needs no restart.
   tls: ""
   # Its keys become environment variables, such as PGPASSWORD, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  # A change takes effect when a pod restarts.
   credentials: ""
   # Its keys become files in /etc/lakestream/files, such as the CA certificate of the metadata store.
   files: ""
 
 # Each pod advertises POD.RELEASE-pods.NAMESPACE.svc.CLUSTER_DOMAIN:9092.
 clusterDomain: cluster.local
+# Give each pod a service whose IP address survives it, so that clients need not wait for DNS after a restart. Pods then
+# advertise POD-internal.NAMESPACE.svc.CLUSTER_DOMAIN:9092, so first add those names to the certificate.
+podServices: false
+# How many pods beyond `replicas` get their services in advance, for `podServices` and `external`.
+spareServices: 0
 
 # For clients outside Kubernetes. With a domain, each pod gets a service of its own and advertises POD.DOMAIN:9094.
 external:
@@ -47,6 +53,7 @@ http: true
 # The gateways of a new deployment back the metadata up beside the roots. These are further backups, good for 24 hours.
 backup:
   # With a URL, a CronJob writes each backup to a folder of its own below it. It must be outside `wal` and `compacted`.
+  # These backups are never deleted, and can contain records.
   url: ""  # s3://BUCKET/backups?region=REGION
   schedule: "0 */6 * * *"
 
@@ -64,6 +71,13 @@ resources:
     cpu: "1"
     memory: 2Gi
 
+# More environment variables, as in a pod's `env`.
+extraEnv: []
+# The pods' user and group. With "auto", the cluster must assign them, as OpenShift does.
+userId: 65532
+
+# An existing service account. Without one, the chart creates an account with the annotations below.
+serviceAccountName: ""
 # For example eks.amazonaws.com/role-arn or azure.workload.identity/client-id, instead of keys in a secret.
 serviceAccountAnnotations: {}
 # Azure's workload identity needs azure.workload.identity/use: "true".
@@ -73,3 +87,6 @@ podAnnotations:
   prometheus.io/port: "9464"
 nodeSelector: {}
 tolerations: []
+# The pods of backups get only its nodeAffinity.
+affinity: {}
+priorityClassName: ""

@@ -38,15 +38,22 @@ compacted = {{ required "set bucket, or metadata, wal and compacted" .Values.com
 
 {{/* What the pods of the gateways and of backups share. */}}
 {{- define "lakestream.pod" -}}
-serviceAccountName: {{ .Release.Name }}
+serviceAccountName: {{ .Values.serviceAccountName | default .Release.Name | quote }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . | quote }}
+{{- end }}
 imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 2 }}
 # A service called "lakestream" would set variables such as LAKESTREAM_PORT, which look like settings.
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
+  {{- /* After `helm upgrade --reuse-values`, values that an earlier chart lacked are missing. */}}
+  {{- $user := .Values.userId | default 65532 }}
+  {{- if not (kindIs "string" $user) }}
+  runAsUser: {{ int64 $user }}
+  runAsGroup: {{ int64 $user }}
+  fsGroup: {{ int64 $user }}
+  {{- end }}
   seccompProfile: {type: RuntimeDefault}
 {{- $nodes := deepCopy .Values.nodeSelector }}
 {{- with .Values.zone }}{{ $_ := set $nodes "topology.kubernetes.io/zone" . }}{{ end }}

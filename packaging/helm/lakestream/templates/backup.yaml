@@ -19,6 +19,10 @@ spec:
         spec:
           restartPolicy: Never
           {{- include "lakestream.pod" $ | nindent 10 }}
+          {{- with dig "nodeAffinity" "" ($.Values.affinity | default dict) }}
+          affinity:
+            nodeAffinity: {{- toYaml . | nindent 14 }}
+          {{- end }}
           containers:
             - name: backup
               args:
@@ -29,5 +33,6 @@ spec:
                   valueFrom: {fieldRef: {fieldPath: metadata.name}}
                 - name: LAKESTREAM_DEPLOYMENT
                   value: /etc/lakestream/config/lakestream.toml
+                {{- with $.Values.extraEnv }}{{ toYaml . | nindent 16 }}{{ end }}
               {{- include "lakestream.container" $ | nindent 14 }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.serviceAccountName }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -5,3 +6,6 @@ metadata:
   labels: {{- include "lakestream.labels" . | nindent 4 }}
   annotations: {{- toYaml .Values.serviceAccountAnnotations | nindent 4 }}
 automountServiceAccountToken: false
+{{- else if .Values.serviceAccountAnnotations }}
+{{- fail "serviceAccountAnnotations excludes serviceAccountName; annotate that account yourself" }}
+{{- end }}

@@ -29,11 +29,29 @@ spec:
   ports:
     - {name: kafka, port: 9092}
     - {name: metrics, port: 9464}
+{{- $spare := int .Values.spareServices }}
+{{- if .Values.podServices }}
+{{- range until (int (add (include "lakestream.replicas" .) $spare)) }}
+{{- $pod := printf "%s-%d" $.Release.Name . }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}-internal
+  labels: {{- include "lakestream.labels" $ | nindent 4 }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    - {name: kafka, port: 9092}
+{{- end }}
+{{- end }}
 {{- if .Values.external.domain }}
 {{- if eq .Values.external.type "NodePort" }}
 {{- fail "external.type cannot be NodePort: every pod advertises port 9094; use LoadBalancer" }}
 {{- end }}
-{{- range until (int (.Values.standby | default false | ternary (include "lakestream.replicas" .) .Values.replicas)) }}
+{{- range until (int (add (.Values.standby | default false | ternary (include "lakestream.replicas" .) .Values.replicas) $spare)) }}
 {{- $pod := printf "%s-%d" $.Release.Name . }}
 ---
 apiVersion: v1

@@ -1,4 +1,5 @@
 {{- $external := .Values.external.domain -}}
+{{- $name := .Values.podServices | default false | ternary "$(POD)-internal" (printf "$(POD).%s-pods" .Release.Name) -}}
 # Gateways have no state. This is a StatefulSet only because each needs a name of its own in DNS.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -22,6 +23,9 @@ spec:
     spec:
       {{- include "lakestream.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - topologyKey: {{ . }}
@@ -52,7 +56,7 @@ spec:
             - name: LAKESTREAM_LISTENERS
               value: INTERNAL://0.0.0.0:9092{{ if $external }},EXTERNAL://0.0.0.0:9094{{ end }}
             - name: LAKESTREAM_ADVERTISED_LISTENERS
-              value: INTERNAL://$(POD).{{ .Release.Name }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:9092
+              value: INTERNAL://{{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:9092
                 {{- if $external }},EXTERNAL://$(POD).{{ $external }}:9094{{ end }}
             - name: LAKESTREAM_LISTENER_SECURITY_PROTOCOL_MAP
               value: INTERNAL:{{ .Values.protocol }},EXTERNAL:{{ .Values.protocol }}
@@ -66,6 +70,7 @@ spec:
               {{- else }}
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
               {{- end }}
+            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: metrics, containerPort: 9464}
