@@ -7,6 +7,8 @@
 #include "base/logging.h"
 #include "base/try.h"
 #include "format/collection_holds.h"
+#include "log/gc/candidate_list.h"
+#include "log/holds/holds.h"
 
 namespace lakestream {
 namespace {
@@ -66,12 +68,33 @@ void CollectionJob::Note(const CollectionReport& report, MonotonicTime began) {
     sum->deleted.bytes += root.deleted.bytes;
     sum->last = root;
   };
+  counted_pass_ = report.pass;
   const MutexLock lock(mutex_);
   note(report.wal, &stats_.wal);
   if (!report.wal_only) note(report.compacted, &stats_.compacted);
   stats_.holds = std::ssize(report.holds);
   idle_scans_.NotePass(report, began);
   rested_at_ = runtime.Now() + (runtime.Now() - began) * kPausePerUrgentScan;
+}
+
+/// The gauges describe the whole deployment, so they must not outlast the facts while other processes make the passes.
+Task<void> CollectionJob::ForgetOutdated(OpContext context, IdleScans::Scope scope) {
+  context = context.WithDeadline(runtime.Now() + kJobShardTimeout);
+  UpkeepStats shown;
+  AddStats(shown);
+  if (shown.holds > 0) {
+    const Result<std::vector<CollectionHold>> holds = co_await ListHolds(meta, context);
+    const MutexLock lock(mutex_);
+    if (holds.ok()) stats_.holds = std::ssize(*holds);
+  }
+  // Unless a full pass was due, the compacted root has not changed.
+  const bool all = scope == IdleScans::Scope::kAll;
+  if (shown.wal.last.all.objects == 0 && (!all || shown.compacted.last.all.objects == 0)) co_return;
+  const Result<CandidateBase> newest = co_await ReadCandidateBase(meta, context);
+  if (!newest.ok() || !newest->result || newest->result->pass <= counted_pass_) co_return;
+  const MutexLock lock(mutex_);
+  stats_.wal.last = CollectedRoot();
+  if (all) stats_.compacted.last = CollectedRoot();
 }
 
 /// With a short grace period, passes are frequent only while they are cheap and have garbage to expect.
@@ -121,9 +144,13 @@ Task<Result<model::PassEnd>> CollectionJob::Pass(OpContext context) {
   const Duration limit = std::max(grace_, kMinCollectionDeadline);
   Task<Result<std::optional<CollectionReport>>> pass =
       collector_->PassIfDue(context.WithDeadline(started + limit), observer, scope == IdleScans::Scope::kWal);
-  LS_CO_ASSIGN(const std::optional<CollectionReport> made, co_await pass);
-  if (!made) co_return model::PassEnd::kDone;
-  const CollectionReport& report = *made;
+  const Result<std::optional<CollectionReport>> made = co_await pass;
+  if (!made.ok() || !*made) {
+    co_await ForgetOutdated(context, scope);
+    LS_CO_TRY(made.status());
+    co_return model::PassEnd::kDone;
+  }
+  const CollectionReport& report = **made;
   Note(report, started);
   if (paced_) loop_.SetInterval(PauseAfter(report, runtime.Now() - started));
   if (!report.sweep_status.ok()) {

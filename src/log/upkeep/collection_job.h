@@ -30,6 +30,7 @@ class CollectionJob : private JobParts {
   Task<Result<model::PassEnd>> Pass(OpContext context);
   Task<IdleScans::Scope> ScopeOfPass(OpContext context);
   void Note(const CollectionReport& report, MonotonicTime began);
+  Task<void> ForgetOutdated(OpContext context, IdleScans::Scope scope);
   Duration PauseAfter(const CollectionReport& report, Duration took) const;
 
   const std::unique_ptr<Collector> collector_;
@@ -37,9 +38,10 @@ class CollectionJob : private JobParts {
   const bool paced_;
   JobLoop loop_;
   std::atomic<Duration> short_grace_{Duration::zero()};  ///< 0 while there is none
-  IdleScans::Activity activity_;                         ///< used only by passes, like the next two
+  IdleScans::Activity activity_;                         ///< used only by passes, like the next three
   std::vector<StreamCache::StreamPtr> streams_seen_;
   std::optional<std::uint64_t> file_hints_;
+  std::int64_t counted_pass_ = 0;  ///< whose counts are in stats_
 
   mutable Mutex mutex_;
   UpkeepStats stats_ LS_GUARDED_BY(mutex_);

@@ -105,7 +105,8 @@ inline CatalogOptions Remembering(CatalogHomes& homes) {
 
 struct Process {
   Process(SimNode& n, MemoryMetadataStore& shared, MemoryObjectStore& wal_objects, MemoryObjectStore& compacted_objects,
-          const UpkeepOptions& options, const CompactorOptions& compaction, std::unique_ptr<LogCleaner> cleaner)
+          const UpkeepOptions& options, const CompactorOptions& compaction, const CollectorOptions& collection,
+          std::unique_ptr<LogCleaner> cleaner)
       : node(n), client(runtime, shared.backend()), wal(runtime, wal_objects), files(runtime, compacted_objects) {
     leases.Start();
     const CompactorParts compacting{runtime, meta, sessions, wal, compacted, leases, homes, scratch};
@@ -117,7 +118,7 @@ struct Process {
                                   catalog,
                                   std::make_unique<Compactor>(compacting, ForMaintenance(compaction)),
                                   std::make_unique<Retainer>(retaining, RetainerOptions()),
-                                  std::make_unique<Collector>(collecting, ForMaintenance(CollectorOptions(), options)),
+                                  std::make_unique<Collector>(collecting, ForMaintenance(collection, options)),
                                   24h,
                                   nullptr,
                                   {},
@@ -172,7 +173,7 @@ class MaintenanceTest : public testing::Test {
 
   Process& Start(const UpkeepOptions& options = UpkeepOptions()) {
     return processes.emplace_back(sim.AddNode("process-" + std::to_string(processes.size())), meta, wal, compacted,
-                                  options, compaction, std::move(cleaner));
+                                  options, compaction, collection, std::move(cleaner));
   }
   std::vector<LogId> Create(const std::string& name, int partitions, const Properties& properties = Properties()) {
     return sim.Run(catalog.CreateStream(OpContext(), *StreamIdentifier::Parse(name), partitions, properties))->logs;
@@ -214,6 +215,7 @@ class MaintenanceTest : public testing::Test {
   std::unique_ptr<LogWriter> writer =
       std::move(*LogWriter::Open(writer_node.runtime(), meta, wal, leases, WriterOptions()));
   CompactorOptions compaction;          ///< of the processes that start from now on
+  CollectorOptions collection;          ///< likewise
   std::unique_ptr<LogCleaner> cleaner;  ///< of the next one
   std::deque<Process> processes;
 };

@@ -29,7 +29,8 @@ function storedBytes(metrics, retained = Infinity) {
     const written = metrics.sum("objects_bytes_total", new RegExp(`root="${root}",op="(put|append)"`));
     return metrics.sum("collection_bytes", new RegExp(`root="${root}",state="(?!foreign)`)) + (first ? written : 0);
   });
-  if (!counted && wal + parquet < retained) return null;
+  // An older gateway has written much that is deleted by now.
+  if (!counted && (wal + parquet < retained || metrics.age >= WARM_UP)) return null;
   const note = counted
     ? `As of this gateway's last garbage collection${first ? ", plus its writes since" : ""}.`
     : "Written by this gateway since its start.";
