@@ -117,6 +117,14 @@ class Pages(BrowserTestCase):
         browser.expect("1,000 new records. 900 were left out")
         self.assertEqual(self.column(VALUE)[0], "999")
 
+    def test_the_busiest_users(self):
+        gateway = self.gateway()
+        self.show(gateway, "overview", "Busiest users", "Nobody has sent or read records")
+        kcat(gateway, "-P", "-t", "t", input="x" * 1000)
+        self.browser.expect("User:ANONYMOUS")
+        (user,) = Api(gateway)("cluster")["users"]
+        self.assertEqual((user["principal"], user["sent"] > 0, user["read"]), ("User:ANONYMOUS", True, 0))
+
     def test_the_bill(self):
         self.show(self.gateway(), "topics", "Produce your first record")
 
@@ -125,7 +133,8 @@ class Pages(BrowserTestCase):
 lakestream_job_last_success_age_seconds{{name="collection"}} 1
 lakestream_job_passes_total{{name="collection",outcome="done"}} 9
 lakestream_collection_bytes{{root="wal",state="named"}} {counted << 30}
-lakestream_objects_calls_total{{root="wal",op="put",code="ok"}} 7"""
+lakestream_objects_calls_total{{root="wal",op="put",code="ok"}} 7
+lakestream_objects_bytes_total{{root="wal",op="put"}} {9000 << 30}"""
             cluster = {"gateways": [0, 1, 2], "prices": {"put": 1e9, "storage": 2e9}}
             return self.browser.run(f"""Promise.all([import("/ui/bill.js"), import("/ui/metrics.js")]).then(([b, m]) =>
                 b.estimateBill({json.dumps(cluster)}, new m.Metrics(`{metrics}`), {retained << 30}).total)""")

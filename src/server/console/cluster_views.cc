@@ -37,6 +37,18 @@ std::string WithoutTopics(std::string_view metrics) {
   return kept;
 }
 
+JsonValue BusiestUsers(const UserTraffic& traffic) {
+  constexpr std::size_t kShownUsers = 10;
+  JsonValue users = JsonValue::Array();
+  for (const UserTraffic::Rate& rate : traffic.Busiest(kShownUsers)) {
+    users.Append(JsonValue::Object()
+                     .Add("principal", JsonValue::String(rate.principal))
+                     .Add("sent", JsonValue::Int(rate.per_second.in))
+                     .Add("read", JsonValue::Int(rate.per_second.out)));
+  }
+  return users;
+}
+
 }  // namespace
 
 Task<Result<JsonValue>> ViewSession(const ConsoleCall& call) {
@@ -99,6 +111,7 @@ Task<Result<JsonValue>> ViewCluster(const ConsoleCall& call) {
   }
   json.Add("metrics", JsonValue::String(WithoutTopics(metrics)))
       .Add("minutes_ago", std::move(past))
+      .Add("users", BusiestUsers(state.monitor.users()))
       .Add("prices", Prices(list.prices))
       .Add("price_list", JsonValue::String(std::string(list.name)))
       .Add("in_bucket", JsonValue::Bool(!stores.compacted_url.starts_with("file:")));

@@ -26,6 +26,7 @@ MonitorService::MonitorService(GatewayContext& gateway, TopicsService& topics, P
       membership_(gateway.membership),
       options_(ReadSurveyOptions(gateway.settings)),
       traffic_(topics.cache(), options_.max_topics),
+      users_(gateway.runtime, options_.max_topics),
       usage_(gateway, topics.cache(), partitions, groups, options_),
       readiness_(gateway, partitions.produce_context()),
       withdrawal_(gateway),
@@ -63,6 +64,7 @@ void MonitorService::Collect(MetricSink& sink) const {
   sink.Gauge("lakestream_gateway_ready", "0 while this gateway is unhealthy or known to be unable to store records.",
              Health().ok() && membership_.CheckAddress().ok() && !readiness_.failing() ? 1 : 0);
   traffic_.Collect(sink);
+  users_.Collect(sink);
   usage_.Collect(sink);
 }
 

@@ -5,17 +5,19 @@
 
 #include "kafka/protocol/messages/fetch.h"
 #include "kafka/protocol/messages/produce.h"
+#include "kafka/protocol/messages/share_fetch.h"
 #include "server/core/metric_sink.h"
 #include "server/core/router.h"
+#include "server/monitor/user_traffic.h"
 
 namespace lakestream::server {
 namespace {
 
 using kafka::protocol::ErrorCode;
 using kafka::protocol::FetchRequest;
-using kafka::protocol::FetchResponse;
 using kafka::protocol::ProduceRequest;
 using kafka::protocol::ProduceResponse;
+using kafka::protocol::ShareFetchRequest;
 
 void Accumulate(TopicTraffic::Counts& total, const TopicTraffic::Counts& more) {
   total.bytes_in += more.bytes_in;
@@ -32,17 +34,21 @@ std::uint32_t DeclaredRecordCount(const Buffer& batch) {
 }
 
 // A response lists the partitions in the order of the request.
-Task<ProduceResponse> CountProduce(TopicTraffic& traffic, const Router::Handler<ProduceRequest>& next,
-                                   RequestContext& context, ProduceRequest request) {
+Task<ProduceResponse> CountProduce(TopicTraffic& traffic, UserTraffic& users,
+                                   const Router::Handler<ProduceRequest>& next, RequestContext& context,
+                                   ProduceRequest request) {
   std::vector<TopicTraffic::Counts> batches;
   for (const auto& topic : request.topic_data) {
     for (const auto& partition : topic.partition_data) {
       batches.push_back({static_cast<std::int64_t>(partition.records.size()), DeclaredRecordCount(partition.records)});
     }
   }
+  // A copy, because the connection may authenticate again meanwhile.
+  const std::string principal = context.session().principal;
   Task<ProduceResponse> call = next(context, std::move(request));
   ProduceResponse response = co_await call;
   std::size_t batch = 0;
+  UserTraffic::Bytes bytes;
   for (const auto& topic : response.responses) {
     TopicTraffic::Counts counts;
     for (const auto& partition : topic.partition_responses) {
@@ -50,18 +56,31 @@ Task<ProduceResponse> CountProduce(TopicTraffic& traffic, const Router::Handler<
       ++batch;
     }
     if (counts.bytes_in > 0) traffic.Add(topic.name, topic.topic_id, counts);
+    bytes.in += counts.bytes_in;
   }
+  users.Add(principal, bytes);
   co_return response;
 }
 
-Task<FetchResponse> CountFetch(TopicTraffic& traffic, Task<FetchResponse> call) {
-  FetchResponse response = co_await call;
+/// ShareFetch has only IDs.
+template <class Fetched>
+std::string_view FetchedTopicName(const Fetched& topic) {
+  if constexpr (requires { topic.topic; }) return topic.topic;
+  return {};
+}
+
+template <class Response>
+Task<Response> CountFetch(TopicTraffic& traffic, UserTraffic& users, std::string principal, Task<Response> call) {
+  Response response = co_await call;
+  UserTraffic::Bytes bytes;
   for (const auto& topic : response.responses) {
     TopicTraffic::Counts counts;
     for (const auto& partition : topic.partitions)
       counts.bytes_out += static_cast<std::int64_t>(partition.records.size());
-    if (counts.bytes_out > 0) traffic.Add(topic.topic, topic.topic_id, counts);
+    if (counts.bytes_out > 0) traffic.Add(FetchedTopicName(topic), topic.topic_id, counts);
+    bytes.out += counts.bytes_out;
   }
+  users.Add(principal, bytes);
   co_return response;
 }
 
@@ -76,13 +95,16 @@ TopicTraffic::TopicTraffic(TopicCache& topics, std::size_t max_series) : topics_
   });
 }
 
-void TopicTraffic::Register(Router& router) {
-  router.Wrap<ProduceRequest>([this](const auto& next, RequestContext& context, ProduceRequest request) {
-    return CountProduce(*this, next, context, std::move(request));
+void TopicTraffic::Register(Router& router, UserTraffic& users) {
+  router.Wrap<ProduceRequest>([this, &users](const auto& next, RequestContext& context, ProduceRequest request) {
+    return CountProduce(*this, users, next, context, std::move(request));
   });
-  router.Wrap<FetchRequest>([this](const auto& next, RequestContext& context, FetchRequest request) {
-    return CountFetch(*this, next(context, std::move(request)));
-  });
+  const auto fetch = [this, &users](const auto& next, RequestContext& context, auto request) {
+    std::string principal = context.session().principal;
+    return CountFetch(*this, users, std::move(principal), next(context, std::move(request)));
+  };
+  router.Wrap<FetchRequest>(fetch);
+  router.Wrap<ShareFetchRequest>(fetch);
 }
 
 void TopicTraffic::Add(std::string_view name, const kafka::protocol::Uuid& id, const Counts& counts) {

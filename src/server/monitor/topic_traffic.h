@@ -14,6 +14,7 @@ namespace lakestream::server {
 
 class MetricSink;
 class Router;
+class UserTraffic;
 
 /// The label of the sum over the topics that have no series of their own. No topic can have this name.
 inline constexpr std::string_view kOtherTopics = "(other)";
@@ -31,8 +32,9 @@ class TopicTraffic {
   /// The first `max_series` topics with traffic get metrics of their own, so that no series moves between topics.
   TopicTraffic(TopicCache& topics, std::size_t max_series);
 
-  /// Counts in the responses of Produce and Fetch, whose handlers must have been added.
-  void Register(Router& router);
+  /// Counts in the responses of Produce, Fetch and ShareFetch, whose handlers must have been added. `users` gets the
+  /// same bytes.
+  void Register(Router& router, UserTraffic& users);
   /// Finds the topic by its ID unless that is zero. One that does not exist is not counted.
   void Add(std::string_view name, const kafka::protocol::Uuid& id, const Counts& counts);
   /// For any topic, whether or not it has a series.

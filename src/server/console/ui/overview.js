@@ -103,6 +103,19 @@ function gatewaysCard({ gateways, node_id }) {
   ], gateways));
 }
 
+/**
+ * @param {Cluster} cluster
+ * @param {string} scope
+ */
+function usersCard({ users = [] }, scope) {
+  const idle = h("p", "muted", "Nobody has sent or read records in the last minute.");
+  return card("Busiest users", scope, users.length === 0 ? idle : table([
+    { title: "User", kind: "name", cell: (user) => user.principal },
+    { title: "Sends", kind: "number", cell: (user) => `${bytes(user.sent)}/s` },
+    { title: "Reads", kind: "number", cell: (user) => `${bytes(user.read)}/s` },
+  ], users));
+}
+
 /** @param {TopicRow[]} topics */
 function largestCard(topics) {
   return card("Largest topics", "cluster", topics.length === 0 ? h("p", "muted", "There are none yet.") : table([
@@ -151,7 +164,7 @@ export function overviewPage(page) {
       ["Topics", count(topics?.total ?? -1), topics && plural(topics.partitions, "partition")],
       ["Retained", bytes(topics?.bytes ?? -1), "in all topics"],
     ];
-    fill(gateways, gatewaysCard(cluster));
+    fill(gateways, gatewaysCard(cluster), metrics && usersCard(cluster, scope));
     if (!metrics) {
       fill(status);
       return [tiles(figures), notice("info", "Traffic, cost and health need the right to describe the cluster.")];

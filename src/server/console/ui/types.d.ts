@@ -22,6 +22,8 @@ interface Cluster {
   metrics?: string;
   /** Some counters as they were 1, 10 and 60 minutes ago. Empty if the gateway is younger. */
   minutes_ago?: Record<number, string>;
+  /** The busiest on this gateway, in bytes per second. */
+  users?: { principal: string; sent: number; read: number }[];
   prices?: Record<string, number>;
   price_list?: string;
   in_bucket?: boolean;
