@@ -1,3 +1,5 @@
+#include "cli/commands/user.h"
+
 #include <termios.h>
 #include <unistd.h>
 
@@ -115,7 +117,10 @@ Status StorePassword(Environment& environment, const UserOptions& options, bool 
   LS_TRY(
       Wait(server::UserStore(environment.runtime(), deployment->metadata()).Update(OpContext(), options.name, edit)));
   environment.NoteChanged("the password was stored");
-  if (options.admin) LS_TRY(GrantAllOperations(environment, *deployment, options.name));
+  if (options.admin) {
+    LS_TRY(GrantAllOperations(environment, *deployment, options.name));
+    environment.Warn(std::string(kAclLockOutWarning) + "; --admin adds one to every resource");
+  }
   if (!environment.quiet()) PrintNote((create ? "created user " : "changed the password of ") + options.name);
   return OkStatus();
 }

@@ -1,1 +1,1 @@
-list(APPEND command_deps server_security)
+list(APPEND command_deps mirror server_quotas server_security)

@@ -164,12 +164,7 @@ Result<QuotaChange> ParseQuotaChange(const AlterClientQuotasRequest::EntryData& 
 }
 
 void LogQuotaChange(const RequestContext& context, const QuotaChange& change, bool in_doubt) {
-  const auto part = [](std::string_view type, const std::optional<std::string>& name) {
-    return name ? "/" + std::string(type) + "/" + (name->empty() ? "<default>" : *name) : std::string();
-  };
-  const std::string name =
-      (part("users", change.entity.user) + part("clients", change.entity.client_id) + part("ips", change.entity.ip))
-          .substr(1);
+  const std::string name = QuotaEntityName(change.entity);
   std::string rates;
   for (const auto& [kind, rate] : change.rates) {
     rates.append(rates.empty() ? "" : ",").append(kQuotaNames[kind]).append(":");
@@ -214,6 +209,26 @@ Task<AlterClientQuotasResponse> AlterQuotas(Runtime* runtime, QuotaStore* store,
 }
 
 }  // namespace
+
+std::vector<Status> AddDescribedQuotas(const DescribeClientQuotasResponse::EntryData& entry, QuotaTable& table) {
+  AlterClientQuotasRequest::EntryData one;
+  std::string name;
+  for (const auto& part : entry.entity) {
+    one.entity.push_back({part.entity_type, part.entity_name});
+    name += (name.empty() ? "" : "/") + part.entity_type + "/" + part.entity_name.value_or("<default>");
+  }
+  std::vector<Status> refused;
+  for (const auto& value : entry.values) {
+    one.ops.assign(1, {value.key, value.value, false});
+    const Result<QuotaChange> change = ParseQuotaChange(one);
+    if (change.ok()) {
+      for (const auto& [kind, rate] : change->rates) table[change->entity][kind] = rate;
+    } else {
+      refused.push_back(change.status().With("entity", name));
+    }
+  }
+  return refused;
+}
 
 void AddQuotaApis(Router& router, Runtime& runtime, QuotaStore& store) {
   router.Add<DescribeClientQuotasRequest>(std::bind_front(DescribeQuotas, &runtime, &store));

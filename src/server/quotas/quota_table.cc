@@ -16,15 +16,6 @@ namespace {
 constexpr std::int64_t kQuotaFormat = 1;
 constexpr double kTwoTo63 = 0x1p63;
 
-JsonValue RateJson(double rate) {
-  if (rate == kTwoTo63) return JsonValue::Int(INT64_MAX);
-  if (rate < kTwoTo63 && rate == std::floor(rate)) return JsonValue::Int(static_cast<std::int64_t>(rate));
-  JsonValue number;
-  number.kind = JsonValue::Kind::kNumber;
-  number.text = fmt::format("{}", rate);
-  return number;
-}
-
 Status DecodeQuotaRows(std::vector<JsonValue> rows, QuotaTable& table) {
   for (JsonValue& json : rows) {
     JsonFields row(std::move(json), kQuotasKey, "quotas.");
@@ -50,6 +41,22 @@ Status DecodeQuotaRows(std::vector<JsonValue> rows, QuotaTable& table) {
 bool IsValidQuota(std::size_t kind, double rate) {
   if (kind == kRequestQuota || kind == kMutationQuota) return rate > 0 && std::isfinite(rate);
   return rate >= 1 && rate <= (kind == kConnectionQuota ? INT32_MAX : kTwoTo63) && rate == std::floor(rate);
+}
+
+JsonValue QuotaRateJson(double rate) {
+  if (rate == kTwoTo63) return JsonValue::Int(INT64_MAX);
+  if (rate < kTwoTo63 && rate == std::floor(rate)) return JsonValue::Int(static_cast<std::int64_t>(rate));
+  JsonValue number;
+  number.kind = JsonValue::Kind::kNumber;
+  number.text = fmt::format("{}", rate);
+  return number;
+}
+
+std::string QuotaEntityName(const QuotaEntity& entity) {
+  const auto part = [](std::string_view type, const std::optional<std::string>& name) {
+    return name ? "/" + std::string(type) + "/" + (name->empty() ? "<default>" : *name) : std::string();
+  };
+  return (part("users", entity.user) + part("clients", entity.client_id) + part("ips", entity.ip)).substr(1);
 }
 
 double FindConnectionQuota(const QuotaTable& table, std::string_view address) {
@@ -83,7 +90,7 @@ Result<std::string> EncodeQuotas(const QuotaTable& table) {
     if (entity.client_id) row.Add("client_id", JsonValue::String(*entity.client_id));
     if (entity.ip) row.Add("ip", JsonValue::String(*entity.ip));
     for (std::size_t kind = 0; kind < rates.size(); ++kind) {
-      if (rates[kind] != 0) row.Add(kQuotaNames[kind], RateJson(rates[kind]));
+      if (rates[kind] != 0) row.Add(kQuotaNames[kind], QuotaRateJson(rates[kind]));
     }
     (entity.ip ? ip_rows : rows).Append(std::move(row));
   }

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "format/json.h"
 #include "lakestream/status.h"
 
 namespace lakestream::server {
@@ -27,6 +28,8 @@ using QuotaRates = std::array<double, kQuotaNames.size()>;
 
 /// Whether a quota of this kind may have this rate.
 bool IsValidQuota(std::size_t kind, double rate);
+/// Requires: the rate is valid.
+JsonValue QuotaRateJson(double rate);
 
 /// Whom a quota is for. Each part is a name, an empty string for the default, or absent. It has either an address,
 /// which takes only kConnectionQuota, or at least one of the others.
@@ -37,6 +40,9 @@ struct QuotaEntity {
 
   friend auto operator<=>(const QuotaEntity&, const QuotaEntity&) = default;
 };
+
+/// For example "users/alice/clients/<default>".
+std::string QuotaEntityName(const QuotaEntity& entity);
 
 using QuotaTable = std::map<QuotaEntity, QuotaRates>;
 
