@@ -98,7 +98,10 @@ class Security(Case):
 
 
 class NewerServers(Case):
-    """The error model of Oxia 0.17. Every get of the fake server returns the number of puts that it has received."""
+    """The error model of Oxia 0.17. Every get of the fake server returns the number of puts that it has received.
+
+    A stream's first put comes with two of the witness.
+    """
 
     def setUp(self):
         self.server = self.enterContext(FakeOxia())
@@ -111,18 +114,18 @@ class NewerServers(Case):
         self.connect(f"oxia://localhost:{address.split(':')[1]}", "^permission_denied: .*addresses")
 
     def test_a_leader_hint_is_followed(self):
-        self.assertEqual([self.client("put 1 k"), self.client("get 1 k")], ["ok", "ok 1"])
+        self.assertEqual([self.client("put 1 k"), self.client("get 1 k")], ["ok", "ok 3"])
 
     def test_a_write_that_the_server_ended_is_settled_and_not_repeated(self):
         self.assertRegex(self.client("put 1 lost"), "^indeterminate")
-        self.assertEqual([self.client("barrier 1"), self.client("get 1 k")], ["ok", "ok 1"])
+        self.assertEqual([self.client("barrier 1"), self.client("get 1 k")], ["ok", "ok 3"])
 
     def test_other_lost_writes_are_not_settled_by_the_same_leader(self):
         for count, key in enumerate(("reset", "garbled"), 1):
             client = self.connect(self.server.url)
             self.assertRegex(client(f"put 1 {key}"), "^indeterminate")
             self.assertRegex(client("barrier 1"), "^unavailable: a write on a lost connection")
-            self.assertEqual(client("get 1 k"), f"ok {count}")
+            self.assertEqual(client("get 1 k"), f"ok {3 * count}")
 
     def test_an_unknown_status_is_an_error(self):
         self.assertRegex(self.client("put 1 newstatus"), "^invalid_argument: .*status=4")

@@ -19,12 +19,13 @@ std::string TokenFromEnvironment() {
   return token == nullptr ? "" : token;
 }
 
-Task<Status> ReadOnce(Runtime& runtime, MetadataStore& store, MonotonicTime deadline) {
+Task<Status> ReadOnce(Runtime& runtime, OxiaMetadataStore& store, MonotonicTime deadline) {
   const OpContext context = OpContext().WithDeadline(std::max(deadline, runtime.Now() + kMinConnectStep));
   const std::string key(kDeploymentKey);
   while (true) {
     const Status read = (co_await store.Get(context, Partition::OfKey(key), key)).status();
     if (read.code() != StatusCode::kUnavailable && read.code() != StatusCode::kDeadlineExceeded) co_return read;
+    LS_CO_TRY(store.Divergence());
     const Status slept = co_await SleepFor(runtime, context, kFirstReadBackoff);
     if (slept.ok()) continue;
     co_return Unavailable(

@@ -53,6 +53,7 @@ std::string_view OxiaRemedy(StatusCode code) {
     case StatusCode::kInvalidArgument:
       return "correct the URL and [oxia]; the namespace must exist in the Oxia cluster's configuration";
     case StatusCode::kUnimplemented: return "install the gRPC library";
+    case StatusCode::kPreconditionFailed: return "do not trim; repair Oxia as docs/reference/operations.md describes";
     default:
       return "check that the servers are up, that this host can reach their public addresses, and that oxia.tls "
              "matches them";
@@ -185,6 +186,7 @@ class Doctor {
     const std::string key(kDeploymentKey);
     for (const Partition& shard : oxia_->ShardPartitions()) {
       const Status read = (co_await oxia_->Get(context, shard, key)).status();
+      LS_CO_TRY(oxia_->Divergence());
       LS_CO_TRY(read.With("shard", oxia_->ShardIdOf(shard)));
     }
     co_return OkStatus();

@@ -24,6 +24,9 @@ void CheckFailoverTime(const OxiaConnectionOptions& options, Checklist& list) {
 }  // namespace
 
 Task<void> CheckOxia(OxiaMetadataStore& store, OxiaConnectionOptions options, Checklist& list) {
+  if (store.LooksReplicated()) {
+    list.Add("replicas", Health::kWarning, std::string(kReplicatedOxiaFinding), std::string(kReplicatedOxiaRemedy));
+  }
   CheckFailoverTime(options, list);
   std::int64_t orphans = 0;
   const OrphanSink count = [&orphans](const MetadataRecord&) { ++orphans; };

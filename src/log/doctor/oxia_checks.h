@@ -6,7 +6,7 @@
 
 namespace lakestream {
 
-/// Checks for the traces of shard splits, and that the timeouts outlast a failover. Changes no record.
+/// Checks for replicas and the traces of shard splits, and that the timeouts outlast a failover. Changes no record.
 Task<void> CheckOxia(OxiaMetadataStore& store, OxiaConnectionOptions options, Checklist& list);
 
 }  // namespace lakestream

@@ -5,7 +5,7 @@ find_package(xxHash REQUIRED)
 
 lakestream_library(meta_oxia
   SOURCES grpc_transport.cc wire.cc rpc_error.cc oxia_url.cc shard_map.cc
-    shard_directory.cc shard_writer.cc change_hints.cc notification_stream.cc shard_session.cc client.cc
+    shard_directory.cc witness.cc shard_writer.cc change_hints.cc notification_stream.cc shard_session.cc client.cc
     orphans.cc session.cc requests.cc sequenced_puts.cc oxia_metadata_store.cc
   DEPS meta
   PRIVATE_DEPS codec xxHash::xxhash -ldl)

@@ -143,6 +143,17 @@ std::vector<ShardId> Client::SuccessorsOf(ShardId shard) {
   return found == split_.end() ? std::vector<ShardId>() : map()->SuccessorsOf(found->second);
 }
 
+bool Client::LooksReplicated() {
+  const MutexLock lock(mutex_);
+  return options_.servers.size() > 1 || (directory_ && directory_->addresses_identify_servers());
+}
+
+Status Client::Divergence() {
+  const MutexLock lock(mutex_);
+  for (const auto& [id, shard] : shards_) LS_TRY(shard.writer.divergence().With("shard", id));
+  return OkStatus();
+}
+
 Result<Client::Shard*> Client::Find(ShardId shard) {
   if (stopped_) return Unavailable("the Oxia client is stopped");
   const auto found = shards_.find(shard);

@@ -47,6 +47,10 @@ class Client {
   /// The shards that hold the records of a shard that was split; empty for any other.
   std::vector<ShardId> SuccessorsOf(ShardId shard);
 
+  /// See OxiaMetadataStore.
+  bool LooksReplicated();
+  Status Divergence();
+
   /// Whether the user of this client writes. If not, the client changes no record on its own either.
   bool is_writer() const { return is_writer_; }
   void NoteWriter() { is_writer_ = true; }

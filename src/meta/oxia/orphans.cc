@@ -57,6 +57,7 @@ Task<Result<bool>> OrphanDetector::Mark(OpContext context, std::vector<Record*> 
 
 Task<Result<std::vector<bool>>> OrphanDetector::RefusesWrites(OpContext context, std::vector<std::int64_t> sessions) {
   const auto group = std::make_shared<WriteGroup>(client_.runtime().executor);
+  group->probe = true;
   for (const std::int64_t session : sessions) {
     const PutFields put{kSessionProbeKey, kSessionProbeKey, "", std::nullopt, session};
     AddWrite(*group, WriteKind::kPut, EncodePut(put));

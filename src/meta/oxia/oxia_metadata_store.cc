@@ -1,7 +1,9 @@
 #include "meta/oxia/oxia_metadata_store.h"
 
 #include <algorithm>
+#include <atomic>
 
+#include "base/logging.h"
 #include "base/try.h"
 #include "meta/checks.h"
 #include "meta/oxia/oxia_url.h"
@@ -12,6 +14,8 @@
 namespace lakestream {
 namespace oxia {
 namespace {
+
+constexpr std::string_view kGatewayKeyPrefix = "/lakestream/gateway/nodes/";
 
 std::string_view DirectoryOf(std::string_view key) { return key.substr(0, key.rfind('/') + 1); }
 
@@ -70,6 +74,7 @@ class Store final : public OxiaMetadataStore {
     LS_CO_TRY(CheckPut(partition, key, value));
     if (!session) co_return InvalidArgument("an ephemeral record needs a session");
     LS_CO_TRY(context.Check(client_->runtime().Now()));
+    if (key.starts_with(kGatewayKeyPrefix)) WarnOfReplicas();
     // The argument may be a wrapper around this store's session.
     const std::shared_ptr<Session> own = FindSession(session->id());
     if (!own) co_return Fenced("the session has ended").With("session", session->id());
@@ -170,6 +175,8 @@ class Store final : public OxiaMetadataStore {
   }
 
   bool ShowsSplit() const override { return client_->map()->ShowsSplit(); }
+  bool LooksReplicated() const override { return client_->LooksReplicated(); }
+  Status Divergence() const override { return client_->Divergence(); }
 
   Task<Status> Stop(OpContext) override {
     StopNow();
@@ -187,6 +194,12 @@ class Store final : public OxiaMetadataStore {
   static Status CheckPut(const Partition& partition, std::string_view key, const Buffer& value) {
     LS_TRY(CheckMetadataWrite(key, value));
     return CheckOxiaKey(partition, key);
+  }
+
+  /// Only a gateway warns, when it joins its cluster. Other commands run too often for that.
+  void WarnOfReplicas() {
+    if (!LooksReplicated() || warned_.exchange(true)) return;
+    LogMessage(LogLevel::kWarning, std::string(kReplicatedOxiaFinding) + "; " + std::string(kReplicatedOxiaRemedy));
   }
 
   // The references of these two point into the frame of a caller that awaits them.
@@ -235,6 +248,7 @@ class Store final : public OxiaMetadataStore {
 
   const std::shared_ptr<Client> client_;
   SequencedPuts sequenced_;
+  std::atomic<bool> warned_{false};
 
   Mutex mutex_;
   bool stopped_ LS_GUARDED_BY(mutex_) = false;

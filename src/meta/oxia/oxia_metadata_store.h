@@ -35,6 +35,11 @@ struct OxiaOptions {
   Duration request_timeout = std::chrono::seconds(30);
 };
 
+inline constexpr std::string_view kReplicatedOxiaFinding =
+    "an election can make Oxia's replicas diverge, which stops a shard and can lose records";
+inline constexpr std::string_view kReplicatedOxiaRemedy =
+    "move to PostgreSQL; see \"Diverging replicas\" in docs/reference/operations.md";
+
 using OrphanSink = std::function<void(const MetadataRecord&)>;
 
 /// A shard split can leave orphans: ephemeral records that have outlived their sessions. Exact gets, List and Scan
@@ -45,6 +50,10 @@ class OxiaMetadataStore : public MetadataStore {
   virtual Task<Status> FindOrphans(OpContext context, bool remove, OrphanSink found) = 0;
   /// Whether the layout of the shards shows that one was split. Not every split shows. Never blocks.
   virtual bool ShowsSplit() const = 0;
+  /// Whether there are several servers. Oxia does not tell its clients the replication factor.
+  virtual bool LooksReplicated() const = 0;
+  /// Errors: precondition_failed while a shard is unavailable because its leader contradicts an earlier one.
+  virtual Status Divergence() const = 0;
 };
 
 /// Parses oxia://HOST[:PORT][,HOST[:PORT]...][/NAMESPACE] into `servers` and `name_space`. The default port is 6648.

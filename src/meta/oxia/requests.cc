@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <map>
+#include <utility>
 
 #include "base/try.h"
 #include "codec/utf8.h"
@@ -51,11 +52,14 @@ Task<Status> ReadFromShard(Client& client, OpContext context, ShardId shard, con
   OrphanDetector detector(client, shard);
   std::vector<MaybeRecord> found;
   std::vector<Record*> owned;
+  std::vector<std::string_view> keys;
+  for (const std::size_t place : *places) keys.emplace_back((*requests)[place].key);
   for (bool settled = false; !settled;) {
     std::string request = EncodeShard(shard);
-    for (const std::size_t place : *places) AppendGet(request, (*requests)[place].key, (*requests)[place].comparison);
+    for (std::size_t i = 0; i < keys.size(); ++i) AppendGet(request, keys[i], (*requests)[(*places)[i]].comparison);
     LS_CO_ASSIGN(found, co_await client.Read(context, shard, std::move(request), places->size()));
     owned.clear();
+    bool skipped = false;
     for (std::size_t i = 0; i < found.size(); ++i) {
       if (!found[i]) continue;
       const ReadRequest& asked = (*requests)[(*places)[i]];
@@ -65,7 +69,13 @@ Task<Status> ReadFromShard(Client& client, OpContext context, ShardId shard, con
         if (found[i]->owner) owned.push_back(&*found[i]);
       }
       if (found[i]->key.empty()) co_return Unavailable("Oxia returned a record without a key");
+      // The witness is private to this client, so a search that meets it continues on its other side.
+      if (asked.comparison != KeyComparison::kEqual && found[i]->key.starts_with(kWitnessKeyPrefix)) {
+        const std::string_view beyond = asked.comparison == KeyComparison::kFloor ? kWitnessKeyPrefix : kWitnessKeysEnd;
+        if (std::exchange(keys[i], beyond) != beyond) skipped = true;
+      }
     }
+    if (skipped) continue;
     if (owned.empty()) break;
     LS_CO_ASSIGN(settled, co_await detector.Mark(context, owned));
   }
@@ -101,6 +111,7 @@ Result<RangePart> DecodeRangePart(const Reply& reply, const KeyRange& range, std
     if (!record || record->key.empty()) return Unavailable("Oxia returned a record without a key");
     if (part.records.size() == limit) break;
     if (reply.cut_off) part.rest = record->key + '\0';
+    if (record->key.starts_with(kWitnessKeyPrefix)) continue;
     // Oxia's key order differs from MetadataKeyLess between directories, so its range can hold other keys too.
     if (InRange(range, record->key)) part.records.push_back(*std::move(record));
   }

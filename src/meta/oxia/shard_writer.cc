@@ -52,12 +52,15 @@ ShardWriter::ShardWriter(Runtime& runtime, GrpcTransport& transport, ShardDirect
       directory_(directory),
       options_(options),
       shard_(shard),
+      witness_(runtime, shard),
       last_error_(Unavailable("Oxia shard has no leader").With("shard", shard)) {}
 
 void ShardWriter::Submit(const std::shared_ptr<WriteGroup>& group) {
   for (std::size_t i = 0; i < group->ops.size(); ++i) {
     queue_.push_back(Entry{group, i});
-    if (group->ops[i].kind != WriteKind::kNoop) ++queued_writes_;
+    if (group->ops[i].kind == WriteKind::kNoop) continue;
+    ++queued_writes_;
+    writer_ = writer_ || !group->probe;
   }
   Ping();
 }
@@ -105,8 +108,9 @@ void ShardWriter::MarkSent(Batch batch) {
 }
 
 void ShardWriter::Pump() {
-  if (!confirmed_at_ || sending_ || in_flight_.size() >= kMaxBatchesInFlight) return;
-  if (in_flight_.empty() ? queue_.empty() && !ping_ : queued_writes_ < kMinPipelinedWrites) return;
+  if (!confirmed_at_ || sending_ || in_flight_.size() >= kMaxBatchesInFlight || witness_.holds_writes()) return;
+  const bool idle = queue_.empty() && !ping_ && !witness_.has_note();
+  if (in_flight_.empty() ? idle : queued_writes_ < kMinPipelinedWrites) return;
   if (runtime_.clock.Boot() < usable_at_) return;
   std::string request = EncodeShard(shard_);
   MarkSent(TakeBatch(request));
@@ -116,6 +120,8 @@ void ShardWriter::Pump() {
 // Oxia applies a request's puts before its deletes. That reorders only writes of concurrent calls.
 ShardWriter::Batch ShardWriter::TakeBatch(std::string& request) {
   Batch batch;
+  batch.witness = witness_.Append(request, writer_ && queued_writes_ > 0);
+  if (witness_.holds_writes()) return batch;
   for (; !queue_.empty() && batch.writes < kMaxBatchWrites && request.size() < kMaxBatchBytes; queue_.pop_front()) {
     Entry& entry = queue_.front();
     WriteOp& op = entry.op();
@@ -135,14 +141,45 @@ ShardWriter::Batch ShardWriter::TakeBatch(std::string& request) {
 
 void ShardWriter::OnResponse(std::string_view message) {
   Result<WriteResults> results = DecodeWriteResponse(message);
-  bool matches = results.ok() && !in_flight_.empty();
+  bool matches = results.ok() && !in_flight_.empty() && !witness_read_;
   for (const WriteKind kind : {WriteKind::kPut, WriteKind::kDelete, WriteKind::kDeleteRange}) {
     const auto has_kind = [kind](const Entry& entry) { return entry.op().kind == kind; };
+    const int own = matches && kind == WriteKind::kPut && in_flight_.front().witness != Witness::Put::kNone ? 1 : 0;
     matches = matches && std::cmp_equal(results->of[static_cast<int>(kind)].size(),
-                                        std::ranges::count_if(in_flight_.front().entries, has_kind));
+                                        std::ranges::count_if(in_flight_.front().entries, has_kind) + own);
   }
   if (!matches) return DropStream(Unavailable("Oxia sent a malformed write response").With("server", server_), false);
+  confirmed_at_ ? OnCommit(*std::move(results)) : ReadWitness();
+}
 
+// The stream's first request stays in flight meanwhile, so Supervise bounds this read too.
+void ShardWriter::ReadWitness() {
+  CallSpec spec;
+  spec.address = server_;
+  spec.method = kReadMethod;
+  spec.request = witness_.ReadRequest();
+  // Concatenated messages are one message with the records of all.
+  spec.on_message = [this](const std::string& message) { witness_reply_ += message; };
+  spec.on_end = [this](const GrpcStatus& status) { status.code == 0 ? OnWitness() : OnEnd(status); };
+  witness_reply_.clear();
+  witness_read_ = transport_.Start(std::move(spec));
+}
+
+void ShardWriter::OnWitness() {
+  witness_read_.Reset();
+  std::vector<MaybeRecord> records;
+  if (const Status decoded = DecodeRecords(witness_reply_, records); !decoded.ok()) return DropStream(decoded, false);
+  const Status before = std::exchange(divergence_, witness_.Check(records, server_));
+  if (divergence_.ok()) return OnCommit(WriteResults());
+  // A process that is starting reports the error itself.
+  if (!confirmed_leader_.empty() && before.message() != divergence_.message()) {
+    LogMessage(LogLevel::kError, divergence_.With("shard", shard_).message());
+  }
+  // Not corrupt: callers take that for one damaged record, and some go on without it.
+  DropStream(divergence_.As(StatusCode::kUnavailable), false);
+}
+
+void ShardWriter::OnCommit(WriteResults results) {
   const Batch batch = std::move(in_flight_.front());
   in_flight_.pop_front();
   if (!confirmed_at_) {
@@ -158,9 +195,12 @@ void ShardWriter::OnResponse(std::string_view message) {
   }
   confirmed_at_ = batch.sent_at_boot;
   std::size_t next[4] = {};
+  constexpr int kPuts = static_cast<int>(WriteKind::kPut);
+  if (batch.witness != Witness::Put::kNone) next[kPuts] = 1;
+  if (batch.witness == Witness::Put::kMark) witness_.OnMarkStored(results.of[kPuts].front(), server_);
   for (const Entry& entry : batch.entries) {
     const int kind = static_cast<int>(entry.op().kind);
-    entry.group->Complete(entry.index, kind == 0 ? WriteResult() : std::move(results->of[kind][next[kind]++]));
+    entry.group->Complete(entry.index, kind == 0 ? WriteResult() : std::move(results.of[kind][next[kind]++]));
   }
   Pump();
 }
@@ -186,6 +226,8 @@ void ShardWriter::DropStream(const Status& why, bool head_consumed) {
   const MonotonicTime now = runtime_.Now();
   last_error_ = why.With("shard", shard_);
   stream_.Reset();
+  witness_read_.Reset();
+  witness_.Reset();
   if (confirmed_at_) down_since_ = in_flight_.empty() ? now : in_flight_.front().sent_at;
   confirmed_at_.reset();
   retry_at_ = now + kConnectBackoff.Delay(runtime_.random, std::min(failures_++, 10));
@@ -249,6 +291,7 @@ bool ShardWriter::HasReadLease(BootTime called_at) const {
 }
 
 bool ShardWriter::IsDown() const {
+  if (!divergence_.ok()) return true;
   if (!active_ || (confirmed_at_ && in_flight_.empty())) return false;
   return runtime_.Now() - (confirmed_at_ ? in_flight_.front().sent_at : down_since_) > options_.failover_timeout;
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "meta/oxia/shard_directory.h"
+#include "meta/oxia/witness.h"
 #include "runtime/event.h"
 
 namespace lakestream::oxia {
@@ -32,6 +33,7 @@ struct WriteGroup {
   void Abandon(const Status& why);
 
   std::vector<WriteOp> ops;
+  bool probe = false;  ///< the writes leave no record behind, so a reader may send them
   std::size_t completed = 0;
   Event done;
 };
@@ -40,6 +42,7 @@ struct WriteGroup {
 ///
 /// A stream begins with an empty write. Its commit confirms the server as the leader, so real writes wait through an
 /// election instead of becoming indeterminate. docs/adr/0016-oxia-client.md explains when a lost write is settled.
+/// A server that contradicts the witness is never confirmed, so the shard is down while it leads.
 ///
 /// Thread safety: requires the client's mutex.
 class ShardWriter {
@@ -64,12 +67,14 @@ class ShardWriter {
   std::optional<BootTime> confirmed_at() const { return confirmed_at_; }
   /// Whether leader() holds everything that a client could have written or read before `called_at`.
   bool HasReadLease(BootTime called_at) const;
-  /// Whether nothing has committed for failover_timeout, despite attempts. Queued writes then fail without waiting.
+  /// Whether the leader is refused, or nothing has committed for failover_timeout. Queued writes then fail at once.
   bool IsDown() const;
   /// Whether a write on an earlier stream could still be applied after a write that commits now.
   bool HasDoubts() const { return !doubts_.empty(); }
   /// Why there is no confirmed leader.
   const Status& last_error() const { return last_error_; }
+  /// The result of the last comparison with the witness.
+  const Status& divergence() const { return divergence_; }
 
  private:
   struct Entry {
@@ -80,6 +85,7 @@ class ShardWriter {
   struct Batch {
     std::vector<Entry> entries;
     std::size_t writes = 0;  ///< other than no-ops
+    Witness::Put witness = Witness::Put::kNone;
     MonotonicTime sent_at;
     BootTime sent_at_boot;
   };
@@ -89,6 +95,10 @@ class ShardWriter {
   Batch TakeBatch(std::string& request);
   void MarkSent(Batch batch);
   void OnResponse(std::string_view message);
+  void ReadWitness();
+  void OnWitness();
+  /// Completes the oldest request in flight.
+  void OnCommit(WriteResults results);
   void OnEnd(const GrpcStatus& status);
   /// `head_consumed`: the server has processed the oldest unanswered request.
   void DropStream(const Status& why, bool head_consumed);
@@ -107,6 +117,12 @@ class ShardWriter {
   std::size_t queued_writes_ = 0;  ///< other than no-ops, which every read adds and which take no room in a request
   bool active_ = false;
   bool ping_ = false;
+  bool writer_ = false;  ///< a write other than a probe was submitted
+
+  Witness witness_;
+  Call witness_read_;
+  std::string witness_reply_;
+  Status divergence_;
 
   Call stream_;
   std::string server_;  ///< of the stream
