@@ -87,6 +87,19 @@ class ChangesOfAFolder(ChangesTestCase):
             set(re.findall(r"\bg\d\b", self.on(lake, "group", "list"))), {f"g{n}" for n in (0, 1, 2, 4, 5, 6, 7)}
         )
 
+    def test_a_hold_keeps_the_changes_that_it_found(self):
+        self.change(b"first")
+        self.running.stop()
+        found, base = self.files("changes-"), self.files("metadata.mdb")[-1].rpartition("/")[0]
+        self.on(self.original, "hold", "add", "mistake")
+        self.running.start()
+        self.await_backup(self.running)
+        self.assertNotIn(base, self.files("metadata.mdb")[-1])
+        self.await_backup(self.running)
+        self.assertEqual([key for key in self.files("changes-") if key.startswith(base)], found)
+        self.on(self.original, "hold", "release", "mistake")
+        wait_until(lambda: not set(found) & set(self.files("changes-")), 60)
+
     def test_damaged_changes_are_refused_with_a_way_out(self):
         self.change(b"first")
         self.running.kill()

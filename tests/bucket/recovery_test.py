@@ -367,6 +367,23 @@ class Backups(RecoveryTestCase):
         self.serve(lake, {"backup.enable": False})
         wait_until(lambda: not self.pins(lake))
 
+    def test_a_hold_keeps_those_that_it_found_and_no_later_ones(self):
+        lake = self.lake()
+        gateway = self.serve(lake)
+        for _ in range(3):
+            self.cause_backup(gateway)
+        gateway.stop()
+        found = set(self.backups())
+        self.on(lake, "hold", "add", "mistake")
+        gateway.start()
+        for _ in range(5):
+            self.cause_backup(gateway)
+        wait_until(lambda: len(set(self.backups()) - found) == 2, 60)
+        self.assertLessEqual(found, set(self.backups()))
+        self.assertLessEqual({f"auto-{backup}" for backup in found}, set(self.pins(lake)))
+        self.on(lake, "hold", "release", "mistake")
+        wait_until(lambda: found & set(self.backups()) == {min(found)}, 60)
+
     def test_failures_are_reported_and_keep_the_newest(self):
         lake = self.lake()
         gateway = self.serve(lake)

@@ -14,6 +14,7 @@
 #include "log/backup/backup.h"
 #include "log/backup/backup_changes.h"
 #include "log/deployment/sign_of_life.h"
+#include "log/holds/holds.h"
 #include "log/holds/pins.h"
 #include "log/writer/wal_name.h"
 
@@ -33,6 +34,8 @@ constexpr Duration kAutomaticBackupTimeout = std::chrono::minutes(30);
 constexpr Duration kAbandonedBackupAge = 2 * kAutomaticBackupTimeout;
 constexpr Duration kDailyBackupAge = std::chrono::hours(24);
 constexpr Duration kPruneTimeout = std::chrono::minutes(2);
+/// Each has a pin, and a hold that a wrong clock has dated ahead must not use them all up.
+constexpr std::size_t kMaxHeldBackups = kMaxBackupPins / 3;
 
 std::optional<std::int64_t> BackupIdOfPin(const BackupPin& pin) {
   if (!pin.name.starts_with(kAutomaticPinPrefix)) return std::nullopt;
@@ -107,6 +110,19 @@ Task<Status> CheckStillOwner(Runtime& runtime, const Deployment& deployment, OpC
   co_return PreconditionFailed("the root no longer has this deployment's owner marker").With("marker", marker);
 }
 
+/// Those of the `complete` backups that a hold found when it was added.
+Task<Result<std::set<std::int64_t>>> FindHeldBackups(MetadataStore& meta, OpContext context,
+                                                     std::vector<std::int64_t> complete) {
+  LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await ListHolds(meta, std::move(context)));
+  std::int64_t latest_ms = 0;
+  for (const CollectionHold& hold : holds) latest_ms = std::max(latest_ms, hold.created_ms);
+  std::set<std::int64_t> held;
+  for (const std::int64_t id : complete) {
+    if (id <= latest_ms && held.size() < kMaxHeldBackups) held.insert(id);
+  }
+  co_return held;
+}
+
 /// `current`: the newest backup has just been brought up to date.
 Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext context, BackupFolder& folder,
                           bool current) {
@@ -124,6 +140,7 @@ Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext co
     own.push_back(backup);
     if (backup.complete) complete.push_back(backup.id);
   }
+  LS_CO_ASSIGN(const std::set<std::int64_t> held, co_await FindHeldBackups(deployment.metadata(), context, complete));
   // Otherwise the backup before the last change of an idle deployment would keep deleted records for good.
   if (current && complete.size() > 1 && now_ms - complete.back() > ToMillis(kDailyBackupAge)) {
     complete.erase(complete.begin(), complete.end() - 1);
@@ -134,6 +151,7 @@ Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext co
   std::vector<std::string> keys;
   for (const StoredBackup& backup : own) {
     if (backup.id == newest) newest_changes = backup.changes;
+    if (held.contains(backup.id)) continue;
     for (const std::string& key : backup.keys) {
       const bool whole = key.ends_with(kBackupManifestFile) || key.ends_with(kBackupMetadataFile);
       const bool old_summary = key >= backup.SummaryKey(0) && key < backup.SummaryKey(backup.changes);
@@ -142,7 +160,9 @@ Task<Status> PruneBackups(Runtime& runtime, Deployment& deployment, OpContext co
   }
   const std::function<bool(const BackupPin&)> keep = [&](const BackupPin& pin) {
     const std::optional<ChangesPin> changes = ChangesPin::Of(pin);
-    if (!changes) return retention.Retains(BackupIdOfPin(pin).value_or(0));
+    const std::int64_t id = BackupIdOfPin(pin).value_or(0);
+    if (!changes) return retention.Retains(id) || held.contains(id);
+    // The changes of a held backup need no pins, since they are deleted when the hold ends.
     if (changes->backup != newest) return changes->backup > newest;
     return changes->number <= newest_changes || now_ms - pin.made_ms < ToMillis(kAbandonedBackupAge);
   };
@@ -180,13 +200,14 @@ Task<Result<bool>> UpdateNewest(Runtime& runtime, Deployment& deployment, OpCont
   if (!same_roots.ok() || !*same_roots) co_return false;
   LS_CO_ASSIGN(std::optional<BackupSummary> summary,
                co_await BackupSummary::Fetch(context, folder, newest.SummaryKey(newest.changes)));
-  if (!summary) co_return false;
-  bool changed = std::exchange(summary->holds, holds) != holds;
+  // A new hold keeps this backup as it is now, so later changes go to another.
+  if (!summary || summary->holds != holds) co_return false;
+  bool changed = false;
   const RangeReading compare = [&](RangeReader& store) {
     LS_ASSIGN(changed, summary->ranges.HasChanged(store));
     return OkStatus();
   };
-  if (!changed) LS_CO_TRY(co_await deployment.ReadMetadataRanges(context, compare));
+  LS_CO_TRY(co_await deployment.ReadMetadataRanges(context, compare));
   if (changed) {
     const bool full = newest.changes >= kMaxBackupChanges || newest.changed_bytes >= newest.bytes;
     if (old || full || newest.bytes < kMinChangedBackupBytes) co_return false;
