@@ -33,7 +33,7 @@ function(lakestream_level_of name result)
   elseif(name MATCHES "^(api|base|bench|codec.*|export_(baseline|table)|format|kafka_.*|log_(compactor|reader)\
 |meta_(lmdb|oxia)|model|parquet.*|runtime.*)$")
     set(${result} std PARENT_SCOPE)
-  elseif(name MATCHES "^(export_(infer|schema)|mirror)$")
+  elseif(name MATCHES "^(export_(infer|schema)|mirror.*)$")
     set(${result} program_light PARENT_SCOPE)
   elseif(name STREQUAL "cli")
     set(${result} program_admin PARENT_SCOPE)

@@ -4,6 +4,7 @@
 #include "format/mirror_marks.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/catalog_changes.h"
+#include "log/catalog/dropped_topics.h"
 #include "log/catalog/mirror_activity.h"
 #include "log/catalog/stream_lister.h"
 #include "log/fields/log_fields.h"
@@ -48,7 +49,7 @@ Task<Status> SurveyHere(Destination here, OpContext context, const TopicFilter& 
       if (listing.state != LifecycleState::kActive || !selected(listing.logical_name)) continue;
       LS_CO_ASSIGN(const StreamMetadata stream, co_await here.deployment->catalog().LoadStream(context, listing.id));
       const bool related = cluster ? IsMirror(stream.properties) && SourceClusterOf(stream) == *cluster
-                                   : MayHaveFillers(stream.properties);
+                                   : MayHaveFillers(stream.properties) && !IsOfRecovery(OriginOf(stream));
       if (!related && !topics.contains(listing.logical_name)) continue;
       TopicSurvey& topic = topics[listing.logical_name];
       topic.running = activity.claimed.contains(stream.logs[0]);

@@ -100,6 +100,19 @@ class ChangesOfAFolder(ChangesTestCase):
         self.on(self.original, "hold", "release", "mistake")
         wait_until(lambda: not set(found) & set(self.files("changes-")), 60)
 
+    def test_a_topic_is_recovered_with_the_changes_before_a_time(self):
+        self.change(b"first")
+        time.sleep(2)  # the times of objects may have only seconds
+        before = int(time.time() * 1000)
+        time.sleep(1)
+        self.change(b"second")
+        self.on(self.original, "trim", "t", "--partition", 0, "--before", 2)
+        self.await_backup(self.running)
+        self.assertEqual(len(self.files("metadata.mdb")), 1)
+        self.on(self.original, "stream", "recover", "t", "--before", "1d", "--beside", status=4)
+        self.on(self.original, "stream", "recover", "t", "--before", before, "--beside")
+        self.assertEqual(self.on(self.original, "read", "t.salvaged").split(), ["base", "first"])
+
     def test_damaged_changes_are_refused_with_a_way_out(self):
         self.change(b"first")
         self.running.kill()

@@ -15,6 +15,7 @@
 #include "iceberg/admin/topic_deletion.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/stream_lister.h"
+#include "mirror/recovery/recovery.h"
 #include "model/topic_config_table.h"
 #include "runtime/wait.h"
 #include "topic/config/deletion_preview.h"
@@ -168,11 +169,17 @@ Status Purge(Environment& environment, const StreamPurgeOptions& options) {
     LS_TRY(StreamIdentifier::Parse(options.name).status());
     only = options.name;
   }
-  LS_TRY(environment.Open(false).status());
+  LS_ASSIGN(Deployment * deployment, environment.Open(false));
   LS_ASSIGN(const PurgeResult report, environment.catalog().PurgeDroppedStreams(std::move(only)).Get());
   if (report.finished_drops + report.partitions + report.late_logs > 0) environment.NoteChanged("data was purged");
   if (report.dropped_streams == 0 && !options.name.empty()) {
     return NotFound("no dropped stream has this name").With("stream", options.name);
+  }
+  int forgotten = 0;
+  if (options.forget) {
+    LS_ASSIGN(const StreamIdentifier id, StreamIdentifier::Parse(options.name));
+    LS_ASSIGN(forgotten, Wait(mirror::ForgetDrops(environment.runtime(), deployment->metadata(), OpContext(), id)));
+    if (forgotten > 0) environment.NoteChanged("the saved records were removed");
   }
   if (options.json) {
     JsonValue json = JsonValue::Object();
@@ -181,12 +188,14 @@ Status Purge(Environment& environment, const StreamPurgeOptions& options) {
         .Add("partitions", JsonValue::Int(report.partitions))
         .Add("late_logs", JsonValue::Int(report.late_logs))
         .Add("held", JsonValue::Int(report.held));
+    if (options.forget) json.Add("forgotten", JsonValue::Int(forgotten));
     environment.out().Write(DumpJson(json) + "\n");
   } else {
     environment.out().Write(fmt::format("{}: finished {}, removed the remains of {}, late writes in {}\n",
                                         Counted(report.dropped_streams, "dropped stream"),
                                         Counted(report.finished_drops, "drop"), Counted(report.partitions, "partition"),
                                         Counted(report.late_logs, "log")));
+    if (options.forget) environment.out().Write(fmt::format("forgot {}\n", Counted(forgotten, "recoverable topic")));
   }
   if (report.held > 0) {
     environment.out().Flush();
@@ -274,10 +283,11 @@ void DefineStreamIsolate(Command& root) {
 }
 
 void DefineStreamDrop(Command& root) {
-  Command& command = root.Find("stream")->Subcommand("drop", "Permanently delete a stream and its records");
+  Command& command = root.Find("stream")->Subcommand("drop", "Delete a stream and its records");
   command.Details(
-      "The name of a raw stream can never be used for a raw stream again. Waits up to 30 seconds for writers. If the "
-      "drop is incomplete, exits with status 3; run it again.");
+      "This is permanent unless \"stream recover\" lists the topic afterwards. The name of a raw stream can never be "
+      "used for a raw stream again. Waits up to 30 seconds for writers. If the drop is incomplete, exits with status "
+      "3; run it again.");
   command.Examples("  lakestream stream drop flights\n");
   StreamDropOptions& options = command.Runs(RunStreamDrop);
   command.StreamName(&options.name);
@@ -295,8 +305,10 @@ void DefineStreamPurge(Command& root) {
       "  lakestream stream purge flights\n");
   StreamPurgeOptions& options = command.Runs(RunStreamPurge);
   command.Text("NAME", &options.name, "A dropped stream (default: all)");
+  command.Flag("--forget", &options.forget, "Also remove what \"stream recover\" needs to bring the topic back");
   command.Flag("--json", &options.json, "Print one JSON object");
   command.CommonFlags();
+  command.Check([&] { return options.forget && options.name.empty() ? InvalidArgument("--forget needs NAME") : OkStatus(); });
 }
 
 }  // namespace lakestream

@@ -37,6 +37,7 @@ struct StreamDropOptions {
 
 struct StreamPurgeOptions {
   std::string name;  ///< empty: all that were dropped
+  bool forget = false;
   bool json = false;
 };
 

@@ -6,6 +6,8 @@
 #include "base/half_done.h"
 #include "base/invariant.h"
 #include "base/try.h"
+#include "log/catalog/binding.h"
+#include "log/catalog/dropped_topics.h"
 #include "log/isolation/isolation.h"
 #include "runtime/when_all.h"
 
@@ -57,6 +59,7 @@ Task<Result<StreamDropped>> StreamDrop::Run(OpContext context) {
   // By the namespaces sweeps find the tombstones.
   Task<Status> ensure = access_.EnsureNamespace(context, id_.ns);
   LS_CO_TRY(co_await ensure);
+  if (IsTopicStreamName(id_.name)) co_await SaveDroppedTopic(access_, context, id_);
   Task<Status> put = PutTombstone(context);
   LS_CO_TRY(co_await put);
   Task<Result<StreamDropped>> finish = Finish(context);
@@ -222,6 +225,7 @@ Task<Status> StreamDrop::DeleteLog(OpContext context, LogId log) {
   LS_CO_TRY(co_await fence);
   Task<Status> drain = deletion.Drain(context, drain_);
   LS_CO_TRY(co_await drain);
+  if (IsTopicStreamName(id_.name)) co_await SaveDroppedLog(access_, context, log);
   Task<Status> index = deletion.DeleteIndex(context);
   LS_CO_TRY(co_await index);
   Task<Result<bool>> together = EndIsolation(access_.meta(), context, log);

@@ -11,6 +11,7 @@
 #include "log/holds/pins.h"
 #include "log/gc/dropped_logs.h"
 #include "log/gc/name_scan.h"
+#include "log/gc/saved_drops.h"
 #include "log/gc/object_lister.h"
 #include "log/gc/segment_references.h"
 #include "runtime/scan_steps.h"
@@ -41,6 +42,9 @@ Task<Result<CollectionReport>> CollectionPass::Run() {
   }
   Task<Status> begin = Begin();
   LS_CO_TRY(co_await begin);
+  if (!dry_run_ && report_.holds.empty()) {
+    co_await ExpireSavedDrops(parts_, context_, report_.started - FullGrace(), pins_.pins());
+  }
   Task<Status> find = FindWhatIsNamed();
   LS_CO_TRY(co_await find);
   Task<Status> publish = Publish();

@@ -1,0 +1,258 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/try.h"
+#include "cli/command.h"
+#include "cli/command_thread.h"
+#include "cli/counted.h"
+#include "cli/environment.h"
+#include "cli/tree_text.h"
+#include "codec/base64url.h"
+#include "codec/utf8.h"
+#include "format/topic_record.h"
+#include "log/catalog/dropped_topics.h"
+#include "log/catalog/stream_lister.h"
+#include "log/holds/holds.h"
+#include "mirror/recovery/former_topic_sources.h"
+#include "mirror/recovery/recovery.h"
+#include "runtime/wait.h"
+#include "server/group_state/group_store.h"
+
+namespace lakestream {
+namespace {
+
+struct StreamRecoverOptions {
+  std::string name;
+  std::string id;
+  std::optional<std::string> backup;
+  std::optional<TimeArgument> before;
+  mirror::RecoveryOptions recovery;
+  bool json = false;
+};
+
+struct FormerOffset {
+  std::string group;
+  std::int32_t partition = 0;
+  std::int64_t offset = 0;
+};
+
+Status ListRecoverable(Environment& environment, const StreamRecoverOptions& options) {
+  LS_ASSIGN(Deployment * deployment, environment.OpenToRead());
+  LS_ASSIGN(const std::vector<DroppedTopic> drops, Wait(ListDroppedTopics(deployment->metadata(), OpContext())));
+  LS_ASSIGN(const std::vector<CollectionHold> holds, Wait(ListHolds(deployment->metadata(), OpContext())));
+  JsonValue list = JsonValue::Array();
+  for (const DroppedTopic& drop : drops) {
+    if (!drop.dropped) continue;
+    const std::string name = LogicalIdOf(drop.stream).ToString();
+    const std::string id = drop.stream.id.name.substr(drop.stream.id.name.size() - kTopicIdLength);
+    const std::int64_t until_ms = drop.since_ms + deployment->record().grace_ms;
+    list.items.emplace_back(ToJson({{"topic", name}, {"id", id}}))
+        .Add("partitions", JsonValue::Int(std::ssize(drop.stream.logs)))
+        .Add("deleted_ms", JsonValue::Int(drop.since_ms))
+        .Add("until_ms", JsonValue::Int(until_ms))
+        .Add("held", JsonValue::Bool(!holds.empty()));
+    if (options.json) continue;
+    environment.out().Write(fmt::format("{}  id {}  {}  deleted {}  recoverable until {}{}\n", Printable(name), id,
+                                        Counted(drop.stream.logs.size(), "partition"), UtcText(drop.since_ms),
+                                        UtcText(until_ms), holds.empty() ? "" : ", or while a hold lasts"));
+  }
+  if (options.json) environment.out().Write(DumpJson(list) + "\n");
+  if (list.items.empty() && !options.json && !environment.quiet()) PrintNote("no deleted topic can be recovered");
+  return OkStatus();
+}
+
+/// An offset is lowered to the end of what can be recovered, since its group would otherwise skip new records.
+Task<Status> ReadFormerOffsets(Runtime& runtime, MetadataStore& meta, OpContext context,
+                               const mirror::FormerTopic& former, std::vector<FormerOffset>* found) {
+  namespace groups = server::groups;
+  const groups::GroupStore store(runtime, meta);
+  const groups::GroupReadAccount unlimited;
+  const std::string topic_id = former.topic_id();
+  Status damage;
+  for (int slot = 0; slot < groups::kSlots; ++slot) {
+    LS_CO_ASSIGN(const std::vector<groups::GroupKey> keys, co_await store.ListKeys(context, slot));
+    for (const groups::GroupKey& key : keys) {
+      LS_CO_ASSIGN(const groups::StoredGroup stored, co_await store.Load(context, key, unlimited));
+      if (damage.ok()) damage = stored.damage;
+      stored.group.offsets().ForEach([&](const groups::TopicPartition& at, const groups::CommittedOffset& committed) {
+        const auto index = static_cast<std::size_t>(at.partition);
+        if (Base64UrlEncode(at.topic.bytes) != topic_id || index >= former.parts.size()) return;
+        found->push_back({stored.id, at.partition, std::min(committed.offset, former.parts[index].range.end.value())});
+      });
+    }
+  }
+  std::ranges::stable_sort(*found, std::less(), &FormerOffset::group);
+  co_return damage;
+}
+
+std::string GroupAsCsvField(const std::string& group) {
+  const std::string text = Printable(group);
+  if (text.find_first_of("\", ") == std::string::npos) return text;
+  std::string quoted = "\"";
+  for (const char c : text) quoted.append(c == '"' ? 2 : 1, c);
+  return quoted + '"';
+}
+
+class RecoverCommand {
+ public:
+  RecoverCommand(Environment& environment, Deployment& deployment, const StreamRecoverOptions& options)
+      : environment_(environment),
+        deployment_(deployment),
+        options_(options),
+        thread_(environment),
+        former_(environment.runtime(), deployment) {}
+
+  Status Run(const StreamIdentifier& name) {
+    LS_TRY(thread_.Run(Load(name)));
+    // Before the copy, since coordinators soon delete them.
+    const Status read = thread_.Run(
+        ReadFormerOffsets(environment_.runtime(), deployment_.metadata(), thread_.context(), former_, &offsets_));
+    if (!read.ok()) environment_.Warn("the offsets of some groups are unknown: " + read.ToString());
+    if (!options_.json) PrintSource(mirror::RecoveredName(former_, options_.recovery).name);
+    LS_TRY(thread_.Run(Copy()));
+    if (!result_.earlier) environment_.NoteChanged("the topic was recovered");
+    environment_.out().Write(options_.json ? DumpJson(Json()) + "\n" : Text());
+    return OkStatus();
+  }
+
+ private:
+  Task<Status> Load(const StreamIdentifier& name) {
+    Runtime& runtime = environment_.runtime();
+    const OpContext context = thread_.context();
+    if (options_.backup) return mirror::LoadFromBackup(runtime, deployment_, context, name, *options_.backup, &former_);
+    if (!options_.before) return mirror::LoadFromDrop(deployment_, context, name, options_.id, &former_);
+    const std::int64_t before_ms = options_.before->At(runtime.clock.Wall());
+    return mirror::LoadFromBefore(runtime, deployment_, context, name, before_ms, &former_);
+  }
+
+  Task<Status> Copy() {
+    LS_CO_ASSIGN(result_, co_await mirror::Recover(environment_.runtime(), deployment_, thread_.context(), former_,
+                                                   options_.recovery));
+    co_return OkStatus();
+  }
+
+  void PrintSource(const std::string& topic) const {
+    Output& out = environment_.out();
+    out.Write(
+        fmt::format("source: the {} of {}\n", former_.backup.empty() ? "drop" : "backup", UtcText(former_.as_of_ms)));
+    out.Write(offsets_.empty() ? "no group has offsets of this topic any more\n"
+                               : "offsets of groups, for kafka-consumer-groups.sh --reset-offsets --from-file:\n");
+    for (const FormerOffset& one : offsets_) {
+      out.Write(fmt::format("{},{},{},{}\n", GroupAsCsvField(one.group), topic, one.partition, one.offset));
+    }
+    out.Flush();
+  }
+
+  std::string Text() const {
+    const std::string name = result_.topic.ToString();
+    if (result_.earlier) return name + " has been recovered already\n";
+    std::string text;
+    std::int64_t records = 0;
+    for (std::size_t i = 0; i < result_.partitions.size(); ++i) {
+      const mirror::RecoveredPartition& partition = result_.partitions[i];
+      const mirror::FormerTopic::Part& part = former_.parts[i];
+      records += partition.records;
+      for (const LedgerEntry& open : part.aborted) {
+        text += fmt::format("not recovered: partition {}, the open transaction of producer {} from offset {}\n", i,
+                            open.producer_id, open.begin.value());
+      }
+      if (partition.loss.ok()) continue;
+      const std::string offsets = fmt::format("offsets {} to {}", partition.end.value(), part.range.end.value() - 1);
+      text += fmt::format("not recovered: partition {}, {}: {}\n", i, part.loaded.ok() ? offsets : "all records",
+                          Printable(partition.loss.message()));
+    }
+    for (const auto& [config, value] : result_.raised_limits) {
+      text += fmt::format("raised {} to {}, since the old limit would delete recovered records\n", config, value);
+    }
+    if (!former_.backup.empty()) text += "not recovered: the records that are newer than the backup\n";
+    return text + fmt::format("recovered {}: {} in {}\n", name, Counted(records, "record"),
+                              Counted(result_.partitions.size(), "partition"));
+  }
+
+  JsonValue Json() const {
+    JsonValue partitions = JsonValue::Array();
+    for (std::size_t i = 0; i < result_.partitions.size(); ++i) {
+      const mirror::RecoveredPartition& partition = result_.partitions[i];
+      const mirror::FormerTopic::Part& part = former_.parts[i];
+      partitions.items.emplace_back(JsonValue::Object())
+          .Add("first_offset", JsonValue::Int(partition.start.value()))
+          .Add("end_offset", JsonValue::Int(partition.end.value()))
+          .Add("former_end_offset", part.loaded.ok() ? JsonValue::Int(part.range.end.value()) : JsonValue::Null())
+          .Add("records", JsonValue::Int(partition.records))
+          .Add("aborted_transactions", JsonValue::Int(std::ssize(part.aborted)))
+          .Add("error",
+               partition.loss.ok() ? JsonValue::Null() : JsonValue::String(Printable(partition.loss.message())));
+    }
+    JsonValue offsets = JsonValue::Array();
+    for (const FormerOffset& one : offsets_) {
+      offsets.items.emplace_back(JsonValue::Object())
+          .AddBytes("group", one.group)
+          .Add("partition", JsonValue::Int(one.partition))
+          .Add("offset", JsonValue::Int(one.offset));
+    }
+    JsonValue raised = JsonValue::Object();
+    for (const auto& [config, value] : result_.raised_limits) raised.Add(config, JsonValue::Int(value));
+    JsonValue json = ToJson({{"topic", result_.topic.ToString()}, {"former_id", former_.topic_id()}});
+    json.Add("backup", former_.backup.empty() ? JsonValue::Null() : JsonValue::String(Printable(former_.backup)))
+        .Add("as_of_ms", JsonValue::Int(former_.as_of_ms))
+        .Add("already_recovered", JsonValue::Bool(result_.earlier))
+        .Add("partitions", std::move(partitions))
+        .Add("raised_limits", std::move(raised))
+        .Add("group_offsets", std::move(offsets));
+    return json;
+  }
+
+  Environment& environment_;
+  Deployment& deployment_;
+  const StreamRecoverOptions& options_;
+  CommandThread thread_;
+  mirror::FormerTopic former_;
+  std::vector<FormerOffset> offsets_;
+  mirror::Recovered result_;
+};
+
+Status RecoverTopic(Environment& environment, const StreamRecoverOptions& options) {
+  LS_ASSIGN(const StreamIdentifier name, StreamIdentifier::Parse(options.name));
+  environment.AdjustOptions([](DeploymentOptions& deployment) { deployment.writes_mirrors = true; });
+  LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  return RecoverCommand(environment, *deployment, options).Run(name);
+}
+
+int RunStreamRecover(Environment& environment, const StreamRecoverOptions& options) {
+  return Ended(options.name.empty() ? ListRecoverable(environment, options) : RecoverTopic(environment, options));
+}
+
+}  // namespace
+
+void DefineStreamRecover(Command& root) {
+  Command& command = root.Find("stream")->Subcommand("recover", "Bring a deleted topic back, with its offsets");
+  command.Details(
+      "Without NAME, lists the deleted topics that can be recovered. That needs objects in a bucket, and lasts for the "
+      "grace period. Records are copied into a new topic, which is read-only until the copy is complete. If the "
+      "command is interrupted, run it again.");
+  command.Examples(
+      "  lakestream stream recover\n"
+      "  lakestream stream recover flights\n"
+      "  lakestream stream recover flights --before 2h --beside\n");
+  StreamRecoverOptions& options = command.Runs(RunStreamRecover);
+  command.Text("NAME", &options.name, "The topic");
+  command.Text("--id", &options.id, "Its former ID, if it was deleted several times").Value("TOPIC_ID");
+  command.Text("--backup", &options.backup, "Recover it as this backup saw it").Value("DIR|URL");
+  command.Time("--before", &options.before, "Recover it as the last automatic backup before this time saw it");
+  command.Flag("--beside", &options.recovery.beside, "Recover into NAME.salvaged, without retention");
+  command.Flag("--partial", &options.recovery.partial, "Accept that partitions which cannot be read end early");
+  command.Flag("--json", &options.json, "Print JSON");
+  command.CommonFlags();
+  command.Check([&] {
+    const int sources = (options.id.empty() ? 0 : 1) + (options.backup ? 1 : 0) + (options.before ? 1 : 0);
+    if (sources > 1) return InvalidArgument("give only one of --id, --backup and --before");
+    const bool recovers = sources > 0 || options.recovery.beside || options.recovery.partial;
+    return recovers && options.name.empty() ? InvalidArgument("missing NAME") : OkStatus();
+  });
+}
+
+}  // namespace lakestream

@@ -1,0 +1,1 @@
+list(APPEND command_deps mirror_recovery server_group_state)

@@ -1,0 +1,44 @@
+// Copies a deleted or trimmed topic into a new one, at the same offsets (docs/adr/0074-recovering-a-topic.md).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "log/deployment/deployment.h"
+
+namespace lakestream::mirror {
+
+class FormerTopic;
+
+struct RecoveryOptions {
+  bool beside = false;   ///< into NAME.salvaged, which has no retention
+  bool partial = false;  ///< a partition that cannot be read ends early, and does not fail the recovery
+};
+
+struct RecoveredPartition {
+  Offset start = Offset(0);
+  Offset end = Offset(0);
+  std::int64_t records = 0;
+  Status loss = {};  ///< why it lacks what followed `end`
+};
+
+struct Recovered {
+  StreamIdentifier topic;
+  bool earlier = false;  ///< an earlier call has finished it, and has reported the rest
+  std::vector<RecoveredPartition> partitions;
+  std::vector<std::pair<std::string, std::int64_t>> raised_limits;
+};
+
+StreamIdentifier RecoveredName(const FormerTopic& former, RecoveryOptions options);
+
+/// Resumes an interrupted call, and changes no other topic. Requires: the deployment was opened with `writes_mirrors`.
+/// Errors: already_exists (another topic has the name); precondition_failed (a partition was not saved); indeterminate
+/// once the new topic may exist, which is read-only until a call succeeds.
+Task<Result<Recovered>> Recover(Runtime& runtime, Deployment& deployment, OpContext context, FormerTopic& former,
+                                RecoveryOptions options);
+
+/// Makes the drops of this topic unrecoverable, releases the pins of their recoveries, and returns their number.
+Task<Result<int>> ForgetDrops(Runtime& runtime, MetadataStore& meta, OpContext context, StreamIdentifier name);
+
+}  // namespace lakestream::mirror
