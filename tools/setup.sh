@@ -56,6 +56,8 @@ test   prometheus           evaluates what the dashboard asks; its service is no
 s3       kcat               a Kafka client
 postgres kcat               a Kafka client
 postgres postgresql-{15}    a metadata store; no cluster or service is created
+test   iproute2             puts servers on separate hosts, in network namespaces
+test   nftables             drops packets between them; its service is not used
 test   pgbouncer            a connection pooler; its service is not used
 short  openssl              makes certificates for the TLS tests
 short  mold                 links the test programs
