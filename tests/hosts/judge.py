@@ -7,10 +7,14 @@ The evidence has "applications", their "events" in order of time, "logs" with th
 import collections
 import itertools
 
-Event = collections.namedtuple("Event", "time client kind partition offset value")
 PROGRESS = {"produce": "acked", "transact": "committed", "consume": "read", "subscribe": "read"}
 # The clients' default of transaction.timeout.ms. A client may give a transaction up slightly before that.
 TRANSACTION_TIMEOUT, TIMEOUT_MARGIN = 60, 2
+
+
+class Event(collections.namedtuple("Event", "time client kind partition offset value")):
+    def __str__(self):
+        return " ".join(map(str, self))[:240]
 
 
 def lanes(app):

@@ -90,6 +90,8 @@ def _applications_of(library, one_address, everything):
         yield app(f"consumer, {title}", "consume", "single", settings=settings)
     if library == "librdkafka":
         yield app("producer, not idempotent", "produce", "single", idempotent=False)
+        # Its default socket timeout is as long as a transaction's.
+        yield app("transactions, short timeouts", "transact", "ledger", members=3, settings=SHORT_TIMEOUTS[library])
 
 
 def _login(library):
