@@ -9,6 +9,7 @@
 #include "cli/counted.h"
 #include "cli/environment.h"
 #include "cli/mirror_schemas.h"
+#include "cli/service_manager.h"
 #include "cli/settings/setting_files.h"
 #include "cli/tree_text.h"
 #include "codec/utf8.h"
@@ -69,6 +70,7 @@ class MirrorCommand {
   Status Run() {
     LS_TRY(Connect());
     if (options_.dry_run) return Plan();
+    IgnoreHangUpUnlessOnTerminal();
     environment_.AdjustOptions([](DeploymentOptions& deployment) {
       deployment.writes_mirrors = true;
       deployment.writer.staging.enabled = deployment.writer.staging.enabled.value_or(true);
