@@ -75,7 +75,7 @@ release  buildah            builds the image
 release  podman             runs it
 release  runc               likewise
 long   patroni              fails PostgreSQL over; its service is not used
-long   systemd-container    boots the system that the .deb's services run in
+long   systemd-container    boots a system for the services of the .deb
 long   systemd              verifies the units of the .deb
 deep   clang-16?            second compiler: ASan, every UBSan check, TSan, libFuzzer
 deep   libclang-rt-16-dev?  run-time libraries of its sanitizers
