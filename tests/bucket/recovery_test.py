@@ -174,7 +174,10 @@ class LostFolder(RecoveryTestCase):
         gateway = self.serve(lake)
         for _ in range(2):
             self.cause_backup(gateway)
-        # Only the first of the day remains of them.
+        self.assertLessEqual(set(inherited), set(self.backups()))
+        for hold in set(re.findall(r"restore-\d+", self.on(lake, "hold", "list"))):
+            self.on(lake, "hold", "release", hold)
+        # Without the restore's hold, only the first of the day remains of them.
         wait_until(lambda: set(inherited) & set(self.backups()) == {inherited[0]}, 60)
 
 
