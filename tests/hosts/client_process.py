@@ -144,7 +144,7 @@ class KafkaPython(Client):
     def __init__(self, file):
         super().__init__(file)
         self.library = importlib.import_module("kafka")
-        self.settings = {name.replace(".", "_"): value for name, value in self.settings.items()}
+        self.settings = {k.replace(".", "_"): int(v) if v.isdigit() else v for k, v in self.settings.items()}
         self.settings["bootstrap_servers"] = self.settings["bootstrap_servers"].split(",")
 
     def produce(self):

@@ -77,7 +77,6 @@ class Cluster:
             f'ssl.certificate.location = "{CERTIFICATE}"\n'
             f'ssl.key.location = "{KEY}"\n'
             f'metrics.address = "0.0.0.0:{METRICS_PORT}"\n'
-            'http.address = "off"\n'
             'cluster.mismatch.policy = "refuse"\n'
         )
 

@@ -15,7 +15,7 @@ import databases
 import network
 from network import BUCKET_ADDRESSES, PATIENCE, wait_for
 from testlib.kafka import producing, wire
-from workload import Application
+from workload import TOPICS, Application
 
 FAULTS = {}
 # Processes record their commits in the bucket every 10 s.
@@ -181,11 +181,15 @@ def _await_disconnection(servers, peer, seconds):
 
 @_fault(stall_limit=2 * PATIENCE)
 def gateway_vanishes(cluster, load):
-    """The host of the single partition's gateway vanishes. PostgreSQL must drop its connections."""
+    """The host of the single partition's gateway vanishes for about a minute. PostgreSQL must drop its connections."""
     host, primary = cluster.leader("single"), cluster.database.primary
     wait_for("its connections", lambda: network.connections(primary, host))
     cluster.net.vanish(host)
     _await_disconnection([primary], host, 90)
+    # A client that has no other connection may keep trying this host, which no gateway can prevent.
+    load.await_progress(topics=TOPICS.keys() - {"single"})
+    cluster.net.heal()
+    cluster.start(host)
     load.await_progress()
 
 

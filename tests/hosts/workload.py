@@ -75,7 +75,8 @@ def _applications_of(library, one_address, everything):
 
     old = library == "kafka-python-2"
     yield app("producer, one partition", "produce", "single", idempotent=not old, retries=not old)
-    yield app("consumer, one partition", "consume", "single")
+    # That consumer's default is to wait 305 s for a response.
+    yield app("consumer, one partition", "consume", "single", settings={"request.timeout.ms": 30_000} if old else {})
     if library not in MAIN_LIBRARIES:
         return
     yield app("producer", "produce", "wide")
@@ -163,7 +164,7 @@ class Workload:
                 Path(f"{client}.events").write_text("")
         home = _home(library)
         if library.startswith("java"):
-            flags = [*QUICK_JVM, f"-Dlog4j2.configurationFile={LOG_CONFIGURATION}", "-Dlog.level=WARN"]
+            flags = [*QUICK_JVM, f"-Dlog4j2.configurationFile={LOG_CONFIGURATION}", "-Dlog.level=INFO"]
             return network.start(host, library, "java", *flags, "-cp", f"classes:{home}/*", "Client", *files)
         packages = {"PYTHONPATH": str(next(home.glob("lib/python3*/site-packages")))}
         return network.start(host, library, sys.executable, HERE / "client_process.py", library, *files, env=packages)
@@ -183,19 +184,19 @@ class Workload:
                 elif kind == "done":
                     self._done.add(client)
 
-    def _behind(self, since):
+    def _behind(self, since, topics):
         self.collect()
-        described = (app.describe() for app in self.applications)
+        described = (app.describe() for app in self.applications if app.topic in topics)
         return [app["name"] for app in described if min(self._latest[app["name"], at] for at in lanes(app)) < since]
 
-    def await_progress(self, seconds=network.PATIENCE):
-        """Waits until every application has made progress on each of its partitions, from now on."""
+    def await_progress(self, seconds=network.PATIENCE, topics=TOPICS):
+        """Waits until every application of these topics has made progress on each of its partitions, from now on."""
         # The margin lets responses arrive that were already in flight.
         since = time.monotonic() + 1
         try:
-            network.wait_for("progress", lambda: not self._behind(since), seconds)
+            network.wait_for("progress", lambda: not self._behind(since, topics), seconds)
         except network.Stuck as error:
-            raise network.Stuck(f"{error}: {'; '.join(self._behind(since))}") from None
+            raise network.Stuck(f"{error}: {'; '.join(self._behind(since, topics))}") from None
 
     def begin_period(self):
         """Stalls are measured from now on. A fault calls this again to leave its preparation out."""
