@@ -13,9 +13,6 @@ namespace lakestream {
 
 namespace {
 
-/// What an item costs beside what it holds.
-constexpr std::size_t kItemBytes = 256;
-
 Status TooShort(const std::string& path, std::string_view field, std::uint64_t offset) {
   return CorruptAt("a compacted file is shorter than it was a moment before", path, field, offset);
 }
@@ -68,50 +65,19 @@ CompactedFileCache::CompactedFileCache(Runtime& runtime, ObjectStore& store, Cac
                                        BackgroundTasks* background)
     : runtime_(runtime),
       store_(store),
-      rows_in_flight_(runtime, background),
-      tails_in_flight_(runtime, background),
-      pages_(runtime, budget, background),
-      budget_(budget) {}
-
-const CompactedFileCache::Item* CompactedFileCache::TouchLocked(const Key& key) {
-  const auto at = items_.find(key);
-  if (at == items_.end()) return nullptr;
-  budget_.TouchLocked(at->second.slot);
-  budget_.NoteHitLocked();
-  return &at->second;
-}
-
-void CompactedFileCache::Keep(Key key, Item item, std::size_t bytes) {
-  const std::lock_guard lock(budget_.mutex());
-  const auto [at, added] = items_.try_emplace(key, std::move(item));
-  if (!added) return;
-  at->second.slot = budget_.AddLocked(static_cast<std::int64_t>(bytes + kItemBytes + key.first.size()),
-                                      [this, key] { items_.erase(key); });
-  budget_.ShrinkLocked();
-}
+      rows_(runtime, budget, background),
+      tails_(runtime, budget, background),
+      pages_(runtime, budget, background) {}
 
 void CompactedFileCache::Forget(const std::string& path) {
   pages_.Forget(path);
-  const std::lock_guard lock(budget_.mutex());
-  auto at = items_.lower_bound(Key(path, kRowsKey));
-  while (at != items_.end() && at->first.first == path) budget_.DropLocked((at++)->second.slot);
-}
-
-CompanionPtr CompactedFileCache::KeptRows(const std::string& path) {
-  const std::lock_guard lock(budget_.mutex());
-  const Item* item = TouchLocked(Key(path, kRowsKey));
-  return item == nullptr ? nullptr : item->rows;
-}
-
-CompactedTailPtr CompactedFileCache::KeptTail(const std::string& path) {
-  const std::lock_guard lock(budget_.mutex());
-  const Item* item = TouchLocked(Key(path, kTailKey));
-  return item == nullptr ? nullptr : item->tail;
+  rows_.Forget(path);
+  tails_.Forget(path);
 }
 
 Task<Result<CompanionPtr>> CompactedFileCache::FetchRows(OpContext context, std::string path, std::size_t max_rows) {
   // Whoever fetched it may have landed just before this flight started.
-  if (CompanionPtr kept = KeptRows(path)) co_return kept;
+  if (CompanionPtr kept = rows_.Find(path)) co_return kept;
   const std::string name = CompanionNameOf(path);
   const auto decoder = std::make_shared<CompanionDecoder>(name, max_rows);
   std::uint64_t at = 0;
@@ -132,14 +98,12 @@ Task<Result<CompanionPtr>> CompactedFileCache::FetchRows(OpContext context, std:
   Result<Companion> finished = decoder->Finish();
   if (!finished.ok()) co_return finished.status();
   finished->ShrinkToFit();
-  Item item;
-  item.rows = std::make_shared<const Companion>(*std::move(finished));
-  Keep(Key(path, kRowsKey), item, item.rows->MemoryBytes());
-  co_return item.rows;
+  const std::size_t bytes = finished->MemoryBytes();
+  co_return rows_.Keep(path, *std::move(finished), bytes);
 }
 
 Task<Result<CompactedTailPtr>> CompactedFileCache::FetchTail(OpContext context, std::string path) {
-  if (CompactedTailPtr kept = KeptTail(path)) co_return kept;
+  if (CompactedTailPtr kept = tails_.Find(path)) co_return kept;
   const Result<ObjectTail> last = co_await store_.GetTail(context, path, kParquetFirstTail);
   if (!last.ok()) co_return InObject(last.status(), path);
   const std::uint64_t size = last->object_size;
@@ -159,13 +123,9 @@ Task<Result<CompactedTailPtr>> CompactedFileCache::FetchTail(OpContext context, 
     LS_CO_ASSIGN(wanted, ParquetFile::TailNeeded(path, size, tail.span()));
   }
   LS_CO_ASSIGN(ParquetFile file, ParquetFile::Open(path, size, tail.span()));
-  const std::size_t bytes = file.MemoryBytes();
-  auto made = std::make_shared<CompactedTail>(CompactedTail{std::move(file), Buffer()});
-  if (tail.size() == size) made->whole = tail;
-  Item item;
-  item.tail = std::move(made);
-  Keep(Key(path, kTailKey), item, bytes + item.tail->whole.size());
-  co_return item.tail;
+  const Buffer whole = tail.size() == size ? tail : Buffer();
+  const std::size_t bytes = file.MemoryBytes() + whole.size();
+  co_return tails_.Keep(path, CompactedTail{std::move(file), whole}, bytes);
 }
 
 Task<Result<Buffer>> CompactedFileCache::FetchRange(OpContext context, std::string path, CompactedTailPtr tail,
@@ -203,18 +163,18 @@ Task<Result<std::vector<Buffer>>> CompactedFileCache::FetchPages(OpContext conte
 }
 
 Task<Result<CompanionPtr>> CompactedFileCache::Rows(OpContext context, std::string path, std::size_t max_rows) {
-  if (CompanionPtr kept = KeptRows(path)) co_return kept;
+  if (CompanionPtr kept = rows_.Find(path)) co_return kept;
   // Records that disagree about the rows must not share what was decoded for one of them.
   const std::string key = path + "\n" + std::to_string(max_rows);
   const auto fetch = [this, &path, max_rows](OpContext own) { return FetchRows(std::move(own), path, max_rows); };
-  Task<Result<CompanionPtr>> shared = rows_in_flight_.Run(std::move(context), key, fetch);
+  Task<Result<CompanionPtr>> shared = rows_.Load(std::move(context), key, fetch);
   co_return co_await shared;
 }
 
 Task<Result<CompactedTailPtr>> CompactedFileCache::Tail(OpContext context, std::string path) {
-  if (CompactedTailPtr kept = KeptTail(path)) co_return kept;
+  if (CompactedTailPtr kept = tails_.Find(path)) co_return kept;
   const auto fetch = [this, &path](OpContext own) { return FetchTail(std::move(own), path); };
-  Task<Result<CompactedTailPtr>> shared = tails_in_flight_.Run(std::move(context), path, fetch);
+  Task<Result<CompactedTailPtr>> shared = tails_.Load(std::move(context), path, fetch);
   co_return co_await shared;
 }
 

@@ -2,19 +2,16 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "format/companion.h"
 #include "lakestream/buffer.h"
 #include "lakestream/status.h"
 #include "lakestream/task.h"
-#include "log/reader/cache_budget.h"
 #include "log/reader/extent_cache.h"
-#include "log/reader/single_flight.h"
+#include "log/reader/value_cache.h"
 #include "objstore/object_store.h"
 #include "parquet/parquet_file.h"
 #include "runtime/runtime.h"
@@ -62,22 +59,6 @@ class CompactedFileCache {
   void Forget(const std::string& path);
 
  private:
-  /// One of the two.
-  struct Item {
-    CompanionPtr rows;
-    CompactedTailPtr tail;
-    CacheBudget::Slot slot;
-  };
-  /// A path and one of these.
-  using Key = std::pair<std::string, std::int64_t>;
-  static constexpr std::int64_t kRowsKey = -2;
-  static constexpr std::int64_t kTailKey = -1;
-
-  const Item* TouchLocked(const Key& key);
-  void Keep(Key key, Item item, std::size_t bytes);
-  CompanionPtr KeptRows(const std::string& path);
-  CompactedTailPtr KeptTail(const std::string& path);
-
   Task<Result<CompanionPtr>> FetchRows(OpContext context, std::string path, std::size_t max_rows);
   Task<Result<CompactedTailPtr>> FetchTail(OpContext context, std::string path);
   Task<Result<std::vector<Buffer>>> FetchPages(OpContext context, std::string path, CompanionPtr rows,
@@ -86,11 +67,9 @@ class CompactedFileCache {
 
   Runtime& runtime_;
   ObjectStore& store_;
-  SingleFlight<CompanionPtr> rows_in_flight_;
-  SingleFlight<CompactedTailPtr> tails_in_flight_;
+  ValueCache<Companion> rows_;
+  ValueCache<CompactedTail> tails_;
   ExtentCache pages_;  ///< by row; one buffer per row
-  CacheBudget& budget_;  ///< its mutex guards what follows
-  std::map<Key, Item> items_;
 };
 
 }  // namespace lakestream

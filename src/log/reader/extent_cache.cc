@@ -9,7 +9,7 @@
 namespace lakestream {
 namespace {
 
-constexpr std::size_t kExtentOverheadBytes = 384;
+constexpr std::int64_t kExtentOverheadBytes = 384;
 
 /// The first node that ends above `at`.
 template <class Map>
@@ -144,16 +144,22 @@ Result<std::vector<ExtentCache::NodePtr>> ExtentCache::Claim(const OpContext& co
 void ExtentCache::Complete(const std::string& object, const NodePtr& node, Result<std::vector<Buffer>> data) {
   node->status = data.status();
   if (data.ok()) node->data = *std::move(data);
-  std::size_t bytes = kExtentOverheadBytes + object.size() + node->data.size() * sizeof(Buffer);
-  for (const Buffer& buffer : node->data) bytes += buffer.size();
+  std::int64_t bytes = kExtentOverheadBytes + std::ssize(object);
+  for (const Buffer& buffer : node->data) bytes += static_cast<std::int64_t>(sizeof(Buffer) + buffer.size());
   {
     const std::lock_guard lock(budget_.mutex());
     const std::uint64_t begin = node->range.begin;
     const bool linked = IsLinkedLocked(object, node);
     if (linked && node->status.ok()) {
-      const auto drop = [this, object, begin] { UnlinkLocked(object, begin); };
-      node->slot = budget_.AddLocked(static_cast<std::int64_t>(bytes), drop, node->use == Use::kAhead);
+      const auto own = slots_.emplace(slots_.end());
+      const auto drop = [this, object, begin, own, bytes] {
+        bytes_ -= bytes;
+        slots_.erase(own);
+        UnlinkLocked(object, begin);
+      };
+      node->slot = *own = budget_.AddLocked(bytes, drop, node->use == Use::kAhead);
       TouchLocked(*node);
+      for (bytes_ += bytes; bytes_ > own_limit_.value_or(bytes_);) budget_.DropLocked(slots_.front());
       budget_.ShrinkLocked();
     } else if (linked) {
       UnlinkLocked(object, begin);

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -57,6 +58,9 @@ class ExtentCache {
   ExtentCache(Runtime& runtime, CacheBudget& budget, BackgroundTasks* background)
       : runtime_(runtime), budget_(budget), background_(background) {}
 
+  /// Takes no more of the budget than this, by dropping its own oldest extents. Requires: nothing is cached yet.
+  void LimitTo(std::int64_t bytes) { own_limit_ = bytes; }
+
   /// The extents that cover the request's ranges, ascending. `object` outlives the call.
   /// Errors: those of `plan` and `load`.
   Task<Result<std::vector<ExtentPtr>>> Get(OpContext context, const std::string& object, Request request);
@@ -106,9 +110,12 @@ class ExtentCache {
   void TouchLocked(const Node& node);
 
   Runtime& runtime_;
-  CacheBudget& budget_;  ///< its mutex guards `objects_`
+  CacheBudget& budget_;  ///< its mutex guards the members after `background_`
   BackgroundTasks* const background_;
   std::unordered_map<std::string, Nodes> objects_;
+  std::optional<std::int64_t> own_limit_;
+  std::list<CacheBudget::Slot> slots_;  ///< oldest first
+  std::int64_t bytes_ = 0;
 };
 
 }  // namespace lakestream

@@ -63,6 +63,24 @@ TargetRead Unread(const TrackedLog& log) {
   return result;
 }
 
+/// The last guard against a skipped or repeated record: drops the entries from the first that is out of place.
+void KeepAdjacentEntries(const ReadTarget& target, TargetRead& result) {
+  std::vector<LogEntry>& entries = result.read.entries;
+  const Offset wanted = std::max({target.from, result.extent.trim_marker, result.extent.first});
+  if (entries.front().header.offset > wanted || entries.front().header.end() <= target.from) {
+    result.status = Corrupt("the entries that were read do not hold the wanted offset")
+                        .With("log", target.log.value())
+                        .With("offset", wanted.value());
+    result.read = LogRead{{}, {}, wanted};
+    return;
+  }
+  const auto apart = [](const LogEntry& a, const LogEntry& b) { return a.header.end() != b.header.offset; };
+  const auto last = std::ranges::adjacent_find(entries, apart);
+  if (last == entries.end()) return;
+  result.read.next = last->header.end();
+  entries.erase(last + 1, entries.end());
+}
+
 Result<LogExtent> ExtentOf(const Result<LogEnds>& ends) {
   if (!ends.ok()) return ends.status();
   return ends->extent;
@@ -296,8 +314,10 @@ Task<std::vector<TargetRead>> LogReader::ReadTracked(OpContext context, TrackedL
   if (!again.empty()) co_await impl_->ReadAgain(context, logs, std::move(again), max_bytes, pace, &results);
   for (std::size_t i = 0; i < logs.size(); ++i) {
     TargetRead& result = results[i];
+    const ReadTarget& target = logs[i]->target;
+    if (!result.read.entries.empty() && !target.bounds.include_trimmed) KeepAdjacentEntries(target, result);
     if (!result.read.entries.empty()) result.extent.end = std::max(result.extent.end, result.read.next);
-    impl_->Finish(logs[i]->target, result.status, result.read, read_ahead[i], logs.size() > 1);
+    impl_->Finish(target, result.status, result.read, read_ahead[i], logs.size() > 1);
   }
   co_return results;
 }

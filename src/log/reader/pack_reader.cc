@@ -12,13 +12,13 @@ namespace {
 
 bool HasMemberBytes(const PackReader::Wanted* one) { return one->bytes.ok() && !one->bytes->empty(); }
 
-}  // namespace
-
 Result<Buffer> MemberInFrame(const Buffer& frame, const PackMember& member, std::string_view location) {
   LS_ASSIGN(Buffer bytes, UnframePackMember(frame, location));
   if (bytes.size() == member.length) return bytes;
   return Corrupt("a member of a pack has another length than its location says").With("object", location);
 }
+
+}  // namespace
 
 Task<Result<PackReader::Staged>> PackReader::LookUp(OpContext context, std::vector<PackMember> members) {
   std::vector<ReadRequest> requests;
@@ -55,7 +55,7 @@ Task<void> PackReader::ReadStaged(OpContext context, Members members) {
   }
 }
 
-Task<void> PackReader::ReadPacked(OpContext context, std::span<Wanted* const> members, bool lagging) {
+Task<void> PackReader::ReadPacked(OpContext context, std::span<Wanted* const> members, PartPurpose purpose) {
   std::vector<model::PayloadRange> frames;
   for (const Wanted* one : members) {
     // Frames overlap only if a location is damaged.
@@ -64,13 +64,12 @@ Task<void> PackReader::ReadPacked(OpContext context, std::span<Wanted* const> me
   }
   const std::uint64_t max_pinned = 2 * model::BytesOfRanges(frames);
   const std::string& pack = members.front()->member->pack;
-  const PartPurpose purpose = lagging ? PartPurpose::kBacklog : PartPurpose::kEntries;
   const Result<WalObjectCache::Extents> extents =
       co_await objects_.Payloads(context, pack, std::nullopt, std::move(frames), purpose);
   if (extents.status().code() == StatusCode::kCorrupt && members.size() > 1) {
     // A disk refuses a whole range for one damaged block.
-    co_await ReadPacked(context, members.first(members.size() / 2), lagging);
-    co_await ReadPacked(context, members.subspan(members.size() / 2), lagging);
+    co_await ReadPacked(context, members.first(members.size() / 2), purpose);
+    co_await ReadPacked(context, members.subspan(members.size() / 2), purpose);
     co_return;
   }
   for (Wanted* one : members) {
@@ -84,7 +83,7 @@ Task<void> PackReader::ReadPacked(OpContext context, std::span<Wanted* const> me
   }
 }
 
-Task<void> PackReader::Read(OpContext context, std::span<Wanted> members, bool lagging) {
+Task<void> PackReader::Read(OpContext context, std::span<Wanted> members, PartPurpose purpose) {
   Members left;
   for (Wanted& one : members) {
     one.bytes = objects_.payloads().FindWhole(*one.location);
@@ -94,12 +93,13 @@ Task<void> PackReader::Read(OpContext context, std::span<Wanted> members, bool l
   const std::string& pack = left.front()->member->pack;
   // Staged records are deleted only once their pack exists, so one that is absent speaks for all.
   if (!objects_.payloads().Knows(pack)) {
+    const bool lagging = purpose == PartPurpose::kBacklog;
     if (lagging) co_await ReadStaged(context, Members(1, left.front()));
     if (!lagging || HasMemberBytes(left.front())) co_await ReadStaged(context, left);
     std::erase_if(left, HasMemberBytes);
     if (left.empty()) co_return;
   }
-  co_await ReadPacked(context, left, lagging);
+  co_await ReadPacked(context, left, purpose);
   std::erase_if(left, [](const Wanted* one) { return one->bytes.ok() || FetchGaveUp(one->bytes.status()); });
   if (left.empty()) co_return;
   objects_.payloads().Forget(pack);

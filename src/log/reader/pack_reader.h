@@ -28,7 +28,7 @@ class PackReader {
       : meta_(meta), objects_(objects), lookups_(runtime, background) {}
 
   /// Requires: the members are ordered by their offsets.
-  Task<void> Read(OpContext context, std::span<Wanted> members, bool lagging);
+  Task<void> Read(OpContext context, std::span<Wanted> members, PartPurpose purpose);
 
  private:
   using Members = std::vector<Wanted*>;
@@ -36,14 +36,11 @@ class PackReader {
 
   Task<void> ReadStaged(OpContext context, Members members);
   Task<Result<Staged>> LookUp(OpContext context, std::vector<PackMember> members);
-  Task<void> ReadPacked(OpContext context, std::span<Wanted* const> members, bool lagging);
+  Task<void> ReadPacked(OpContext context, std::span<Wanted* const> members, PartPurpose purpose);
 
   MetadataStore& meta_;
   WalObjectCache& objects_;
   SingleFlight<Staged> lookups_;
 };
-
-/// Errors: corrupt.
-Result<Buffer> MemberInFrame(const Buffer& frame, const PackMember& member, std::string_view location);
 
 }  // namespace lakestream

@@ -70,7 +70,8 @@ Task<Status> RawPart::OpenMembers(OpContext context, std::span<RawPart*> parts, 
   for (const RawPart* part : parts) {
     if (members.empty() || *members.back().location != part->object()) members.push_back({&*part->member_, &part->object()});
   }
-  co_await parts.front()->caches_.packs.Read(std::move(context), members, lagging);
+  const PartPurpose purpose = lagging ? PartPurpose::kBacklog : PartPurpose::kEntries;
+  co_await parts.front()->caches_.packs.Read(std::move(context), members, purpose);
   const auto decode = [](const PackReader::Wanted& member) -> Result<FetchedObjectPtr> {
     LS_TRY(member.bytes.status());
     auto directory = std::make_shared<FetchedObject>();

@@ -179,7 +179,7 @@ Task<Status> ReadAhead::FetchSection(LogId log, std::string location, std::int64
   const OpContext context = background_.ContextFor(OpContext());
   if (const std::optional<PackMember> member = PackMember::Parse(location)) {
     PackReader::Wanted wanted = {&*member, &location};
-    co_await caches_.packs.Read(context, std::span(&wanted, 1), true);
+    co_await caches_.packs.Read(context, std::span(&wanted, 1), PartPurpose::kBacklog);
     co_return OkStatus();
   }
   WalOpenRequest request;

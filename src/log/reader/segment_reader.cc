@@ -13,7 +13,6 @@ namespace {
 constexpr Duration kCleaningRecordAge = std::chrono::seconds(10);
 constexpr Duration kSegmentPatience = std::chrono::seconds(1);
 constexpr int kSegmentReadAttempts = 4;
-constexpr std::int64_t kSegmentItemOverhead = 256;
 
 std::string SegmentBlockKey(const std::string& name, const SegmentBlock& block) {
   return name + "@" + std::to_string(block.position);
@@ -66,33 +65,9 @@ SegmentReader::SegmentReader(Runtime& runtime, MetadataStore& meta, ObjectStore&
       homes_(homes),
       budget_(budget),
       background_(background),
-      flights_(runtime, background) {}
-
-SegmentReader::Value SegmentReader::Find(const std::string& key, bool use, Duration max_age) {
-  const std::lock_guard lock(budget_.mutex());
-  const auto found = cache_.find(key);
-  if (found == cache_.end() || runtime_.Now() - found->second.loaded > max_age) return nullptr;
-  Value value = found->second.value;
-  if (use) {
-    budget_.NoteHitLocked();
-    budget_.TouchLocked(found->second.slot);
-    budget_.ShrinkLocked();
-  }
-  return value;
-}
-
-void SegmentReader::Keep(const std::string& key, Value value, std::int64_t bytes, bool ahead) {
-  const std::lock_guard lock(budget_.mutex());
-  if (const auto old = cache_.find(key); old != cache_.end()) budget_.DropLocked(old->second.slot);
-  const auto drop = [this, key] { cache_.erase(key); };
-  cache_[key] = Cached{std::move(value), budget_.AddLocked(bytes + kSegmentItemOverhead, drop, ahead), runtime_.Now()};
-  budget_.ShrinkLocked();
-}
-
-void SegmentReader::Retire(const std::string& key) {
-  const std::lock_guard lock(budget_.mutex());
-  if (const auto found = cache_.find(key); found != cache_.end()) budget_.RetireLocked(found->second.slot);
-}
+      records_(runtime, budget, background),
+      footers_(runtime, budget, background),
+      blocks_(runtime, budget, background) {}
 
 Task<Result<ReadAnswer>> SegmentReader::StartRecord(OpContext context, LogId log) {
   return meta_.Get(std::move(context), Partition::OfLog(log), LogStartKey(log));
@@ -100,8 +75,8 @@ Task<Result<ReadAnswer>> SegmentReader::StartRecord(OpContext context, LogId log
 
 Task<Result<SegmentReader::RecordPtr>> SegmentReader::Record(OpContext context, LogId log, Offset covered, bool fresh) {
   const std::string key = CleaningKey(log);
-  RecordPtr record = std::static_pointer_cast<const CleaningRecord>(Find(key, true, kCleaningRecordAge));
-  if (!fresh && record != nullptr && record->end >= covered) co_return record;
+  const auto known = fresh ? nullptr : records_.Find(key);
+  if (known && known->end >= covered && runtime_.Now() - known->loaded <= kCleaningRecordAge) co_return RecordPtr(known);
   const LogQuery query(CleaningKey, WriteFenceKey);
   LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta_, std::move(context), log, query));
   const ReadAnswer& stored = fields.stored(CleaningKey);
@@ -111,13 +86,11 @@ Task<Result<SegmentReader::RecordPtr>> SegmentReader::Record(OpContext context, 
   if (decoded.end < covered) {
     co_return Corrupt("the cleaning record does not match the log start record").With("object", key);
   }
-  record = std::make_shared<const CleaningRecord>(std::move(decoded));
-  Keep(key, record, static_cast<std::int64_t>(stored->value.size()), false);
-  co_return record;
+  co_return RecordPtr(records_.Keep(key, LoadedRecord{std::move(decoded), runtime_.Now()}, stored->value.size()));
 }
 
 Task<Result<std::int64_t>> SegmentReader::PayloadBytes(OpContext context, LogId log, Offset start, Offset covered) {
-  RecordPtr record = std::static_pointer_cast<const CleaningRecord>(Find(CleaningKey(log), true));
+  RecordPtr record = records_.Find(CleaningKey(log));
   if (record == nullptr || record->end < covered) {
     LS_CO_ASSIGN(record, co_await Record(std::move(context), log, covered, true));
   }
@@ -129,7 +102,7 @@ Task<Result<std::int64_t>> SegmentReader::PayloadBytes(OpContext context, LogId 
 Task<Status> SegmentReader::PrefetchRecords(OpContext context, std::vector<ReadTarget> targets) {
   std::vector<LogId> logs;
   for (const ReadTarget& target : targets) {
-    const RecordPtr known = std::static_pointer_cast<const CleaningRecord>(Find(CleaningKey(target.log), true));
+    const RecordPtr known = records_.Find(CleaningKey(target.log));
     if (known == nullptr || known->end < target.from) logs.push_back(target.log);
   }
   LogQuery query(CleaningKey);
@@ -139,9 +112,7 @@ Task<Status> SegmentReader::PrefetchRecords(OpContext context, std::vector<ReadT
     const ReadAnswer& stored = fields.stored(CleaningKey);
     if (!stored) continue;
     Result<CleaningRecord> decoded = DecodeCleaningRecord(stored->value.text(), stored->key);
-    if (!decoded.ok()) continue;
-    const auto bytes = static_cast<std::int64_t>(stored->value.size());
-    Keep(stored->key, std::make_shared<const CleaningRecord>(*std::move(decoded)), bytes, false);
+    if (decoded.ok()) records_.Keep(stored->key, {*std::move(decoded), runtime_.Now()}, stored->value.size());
   }
   co_return OkStatus();
 }
@@ -153,49 +124,37 @@ Task<Result<Buffer>> SegmentReader::Get(OpContext context, LogId log, std::strin
   co_return co_await compacted_.Get(std::move(context), home.directory + "/" + name, range);
 }
 
-Task<Result<SegmentReader::Value>> SegmentReader::FetchFooter(OpContext context, LogId log, SegmentInfo segment) {
+Task<Result<SegmentReader::FooterPtr>> SegmentReader::FetchFooter(OpContext context, LogId log, SegmentInfo segment) {
   const std::int64_t position = segment.bytes - segment.footer_bytes;
   LS_CO_ASSIGN(const Buffer bytes, co_await Get(std::move(context), log, segment.name, position, segment.footer_bytes));
   LS_CO_ASSIGN(std::vector<SegmentBlock> blocks, DecodeSegmentFooter(bytes.span(), segment));
-  const Value value = std::make_shared<const std::vector<SegmentBlock>>(std::move(blocks));
-  Keep(segment.name, value, 2 * segment.footer_bytes, false);
-  co_return value;
+  co_return footers_.Keep(segment.name, std::move(blocks), 2 * bytes.size());
 }
 
-Task<Result<SegmentReader::Value>> SegmentReader::FetchBlock(OpContext context, LogId log, std::string name,
+Task<Result<SegmentReader::BlockPtr>> SegmentReader::FetchBlock(OpContext context, LogId log, std::string name,
                                                              SegmentBlock block, bool ahead) {
   LS_CO_ASSIGN(const Buffer bytes, co_await Get(std::move(context), log, name, block.position, block.bytes));
   const auto decode = [bytes, block, name] { return DecodeSegmentBlock(bytes.span(), block, name); };
   Task<Result<std::vector<LogEntry>>> decoding = RunBlocking(runtime_, decode);
   LS_CO_ASSIGN(std::vector<LogEntry> entries, co_await decoding);
-  const auto overhead = static_cast<std::int64_t>(entries.capacity() * sizeof(LogEntry));
-  const Value value = std::make_shared<const std::vector<LogEntry>>(std::move(entries));
-  Keep(SegmentBlockKey(name, block), value, block.uncompressed_bytes + overhead, ahead);
-  co_return value;
+  const std::size_t size = static_cast<std::size_t>(block.uncompressed_bytes) + entries.capacity() * sizeof(LogEntry);
+  co_return blocks_.Keep(SegmentBlockKey(name, block), std::move(entries), size, ahead);
 }
 
 Task<Result<SegmentReader::FooterPtr>> SegmentReader::Footer(OpContext context, LogId log, SegmentInfo segment) {
-  Value value = Find(segment.name, true);
-  if (value == nullptr) {
-    const SingleFlight<Value>::MakeWork fetch = [&](OpContext own) {
-      return FetchFooter(std::move(own), log, segment);
-    };
-    LS_CO_ASSIGN(value, co_await flights_.Run(std::move(context), segment.name, fetch));
-  }
-  co_return std::static_pointer_cast<const std::vector<SegmentBlock>>(value);
+  if (FooterPtr known = footers_.Find(segment.name)) co_return known;
+  const auto fetch = [&](OpContext own) { return FetchFooter(std::move(own), log, segment); };
+  Task<Result<FooterPtr>> shared = footers_.Load(std::move(context), segment.name, fetch);
+  co_return co_await shared;
 }
 
 Task<Result<SegmentReader::BlockPtr>> SegmentReader::Block(OpContext context, LogId log, std::string name,
                                                            SegmentBlock block, bool ahead) {
   const std::string key = SegmentBlockKey(name, block);
-  Value value = Find(key, !ahead);
-  if (value == nullptr) {
-    const SingleFlight<Value>::MakeWork fetch = [&](OpContext own) {
-      return FetchBlock(std::move(own), log, name, block, ahead);
-    };
-    LS_CO_ASSIGN(value, co_await flights_.Run(std::move(context), key, fetch));
-  }
-  co_return std::static_pointer_cast<const std::vector<LogEntry>>(value);
+  if (BlockPtr known = blocks_.Find(key, !ahead)) co_return known;
+  const auto fetch = [&](OpContext own) { return FetchBlock(std::move(own), log, name, block, ahead); };
+  Task<Result<BlockPtr>> shared = blocks_.Load(std::move(context), key, fetch);
+  co_return co_await shared;
 }
 
 Task<Status> SegmentReader::Prefetch(OpContext context, LogId log, std::string name, SegmentBlock block) {
@@ -219,16 +178,16 @@ Task<Status> SegmentReader::ReadSegments(OpContext context, ReadTarget target, R
       // A read that is nearly full would take little of this block, which may be evicted before the log's next turn.
       const bool sliver =
           allowance.bytes() < std::min<std::int64_t>(target.bounds.max_bytes, block->uncompressed_bytes) / 4;
-      if (sliver && Find(key, false) == nullptr) break;
+      if (sliver && blocks_.Find(key, false) == nullptr) break;
       // A long read, or one that continues another, is likely to be continued.
-      const bool sequential = background_ != nullptr && (++blocks > 2 || Find(key, false) != nullptr);
+      const bool sequential = background_ != nullptr && (++blocks > 2 || blocks_.Find(key, false) != nullptr);
       for (auto next = block + 1; sequential && next != footer->end() && next - block <= ahead; ++next) {
-        if (next->first >= until || Find(SegmentBlockKey(segment->name, *next), false) != nullptr) continue;
+        if (next->first >= until || blocks_.Find(SegmentBlockKey(segment->name, *next), false) != nullptr) continue;
         background_->Spawn(Prefetch(background_->ContextFor(OpContext()), target.log, segment->name, *next));
       }
       LS_CO_ASSIGN(const BlockPtr entries, co_await Block(context, target.log, segment->name, *block));
       if (!TakeSegmentEntries(*entries, *block, allowance, read)) break;
-      Retire(key);
+      blocks_.Retire(key);
     }
     if (block != footer->end()) break;
   }

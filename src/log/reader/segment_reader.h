@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,11 +8,9 @@
 
 #include "format/key_segment.h"
 #include "log/log_homes.h"
-#include "log/reader/background_tasks.h"
-#include "log/reader/cache_budget.h"
 #include "log/reader/log_reader.h"
 #include "log/reader/scan_history.h"
-#include "log/reader/single_flight.h"
+#include "log/reader/value_cache.h"
 
 namespace lakestream {
 
@@ -55,10 +52,7 @@ class SegmentReader {
                                                              Offset from, std::int64_t ms);
 
  private:
-  using Value = std::shared_ptr<const void>;
-  struct Cached {
-    Value value;
-    CacheBudget::Slot slot;
+  struct LoadedRecord : CleaningRecord {
     MonotonicTime loaded;
   };
 
@@ -68,13 +62,8 @@ class SegmentReader {
   Task<Status> ReadSegments(OpContext context, ReadTarget target, RecordPtr record, int ahead, LogRead* read);
   Task<Status> Prefetch(OpContext context, LogId log, std::string name, SegmentBlock block);
   Task<Result<Buffer>> Get(OpContext context, LogId log, std::string name, std::int64_t position, std::int64_t bytes);
-  Task<Result<Value>> FetchFooter(OpContext context, LogId log, SegmentInfo segment);
-  Task<Result<Value>> FetchBlock(OpContext context, LogId log, std::string name, SegmentBlock block, bool ahead);
-
-  /// Null if it is absent or older than `max_age`.
-  Value Find(const std::string& key, bool use, Duration max_age = Duration::max());
-  void Keep(const std::string& key, Value value, std::int64_t bytes, bool ahead);
-  void Retire(const std::string& key);
+  Task<Result<FooterPtr>> FetchFooter(OpContext context, LogId log, SegmentInfo segment);
+  Task<Result<BlockPtr>> FetchBlock(OpContext context, LogId log, std::string name, SegmentBlock block, bool ahead);
 
   Runtime& runtime_;
   MetadataStore& meta_;
@@ -82,9 +71,10 @@ class SegmentReader {
   LogHomes& homes_;
   CacheBudget& budget_;
   BackgroundTasks* const background_;
-  SingleFlight<Value> flights_;
   ScanHistories histories_;
-  std::map<std::string, Cached> cache_;  ///< guarded by the budget's mutex
+  ValueCache<LoadedRecord> records_;
+  ValueCache<std::vector<SegmentBlock>> footers_;
+  ValueCache<std::vector<LogEntry>> blocks_;
 };
 
 }  // namespace lakestream

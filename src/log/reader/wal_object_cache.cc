@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::uint64_t kMinFirstFetchBytes = 4096;
 constexpr std::uint64_t kMaxWholeFetchBytes = 16 << 20;
+constexpr std::uint64_t kSweepBlockBytes = 1 << 20;
 
 Status TooShort(const std::string& name, std::uint64_t offset) {
   return Corrupt("a wal object is shorter than its index says").With("object", name).With("offset", offset);
@@ -157,7 +158,8 @@ Task<Result<WalObjectCache::Extents>> WalObjectCache::Payloads(OpContext context
   request.ahead = ahead;
   const auto plan = [&](const std::vector<model::PayloadRange>& missing) -> Result<ExtentCache::Plan> {
     ExtentCache::Plan planned;
-    planned.ranges = model::PlanFetch(missing, {object_bytes, block_bytes_, payloads_.CountLocked(name)});
+    const std::uint64_t block = purpose == PartPurpose::kSweep ? kSweepBlockBytes : block_bytes_;
+    planned.ranges = model::PlanFetch(missing, {object_bytes, block, payloads_.CountLocked(name)});
     // Bytes that are fetched mostly for other logs do not belong to this reader's read-ahead.
     if (ahead && 3 * model::BytesOfRanges(planned.ranges) <= 4 * model::BytesOfRanges(missing)) {
       planned.use = ExtentCache::Use::kAhead;

@@ -26,6 +26,7 @@ namespace lakestream {
 enum class PartPurpose : std::uint8_t {
   kEntries,
   kBacklog,    ///< entries for a lagging reader
+  kSweep,      ///< entries for maintenance, which goes on to read most of each pack
   kHeaders,    ///< no payloads are fetched
   kReadAhead,  ///< the payloads go to the cache only, and AppendTo is not called
 };
