@@ -1,8 +1,72 @@
 #include "server/core/kafka_errors.h"
 
+#include <optional>
+
+#include "server/core/request_context.h"
+
 namespace lakestream::server {
 
+using kafka::protocol::ApiKey;
 using kafka::protocol::ErrorCode;
+
+namespace {
+
+struct Replacement {
+  ApiKey api;
+  ErrorCode error;
+  std::optional<ErrorCode> instead;  ///< none: the connection is closed
+  std::int16_t below_version = INT16_MAX;
+  std::optional<ClientSoftware> only = std::nullopt;
+};
+
+// Each replacement is as true as the original: neither says that an indeterminate write did not happen.
+constexpr Replacement kReplacements[] = {
+    // These versions do not know the code.
+    {ApiKey::kProduce, ErrorCode::kKafkaStorageError, ErrorCode::kNotLeaderOrFollower, 4},
+    {ApiKey::kFetch, ErrorCode::kKafkaStorageError, ErrorCode::kNotLeaderOrFollower, 6},
+    // Clients treat it as fatal here.
+    {ApiKey::kHeartbeat, ErrorCode::kCoordinatorLoadInProgress, ErrorCode::kCoordinatorNotAvailable},
+    {ApiKey::kSyncGroup, ErrorCode::kCoordinatorLoadInProgress, ErrorCode::kCoordinatorNotAvailable},
+    // Older clients do not retry it here.
+    {ApiKey::kOffsetFetch, ErrorCode::kCoordinatorNotAvailable, ErrorCode::kCoordinatorLoadInProgress},
+    // librdkafka would never read its partitions, but it asks again after it has lost the connection.
+    {ApiKey::kOffsetFetch, ErrorCode::kNotCoordinator, std::nullopt, INT16_MAX, ClientSoftware::kLibrdkafka},
+};
+
+/// Returns whether any error field had that value.
+bool ReplaceErrorIn(kafka::protocol::FieldList fields, const void* object, ErrorCode error, ErrorCode instead) {
+  using kafka::protocol::FieldType;
+  bool found = false;
+  for (const kafka::protocol::Field& field : fields) {
+    const void* value = static_cast<const char*>(object) + field.offset;
+    if (field.type == FieldType::kInt16 && std::string_view(field.name) == "error_code") {
+      auto& code = *static_cast<ErrorCode*>(const_cast<void*>(value));
+      found = found || code == error;
+      if (code == error) code = instead;
+    }
+    if (field.type != FieldType::kStruct || field.array == nullptr || field.optional != nullptr) continue;
+    const auto [first, count] = field.array->view(value);
+    for (std::size_t i = 0; i < count; ++i) {
+      const char* const element = static_cast<const char*>(first) + i * field.array->element_size;
+      found = ReplaceErrorIn(field.fields, element, error, instead) || found;
+    }
+  }
+  return found;
+}
+
+}  // namespace
+
+void ReplaceHarmfulErrors(RequestContext& context, ApiKey api, const kafka::protocol::MessageLayout& layout,
+                          void* response) {
+  for (const Replacement& rule : kReplacements) {
+    if (rule.api != api || context.version() >= rule.below_version) continue;
+    if (rule.only && rule.only != context.software()) continue;
+    if (ReplaceErrorIn(layout.fields, response, rule.error, rule.instead.value_or(rule.error)) && !rule.instead) {
+      context.SuppressResponse();
+      context.CloseConnection();
+    }
+  }
+}
 
 KafkaError ProduceError(const Status& failure) {
   if (failure.reason() == StatusReason::kDiskFull) return {ErrorCode::kKafkaStorageError, "the gateway's disk is full"};
@@ -16,13 +80,12 @@ KafkaError ProduceError(const Status& failure) {
 }
 
 ErrorCode FetchError(const Status& failure, std::int16_t version) {
-  constexpr std::int16_t kFirstWithStorageError = 6;
   constexpr std::int16_t kFirstWithTopicId = 13;
   switch (failure.code()) {
     case StatusCode::kFenced:
       return version >= kFirstWithTopicId ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
     case StatusCode::kCorrupt: return ErrorCode::kCorruptMessage;
-    default: return version >= kFirstWithStorageError ? ErrorCode::kKafkaStorageError : ErrorCode::kNotLeaderOrFollower;
+    default: return ErrorCode::kKafkaStorageError;
   }
 }
 

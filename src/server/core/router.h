@@ -15,6 +15,7 @@
 #include "lakestream/buffer.h"
 #include "lakestream/task.h"
 #include "runtime/runtime.h"
+#include "server/core/kafka_errors.h"
 #include "server/core/request_context.h"
 
 namespace lakestream::server {
@@ -101,6 +102,7 @@ class Router {
     if (!decoded.ok()) co_return decoded;
     Task<typename Request::Response> call = handler(context, std::move(request));
     typename Request::Response response = co_await call;
+    ReplaceHarmfulErrors(context, Request::kApiKey, Request::Response::kLayout, &response);
     if (context.failed_types_ != 0) context.ReportDenials(Request::Response::kLayout, &response);
     if constexpr (kHasThrottleTime<typename Request::Response>) {
       const auto throttle_ms = static_cast<std::int32_t>(ToMillis(context.throttle_));

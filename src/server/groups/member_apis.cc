@@ -91,11 +91,6 @@ ErrorCode CheckMemberAccess(const RequestContext& context, const std::string& gr
   return group_id.empty() ? ErrorCode::kInvalidGroupId : ErrorCode::kNone;
 }
 
-// Clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal in Heartbeat and SyncGroup.
-ErrorCode WithoutLoading(ErrorCode error) {
-  return error == ErrorCode::kCoordinatorLoadInProgress ? ErrorCode::kCoordinatorNotAvailable : error;
-}
-
 MemberClient ClientOf(const RequestContext& context, std::optional<std::string> instance_id) {
   return {std::move(instance_id), context.client_id(), "/" + context.session().host};
 }
@@ -164,7 +159,7 @@ Task<wire::SyncGroupResponse> SyncGroup(Coordinator& coordinator, RequestContext
   }
   if (auto* synced = std::get_if<wire::SyncGroupResponse>(&outcome)) co_return std::move(*synced);
   wire::SyncGroupResponse response;
-  response.error_code = WithoutLoading(std::get<ErrorCode>(outcome));
+  response.error_code = std::get<ErrorCode>(outcome);
   co_return response;
 }
 
@@ -181,7 +176,7 @@ Task<wire::HeartbeatResponse> Heartbeat(Coordinator& coordinator, RequestContext
   operation.by_consumer = true;
   operation.apply = [&](Group& group, Step& step) { response.error_code = group.Heartbeat(step, from, topics); };
   const ErrorCode error = co_await coordinator.Run(context, request.group_id, std::move(operation));
-  if (error != ErrorCode::kNone) response.error_code = WithoutLoading(error);
+  if (error != ErrorCode::kNone) response.error_code = error;
   co_return response;
 }
 

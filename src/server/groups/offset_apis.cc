@@ -380,13 +380,7 @@ Task<FetchGroupResponse> FetchGroup(Coordinator& coordinator, RequestContext& co
   }
   if (error == ErrorCode::kNone) error = response.error_code;
   if (error == ErrorCode::kNone) co_return response;
-  // Older clients do not retry COORDINATOR_NOT_AVAILABLE here. librdkafka does not retry NOT_COORDINATOR, and then
-  // never reads its partitions, but it does look for the coordinator and ask again when it loses the connection.
-  response.error_code = error == ErrorCode::kCoordinatorNotAvailable ? ErrorCode::kCoordinatorLoadInProgress : error;
-  if (error == ErrorCode::kNotCoordinator && context.software() == ClientSoftware::kLibrdkafka) {
-    context.SuppressResponse();
-    context.CloseConnection();
-  }
+  response.error_code = error;
   response.topics.clear();
   co_return response;
 }

@@ -27,7 +27,6 @@ using kafka::protocol::ProduceRequest;
 using kafka::protocol::ProduceResponse;
 using PartitionResponse = ProduceResponse::PartitionProduceResponse;
 
-constexpr std::int16_t kFirstProduceWithStorageError = 4;
 constexpr std::int16_t kFirstProduceWithZstd = 7;
 constexpr std::int16_t kFirstProduceWithTopicId = 13;
 
@@ -117,9 +116,8 @@ class RequestBatch final : public PendingBatch {
   std::atomic<bool> has_outcome_ = false;
 };
 
-void SetOutcome(const AppendOutcome& outcome, bool log_append_time, std::int16_t version, PartitionResponse& response) {
-  const bool too_new = outcome.error.code == ErrorCode::kKafkaStorageError && version < kFirstProduceWithStorageError;
-  response.error_code = too_new ? ErrorCode::kNotLeaderOrFollower : outcome.error.code;
+void SetOutcome(const AppendOutcome& outcome, bool log_append_time, PartitionResponse& response) {
+  response.error_code = outcome.error.code;
   if (outcome.error.message != nullptr) response.error_message = outcome.error.message;
   response.base_offset = outcome.base_offset;
   response.log_append_time_ms = log_append_time ? outcome.max_timestamp : -1;
@@ -267,7 +265,7 @@ Task<bool> ProduceHandler::Call::SubmitAll(ProduceRequest& body) {
     for (ProduceRequest::PartitionProduceData& partition : data.partition_data) {
       PartitionResponse& result = out.partition_responses.emplace_back();
       result.index = partition.index;
-      SetOutcome({refusal}, false, request_.version(), result);
+      SetOutcome({refusal}, false, result);
       if (refusal.code == ErrorCode::kNone) co_await Submit(*topic, partition, result);
       if (result.error_code != ErrorCode::kNone) NoteRefused(data, partition);
       refused = refused || result.error_code != ErrorCode::kNone;
@@ -314,7 +312,7 @@ Task<std::optional<ZoneId>> ProduceHandler::Call::AwaitOutcomes() {
     }
     if (outcome.error.code != ErrorCode::kNone) ++context_.stats.failed;
     if (outcome.error.other_leader) ++other_leaders_;
-    SetOutcome(outcome, submitted.log_append_time, request_.version(), *submitted.response);
+    SetOutcome(outcome, submitted.log_append_time, *submitted.response);
     if (outcome.error.code == ErrorCode::kNotLeaderOrFollower) refused_zone = submitted.zone;
   }
   co_return refused_zone;
