@@ -9,7 +9,7 @@
 #   ./run.sh --deployment FILE.toml   on your own deployment, for example in a bucket (docs/reference/s3.md)
 #   ./run.sh serve [ARGS]             only builds the command, then runs "lakestream serve ARGS": the Kafka gateway
 # By default streams are kept in ./data of the project; every run makes new ones, so runs never disturb each other.
-# Environment: LAKESTREAM_DATA=DIR        another folder for the deployment
+# Environment: LAKESTREAM_DATA=DIR        another folder for the demo; "serve" takes --deployment DIR instead
 #              LAKESTREAM_JOBS=N          compilers at once; by default one per core, as far as memory allows
 #              LAKESTREAM_SKIP_BUILD=1    use the command as it is; LAKESTREAM_BINARY=PATH names another one
 set -euo pipefail
