@@ -98,7 +98,8 @@ class HostWarnings(FaultTestCase):
         self.serve(**{"advertised.listeners": f"PLAINTEXT://{nowhere}"})
 
         checks = self.doctor(self.lake)
-        for check, words in {"metadata.hosts": nowhere, "metadata.vacuum": "psql", "gateway.reachable": nowhere}.items():
+        warnings = {"metadata.hosts": nowhere, "metadata.vacuum": "psql", "gateway.reachable": nowhere}
+        for check, words in warnings.items():
             self.assertEqual(checks[check]["status"], "warning")
             self.assertIn(words, checks[check]["detail"])
         gauges = ("dead_database_hosts", "old_snapshot", "silent_addresses")

@@ -113,7 +113,8 @@ class MistakenPromotion(TwoServersTestCase):
         self.on(self.lake, "append", "t", input="b\n")
         self.store(gateway, "c")
         self.assertEqual(self.records(), ["a", "b", "c"])
-        self.assertIn(f"{self.primary.address} is in use", self.doctor(self.lake, status=1)["metadata.primaries"]["detail"])
+        primaries = self.doctor(self.lake, status=1)["metadata.primaries"]
+        self.assertIn(f"{self.primary.address} is in use", primaries["detail"])
 
     def test_a_gateway_returns_from_a_refused_server_to_the_intact_one(self):
         self.use(self.standby, self.primary)
