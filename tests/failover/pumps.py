@@ -35,8 +35,8 @@ PATIENCE = 150
 LOST = "lost"
 
 
-def launch(name):
-    """Returns the command and its environment."""
+def launch(name, program="pump"):
+    """Returns the command and its environment. The other program is "apps"."""
     library, _, release = name.partition("-")
     folders = {"librdkafka": "confluent-kafka", "python": "kafka-python", "java": "kafka-java"}
     folder = folders.get("librdkafka" if library == "plain" else library)
@@ -44,11 +44,11 @@ def launch(name):
     if not home.is_dir():
         sys.exit(f"{home.name} is not installed; run: tools/setup.sh long")
     if library == "java":
-        return ["java", *QUICK_JVM, "-cp", f"{home}/*", HERE / "java/Pump.java"], None
+        return ["java", *QUICK_JVM, "-cp", f"{home}/*", HERE / f"java/{program.title()}.java"], None
     if not folder:
-        return [home / "bin/go-pump", library], None
+        return [home / "bin/go-pump", program, library], None
     packages = next(home.glob("lib/python3*/site-packages"))
-    return [sys.executable, HERE / "pump.py", library], os.environ | {"PYTHONPATH": str(packages)}
+    return [sys.executable, HERE / f"{program}.py", library], os.environ | {"PYTHONPATH": str(packages)}
 
 
 def committed_by(gateway, group):

@@ -14,6 +14,6 @@ lakestream_test(server
     group_lag_test.cc impossible_offsets_test.cc stale_memory_test.cc
     fetch_test.cc group_limits_test.cc groups_test.cc monitor_test.cc produce_test.cc quotas_test.cc shares_test.cc
     object_store_test.cc time_search_test.cc topics_test.cc transactions_test.cc
-    denials_test.cc readiness_test.cc takeover_test.cc
+    denials_test.cc readiness_test.cc takeover_test.cc transient_answers_test.cc
     backlog_test.cc read_costs_test.cc write_costs_test.cc cost_fixture.cc
   DEPS log_backup meta_memory meta_wrap objstore_memory objstore_wrap server_simulated ${RE2_LIBRARY})

@@ -1,4 +1,5 @@
-// The pump for franz-go and sarama; pumps.py describes the protocol. The first argument names the library.
+// The pump for franz-go and sarama; pumps.py describes the protocol. The first arguments name the program
+// and the library.
 package main
 
 import (
@@ -37,8 +38,12 @@ func delivered(partition int32, tag string, err error) {
 }
 
 func main() {
-	given := options{strings.Split(os.Args[2], ","), os.Args[3], os.Args[4], os.Args[5] == "pattern"}
-	pump := map[string]func(options) client{"franz": newFranz, "sarama": newSarama}[os.Args[1]](given)
+	if os.Args[1] == "apps" {
+		runApps(os.Args[2], os.Args[3], os.Args[4:])
+		return
+	}
+	given := options{strings.Split(os.Args[3], ","), os.Args[4], os.Args[5], os.Args[6] == "pattern"}
+	pump := map[string]func(options) client{"franz": newFranz, "sarama": newSarama}[os.Args[2]](given)
 	go pump.consume()
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		var tag string

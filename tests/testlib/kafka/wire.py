@@ -101,10 +101,10 @@ def _with_defaults(layout, values):
     return result
 
 
-def _as_structs(value):
+def as_structs(value):
     if isinstance(value, dict):
-        return Struct((key, _as_structs(item)) for key, item in value.items())
-    return [_as_structs(item) for item in value] if isinstance(value, list) else value
+        return Struct((key, as_structs(item)) for key, item in value.items())
+    return [as_structs(item) for item in value] if isinstance(value, list) else value
 
 
 def encode(message, version, values):
@@ -119,7 +119,7 @@ def decode(message, version, data):
     values = schema(message).decode(stream, version=version, compact=flexible, tagged=flexible)
     if rest := stream.read():
         raise ValueError(f"{len(rest)} trailing bytes in {message} v{version}")
-    return _as_structs(values)
+    return as_structs(values)
 
 
 def frame(payload):
