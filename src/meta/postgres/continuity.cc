@@ -17,6 +17,7 @@ constexpr Duration kWriterSessionTimeout = std::chrono::seconds(6);
 constexpr Duration kWitnessStoreTimeout = std::chrono::seconds(3);
 constexpr Duration kLeaveTimeout = std::chrono::seconds(1);
 constexpr Duration kMaintenanceInterval = std::chrono::seconds(1);
+constexpr Duration kUpgradeInterval = std::chrono::seconds(10);
 constexpr Duration kReviewPoll = std::chrono::milliseconds(200);
 
 ResumeReply ReplyOf(const Rows& row) {
@@ -62,7 +63,7 @@ Status Continuity::refusal() const {
 
 WriteFence Continuity::Fence() const {
   const MutexLock lock(mutex_);
-  return {generation_, machine_.position(), machine_.witnessed(), !machine_.refusal().ok(), {}};
+  return {generation_, machine_.position(), machine_.witnessed(), !machine_.refusal().ok(), {}, has_lock_table_};
 }
 
 void Continuity::Wrote(const Result<std::int64_t>& commits, bool staged) {
@@ -70,12 +71,27 @@ void Continuity::Wrote(const Result<std::int64_t>& commits, bool staged) {
   machine_.OnWrite(commits, staged);
 }
 
+Status Continuity::Upgrade(Connection& connection) {
+  const Result<bool> upgraded = UpgradeSchema(connection);
+  const MutexLock lock(mutex_);
+  has_lock_table_ = upgraded.ok() && *upgraded;
+  next_upgrade_ = has_lock_table_ ? MonotonicTime::max() : runtime_.Now() + kUpgradeInterval;
+  return upgraded.status();
+}
+
+void Continuity::RetryUpgrade(Connection& connection) {
+  MutexLock lock(mutex_);
+  if (runtime_.Now() < next_upgrade_) return;
+  lock.unlock();
+  (void)Upgrade(connection);
+}
+
 Status Continuity::Resume(Connection& connection, const std::function<void()>& on_settled) {
   {
     const MutexLock lock(mutex_);
     machine_.BeginResume();
   }
-  const Status upgraded = UpgradeSchema(connection);
+  const Status upgraded = Upgrade(connection);
   Result<ResumeAction> next = upgraded.ok() ? Compare(connection) : upgraded;
   if (next.ok()) on_settled();
   while (next.ok() && next->kind != ResumeAction::Kind::kDone) next = Perform(connection, next->kind);

@@ -27,13 +27,15 @@ class Continuity {
   /// Until this is called, the process writes without a witness. Call it at most once.
   void Attach(std::unique_ptr<WitnessStore> store);
 
-  // Only the two threads that write call these five, and Resume never runs beside a write.
+  // Only the two threads that write call these six, and Resume never runs beside a write.
 
   /// Whether Resume must precede the next write.
   bool Due() const;
   /// Settles the last writes, calls `on_settled`, and then checks the server. Blocks, for several seconds after a
   /// restart or a promotion. ok also if the result is a refusal.
   Status Resume(Connection& connection, const std::function<void()>& on_settled);
+  /// Tries again, at long intervals, to give the schema its table of locks. Blocks briefly.
+  void RetryUpgrade(Connection& connection);
   /// Not ok if the server may have lost commits. Only coordination records may then be written.
   Status refusal() const;
   WriteFence Fence() const;
@@ -60,6 +62,7 @@ class Continuity {
  private:
   using Purpose = ContinuityMachine::Purpose;
 
+  Status Upgrade(Connection& connection);
   Result<ResumeAction> Perform(Connection& connection, ResumeAction::Kind action);
   /// One call of the procedure `resume`.
   Result<ResumeAction> Compare(Connection& connection);
@@ -86,6 +89,8 @@ class Continuity {
   std::shared_ptr<WitnessStore> store_ LS_GUARDED_BY(mutex_);
   std::shared_ptr<SessionState> session_ LS_GUARDED_BY(mutex_);
   ContinuityMachine machine_ LS_GUARDED_BY(mutex_);
+  bool has_lock_table_ LS_GUARDED_BY(mutex_) = false;
+  MonotonicTime next_upgrade_ LS_GUARDED_BY(mutex_) = MonotonicTime::max();
   bool refusal_logged_ LS_GUARDED_BY(mutex_) = false;
 };
 

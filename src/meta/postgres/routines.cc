@@ -120,9 +120,13 @@ end $$;
 
 -- Runs after the commit, because NOTIFY would make all commits of the server wait for each other.
 create or replace function @.announce(p_hints bytea) returns void language plpgsql as $$
+declare v_change int8 := nextval('@.changes');
 begin
   set local synchronous_commit = off;
-  if nextval('@.changes') % 1000 = 0 then
+  if v_change % 1000 = 0 then
+    -- Each time another of 1,024 ranges, so that the rows of deleted partitions do not stay.
+    delete from @.locks where id in (select id from @.locks
+      where id >= (v_change / 1000 % 1024) << 20 and id < (v_change / 1000 % 1024 + 1) << 20 for update skip locked);
     delete from @.hints where number in (
       select number from @.hints where number < (select last_value - 20000 from @.hint_numbers) for update skip locked);
   end if;
@@ -370,9 +374,11 @@ begin
 end $$;
 
 -- Locks the sessions, then the stripes, then the partitions, and does the writes. Without locks of partitions, the
--- stripes are exclusive.
+-- stripes are exclusive. Earlier releases lock partitions in another way. The default keeps them from putting their
+-- routine back, since a replacement cannot remove one.
 create or replace function @.apply_writes(p_held int8[], p_stripes int8[], p_locks int8[], p_kinds int8[],
-  p_keys bytea[], p_values bytea[], p_first int8[], p_second int8[], p_guards int8[], p_owners int8[], p_extras bytea[])
+  p_keys bytea[], p_values bytea[], p_first int8[], p_second int8[], p_guards int8[], p_owners int8[],
+  p_extras bytea[] default null)
 returns bytea language plpgsql as $$
 declare
   v_alive int8[];
@@ -386,10 +392,12 @@ begin
   end loop;
   if cardinality(p_locks) > 0 then
     perform pg_advisory_xact_lock_shared('@.records'::regclass::oid::int4, s::int4) from unnest(p_stripes) s;
+    -- This locks a row that exists without writing a new version of it.
+    insert into @.locks select distinct unnest(p_locks) order by 1
+    on conflict (id) do update set id = excluded.id where false;
   else
-    p_locks := p_stripes;
+    perform pg_advisory_xact_lock('@.records'::regclass::oid::int4, s::int4) from unnest(p_stripes) s;
   end if;
-  perform pg_advisory_xact_lock('@.records'::regclass::oid::int4, s::int4) from unnest(p_locks) s;
   v_now := floor(extract(epoch from clock_timestamp()) * 1000);
   if p_kinds[1] = 7 then
     return @.put_sequenced(v_alive, v_now, p_keys, p_values, p_first, p_second, p_guards, p_owners);

@@ -6,7 +6,7 @@
 namespace lakestream::postgres {
 namespace {
 
-constexpr std::int64_t kRevision = 6;
+constexpr std::int64_t kRevision = 7;
 constexpr std::int64_t kWriteStagedRevision = 6;
 /// This one is enough for writing.
 constexpr std::int64_t kRequiredRevision = 3;
@@ -34,10 +34,9 @@ insert into @.store values (2, extract(epoch from clock_timestamp()) * 1e6, '',
   current_setting('synchronous_standby_names') <> '');
 )sql";
 
-// Writers read the table "store" first, so its lock keeps them out. The new tables get the owner and the grants of
-// "records", whoever runs this.
+// Writers read the table "store" first, so its lock keeps them out. That is essential: the routines of two revisions do
+// not exclude each other. The new relations get the owner and the grants of "records" and "changes", whoever runs this.
 constexpr std::string_view kAddedTables = R"sql(
-set local lock_timeout = '2s';
 do $$ begin
   execute format('set local role %s', (select relowner::regrole from pg_class where oid = '@.records'::regclass));
 end $$;
@@ -79,16 +78,9 @@ begin
       case when g.grantee = 0 then 'public' else g.grantee::regrole::text end);
   end loop;
 end $$;
-)sql";
-
-// It begins by locking the store's row, so that two upgrades take turns. The new relations get the owner and the grants
-// of "records" and "changes".
-constexpr std::string_view kLastRevision = R"sql(
-update @.store set revision = greatest(revision, 6);
 do $$
 declare g record;
 begin
-  execute format('set local role %s', (select relowner::regrole from pg_class where oid = '@.records'::regclass));
   if to_regclass('@.hints') is not null then return; end if;
   -- After a crash its entries are missing, which makes clients change every hint.
   create unlogged table @.hints (number int8 primary key, notification bytea not null) with (vacuum_truncate = off);
@@ -98,6 +90,20 @@ begin
       from pg_class, aclexplode(relacl)
       where oid in ('@.records'::regclass, '@.changes'::regclass) and grantee <> relowner loop
     execute format('grant %s on %s to %s', g.privilege_type, g.added,
+      case when g.grantee = 0 then 'public' else g.grantee::regrole::text end);
+  end loop;
+end $$;
+do $$
+declare g record;
+begin
+  if (select revision from @.store) > 7 then raise 'a newer release has revised the schema'; end if;
+  update @.store set revision = 7;
+  if to_regclass('@.locks') is not null then return; end if;
+  -- Its rows only serve to be locked, and a write inserts those that are missing.
+  create unlogged table @.locks (id int8 primary key) with (vacuum_truncate = off);
+  for g in select grantee, privilege_type from pg_class, aclexplode(relacl)
+      where oid = '@.records'::regclass and grantee <> relowner loop
+    execute format('grant %s on @.locks to %s', g.privilege_type,
       case when g.grantee = 0 then 'public' else g.grantee::regrole::text end);
   end loop;
 end $$;
@@ -111,6 +117,7 @@ struct StoreRow {
   std::int64_t revision = 0;
   /// The routines contain the schema's name, so after a renaming they would use another schema's tables.
   bool renamed = false;
+  bool owned = false;  ///< the role may act as the owner
 };
 
 Result<bool> SchemaExists(Connection& connection) {
@@ -122,7 +129,8 @@ Result<bool> SchemaExists(Connection& connection) {
 Result<StoreRow> ReadStoreRow(Connection& connection) {
   LS_ASSIGN(const Rows store, connection.Run(R"sql(
     select layout, generation, coalesce((to_jsonb(s) ->> 'revision')::int8, 1),
-      (select count(*) from pg_proc where oid = to_regproc('@.read') and strpos(prosrc, '@.records') = 0)
+      (select count(*) from pg_proc where oid = to_regproc('@.read') and strpos(prosrc, '@.records') = 0),
+      (select pg_has_role(relowner, 'member')::int::int8 from pg_class where oid = '@.records'::regclass)
     from @.store s)sql"));
   if (store.size() != 1) return Corrupt("the PostgreSQL table \"store\" must have one row");
   if (store.Int(0, 0) != kLayout && store.Int(0, 0) != kLayoutWithoutStaging) {
@@ -130,7 +138,7 @@ Result<StoreRow> ReadStoreRow(Connection& connection) {
         .With("layout", store.Int(0, 0))
         .With("supported", kLayout);
   }
-  return StoreRow{store.Int(0, 0), store.Int(0, 1), store.Int(0, 2), store.Int(0, 3) != 0};
+  return StoreRow{store.Int(0, 0), store.Int(0, 1), store.Int(0, 2), store.Int(0, 3) != 0, store.Int(0, 4) != 0};
 }
 
 }  // namespace
@@ -143,11 +151,8 @@ Result<OpenedSchema> OpenSchema(Connection& connection, bool create) {
   LS_ASSIGN(bool exists, SchemaExists(connection));
   if (!exists && !create) return NotFound("the PostgreSQL database has no metadata store");
   if (!exists) {
-    const Status created = connection.RunScript(std::string(kFirstTables)
-                                                    .append(kAddedTables)
-                                                    .append(kLastRevision)
-                                                    .append(RoutinesScript())
-                                                    .append(kFirstHistory));
+    const Status created = connection.RunScript(
+        std::string(kFirstTables).append(kAddedTables).append(RoutinesScript()).append(kFirstHistory));
     // Another process may have been faster.
     LS_ASSIGN(exists, SchemaExists(connection));
     if (!exists && created.code() != StatusCode::kPermissionDenied) LS_TRY(created);
@@ -157,23 +162,21 @@ Result<OpenedSchema> OpenSchema(Connection& connection, bool create) {
   if (store.renamed && connection.read_only()) {
     return PreconditionFailed("the PostgreSQL schema was renamed; run \"lakestream doctor\" once as its owner");
   }
-  if (store.renamed) LS_TRY(UpgradeSchema(connection));
+  if (store.renamed) LS_TRY(UpgradeSchema(connection).status());
   return OpenedSchema{store.generation, store.layout == kLayout, store.revision >= kWriteStagedRevision};
 }
 
-Status UpgradeSchema(Connection& connection) {
+Result<bool> UpgradeSchema(Connection& connection) {
   LS_ASSIGN(const StoreRow store, ReadStoreRow(connection));
-  if (store.revision >= kRevision && !store.renamed) return OkStatus();
+  if (store.revision >= kRevision && !store.renamed) return true;
   if (store.revision > kRevision) return Unimplemented("the PostgreSQL schema was renamed; use a newer release");
-  if (store.revision >= kRequiredRevision && !store.renamed) {
-    // It locks no table, and a role that does not own the schema goes on without it.
-    const std::string script =
-        std::string(kReadCommitted).append("set local lock_timeout = '2s';").append(kLastRevision);
-    const Status replaced = connection.RunScript(script + RoutinesScript());
-    return connection.is_open() ? OkStatus() : replaced;
-  }
-  const Status upgraded = connection.RunScript(
-      std::string(kReadCommitted).append(kAddedTables).append(kLastRevision).append(RoutinesScript()));
+  const bool optional = store.revision >= kRequiredRevision && !store.renamed;
+  if (optional && !store.owned) return false;
+  // Every writer waits behind a request for the lock.
+  const char* const patience = optional ? "set local lock_timeout = '250ms';" : "set local lock_timeout = '2s';";
+  const Status upgraded =
+      connection.RunScript(std::string(kReadCommitted).append(patience).append(kAddedTables).append(RoutinesScript()));
+  if (upgraded.ok() || (optional && connection.is_open())) return upgraded.ok();
   if (upgraded.code() != StatusCode::kPermissionDenied) return upgraded.With("step", "upgrading the schema");
   return upgraded.With("remedy", "run \"lakestream doctor\" once as the owner of the schema, which upgrades it");
 }

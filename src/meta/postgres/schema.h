@@ -17,8 +17,8 @@ inline constexpr std::int64_t kLayoutWithoutStaging = 1;
 
 /// Each partition belongs to one of this many advisory locks.
 inline constexpr int kLockStripes = 256;
-/// A statement for at most this many partitions shares their stripes, and locks each partition. The server's lock table
-/// has no room for that in wider ones.
+/// A statement shares the stripes of its partitions, and locks each partition. A schema without the table of locks has
+/// room for only this many, so a wider statement then takes its stripes exclusively.
 inline constexpr std::size_t kMaxPartitionLocks = 64;
 /// The lock after the stripes is that of `resume`.
 inline constexpr std::int64_t kFirstPartitionLock = kLockStripes + 1;
@@ -77,6 +77,8 @@ struct OpenedSchema {
 Result<OpenedSchema> OpenSchema(Connection& connection, bool create);
 
 /// Adds what this version needs for writing to a schema that an earlier release created. That release can still use it.
-Status UpgradeSchema(Connection& connection);
+/// Returns whether the schema has the table of locks. It may lack that if the role does not own it, or while a backup
+/// is running.
+Result<bool> UpgradeSchema(Connection& connection);
 
 }  // namespace lakestream::postgres

@@ -1,0 +1,145 @@
+"""How writers exclude each other on a partition, also beside the routines of release dde72eb8."""
+
+import re
+import subprocess
+import unittest
+
+from testlib import archive
+from testlib.cases.fault_case import TRUSTING, FaultTestCase
+from testlib.common import ROOT, wait_until
+from testlib.kafka import producing as p
+from testlib.kafka import wire
+
+WIDTH = 150
+ALL_STRIPES = "array(select generate_series(0, 255)::int8)"
+
+
+def locking(partitions):
+    """The beginning of a commit. Without partitions, it is a wide one of dde72eb8, which takes its stripes alone."""
+    arguments = ["'{}'", ALL_STRIPES, f"'{{{','.join(partitions)}}}'", *["'{}'"] * 8]
+    return f"begin; select from lakestream.store; select lakestream.apply_writes({', '.join(arguments)})"
+
+
+class LocksTestCase(FaultTestCase):
+    def setUp(self):
+        super().setUp()
+        self.server, self.running = self.primary, self.serve()
+        with wire.Connection(self.running.address) as c:
+            for topic in ("a", "b"):
+                p.create_topic(c, topic, WIDTH)
+        self.of_a = self.locks_after("a") - self.locks_after("b")
+        self.assertEqual(len(self.of_a), WIDTH)
+
+    def write(self, topic, width=WIDTH, seconds=60):
+        """Returns the offset that all partitions have assigned, or None after an error."""
+        batches = dict.fromkeys(range(width), wire.batch([b"x"]))
+        with wire.Connection(self.running.address) as c:
+            response = c.call("Produce", 9, **p.request(topic, batches, timeout_ms=seconds * 1000))
+        (offset,) = {None if each.error_code else each.base_offset for each in response.responses[0].partition_responses}
+        return offset
+
+    def locks_after(self, topic):
+        self.assertEqual(self.write(topic), 0)
+        self.server.sql("delete from lakestream.locks")
+        self.assertEqual(self.write(topic), 1)
+        return set(self.server.sql("select id from lakestream.locks").split())
+
+    def waiting(self):
+        return self.server.sql("select count(*) from pg_locks where not granted") != "0"
+
+    def assert_waits(self, holder, topic, width=WIDTH):
+        """The write must wait for the holder's commit, and then be stored once."""
+        with wire.Connection(self.running.address) as c:
+            end = len(p.values(c, topic))
+            c.send("Produce", 9, **p.request(topic, dict.fromkeys(range(width), wire.batch([b"y"]))))
+            wait_until(self.waiting)
+            with wire.Connection(self.running.address) as reader:
+                self.assertEqual(len(p.values(reader, topic)), end)
+            holder.close()
+            self.assertEqual(p.first(c.receive()).base_offset, end)
+
+    def assert_partitions_are_locked(self):
+        holder = self.hold(self.server, locking(self.of_a))
+        self.assertIsNotNone(self.write("b"))
+        self.assert_waits(holder, "a")
+
+
+class Locks(LocksTestCase):
+    def test_a_wide_commit_waits_only_for_its_own_partitions(self):
+        self.assert_partitions_are_locked()
+        self.assert_waits(self.hold(self.server, locking([])), "b")
+
+    def test_after_a_crash_and_after_a_promotion(self):
+        standby = self.add_standby()
+        self.primary.set_synchronous(True)
+        self.running.stop()
+        self.use(self.primary, standby, tables=TRUSTING)
+        self.running = self.serve()
+        self.primary.kill()
+        self.primary.restart()
+        self.store(self.running, "after the crash")
+        self.assert_partitions_are_locked()
+        self.primary.kill()
+        standby.promote()
+        self.server = standby
+        self.store(self.running, "after the promotion")
+        self.assert_partitions_are_locked()
+
+
+class EarlierLocks(LocksTestCase):
+    def setUp(self):
+        super().setUp()
+        self.running.stop()
+        archive.unpack(ROOT / "tests/compatibility/dde72eb8/postgres.tar.xz", self.tmp / "released")
+        dump = (self.tmp / "released/dump.sql").read_text()
+        self.routines = re.findall(r"(?s)CREATE (FUNCTION lakestream\.(?:apply_writes|announce)\(.*?end \$\$;)", dump)
+        self.server.sql("drop function lakestream.apply_writes", "drop table lakestream.locks")
+        self.server.sql("update lakestream.store set revision = 6")
+        self.install_released_routines()
+
+    def install_released_routines(self):
+        self.assertEqual(len(self.routines), 2)
+        self.server.sql("set role lake", *(f"create or replace {routine}" for routine in self.routines))
+
+    def revision(self):
+        return self.server.sql("select revision from lakestream.store")
+
+    def await_revision(self):
+        wait_until(lambda: self.write("b") is not None and self.revision() == "7", 60)
+
+    def test_the_revision_waits_for_a_commit_in_flight(self):
+        holder = self.hold(self.server, locking(self.of_a))
+        self.running = self.serve()
+        self.assertIsNotNone(self.write("b", width=1))
+        self.assertEqual(self.revision(), "6")
+        self.assert_waits(holder, "a", width=1)
+        self.await_revision()
+        with self.assertRaises(subprocess.CalledProcessError):
+            self.install_released_routines()
+
+    def test_writing_goes_on_while_a_backup_delays_the_revision(self):
+        backup = self.hold(self.server, "begin; lock table lakestream.store in access share mode")
+        self.running = self.serve()
+        self.assert_waits(self.hold(self.server, locking(self.of_a)), "b")
+        self.assertEqual(self.revision(), "6")
+        backup.close()
+        self.await_revision()
+        self.assert_partitions_are_locked()
+
+    def test_a_role_that_cannot_revise_the_schema(self):
+        self.server.sql(
+            "create role guest login",
+            "grant usage on schema lakestream to guest",
+            "grant all on all tables in schema lakestream to guest",
+            "grant all on all sequences in schema lakestream to guest",
+        )
+        owner, self.lake = self.lake, self.config(f"postgres://guest@{self.server.address}/lake")
+        self.running = self.serve()
+        self.assertEqual((self.write("a"), self.revision()), (2, "6"))
+        self.lake = self.config(self.server.url)
+        self.on(owner, "append", "t", input="b\n")
+        self.assertEqual((self.write("a"), self.revision()), (3, "7"))
+
+
+if __name__ == "__main__":
+    unittest.main()
