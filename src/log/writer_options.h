@@ -18,9 +18,10 @@ struct DeploymentTimes {
 struct StagingOptions {
   /// Unset, it is off unless the program turns it on, as `serve` does. Ignored where the metadata store cannot stage.
   std::optional<bool> enabled;
-  std::int64_t max_object_bytes = std::int64_t{512} << 10;  ///< a stream that has more queued writes ordinary objects
-  std::int64_t bytes_per_second = 0;                        ///< more goes to ordinary objects; 0: no limit
-  double commits_per_second = 0;                            ///< more waits; 0: no limit
+  std::int64_t max_object_bytes = std::int64_t{512}
+                                  << 10;  ///< of one staged commit; docs/reference/staging.md has its limits
+  std::int64_t bytes_per_second = 0;      ///< more goes to ordinary objects; 0: no limit
+  double commits_per_second = 0;          ///< more waits; 0: no limit
   std::int64_t pack_bytes = std::int64_t{4} << 20;
   Duration pack_age = std::chrono::seconds(1);
   std::int64_t max_unpacked_bytes = std::int64_t{32} << 20;  ///< staging pauses at this much

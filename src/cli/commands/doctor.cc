@@ -116,7 +116,7 @@ struct StagingCheck {
 constexpr std::array<StagingCheck, 3> kStagingChecks = {{
     {StagingLimit::kRate, "gateway.staging_rate", "staging_bytes_per_second sent the busiest topics",
      "set lakestream.staging=false on bulk topics; if other producers are slow, give them larger batches, add a "
-     "gateway or raise the limit"},
+     "gateway or raise the limit, which idempotent librdkafka producers of many partitions need most"},
     {StagingLimit::kSize, "gateway.staging_size", "staging_object_bytes sent large writes", ""},
     {StagingLimit::kFault, "gateway.staging_fault", "a fault sent small writes",
      "look for \"staging is paused\" in the gateway's log; otherwise check the metadata store's latency"},

@@ -19,12 +19,13 @@ constexpr double kQuietLogFactor = 4;
 constexpr Duration kRankInterval = std::chrono::milliseconds(250);
 /// Rates within this factor count as equal, so that equal loads do not take turns.
 constexpr double kEqualRateFactor = 1.25;
-/// If the slower groups need less of the budget than this, a fast one may use the rest to raise its throughput.
-constexpr double kContestedShare = 0.25;
+/// A burst, or a load that starts or ends, raises the average rates for less time than this.
+constexpr Duration kOverloadTime = std::chrono::milliseconds(1500);
 /// A writer with more open can afford a PUT. Java's default producer has at most 80 KiB open for each partition.
 constexpr std::int64_t kManyOpenBytes = 128 << 10;
-/// The queue of staged appends holds this many objects, and as many again for slow writers.
+/// The queue of staged appends holds this many objects or this much of the budget, and as much again for slow writers.
 constexpr std::int64_t kQueuedStagedObjects = 4;
+constexpr double kQueuedSeconds = 0.25;
 constexpr Duration kLargeWriteTime = std::chrono::milliseconds(100);
 
 }  // namespace
@@ -55,35 +56,42 @@ std::optional<StagingLimit> StagingBudget::Check(std::int64_t group_id, LogId lo
   if (bytes_ && now - ranked_at_ >= kRankInterval) Rank(now);
   const std::int64_t bytes = payload_bytes + kEntryBytes;
   Group& group = groups_[group_id];
+  if (group.logs.empty()) group.fitted_at = now;
   group.open_bytes += payload_bytes;
   // The group's rate counts, or a bulk load over many logs would pass for many small writers.
   const double of_log = group.logs[log.value()].Add(bytes, now);
   const double rate =
       std::min(group.rate.Add(bytes, now), kQuietLogFactor * static_cast<double>(group.logs.size()) * of_log);
   if (IsTooLarge(group, bytes, rate, queued_bytes, now)) return StagingLimit::kSize;
-  // Staging a part of a bulk load would not help it, and would lengthen everybody's commits.
-  const bool bulk = group.crowded_out && group.open_bytes > kManyOpenBytes && rate >= group.rate.per_second;
-  if (bulk || (bytes_ && bytes_->TokensAt(now) - static_cast<double>(queued_bytes) < rate)) {
-    group.since_flush = 0;
-    return StagingLimit::kRate;
-  }
-  group.since_flush += bytes;
+  if (bytes_ && IsTooFast(group, rate, queued_bytes, now)) return StagingLimit::kRate;
   return std::nullopt;
+}
+
+bool StagingBudget::IsTooFast(const Group& group, double rate, std::int64_t queued_bytes, MonotonicTime now) const {
+  // A request waits for its slowest batch, so staging a part of a load helps only a writer of one log that has little
+  // in flight. A quiet log is not part of its group's load.
+  const bool gains_from_a_part = group.logs.size() == 1 && group.open_bytes <= kManyOpenBytes;
+  const bool crowded_out = ranked_at_ - group.fitted_at >= kOverloadTime && rate >= group.rate.per_second;
+  return (crowded_out && !gains_from_a_part) || bytes_->TokensAt(now) - static_cast<double>(queued_bytes) < rate;
 }
 
 bool StagingBudget::IsTooLarge(Group& group, std::int64_t bytes, double rate, std::int64_t queued_bytes,
                                MonotonicTime now) const {
-  if (std::exchange(group.flush, flushes_) != flushes_) group.since_flush = 0;
   const auto recent_bytes = static_cast<std::int64_t>(rate * kRateAverageSeconds);
-  const std::int64_t half_queue = kQueuedStagedObjects * max_object_bytes_;
+  const std::int64_t half_queue =
+      std::max(kQueuedStagedObjects * max_object_bytes_, static_cast<std::int64_t>(budget_ * kQueuedSeconds));
   const bool queue_full = queued_bytes + std::min(recent_bytes, half_queue) > 2 * half_queue;
+  // A client that has waited for a PUT sends a burst. If that went to an object too, it would never be staged again.
+  if (bytes_) return queue_full || bytes > 2 * max_object_bytes_;
+  if (std::exchange(group.flush, flushes_) != flushes_) group.since_flush = 0;
+  group.since_flush += bytes;
   if (recent_bytes <= max_object_bytes_) return queue_full;
-  if (now < group.large_until) return true;
-  if (!queue_full && group.since_flush + bytes <= max_object_bytes_) return false;
   // A large request arrives as many small appends. Otherwise the first ones of each would be staged in vain.
-  group.large_until = now + kLargeWriteTime;
-  group.since_flush = 0;
-  return true;
+  if (now >= group.large_until && (queue_full || group.since_flush > max_object_bytes_)) {
+    group.large_until = now + kLargeWriteTime;
+  }
+  if (now < group.large_until) group.since_flush = 0;
+  return now < group.large_until;
 }
 
 void StagingBudget::Charge(std::int64_t bytes, MonotonicTime now) {
@@ -101,7 +109,7 @@ void StagingBudget::Rank(MonotonicTime now) {
   auto next = by_rate.begin();
   for (const auto& [rate, group] : by_rate) {
     for (; next != by_rate.end() && next->first <= kEqualRateFactor * rate; ++next) demand += next->first;
-    group->crowded_out = demand > budget_ && demand - rate > kContestedShare * budget_;
+    if (demand <= budget_) group->fitted_at = now;
   }
 }
 

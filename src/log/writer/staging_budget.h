@@ -13,7 +13,8 @@ namespace lakestream {
 
 /// Decides which appends are staged, and when the next staged commit may start. A writer is staged while the budget
 /// has a second of its rate left, so the fastest writers leave first, and slower ones never find the budget empty
-/// (docs/adr/0054). What they leave is not spent on a writer that can afford a PUT. Guarded by the writer's mutex.
+/// (docs/adr/0054). What they leave is not spent on a writer that would wait for a PUT anyway. Without a budget, large
+/// writes are not staged. Guarded by the writer's mutex.
 class StagingBudget {
  public:
   /// At least what an entry takes in an object's header.
@@ -48,13 +49,14 @@ class StagingBudget {
     Rate rate;
     std::unordered_map<std::int64_t, Rate> logs;
     std::int64_t open_bytes = 0;
-    bool crowded_out = false;  ///< it does not fit the budget beside the slower groups
+    MonotonicTime fitted_at;  ///< when it last fitted the budget beside the slower groups
     std::uint64_t flush = 0;
     std::int64_t since_flush = 0;
     MonotonicTime large_until = MonotonicTime::min();
   };
 
   bool IsTooLarge(Group& group, std::int64_t bytes, double rate, std::int64_t queued_bytes, MonotonicTime now) const;
+  bool IsTooFast(const Group& group, double rate, std::int64_t queued_bytes, MonotonicTime now) const;
   void Rank(MonotonicTime now);
   void ForgetIdle(MonotonicTime now);
 

@@ -123,6 +123,112 @@ TEST_P(StagingFairnessProperty, SmallWritersThatFitTheBudgetStayStagedBesideBulk
 
 INSTANTIATE_TEST_SUITE_P(Seeds, StagingFairnessProperty, testing::Range(0, 10));
 
+/// The parameter is the budget in MiB/s.
+class StagingBudgetProperty : public StagingFairnessProperty {
+ protected:
+  /// Like Java's producer, it batches what arrives while five requests are in flight.
+  struct BatchingClient {
+    struct Request {
+      Duration sent;
+      std::int64_t bytes;
+      std::vector<SubmittedPtr> batches;
+
+      bool done() const {
+        return std::ranges::all_of(batches, [](const SubmittedPtr& b) { return b->result.has_value(); });
+      }
+      bool slow() const {
+        return std::ranges::any_of(
+            batches, [](const SubmittedPtr& b) { return b->latency >= DelayedObjectStore::kWriteLatency; });
+      }
+    };
+    std::int64_t first_log;
+    std::int64_t logs;
+    std::int64_t rate;
+    std::int64_t unsent = 0;
+    std::vector<Request> requests = {};
+  };
+  static constexpr Duration kLinger = 10ms;
+  static constexpr std::int64_t kMaxRequestBytes = 1'000'000;
+
+  static std::int64_t budget() { return std::int64_t{GetParam()} << 20; }
+  std::int64_t Draw(std::int64_t low, std::int64_t high) {
+    return low + static_cast<std::int64_t>(random_.Below(static_cast<std::uint64_t>(high - low + 1)));
+  }
+
+  void Send(BatchingClient& client) {
+    std::vector<BatchingClient::Request>& sent = client.requests;
+    while (client.unsent > 0 && (sent.size() < 5 || sent[sent.size() - 5].done())) {
+      const std::int64_t bytes = std::min(client.unsent, kMaxRequestBytes);
+      const std::int64_t width = std::min(client.logs, 1 + bytes / 16'384);
+      sent.push_back({elapsed_, bytes, {}});
+      for (std::int64_t i = 0, first = Draw(0, client.logs - 1); i < width; ++i) {
+        const std::int64_t log = client.first_log + (first + i) % client.logs;
+        sent.back().batches.push_back(Submit(log, payload_.Slice(0, bytes / width)));
+      }
+      client.unsent -= bytes;
+    }
+  }
+
+  /// `factor` multiplies the rates.
+  void Run(Duration time, std::int64_t factor = 1, bool paused = false) {
+    for (const Duration until = elapsed_ + time; elapsed_ < until; elapsed_ += kLinger) {
+      for (BatchingClient& client : clients_) {
+        client.unsent += factor * client.rate * ToMillis(kLinger) / 1000;
+        if (!paused) Send(client);
+      }
+      RunFor(kLinger);
+    }
+  }
+
+  /// Runs for a second. Returns the bytes whose requests did not wait for the bucket, and all bytes.
+  std::pair<std::int64_t, std::int64_t> Measure() {
+    const Duration from = elapsed_;
+    Run(1s);
+    RunFor(1s);
+    std::int64_t fast = 0;
+    std::int64_t all = 0;
+    for (const BatchingClient& client : clients_) {
+      for (const BatchingClient::Request& request : client.requests) {
+        EXPECT_TRUE(request.done());
+        all += request.sent >= from ? request.bytes : 0;
+        fast += request.sent >= from && !request.slow() ? request.bytes : 0;
+      }
+    }
+    return {fast, all};
+  }
+
+  Random& random_ = scheduler_.Stream(std::to_string(GetParam() + 1000 * GTEST_FLAG_GET(random_seed)));
+  const Buffer payload_ = Bytes(kMaxRequestBytes);
+  std::vector<BatchingClient> clients_;
+  Duration elapsed_{};
+};
+
+TEST_P(StagingBudgetProperty, ALoadThatFitsIsStagedAgainAfterABurstAndAPause) {
+  const std::int64_t count = Draw(1, 3);
+  const std::int64_t rate = budget() * Draw(50, 85) / 100 / count;
+  for (std::int64_t i = 1; i <= count; ++i) clients_.push_back({i * kLogsPerTopic, Draw(0, 2) == 0 ? 1 : 100, rate});
+  Start(budget());
+  Run(200ms, 4);
+  Run(Draw(300, 800) * 1ms, 1, true);
+  Run(4s);
+  const auto [fast, all] = Measure();
+  EXPECT_EQ(fast, all) << count << " clients at the rate " << rate;
+  EXPECT_GE(all, count * rate * 99 / 100);
+}
+
+TEST_P(StagingBudgetProperty, BytesAboveTheBudgetAreStagedOnlyIfTheirRequestGains) {
+  const std::int64_t count = Draw(1, 10);
+  const std::int64_t rate = budget() * Draw(140, 200) / 100 / count;
+  for (std::int64_t i = 1; i <= count; ++i) clients_.push_back({i * kLogsPerTopic, 30, rate});
+  Start(budget());
+  Run(3s);
+  const std::int64_t before = writer_->stats().staged_bytes;
+  const auto [fast, all] = Measure();
+  EXPECT_LE(writer_->stats().staged_bytes - before - fast, all / 10) << count << " clients at the rate " << rate;
+}
+
+INSTANTIATE_TEST_SUITE_P(Budgets, StagingBudgetProperty, testing::Values(1, 2, 4, 16, 64));
+
 TEST_F(StagingFairnessTest, JavaKeepsItsRateWhenFourLoadsWithSmallerBatchesStart) {
   const Producer& java = Add({.rate = 3 << 19, .window = 5});
   for (int i = 0; i < 20; ++i) Add({.rate = 200, .batch = 100});
@@ -159,7 +265,7 @@ TEST_F(StagingFairnessTest, ALoadThatFitsTheBudgetIsStagedAgainAfterABurst) {
   Add({.first_log = 1, .rate = 32 << 20, .until = 1s});
   const Producer& steady = Add({.first_log = 2, .rate = kBudget * 9 / 10});
   Start();
-  Produce(6s);
+  Produce(8s);
   EXPECT_GT(steady.slow(), 0);
   for (std::size_t i = steady.sent.size() / 2; i < steady.sent.size(); ++i) ASSERT_LT(steady.sent[i]->latency, 10ms);
 }

@@ -21,6 +21,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t kMaxPipelinedRequests = 1024;
+/// librdkafka sends one for each partition, and these wait for a PUT. The write buffer bounds their bytes.
+constexpr std::size_t kMaxPipelinedProduces = 16'384;
 /// No request starts while this much is waiting to be written.
 constexpr std::size_t kMaxUnsentBytes = 256 << 10;
 /// Closing a connection that holds no more than this would free too little.
@@ -326,7 +328,9 @@ bool Connection::Muted() {
 bool Connection::StartRequest() {
   if (!next_request_ || blocker_ || output_.bytes() > kMaxUnsentBytes || Muted()) return false;
   const std::uint16_t api = ApiKeyOf(*next_request_);
-  if (!replies_.empty() && (api != running_api_ || replies_.size() >= kMaxPipelinedRequests)) return false;
+  const bool produce = api == static_cast<std::uint16_t>(kafka::protocol::ApiKey::kProduce);
+  const std::size_t max_requests = produce ? kMaxPipelinedProduces : kMaxPipelinedRequests;
+  if (!replies_.empty() && (api != running_api_ || replies_.size() >= max_requests)) return false;
   if (replies_.empty()) active_ = environment_.runtime.Now();
   running_api_ = api;
   running_bytes_ += static_cast<std::int64_t>(next_request_->size());
