@@ -22,6 +22,8 @@ constexpr std::int64_t kSnapshotBatches = 16;
 constexpr Duration kSnapshotBatchInterval = std::chrono::seconds(2);
 constexpr std::int64_t kSnapshotBytes = std::int64_t{32} << 20;
 constexpr Duration kSnapshotByteInterval = std::chrono::milliseconds(200);
+// All claims use the same ticks, so that their snapshots share a commit.
+constexpr Duration kSnapshotTick = std::chrono::milliseconds(250);
 // Other zones' batches lengthen a replay too, so a claim without a recent snapshot looks up the log's end.
 constexpr Duration kCatchUpTick = std::chrono::seconds(5);
 
@@ -292,6 +294,7 @@ ClaimAction Claim::Write(State state, Buffer value) {
 }
 
 void Claim::CountStored(SequencerStep& step, const LogEntryHeader& header) {
+  if (unsaved_.entries < SnapshotBatches()) last_counted_ = step.now;
   ++unsaved_.entries;
   unsaved_.bytes += header.entry_size;
   step.signals.wake |= state_ == State::kServing && NextSnapshot() < wake_at_;
@@ -299,10 +302,13 @@ void Claim::CountStored(SequencerStep& step, const LogEntryHeader& header) {
 
 MonotonicTime Claim::NextSnapshot() const {
   if (unsaved_.incomplete || unsaved_.bytes >= kSnapshotBytes) return last_snapshot_ + kSnapshotByteInterval;
-  // A snapshot's size grows with the number of producers.
-  const std::int64_t batches = kSnapshotBatches + sequencer_->producer_count() / 4;
-  return unsaved_.entries >= batches ? last_snapshot_ + kSnapshotBatchInterval : MonotonicTime::max();
+  if (unsaved_.entries < SnapshotBatches()) return MonotonicTime::max();
+  const MonotonicTime due = std::max(last_snapshot_ + kSnapshotBatchInterval, last_counted_);
+  return due + (kSnapshotTick - due.time_since_epoch() % kSnapshotTick) % kSnapshotTick;
 }
+
+// A snapshot's size grows with the number of producers.
+std::int64_t Claim::SnapshotBatches() const { return kSnapshotBatches + sequencer_->producer_count() / 4; }
 
 // All claims use the same ticks, so that their lookups are combined.
 MonotonicTime Claim::NextCatchUp(const SequencerStep& step) const {

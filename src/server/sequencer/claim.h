@@ -118,6 +118,7 @@ class Claim {
 
   void CountStored(SequencerStep& step, const LogEntryHeader& header);
   MonotonicTime NextSnapshot() const;
+  std::int64_t SnapshotBatches() const;
   MonotonicTime NextCatchUp(const SequencerStep& step) const;
   void RefuseWaiting(SequencerStep& step, KafkaError error);
 
@@ -144,6 +145,7 @@ class Claim {
   Status doubt_;  ///< if not ok, the sequencer may lack batches
   MonotonicTime last_batch_;
   MonotonicTime last_snapshot_;
+  MonotonicTime last_counted_;  ///< stops when a snapshot has enough batches
   MonotonicTime last_catch_up_;
   LogSpan unsaved_;
 };

@@ -248,6 +248,18 @@ TEST_F(ClaimTest, SnapshotsFollowBatchesAndALostRaceEndsTheClaim) {
   EXPECT_EQ(Reply(Submit(1, 16)), retry_);
 }
 
+TEST_F(ClaimTest, ASnapshotWaitsForACommonTickThatLaterBatchesDoNotMove) {
+  Serve();
+  const MonotonicTime tick = MonotonicTime(std::chrono::ceil<std::chrono::seconds>(step_.now.time_since_epoch()) + 3s);
+  step_.now = tick - 200ms;
+  for (std::int32_t sequence = 1; sequence < 16; ++sequence) Store(Submit(1, sequence), sequence);
+  ASSERT_EQ(Next(), Action::kWait);
+  EXPECT_EQ(action_.until, tick);
+  step_.now = tick + 1ms;
+  Store(Submit(1, 16), 16);
+  EXPECT_EQ(Next(), Action::kWriteRecord);
+}
+
 TEST_F(ClaimTest, ARevokedOwnerAppendsNothing) {
   Serve();
   host_.alive = false;
