@@ -19,10 +19,10 @@ LEAD_IN = 10  # seconds in which producers make their first writes to the partit
 class StandardLoad:
     """Java and librdkafka each send half of every topic's records. With `tailed`, each also reads all of them."""
 
-    def __init__(self, run: Run, cluster: Cluster, seconds: int, tailed: bool = True) -> None:
+    def __init__(self, run: Run, cluster: Cluster, seconds: int, tailed: bool = True, factor: int = 1) -> None:
         self.topics = {partitions: cluster.new_topic(partitions) for partitions in RATES}
-        rates = {self.topics[partitions]: rate // 2 for partitions, rate in RATES.items()}
-        clients, records = (run.java, run.librdkafka), sum(RATES.values()) * seconds
+        rates = {self.topics[partitions]: rate * factor // 2 for partitions, rate in RATES.items()}
+        clients, records = (run.java, run.librdkafka), sum(RATES.values()) * factor * seconds
         self.consumers = {client.name: client.consume(cluster, rates, records) for client in clients if tailed}
         for consumer in self.consumers.values():
             consumer.ready()
