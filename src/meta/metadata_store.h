@@ -182,6 +182,8 @@ struct MetadataCapabilities {
   bool staging = false;
   /// The store notices within seconds that a change hint was lost, and then changes the hint after all.
   bool complete_hints = false;
+  /// A sequenced put adds one to its partition's ChangeHint before it returns, and any other change adds to that.
+  bool counted_hints = false;
   /// SequencedPutRequest::chained is honored.
   bool chained_puts = false;
   /// The requests of a call need a commit for each of their staged records.
@@ -264,6 +266,9 @@ class MetadataStore {
   /// change without cause, or miss a change. Cheap enough to call for every log. A store that knows it may have missed
   /// changes, as after a reconnect, changes every hint, so a slow poll suffices as a backstop.
   virtual std::uint64_t ChangeHint(const Partition& partition) = 0;
+  /// The hints reflect every change that was acknowledged before this time. A store may begin to check that only once it
+  /// is asked. Never blocks.
+  virtual MonotonicTime HintsConfirmedAt() { return MonotonicTime::min(); }
   /// Like ChangeHint, for the keys that start with `prefix` in any partition. A store may keep a counter for each prefix
   /// that it was asked for, so use only a few constant ones. An embedded store changes it with every write.
   virtual std::uint64_t PrefixHint(std::string_view prefix) = 0;
@@ -310,6 +315,7 @@ class ForwardingMetadataStore : public MetadataStore {
                                                              std::vector<SequencedPutRequest> requests) override;
   Task<Result<std::shared_ptr<MetadataSession>>> OpenSession(OpContext context, Duration timeout) override;
   std::uint64_t ChangeHint(const Partition& partition) override;
+  MonotonicTime HintsConfirmedAt() override { return inner_.HintsConfirmedAt(); }
   Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) override;
   std::uint64_t PrefixHint(std::string_view prefix) override;
   Task<Status> Barrier(OpContext context, Partition partition) override;

@@ -151,6 +151,8 @@ Status Deployment::Parts::StartEngine() {
     for (DiskTurns* volume : volumes) volume->NoteCommit(bytes.size());
     reader->OnObjectWritten(name, bytes);
   };
+  hooks.before_index_put = std::bind_front(&LogWatch::ExpectOwnPut, &reader->watch());
+  hooks.after_index_put = std::bind_front(&LogWatch::OnOwnPut, &reader->watch());
   hooks.check_log = std::bind_front(&Parts::CheckLog, this);
   disk = std::make_unique<DiskGuard>(runtime, meta, stores->wal().access.single_attempt(),
                                      stores->compacted().access.retrying(), DirectoriesOf(stores->urls()));

@@ -53,6 +53,18 @@ bool SameEnds(const LogEnds& a, const LogEnds& b) {
           (start(a) == start(b) && a.Stable() == b.Stable() && a.ledger.ok() == b.ledger.ok()));
 }
 
+/// Returns false, and changes nothing, unless the record continues the log.
+bool Extend(LogEnds& ends, const IndexRecordPtr& record) {
+  const model::IndexSpan& span = record->span;
+  LogExtent& extent = ends.extent;
+  if (span.start != extent.end || span.cumulative_size - span.bytes != extent.cumulative_size) return false;
+  ends.last = record;
+  extent.end = span.end;
+  extent.cumulative_size = span.cumulative_size;
+  extent.stored_size += span.bytes;
+  return true;
+}
+
 }  // namespace
 
 Task<void> LogWatch::Stop() {
@@ -170,6 +182,45 @@ void LogWatch::Invalidate(LogId log) {
   for (const auto& subscription : subscriptions) subscription->Wake();
 }
 
+void LogWatch::ExpectOwnPut(LogId log) {
+  if (!counted_hints_) return;
+  Stripe& stripe = StripeOf(log);
+  const MutexLock lock(stripe.mutex);
+  if (const auto found = stripe.entries.find(log); found != stripe.entries.end()) found->second.own_put = true;
+}
+
+void LogWatch::OnOwnPut(LogId log, const MetadataRecord* stored) {
+  if (!counted_hints_) return;
+  const MonotonicTime now = runtime_.Now();
+  std::vector<WaiterPtr> woken;
+  Subscriptions subscriptions;
+  bool queued = false;
+  {
+    Stripe& stripe = StripeOf(log);
+    const MutexLock lock(stripe.mutex);
+    const auto found = stripe.entries.find(log);
+    if (found == stripe.entries.end()) return;
+    Entry& entry = found->second;
+    entry.own_put = false;
+    const bool usable = stored != nullptr && now < entry.read_until && entry.status.ok() && entry.ends &&
+                        entry.ends->last && entry.ticket > entry.valid_after;
+    const Result<IndexRecordPtr> record = usable ? index_.Decode(*stored) : Result<IndexRecordPtr>(IndexRecordPtr());
+    if (record.ok() && *record != nullptr && Extend(*entry.ends, *record)) {
+      index_.Keep(log, Offset(0), {*record});
+      // Any other change leaves the two hints apart.
+      ++entry.hint;
+      entry.Report(subscriptions);
+      woken.swap(entry.waiters);
+    }
+    const bool followed = !woken.empty() || !entry.waiters.empty() || !entry.subscribers.empty();
+    queued = followed && entry.hint != meta_.ChangeHint(entry.partition);
+    if (queued) QueueLookup(entry, now);
+  }
+  for (const WaiterPtr& waiter : woken) waiter->event.Set();
+  for (const auto& subscription : subscriptions) subscription->Wake();
+  if (queued) StartLookups();
+}
+
 bool LogWatch::Subscribe(const std::shared_ptr<LogSubscription>& subscription, const TrackedLog& log,
                          const LookupPolicy& policy) {
   const MonotonicTime now = runtime_.Now();
@@ -223,6 +274,11 @@ MonotonicTime LogWatch::IdlePollTime(const Entry& entry, const LookupPolicy& pol
   return PollTime(entry.checked_at + phase, kTrustedIdleAge) - phase;
 }
 
+bool LogWatch::IsRecent(const Entry& entry, Duration age, const LookupPolicy& policy, MonotonicTime now) const {
+  if (now < entry.checked_at + age) return true;
+  return policy.trusts_hints && now < IdlePollTime(entry, policy) && now < meta_.HintsConfirmedAt() + age;
+}
+
 bool LogWatch::Accepts(const Call& call, const TrackedLog& log, const Entry& entry, MonotonicTime now) const {
   const LookupPolicy& policy = call.policy;
   if (entry.ticket == 0) return false;
@@ -233,7 +289,8 @@ bool LogWatch::Accepts(const Call& call, const TrackedLog& log, const Entry& ent
   // A caller that is past the known end has learned of entries whose hint has not arrived.
   if (entry.ticket <= entry.valid_after || log.target.from > ends.extent.end) return false;
   const bool ready = log.HasEntries(ends.extent);
-  if (now >= (ready ? entry.checked_at + policy.ready_age : IdlePollTime(entry, policy))) return false;
+  // Before the hint is read, so that the hint has what the store has confirmed.
+  if (ready ? !IsRecent(entry, policy.ready_age, policy, now) : now >= IdlePollTime(entry, policy)) return false;
   if (entry.hint != meta_.ChangeHint(entry.partition)) return false;
   // A read that needs index records from a silent shard would hold up the other shards. A lookup finds out sooner.
   return !ready || !call.spans_shards || index_.Holds(log.target, ends.last->span.start);
@@ -461,7 +518,7 @@ Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, boo
       return true;
     });
     const bool followed = !entry.waiters.empty() || !entry.subscribers.empty();
-    if (followed && entry.hint != meta_.ChangeHint(entry.partition)) QueueLookup(entry, now);
+    if (followed && !entry.own_put && entry.hint != meta_.ChangeHint(entry.partition)) QueueLookup(entry, now);
   }
   // Only now, so that a call finds the results of all its logs.
   for (const WaiterPtr& waiter : woken) waiter->event.Set();
@@ -492,7 +549,7 @@ Task<void> LogWatch::Watch(LogId log, std::uint64_t hint) {
     Entry& entry = stripe.entries.at(log);
     entry.watched = entry.Followed(runtime_.Now()) && !stop_.stop_requested();
     if (!entry.watched) co_return;
-    if (hint == entry.hint) continue;
+    if (hint == entry.hint || entry.own_put) continue;
     QueueLookup(entry, runtime_.Now());
     StartLookups();
   }

@@ -64,6 +64,12 @@ class LogWatch {
   /// Rules out every lookup of the log that has begun so far.
   void Invalidate(LogId log);
 
+  /// This process is about to put an index record of the log, so the change of its hint needs no lookup yet.
+  void ExpectOwnPut(LogId log);
+  /// Follows ExpectOwnPut, and moves the known end over a record that continues it. `stored` is null after an error.
+  /// Requires: the record's entries belong to no transaction, since the known ledger stays as it is.
+  void OnOwnPut(LogId log, const MetadataRecord* stored);
+
   bool SpansShards(TrackedLogs logs) const;
 
   /// Whether this process has recently read or awaited payloads of the log, or of any log.
@@ -103,6 +109,7 @@ class LogWatch {
     ShardId shard = 0;                                ///< of that lookup
     bool log_start = false;                           ///< some caller needs it
     bool watched = false;
+    bool own_put = false;  ///< one is in flight
     std::vector<WaiterPtr> waiters;
     std::vector<std::weak_ptr<LogSubscription>> subscribers;
 
@@ -149,6 +156,8 @@ class LogWatch {
 
   /// When a lookup that showed nothing to read stops being acceptable.
   MonotonicTime IdlePollTime(const Entry& entry, const LookupPolicy& policy) const;
+  /// Whether the last lookup is younger than `age`, or the store has confirmed its hints that recently.
+  bool IsRecent(const Entry& entry, Duration age, const LookupPolicy& policy, MonotonicTime now) const;
   bool Accepts(const Call& call, const TrackedLog& log, const Entry& entry, MonotonicTime now) const;
   /// Resolves the pending logs whose last lookup is acceptable, and returns whether any remain. With `share`, it queues
   /// their lookups and sets the call's waiter.
@@ -168,6 +177,7 @@ class LogWatch {
   Runtime& runtime_;
   MetadataStore& meta_;
   const bool complete_hints_ = meta_.capabilities().complete_hints;
+  const bool counted_hints_ = meta_.capabilities().counted_hints;
   LogIndex& index_;
   DamageHandler on_damage_;
   HiddenPages hidden_pages_;

@@ -76,7 +76,8 @@ Task<Result<ReadAnswer>> SegmentReader::StartRecord(OpContext context, LogId log
 Task<Result<SegmentReader::RecordPtr>> SegmentReader::Record(OpContext context, LogId log, Offset covered, bool fresh) {
   const std::string key = CleaningKey(log);
   const auto known = fresh ? nullptr : records_.Find(key);
-  if (known && known->end >= covered && runtime_.Now() - known->loaded <= kCleaningRecordAge) co_return RecordPtr(known);
+  if (known && known->end >= covered && runtime_.Now() - known->loaded <= kCleaningRecordAge)
+    co_return RecordPtr(known);
   const LogQuery query(CleaningKey, WriteFenceKey);
   LS_CO_ASSIGN(const LogFields fields, co_await ReadLogFields(meta_, std::move(context), log, query));
   const ReadAnswer& stored = fields.stored(CleaningKey);
@@ -132,7 +133,7 @@ Task<Result<SegmentReader::FooterPtr>> SegmentReader::FetchFooter(OpContext cont
 }
 
 Task<Result<SegmentReader::BlockPtr>> SegmentReader::FetchBlock(OpContext context, LogId log, std::string name,
-                                                             SegmentBlock block, bool ahead) {
+                                                                SegmentBlock block, bool ahead) {
   LS_CO_ASSIGN(const Buffer bytes, co_await Get(std::move(context), log, name, block.position, block.bytes));
   const auto decode = [bytes, block, name] { return DecodeSegmentBlock(bytes.span(), block, name); };
   Task<Result<std::vector<LogEntry>>> decoding = RunBlocking(runtime_, decode);

@@ -93,7 +93,8 @@ struct LookupPolicy {
   /// The caller prefers waiting to an error: for the store's own timeout if its logs are on one shard, and otherwise
   /// for a leader election.
   bool patient = true;
-  /// On a store that repairs lost hints, a log with nothing to read needs no lookup at `idle_age`.
+  /// On a store that repairs lost hints, a log with nothing to read needs no lookup at `idle_age`. A store's
+  /// confirmation of its hints also stands in for the lookup at `ready_age`.
   bool trusts_hints = false;
   /// The shards of the caller's subscribed logs. A silent shard must not hold those up either.
   std::span<const ShardId> other_shards = {};

@@ -125,6 +125,7 @@ SectionPtr AppendQueue::TakeSection(OfLog& of_log, LogId log, std::int64_t enoug
     section->records += next->log_records();
     section->log_bytes += next->log_bytes();
     section->bytes += bytes;
+    section->self_contained = section->self_contained && next->request.self_contained;
     const std::shared_ptr<AppendLane>& lane = next->request.lane;
     if (lane != nullptr && lane->owned() && std::ranges::count(section->owned_lanes, lane) == 0) {
       section->owned_lanes.push_back(lane);

@@ -142,7 +142,7 @@ void LogWriter::Parts::AcknowledgeLocked(const SectionPtr& section, const Commit
   }
   const MonotonicTime now = runtime.Now();
   index_time.Record(now - section->object->times.durable);
-  total_time.Record(now - section->object->times.queued);
+  section->entries.back()->timed_from = section->object->times.queued;
   for (const PendingAppendPtr& append : section->entries) {
     header.number_of_records = static_cast<std::int32_t>(append->log_records());
     header.entry_size = static_cast<std::int32_t>(append->log_bytes());
@@ -352,10 +352,31 @@ OpContext LogWriter::Parts::IndexPutContext(const std::vector<SectionPtr>& secti
   return CallContext(deadline);
 }
 
+Task<std::vector<Result<SequencedPutAnswer>>> LogWriter::Parts::PutIndexRecords(
+    OpContext context, std::span<const SectionPtr> sections, std::vector<SequencedPutRequest> requests) {
+  std::vector<std::pair<std::size_t, Buffer>> reported;
+  for (std::size_t i = 0; hooks.before_index_put && i < sections.size(); ++i) {
+    if (!sections[i]->self_contained) continue;
+    reported.emplace_back(i, requests[i].value);
+    hooks.before_index_put(sections[i]->log);
+  }
+  std::vector<Result<SequencedPutAnswer>> answers = co_await meta.SequencedPut(std::move(context), std::move(requests));
+  LS_INVARIANT(answers.size() == sections.size(), "each sequenced put has its answer");
+  MetadataRecord record;
+  for (auto& [i, value] : reported) {
+    if (answers[i].ok()) {
+      record.key = answers[i]->key;
+      record.value = std::move(value);
+      record.created_ms = answers[i]->created_ms;
+    }
+    hooks.after_index_put(sections[i]->log, answers[i].ok() ? &record : nullptr);
+  }
+  co_return answers;
+}
+
 Task<void> LogWriter::Parts::Publish(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests) {
   const OpContext context = IndexPutContext(sections);
-  std::vector<Result<SequencedPutAnswer>> answers = co_await meta.SequencedPut(context, std::move(requests));
-  LS_INVARIANT(answers.size() == sections.size(), "each sequenced put has its answer");
+  std::vector<Result<SequencedPutAnswer>> answers = co_await PutIndexRecords(context, sections, std::move(requests));
   const bool unanswered = runtime.Now() >= context.deadline;
   std::vector<std::size_t> heads;
   {

@@ -273,10 +273,17 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Open(Runtime& runtime, MetadataSto
                                                    LeaseKeeper& leases, WriterOptions options, WriterHooks hooks) {
   LS_TRY(CheckOptions(options));
   auto parts = std::make_shared<Parts>(runtime, meta, wal, leases, options, std::move(hooks));
-  parts->callbacks.OnRelease([weak = std::weak_ptr<Parts>(parts)](std::int64_t cost) {
+  parts->callbacks.OnRelease([weak = std::weak_ptr<Parts>(parts)](const AnswerQueue::Batch& batch) {
     const std::shared_ptr<Parts> held = weak.lock();
     if (held == nullptr) return;
+    const MonotonicTime now = held->runtime.Now();
     const MutexLock lock(held->mutex);
+    std::int64_t cost = 0;
+    for (const PendingAppendPtr& append : batch) {
+      cost += append->unreleased;
+      if (append->timed_from) held->total_time.Record(now - *append->timed_from);
+    }
+    if (cost == 0) return;
     held->admission.Release(cost);
     held->AdmitLocked();
   });

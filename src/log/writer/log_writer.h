@@ -34,6 +34,8 @@ struct AppendRequest {
   std::shared_ptr<AppendLane> lane = nullptr;  ///< replaces `caller`; use a lane for one log only
   /// Appends this many equal entries, whose payload is stored once. The result covers all of them.
   std::int32_t copies = 1;
+  /// No other record of the log, such as a ledger of transactions, says how to read this entry.
+  bool self_contained = false;
 
   static constexpr std::int32_t kMaxCopies = 4096;
 };
@@ -68,6 +70,9 @@ struct WriterHooks {
   /// done. Used to refuse log IDs that were never allocated.
   std::function<Task<Status>(OpContext, LogId)> check_log;
   WrittenObjectHook on_written;
+  /// Both run around each index put of self-contained entries. `record` is null unless it is known to be stored.
+  std::function<void(LogId)> before_index_put;
+  std::function<void(LogId, const MetadataRecord* record)> after_index_put;
   /// The staging budget ranks the logs of one group together. Nothing: the log is not staged. Must not block.
   std::function<std::optional<std::int64_t>(LogId)> staging_group;
   /// Stands in for the checks of a PUT of this many bytes. After an error they go to an ordinary object.

@@ -1,12 +1,7 @@
 #include "log/writer/pending_append.h"
 
-#include <array>
-
 namespace lakestream {
 namespace {
-
-/// So many are woken at once before other work has its turn.
-constexpr std::size_t kAtOnce = 64;
 
 struct FlushMarker final : AppendCallback {
   explicit FlushMarker(Executor& executor) : reached(executor) {}
@@ -40,18 +35,14 @@ Task<Status> AnswerQueue::Flush(OpContext context) {
 }
 
 void AnswerQueue::Run(const std::shared_ptr<State>& state) {
-  std::array<PendingAppendPtr, kAtOnce> batch;
-  std::size_t count = 0;
-  std::int64_t cost = 0;
+  // One turn of the executor can admit any number of appends, so one turn answers all that are waiting.
+  Batch batch;
   {
     const std::lock_guard lock(state->mutex);
-    for (; !state->answered.empty() && count < kAtOnce; state->answered.pop_front()) {
-      cost += state->answered.front()->unreleased;
-      batch[count++] = std::move(state->answered.front());
-    }
+    batch.swap(state->answered);
   }
-  if (cost > 0) state->release(cost);
-  for (std::size_t i = 0; i < count; ++i) std::exchange(batch[i], nullptr)->Wake();
+  if (state->release) state->release(batch);
+  for (PendingAppendPtr& append : batch) std::exchange(append, nullptr)->Wake();
   {
     const std::lock_guard lock(state->mutex);
     state->posted = !state->answered.empty();

@@ -1,12 +1,12 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "log/log_entry.h"
 #include "log/writer/log_writer.h"
@@ -39,6 +39,7 @@ class PendingAppend {
   bool backlogged = false;  ///< in the AdmissionQueue; under the writer's mutex
   bool rationed = false;    ///< admitted while its shard was suspect; under the writer's mutex
   MonotonicTime queued_at{};
+  std::optional<MonotonicTime> timed_from;    ///< set for one append of each stored section, whose latency it reports
   std::optional<std::int64_t> staging_group;  ///< set if the StagingBudget counts it as open
   std::shared_ptr<AppendCallback> callback;
   std::int64_t unreleased = 0;  ///< its charge against the memory budget, once it has an outcome
@@ -57,8 +58,9 @@ using PendingAppendPtr = std::shared_ptr<PendingAppend>;
 class AnswerQueue {
  public:
   explicit AnswerQueue(Executor& executor) : state_(std::make_shared<State>(executor)) {}
-  /// `release` gets the sum of `unreleased` of each batch just before the batch is woken. Call it before any Push.
-  void OnRelease(std::function<void(std::int64_t)> release) { state_->release = std::move(release); }
+  using Batch = std::vector<PendingAppendPtr>;
+  /// `release` gets each batch just before it is woken. Call it before any Push.
+  void OnRelease(std::function<void(const Batch&)> release) { state_->release = std::move(release); }
   void Push(PendingAppendPtr append);
   /// Waits until everything pushed before has been woken.
   Task<Status> Flush(OpContext context);
@@ -67,9 +69,9 @@ class AnswerQueue {
   struct State {
     explicit State(Executor& e) : executor(e) {}
     Executor& executor;
-    std::function<void(std::int64_t)> release;
+    std::function<void(const Batch&)> release;
     std::mutex mutex;
-    std::deque<PendingAppendPtr> answered;
+    Batch answered;
     bool posted = false;
   };
   static void Run(const std::shared_ptr<State>& state);

@@ -43,6 +43,17 @@ TEST(AnswerQueue, WakesEachOnceInOrderAndNeverInsidePush) {
   EXPECT_EQ(woken.back(), kMany);
 }
 
+TEST(AnswerQueue, OneTurnWakesAllThatAreWaiting) {
+  SimScheduler scheduler(1);
+  AnswerQueue answers(scheduler.runtime().executor);
+  std::vector<std::size_t> turns;
+  answers.OnRelease([&turns](const AnswerQueue::Batch& batch) { turns.push_back(batch.size()); });
+  std::vector<int> woken;
+  for (int i = 0; i < 1000; ++i) answers.Push(Answered(i, &woken));
+  EXPECT_TRUE(scheduler.RunUntilIdle().ok());
+  EXPECT_EQ(turns, std::vector<std::size_t>{1000});
+}
+
 TEST(AnswerQueue, MayGoBeforeItsAppendsAreWoken) {
   SimScheduler scheduler(1);
   std::vector<int> woken;

@@ -239,8 +239,7 @@ Task<void> LogWriter::Parts::PublishStaged(std::vector<SectionPtr> sections, std
     }
   }
   const OpContext context = IndexPutContext(sections);
-  std::vector<Result<SequencedPutAnswer>> answers = co_await meta.SequencedPut(context, std::move(requests));
-  LS_INVARIANT(answers.size() == sections.size(), "each sequenced put has its answer");
+  std::vector<Result<SequencedPutAnswer>> answers = co_await PutIndexRecords(context, sections, std::move(requests));
   const MonotonicTime answered = runtime.Now();
   const std::int64_t stored = std::ranges::count_if(answers, &Result<SequencedPutAnswer>::ok);
   const bool may_be_stored = std::ranges::any_of(answers, MayBeStored);

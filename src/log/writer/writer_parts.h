@@ -207,6 +207,8 @@ struct LogWriter::Parts {
   bool MayPublish(const WalObject& object) const;
   SequencedPutRequest IndexPutLocked(const SectionPtr& section) LS_REQUIRES(mutex);
   OpContext IndexPutContext(const std::vector<SectionPtr>& sections) const;
+  Task<std::vector<Result<SequencedPutAnswer>>> PutIndexRecords(OpContext context, std::span<const SectionPtr> sections,
+                                                                std::vector<SequencedPutRequest> requests);
   Task<void> Publish(std::vector<SectionPtr> sections, std::vector<SequencedPutRequest> requests);
   Task<void> TakeAnswer(SectionPtr section, Result<SequencedPutAnswer> answer, bool unanswered);
   Task<void> TakeCommitted(SectionPtr section, CommittedRecord record);

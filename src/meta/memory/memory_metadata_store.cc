@@ -201,6 +201,7 @@ MetadataCapabilities MemoryMetadataStore::capabilities() const {
   capabilities.definite_answers = true;
   capabilities.embedded = true;
   capabilities.staging = true;
+  capabilities.counted_hints = true;
   capabilities.chained_puts = true;
   return capabilities;
 }

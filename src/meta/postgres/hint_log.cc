@@ -22,6 +22,9 @@ constexpr Duration kMissingHintPatience = std::chrono::seconds(5);
 constexpr Duration kMissingHintMemory = std::chrono::minutes(10);
 /// Without the table, every hint is changed this often while there are commits.
 constexpr Duration kBlindReportInterval = std::chrono::seconds(8);
+/// The keeper wakes every 250 ms, and a reader accepts a confirmation for a second.
+constexpr Duration kConfirmationInterval = std::chrono::milliseconds(400);
+constexpr Duration kConfirmationDemand = std::chrono::seconds(10);
 
 Result<bool> HasHintTable(Connection& connection) {
   LS_ASSIGN(const Rows found,
@@ -104,6 +107,20 @@ void HintLog::GiveUpOverdue() {
   }
   std::erase_if(missing_, [now](const auto& entry) { return now - entry.second.since >= kMissingHintMemory; });
   if (overdue) hints_.ChangeAll();
+}
+
+Status HintLog::Confirm(Connection& connection) {
+  const MonotonicTime now = clock_.Monotonic();
+  if (hints_.TakeQuestion()) confirm_until_ = now + kConfirmationDemand;
+  if (!has_table_ || now >= confirm_until_ || now < last_confirmation_ + kConfirmationInterval) return OkStatus();
+  last_confirmation_ = now;
+  LS_TRY(ReadMissing(connection, false));
+  // What is still missing had not committed. But an entry that stays missing may have been lost in a crash.
+  const auto doubtful = [now](const auto& entry) {
+    return !entry.second.reported && entry.second.since + kConfirmationInterval <= now;
+  };
+  if (std::ranges::none_of(missing_, doubtful)) hints_.Confirm(now);
+  return OkStatus();
 }
 
 Status HintLog::CatchUp(Connection& connection, std::int64_t changes, bool listening) {

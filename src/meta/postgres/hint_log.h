@@ -26,6 +26,8 @@ class HintLog {
   /// Call it after each heartbeat. `changes`: the server's count of commits. Unless `listening`, no notifications
   /// arrive.
   Status CatchUp(Connection& connection, std::int64_t changes, bool listening);
+  /// While readers ask for it, checks about twice a second that no notification is missing.
+  Status Confirm(Connection& connection);
 
  private:
   void Apply(std::string_view notification);
@@ -42,6 +44,8 @@ class HintLog {
   std::int64_t changes_ = 0;
   bool unreported_changes_ = false;
   MonotonicTime next_report_;
+  MonotonicTime last_confirmation_;
+  MonotonicTime confirm_until_ = MonotonicTime::min();
 
   std::int64_t newest_ = 0;
   struct Missing {

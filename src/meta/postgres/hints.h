@@ -26,8 +26,17 @@ class Hints {
   std::uint64_t OfPrefix(std::string_view prefix) const;
   Task<Status> Await(OpContext context, Partition partition, std::uint64_t seen);
 
+  /// As MetadataStore::HintsConfirmedAt.
+  MonotonicTime ConfirmedAt() {
+    if (!asked_) asked_ = true;
+    return confirmed_at_;
+  }
+
   void Change(std::string_view slots);
   void ChangeAll();
+  /// Whether ConfirmedAt was called since the last call of this.
+  bool TakeQuestion() { return asked_.exchange(false); }
+  void Confirm(MonotonicTime at) { confirmed_at_ = at; }
 
  private:
   static constexpr std::uint32_t kSlots = 1 << 18;
@@ -37,6 +46,8 @@ class Hints {
   std::atomic<std::uint64_t> epoch_ = 0;    ///< added to every hint
   std::atomic<std::uint64_t> changes_ = 0;  ///< of any slot
   std::vector<std::atomic<std::uint32_t>> counters_;
+  std::atomic<bool> asked_ = false;
+  std::atomic<MonotonicTime> confirmed_at_ = MonotonicTime::min();
 
   Mutex mutex_;
   std::unordered_map<std::uint32_t, Signal> waits_ LS_GUARDED_BY(mutex_);

@@ -219,6 +219,7 @@ class Store final : public MetadataStore, public MetadataAdmin {
   }
 
   std::uint64_t ChangeHint(const Partition& partition) override { return client_->hints().OfPartition(partition); }
+  MonotonicTime HintsConfirmedAt() override { return client_->hints().ConfirmedAt(); }
   std::uint64_t PrefixHint(std::string_view prefix) override { return client_->hints().OfPrefix(prefix); }
   Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) override {
     return client_->hints().Await(std::move(context), std::move(partition), seen);
@@ -254,6 +255,7 @@ class Store final : public MetadataStore, public MetadataAdmin {
     capabilities.staging = schema_.staging;
     capabilities.one_staged_record_per_commit = !schema_.has_write_staged;
     capabilities.complete_hints = true;
+    capabilities.counted_hints = true;
     return capabilities;
   }
 

@@ -85,6 +85,8 @@ void SessionKeeper::Step() {
     if (status.ok() && renewing) last_renewal_ = now;
     if (status.ok() || !sessions.empty()) failures_.Note(status);
   }
+  // After a failure, readers look their logs up, and the next heartbeat reports it.
+  if (connection_.is_open() && subscribed_ == connection_.generation()) (void)hints_.Confirm(connection_);
   const Duration left = last_heartbeat_ + interval - clock_.Monotonic();
   connection_.Listen(std::clamp(left, Duration::zero(), kLongestStep),
                      [this](std::string_view payload) { hints_.OnNotification(payload); });

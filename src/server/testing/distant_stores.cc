@@ -80,7 +80,11 @@ class DistantDatabase final : public ForwardingMetadataStore {
   }
 
   MetadataCapabilities capabilities() const override {
-    return {.guarded_writes = true, .max_clock_skew = std::chrono::seconds(5), .staging = true, .complete_hints = true};
+    return {.guarded_writes = true,
+            .max_clock_skew = std::chrono::seconds(5),
+            .staging = true,
+            .complete_hints = true,
+            .counted_hints = true};
   }
 
  private:

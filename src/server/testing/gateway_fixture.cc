@@ -171,6 +171,8 @@ Client TestGateway::Connect(const std::string& user, const std::string& client_i
 
 sim::SimulatedGateway& TestGateway::process() const { return *life().gateway; }
 
+SimNode& TestGateway::machine() const { return life().node; }
+
 std::int32_t TestGateway::node_id() const { return life().gateway->gateway().node_id(); }
 
 ConnectionVerdict TestGateway::AdmitConnection(std::string_view address) {

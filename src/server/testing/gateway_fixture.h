@@ -66,6 +66,7 @@ class TestGateway {
   /// For clients that are coroutines.
   sim::SimulatedGateway& process() const;
   std::int32_t node_id() const;
+  SimNode& machine() const;
   /// What connection_creation_rate does with a connection from this address.
   ConnectionVerdict AdmitConnection(std::string_view address);
   Status Health() const;

@@ -171,6 +171,9 @@ TEST_P(BacklogCosts, ReadsWithEmptyCaches) {
   ExpectBudget("share_fetch", gateway.Measure([&member] { ShareFetch(member); }));
   Restart();
   ExpectBudget("table_catch_up", gateway.Measure([this] { FillTable(); }));
+  if (GetParam().stored_in == StoredIn::kParquet) return;
+  Restart();
+  ExpectBudget("sweep", gateway.Measure([this] { EXPECT_GT(RepackAll(world(), gateway), 0); }));
 }
 
 INSTANTIATE_TEST_SUITE_P(Gateway, BacklogCosts, testing::ValuesIn(ShapesUpTo(StoredIn::kParquet)));

@@ -66,6 +66,41 @@ TEST_F(GatewayTransactions, AnOverdueTransactionIsAborted) {
   EXPECT_EQ(gateway.Metric("transaction_oldest_age_seconds"), 0);
 }
 
+// The store dates its records by the clock of this gateway.
+TEST_F(GatewayTransactions, OneExpiresAlthoughTheClockHasGoneBackAndStalled) {
+  TestGateway& gateway = Start({{"transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"}});
+  TransactionalProducer producer{gateway.Connect(), "p"};
+  producer.client.CreateTopic("t");
+  Require(producer.Init(30'000));
+  producer.Begin("open");
+  gateway.machine().ShiftWall(-1h);
+  gateway.machine().SetWallRate(-999'999);
+  Advance(29s);
+  EXPECT_EQ(producer.State(), "Ongoing");
+  Advance(15s);
+  EXPECT_EQ(producer.State(), "CompleteAbort");
+}
+
+TEST_F(GatewayTransactions, AWaitingConsumerGetsNoOpenBatchOfItsOwnGatewayWhenHintsAreLost) {
+  TestGateway& gateway = Start();
+  Client client = gateway.Connect();
+  client.CreateTopic("t");
+  client.Produce("t", Batch({"plain"}));
+  TransactionalProducer producer{client, "p"};
+  Require(producer.Init());
+  gateway.metadata_faults().Always(MetadataOp::kAwaitChange, "", MetadataFault::WatchMissed());
+  wire::FetchRequest committed = FetchFrom("t", 1, 5000);
+  committed.isolation_level = 1;
+  Client consumer = gateway.Connect();
+  const auto waiting = consumer.Send(committed, 12);
+  Advance(100ms);
+  producer.Begin("open");
+  client.Produce("t", Batch({"behind it"}));
+  EXPECT_EQ(ValuesOf(consumer.Receive(waiting)), Strings());
+  Require(producer.Commit());
+  EXPECT_EQ(ValuesOf(consumer.Call(committed, 12)), (Strings{"open", "behind it"}));
+}
+
 TEST_F(GatewayTransactions, IdsAreBoundedAndExpire) {
   TestGateway& gateway = Start({{"max.transactional.ids.per.user", "32"}, {"transactional.id.expiration.ms", "60000"}});
   Client client = gateway.Connect();
