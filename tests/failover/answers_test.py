@@ -16,14 +16,13 @@ import threading
 import time
 import unittest
 
-from testlib.common import wait_until
 from testlib.kafka import producing as p
 from testlib.kafka import wire
 from testlib.kafka.group_members import committed
 from testlib.launcher import Gateway, GatewayTest
 
 import pumps
-from answer_proxy import AnswerProxy, Injection, listed_answers
+from answer_proxy import CLOSED, AnswerProxy, Injection, listed_answers
 
 START, SECONDS = 3, 4
 # Longer than the intervals of heartbeats and commits, after which an application has used each of its APIs.
@@ -37,6 +36,8 @@ APIS = {
     "produce": WRITING,
     "transact": [*WRITING, "FindCoordinator", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"],
 }
+# docs/reference/kafka.md lists these, which no answer can cure.
+INCURABLE = {"franz-go": {"produce-InitProducerId-CLOSED-0"}}
 WITHOUT_IDEMPOTENCE = (*pumps.MAY_FAIL, *pumps.PLAIN)
 
 
@@ -84,7 +85,8 @@ class Run:
         self.connection = test.enterContext(wire.Connection(gateway.address))
         for role in roles_of(client):
             for answer in (answer for answer in answers if answer.api in APIS[role]):
-                for seconds in durations:
+                # A shutdown closes a connection once. Only for OffsetFetch does the gateway choose that answer.
+                for seconds in durations if answer.error != CLOSED or answer.api == "OffsetFetch" else [0]:
                     name = f"{role}-{answer.api}-{answer.error}-{seconds}"
                     proxy.injections[name] = Injection(answer, seconds, client.partition("-")[0])
                     self.apps[name] = Application(name, proxy.injections[name])
@@ -126,8 +128,10 @@ class Run:
 
     def _await(self, condition):
         """Keeps writing, since some clients commit only what is new."""
-        with contextlib.suppress(AssertionError):
-            wait_until(lambda: self.feed() or time.sleep(1) or all(map(condition, self.apps.values())), pumps.PATIENCE)
+        deadline = time.monotonic() + pumps.PATIENCE
+        while [app for app in self.apps.values() if not condition(app)] and time.monotonic() < deadline:
+            self.feed()
+            time.sleep(1)
 
     def _has_gone_on(self, app, end, acked):
         if not app.reads:
@@ -182,12 +186,12 @@ class AnswersTestCase(GatewayTest):
     def check(self, client, answers, durations=(0, SECONDS)):
         """Returns the answers that the client was given."""
         with contextlib.closing(Run(self, client, answers, durations)) as run:
-            findings = run.findings()
+            findings = {name: why for name, why in run.findings().items() if name not in INCURABLE.get(client, ())}
         given = [app.injection.answer for app in run.apps.values() if app.injection.began]
         print(f"{client}: {len(given)} of {len(run.apps)} applications got their answer", flush=True)
         with self.subTest(client):
-            self.assertGreater(len(given), len(run.apps) / 2)
-            self.assertFalse(findings, "".join(f"\n{name}: {finding[:200]}" for name, finding in findings.items()))
+            self.assertGreater(len(given), len(run.apps) / 2, (self.tmp / f"{client}.log").read_text()[-2000:])
+            self.assertEqual(len(findings), 0, "".join(f"\n{name}: {why[:200]}" for name, why in findings.items()))
         return set(given)
 
 

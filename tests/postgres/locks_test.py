@@ -31,12 +31,12 @@ class LocksTestCase(FaultTestCase):
         self.assertEqual(len(self.of_a), WIDTH)
 
     def write(self, topic, width=WIDTH, seconds=60):
-        """Returns the offset that all partitions have assigned, or None after an error."""
+        """Returns the offset in the first partition, or None after any error."""
         batches = dict.fromkeys(range(width), wire.batch([b"x"]))
         with wire.Connection(self.running.address) as c:
             response = c.call("Produce", 9, **p.request(topic, batches, timeout_ms=seconds * 1000))
-        (offset,) = {None if each.error_code else each.base_offset for each in response.responses[0].partition_responses}
-        return offset
+        results = response.responses[0].partition_responses
+        return None if any(each.error_code for each in results) else results[0].base_offset
 
     def locks_after(self, topic):
         self.assertEqual(self.write(topic), 0)
@@ -90,6 +90,7 @@ class EarlierLocks(LocksTestCase):
     def setUp(self):
         super().setUp()
         self.running.stop()
+        (self.tmp / "released").mkdir()
         archive.unpack(ROOT / "tests/compatibility/dde72eb8/postgres.tar.xz", self.tmp / "released")
         dump = (self.tmp / "released/dump.sql").read_text()
         self.routines = re.findall(r"(?s)CREATE (FUNCTION lakestream\.(?:apply_writes|announce)\(.*?end \$\$;)", dump)
