@@ -151,6 +151,9 @@ class ConfirmedHints final : public ForwardingMetadataStore {
  public:
   using ForwardingMetadataStore::ForwardingMetadataStore;
   std::uint64_t ChangeHint(const Partition& partition) override { return inner().ChangeHint(partition) - lost; }
+  Task<Status> AwaitChange(OpContext context, Partition partition, std::uint64_t seen) override {
+    return inner().AwaitChange(std::move(context), std::move(partition), seen + lost);
+  }
   MonotonicTime HintsConfirmedAt() override { return confirmed_at; }
 
   std::uint64_t lost = 0;
@@ -213,9 +216,9 @@ TEST_P(OwnPuts, HideNoOtherWriterAndNoTrimThatIsASecondOld) {
   for (int step = 0; step < 400; ++step) {
     const std::uint64_t kind = random.Below(10);
     if (kind < 4) AppendOwn(kind > 0 || random.Below(2) == 0);
+    if (kind == 4 || kind == 5) meta_.lost += random.Below(2);
     if (kind == 4) Append();
     if (kind == 5) world_.SetMarker(kLog, markers[world_.sim.Now()] = std::max<std::int64_t>(end_ - 2, 0));
-    if (kind == 4 || kind == 5) meta_.lost += random.Below(2);
     if (kind == 6) Confirm();
     Pass(milliseconds(random.Below(300)));
 

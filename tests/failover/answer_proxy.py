@@ -34,8 +34,9 @@ class Answer:
     unless: str = ""
 
     def applies(self, library, version, request):
-        if self.unless.startswith("below-version-"):
-            return version >= int(self.unless.rpartition("-")[2])
+        only, bounded, first_version = self.unless.partition("below-version-")
+        if bounded:
+            return version >= int(first_version) or only not in ("", f"{library}-")
         if self.unless == "without-a-session":
             return request.get("session_id", 0) != 0
         if self.unless == "without-a-transactional-id":

@@ -37,7 +37,11 @@ APIS = {
     "transact": [*WRITING, "FindCoordinator", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"],
 }
 # docs/reference/kafka.md lists these, which no answer can cure.
-INCURABLE = {"franz-go": {"produce-InitProducerId-CLOSED-0"}}
+INCURABLE = {
+    "franz-go": {"produce-InitProducerId-CLOSED-0"},
+    "java-2.8.2": {f"assign-OffsetCommit-NOT_COORDINATOR-{SECONDS}"},
+    "librdkafka-2.16.1": {"subscribe-Metadata-CLOSED-0", "transact-Produce-CLOSED-0"},
+}
 WITHOUT_IDEMPOTENCE = (*pumps.MAY_FAIL, *pumps.PLAIN)
 
 

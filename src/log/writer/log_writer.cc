@@ -273,7 +273,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Open(Runtime& runtime, MetadataSto
                                                    LeaseKeeper& leases, WriterOptions options, WriterHooks hooks) {
   LS_TRY(CheckOptions(options));
   auto parts = std::make_shared<Parts>(runtime, meta, wal, leases, options, std::move(hooks));
-  parts->callbacks.OnRelease([weak = std::weak_ptr<Parts>(parts)](const AnswerQueue::Batch& batch) {
+  parts->callbacks.OnRelease([weak = std::weak_ptr<Parts>(parts)](AnswerQueue::Batch batch) {
     const std::shared_ptr<Parts> held = weak.lock();
     if (held == nullptr) return;
     const MonotonicTime now = held->runtime.Now();

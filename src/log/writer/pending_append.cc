@@ -1,7 +1,12 @@
 #include "log/writer/pending_append.h"
 
+#include <algorithm>
+
 namespace lakestream {
 namespace {
+
+/// A payload counts against the memory budget until its batch is woken.
+constexpr std::size_t kReleasedAtOnce = 64;
 
 struct FlushMarker final : AppendCallback {
   explicit FlushMarker(Executor& executor) : reached(executor) {}
@@ -36,13 +41,17 @@ Task<Status> AnswerQueue::Flush(OpContext context) {
 
 void AnswerQueue::Run(const std::shared_ptr<State>& state) {
   // One turn of the executor can admit any number of appends, so one turn answers all that are waiting.
-  Batch batch;
+  std::vector<PendingAppendPtr> all;
   {
     const std::lock_guard lock(state->mutex);
-    batch.swap(state->answered);
+    all.swap(state->answered);
   }
-  if (state->release) state->release(batch);
-  for (PendingAppendPtr& append : batch) std::exchange(append, nullptr)->Wake();
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (state->release && i % kReleasedAtOnce == 0) {
+      state->release(Batch(all).subspan(i, std::min(kReleasedAtOnce, all.size() - i)));
+    }
+    std::exchange(all[i], nullptr)->Wake();
+  }
   {
     const std::lock_guard lock(state->mutex);
     state->posted = !state->answered.empty();

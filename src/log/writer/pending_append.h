@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -58,9 +59,9 @@ using PendingAppendPtr = std::shared_ptr<PendingAppend>;
 class AnswerQueue {
  public:
   explicit AnswerQueue(Executor& executor) : state_(std::make_shared<State>(executor)) {}
-  using Batch = std::vector<PendingAppendPtr>;
-  /// `release` gets each batch just before it is woken. Call it before any Push.
-  void OnRelease(std::function<void(const Batch&)> release) { state_->release = std::move(release); }
+  using Batch = std::span<const PendingAppendPtr>;
+  /// `release` gets each small batch just before it is woken. Call it before any Push.
+  void OnRelease(std::function<void(Batch)> release) { state_->release = std::move(release); }
   void Push(PendingAppendPtr append);
   /// Waits until everything pushed before has been woken.
   Task<Status> Flush(OpContext context);
@@ -69,9 +70,9 @@ class AnswerQueue {
   struct State {
     explicit State(Executor& e) : executor(e) {}
     Executor& executor;
-    std::function<void(const Batch&)> release;
+    std::function<void(Batch)> release;
     std::mutex mutex;
-    Batch answered;
+    std::vector<PendingAppendPtr> answered;
     bool posted = false;
   };
   static void Run(const std::shared_ptr<State>& state);

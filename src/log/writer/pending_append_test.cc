@@ -46,12 +46,14 @@ TEST(AnswerQueue, WakesEachOnceInOrderAndNeverInsidePush) {
 TEST(AnswerQueue, OneTurnWakesAllThatAreWaiting) {
   SimScheduler scheduler(1);
   AnswerQueue answers(scheduler.runtime().executor);
-  std::vector<std::size_t> turns;
-  answers.OnRelease([&turns](const AnswerQueue::Batch& batch) { turns.push_back(batch.size()); });
   std::vector<int> woken;
+  std::size_t woken_before_other_work = 0;
+  answers.OnRelease([&](AnswerQueue::Batch /*batch*/) {
+    if (woken.empty()) scheduler.runtime().executor.Post([&] { woken_before_other_work = woken.size(); });
+  });
   for (int i = 0; i < 1000; ++i) answers.Push(Answered(i, &woken));
   EXPECT_TRUE(scheduler.RunUntilIdle().ok());
-  EXPECT_EQ(turns, std::vector<std::size_t>{1000});
+  EXPECT_EQ(woken_before_other_work, 1000U);
 }
 
 TEST(AnswerQueue, MayGoBeforeItsAppendsAreWoken) {

@@ -27,6 +27,9 @@ constexpr Replacement kReplacements[] = {
     // Clients treat it as fatal here.
     {ApiKey::kHeartbeat, ErrorCode::kCoordinatorLoadInProgress, ErrorCode::kCoordinatorNotAvailable},
     {ApiKey::kSyncGroup, ErrorCode::kCoordinatorLoadInProgress, ErrorCode::kCoordinatorNotAvailable},
+    // Java 2.8 with assign() stops committing once it has had to look for its coordinator twice.
+    {ApiKey::kOffsetCommit, ErrorCode::kCoordinatorNotAvailable, ErrorCode::kCoordinatorLoadInProgress, 9,
+     ClientSoftware::kJava},
     // Older clients do not retry it here.
     {ApiKey::kOffsetFetch, ErrorCode::kCoordinatorNotAvailable, ErrorCode::kCoordinatorLoadInProgress},
     // librdkafka would never read its partitions, but it asks again after it has lost the connection.

@@ -325,7 +325,7 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
       session_->has_last_attempt = false;
       item.demand.holds_none = true;
     }
-    const bool alone = complete || item.slot->in_own_files;
+    const bool alone = complete || session_->in_own_files;
     const std::int64_t sharers = alone ? 1 : std::ssize(ready) - static_cast<std::int64_t>(i);
     const std::int64_t left = demand_.records - records;
     const std::int64_t share = std::max((left + sharers - 1) / sharers, std::min(left, kMinShareRecords));
@@ -400,6 +400,7 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
   co_await ConfirmHolders(reading, chosen);
 
   bool passed_over = false;
+  std::optional<bool> in_own_files;
   std::int64_t bytes = 0;
   for (Item* const item : chosen) {
     KafkaPartition& reader = *item->reader;
@@ -413,13 +414,14 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
       item->slot->share->SkipHoles(holes);
     }
     const std::int64_t added = Acquire(*item, records);
-    if (!item->index.batches.empty()) item->slot->in_own_files = item->index.in_own_files;
+    if (!item->index.batches.empty()) in_own_files = in_own_files.value_or(true) && item->index.in_own_files;
     item->stalled = item->index.end <= reader.position().value() && reader.InRange();
     bytes += added;
     // Isolated records and large batches fit only into an empty response, so their partition comes first in the next.
     passed_over = passed_over || (added == 0 && bytes > 0);
     if (!passed_over) session_->last_served = item->at;
   }
+  session_->in_own_files = in_own_files.value_or(session_->in_own_files);
   room.grant->Resize(bytes);
   context_.fetch.fetched_bytes += bytes;
   if (bytes > 0) request_.HoldUntilSent(std::move(room.grant));

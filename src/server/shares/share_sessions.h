@@ -18,9 +18,8 @@ inline constexpr std::int32_t kClosingEpoch = -1;
 struct ShareSession {
   struct Slot {
     HeldSharePtr share;
-    bool fetching = true;       ///< one that is not remains while it has locks
-    bool checked = false;       ///< since it was added, the share has been compared with the store
-    bool in_own_files = false;  ///< as of its last read
+    bool fetching = true;  ///< one that is not remains while it has locks
+    bool checked = false;  ///< since it was added, the share has been compared with the store
   };
 
   /// False if there is no memory for another partition.
@@ -39,6 +38,7 @@ struct ShareSession {
   std::map<groups::TopicPartition, Slot> slots = {};
   groups::TopicPartition last_served = {};  ///< partitions take turns
   bool has_last_attempt = false;            ///< its latest delivery was one
+  bool in_own_files = false;                ///< all records of its latest delivery were
   MonotonicTime delivered_at = {};
   MonotonicTime steer_at = MonotonicTime::min();
 };
