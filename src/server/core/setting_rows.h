@@ -205,7 +205,7 @@ inline constexpr auto kRows = std::to_array<Row>({
         "Memory of all unsent responses. Keep it above `fetch.memory.bytes`."),
     Millis("connections.authentication.timeout.ms", 10 * kSecond, 10, "Time to complete TLS and SASL."),
     Millis("socket.request.timeout.ms", 30 * kSecond, 10, "Time to send one request."),
-    Millis("socket.response.timeout.ms", kMinute, 10, "Time to read one response."),
+    Millis("socket.response.timeout.ms", 10 * kMinute, 10, "Time to read one response."),
     Millis("connections.max.idle.ms", 10 * kMinute, 10, "Time after which an idle connection is closed."),
 
     Section("Producing"),
