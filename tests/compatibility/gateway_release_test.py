@@ -127,7 +127,12 @@ class Release4a495f1OnOxia(RecordingTestCase):
         archive.unpack(RECORDING / "oxia.tar.xz", self.tmp)
         listing = (self.tmp / "listing.jsonl").read_text().replace("$FOLDER", str(self.tmp))
         state.oxia_listing("load", oxia, listing)
-        self.assertEqual(state.oxia_listing("print", oxia), listing)
+        loaded = state.oxia_listing("print", oxia).splitlines()
+        self.assertEqual(len(loaded), len(listing.splitlines()))
+        for now, then in zip(map(json.loads, loaded), map(json.loads, listing.splitlines())):
+            # The loader's witness takes a few versions of each shard.
+            self.assertIn(now.pop("version") - then.pop("version"), range(5))
+            self.assertEqual(now, then)
         self.deployment = launcher.oxia_deployment(self.tmp, oxia)
         self.expect_contents(EXPECTED["oxia"]["deployment"], EXPECTED["oxia"]["commands"])
 

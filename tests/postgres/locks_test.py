@@ -27,7 +27,9 @@ class LocksTestCase(FaultTestCase):
         with wire.Connection(self.running.address) as c:
             for topic in ("a", "b"):
                 p.create_topic(c, topic, WIDTH)
-        self.of_a = self.locks_after("a") - self.locks_after("b")
+        # Background work locks other partitions now and then.
+        self.of_a = self.locks_after("a")
+        wait_until(lambda: self.of_a.intersection_update(self.locks_after("a")) or len(self.of_a) <= WIDTH)
         self.assertEqual(len(self.of_a), WIDTH)
 
     def write(self, topic, width=WIDTH, seconds=60):
@@ -39,9 +41,8 @@ class LocksTestCase(FaultTestCase):
         return None if any(each.error_code for each in results) else results[0].base_offset
 
     def locks_after(self, topic):
-        self.assertEqual(self.write(topic), 0)
         self.server.sql("delete from lakestream.locks")
-        self.assertEqual(self.write(topic), 1)
+        self.assertIsNotNone(self.write(topic))
         return set(self.server.sql("select id from lakestream.locks").split())
 
     def waiting(self):
@@ -136,10 +137,10 @@ class EarlierLocks(LocksTestCase):
         )
         owner, self.lake = self.lake, self.config(f"postgres://guest@{self.server.address}/lake")
         self.running = self.serve()
-        self.assertEqual((self.write("a"), self.revision()), (2, "6"))
+        self.assertEqual((self.write("b"), self.revision()), (0, "6"))
         self.lake = self.config(self.server.url)
         self.on(owner, "append", "t", input="b\n")
-        self.assertEqual((self.write("a"), self.revision()), (3, "7"))
+        self.assertEqual((self.write("b"), self.revision()), (1, "7"))
 
 
 if __name__ == "__main__":

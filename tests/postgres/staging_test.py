@@ -125,7 +125,7 @@ class StagedRecords(StagingTestCase):
         self.assertEqual((self.records(), len(self.packs())), (["a", "b", "c", "d"], 1))
 
     def test_a_metric_and_doctor_name_the_limit_that_was_met(self):
-        self.use(self.primary, tables="[writer]\nstaging_bytes_per_second = 10000\n")
+        self.use(self.primary, tables="[writer]\nstaging_bytes_per_second = 10000\nstaging_object_bytes = 200000\n")
         gateway = self.serve()
         for limit, size, check, status in (
             ("staging_bytes_per_second", 50_000, "gateway.staging_rate", "warning"),

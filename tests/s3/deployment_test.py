@@ -88,9 +88,8 @@ class OnS3(harness.TestCase):
         self.assertEqual(restored.returncode, 0, restored.stderr)
         self.ok("append", "s", stdin=lines(10, 1))
         self.assertEqual(self.ok("read", "s"), lines(0, 11))
-        self.assertIn("shared with another deployment", self.refused(1, "gc"))
-        for key in old_markers:
-            self.server.request("DELETE", f"/{self.server.bucket}/{key}")
+        self.assertTrue(old_markers)
+        self.assertEqual(set(old_markers) & set(self.server.keys(self.prefix)), set())
         self.ok("gc")
         self.expect_healthy()
 

@@ -157,9 +157,13 @@ void ExtentCache::Complete(const std::string& object, const NodePtr& node, Resul
         slots_.erase(own);
         UnlinkLocked(object, begin);
       };
-      node->slot = *own = budget_.AddLocked(bytes, drop, node->use == Use::kAhead);
+      node->slot = budget_.AddLocked(bytes, drop, node->use == Use::kAhead);
+      const MonotonicTime now = runtime_.Now();
+      *own = {now, *node->slot};
       TouchLocked(*node);
-      for (bytes_ += bytes; bytes_ > own_limit_.value_or(bytes_);) budget_.DropLocked(slots_.front());
+      for (bytes_ += bytes; bytes_ > max_bytes_ || (bytes_ > 0 && now - slots_.front().first > max_age_);) {
+        budget_.DropLocked(slots_.front().second);
+      }
       budget_.ShrinkLocked();
     } else if (linked) {
       UnlinkLocked(object, begin);

@@ -58,8 +58,11 @@ class ExtentCache {
   ExtentCache(Runtime& runtime, CacheBudget& budget, BackgroundTasks* background)
       : runtime_(runtime), budget_(budget), background_(background) {}
 
-  /// Takes no more of the budget than this, by dropping its own oldest extents. Requires: nothing is cached yet.
-  void LimitTo(std::int64_t bytes) { own_limit_ = bytes; }
+  /// Each new extent drops the oldest ones that exceed these limits. Requires: nothing is cached yet.
+  void LimitTo(std::int64_t bytes, Duration age) {
+    max_bytes_ = bytes;
+    max_age_ = age;
+  }
 
   /// The extents that cover the request's ranges, ascending. `object` outlives the call.
   /// Errors: those of `plan` and `load`.
@@ -113,8 +116,9 @@ class ExtentCache {
   CacheBudget& budget_;  ///< its mutex guards the members after `background_`
   BackgroundTasks* const background_;
   std::unordered_map<std::string, Nodes> objects_;
-  std::optional<std::int64_t> own_limit_;
-  std::list<CacheBudget::Slot> slots_;  ///< oldest first
+  std::int64_t max_bytes_ = INT64_MAX;
+  Duration max_age_ = Duration::max();
+  std::list<std::pair<MonotonicTime, CacheBudget::Slot>> slots_;  ///< oldest first
   std::int64_t bytes_ = 0;
 };
 

@@ -11,6 +11,7 @@ namespace {
 
 /// A sweep takes no more than this from the readers.
 constexpr std::int64_t kPackCacheBytes = std::int64_t{32} << 20;
+constexpr Duration kPackCacheAge = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -21,7 +22,7 @@ StagedObjectStore::StagedObjectStore(Runtime& runtime, MetadataStore& meta, Obje
       objects_(runtime, wal, ReaderOptions(),
                shared != nullptr && shared->limit() > kPackCacheBytes ? *shared : own_budget_, &inline_),
       packs_(runtime, meta, objects_, &inline_) {
-  objects_.payloads().LimitTo(kPackCacheBytes);
+  objects_.payloads().LimitTo(kPackCacheBytes, kPackCacheAge);
 }
 
 Task<Result<Buffer>> StagedObjectStore::GetOfMember(OpContext context, PackMember member, ByteRange range) {

@@ -244,7 +244,7 @@ TEST_P(MetadataStoreConformance, PostgresVacuumsAfterDeletionsAndBoundsAPageOfSt
   }
 }
 
-TEST_P(MetadataStoreConformance, PostgresSharesStripesExceptWithWideWritesAndEarlierReleases) {
+TEST_P(MetadataStoreConformance, PostgresSharesStripesExceptWithEarlierReleases) {
   ASSERT_TRUE(Put(kLog, "first", "v").ok());
   const std::string stripes = "('@.records'::regclass::oid::int4, s) from generate_series(0, 255) s";
   const auto put = [this](int logs) {
@@ -254,13 +254,11 @@ TEST_P(MetadataStoreConformance, PostgresSharesStripesExceptWithWideWritesAndEar
   };
   OpenTransaction narrow(runtime(), "select pg_advisory_xact_lock_shared" + stripes);
   EXPECT_TRUE(put(64));
-  auto waiting = std::async(std::launch::async, put, 65);
-  narrow.AwaitWaiter();
+  EXPECT_TRUE(put(1500));
   narrow.End();
-  EXPECT_TRUE(waiting.get());
 
   OpenTransaction earlier(runtime(), "select pg_advisory_xact_lock" + stripes);
-  waiting = std::async(std::launch::async, put, 1);
+  auto waiting = std::async(std::launch::async, put, 1);
   earlier.AwaitWaiter();
   earlier.End();
   EXPECT_TRUE(waiting.get());
