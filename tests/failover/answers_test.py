@@ -22,7 +22,7 @@ from testlib.kafka.group_members import committed
 from testlib.launcher import Gateway, GatewayTest
 
 import pumps
-from answer_proxy import CLOSED, AnswerProxy, Injection, listed_answers
+from answer_proxy import CLOSED, CODES, AnswerProxy, Injection, listed_answers
 
 START, SECONDS = 3, 4
 # Longer than the intervals of heartbeats and commits, after which an application has used each of its APIs.
@@ -202,6 +202,22 @@ class AnswersTestCase(GatewayTest):
 class Answers(AnswersTestCase):
     def test_librdkafka_asks_for_its_offsets_again(self):
         self.check("librdkafka-2.16.1", [answer for answer in listed_answers() if answer.api == "OffsetFetch"], [0])
+
+    def test_the_gateway_disconnects_librdkafka_instead_of_saying_not_coordinator(self):
+        gateways = [self.enterContext(Gateway({}, self.tmp / "data")) for _ in range(2)]
+        p.await_cluster(gateways)
+        with wire.Connection(gateways[0].address) as connection:
+            port = connection.call("FindCoordinator", 3, key="g", key_type=0).port
+        (other,) = (gateway for gateway in gateways if gateway.port != port)
+
+        def fetch_offsets(software):
+            with wire.Connection(other.address) as connection:
+                connection.call("ApiVersions", 3, client_software_name=software, client_software_version="2.16.0")
+                return connection.call("OffsetFetch", 7, group_id="g", topics=None).error_code
+
+        self.assertEqual(fetch_offsets("apache-kafka-java"), CODES["NOT_COORDINATOR"])
+        with self.assertRaises(ConnectionError):
+            fetch_offsets("librdkafka")
 
 
 class AnswersDeep(AnswersTestCase):
