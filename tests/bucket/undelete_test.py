@@ -2,6 +2,7 @@
 
 import json
 import random
+import signal
 import subprocess
 import time
 import unittest
@@ -172,6 +173,27 @@ class DeletedUnderLoad(UndeleteTestCase):
 
 
 class Refusals(UndeleteTestCase):
+    def test_recovery_waits_for_a_writer_that_has_not_noticed_the_drop(self):
+        self.start()
+        self.client.create("t")
+        command = [LAKESTREAM, "append", "t", "--deployment", self.deployment]
+        writer = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, env=self.environment))
+        self.addCleanup(writer.kill)
+        writer.stdin.write(b"kept\n")
+        writer.stdin.flush()
+        wait_until(lambda: self.records("t"))
+        # A process that is stopped inside a transaction of LMDB would block all others.
+        time.sleep(0.3)
+        writer.send_signal(signal.SIGSTOP)
+        self.assertEqual(self.client.delete("t"), p.NONE)
+        command[1:2] = ["stream", "recover"]
+        recovery = self.enterContext(subprocess.Popen(command, stdout=subprocess.DEVNULL, env=self.environment))
+        self.addCleanup(recovery.kill)
+        self.assertRaises(subprocess.TimeoutExpired, recovery.wait, 2)
+        writer.kill()
+        self.assertEqual(recovery.wait(60), 0)
+        self.assertEqual(self.run_("read", "t"), "kept\n")
+
     def test_a_live_topic_is_left_alone_and_several_drops_need_an_id(self):
         for value in ("first", "second"):
             self.fill("t", value)

@@ -124,7 +124,7 @@ class RecoverCommand {
     Runtime& runtime = environment_.runtime();
     const OpContext context = thread_.context();
     if (options_.backup) return mirror::LoadFromBackup(runtime, deployment_, context, name, *options_.backup, &former_);
-    if (!options_.before) return mirror::LoadFromDrop(deployment_, context, name, options_.id, &former_);
+    if (!options_.before) return mirror::LoadFromDrop(runtime, deployment_, context, name, options_.id, &former_);
     const std::int64_t before_ms = options_.before->At(runtime.clock.Wall());
     return mirror::LoadFromBefore(runtime, deployment_, context, name, before_ms, &former_);
   }

@@ -26,6 +26,7 @@ namespace lakestream::mirror {
 namespace {
 
 constexpr int kStagedRecordsPerPage = 100;
+constexpr std::chrono::milliseconds kDropPoll(250);
 
 Task<Result<DroppedTopic>> ChooseDrop(MetadataStore& meta, OpContext context, StreamIdentifier name,
                                       std::string topic_id) {
@@ -39,6 +40,17 @@ Task<Result<DroppedTopic>> ChooseDrop(MetadataStore& meta, OpContext context, St
   const Status several =
       PreconditionFailed("the topic was deleted several times; see \"lakestream stream recover\", and add --id");
   co_return (drops.empty() ? none : several).With("topic", name.ToString());
+}
+
+/// A gateway answers DeleteTopics before the topic's writers have stopped, so this waits for them as a drop does.
+Task<Status> FinishDrop(Runtime& runtime, CatalogStore& catalog, OpContext context, StreamIdentifier id) {
+  const MonotonicTime last = runtime.Now() + CatalogOptions().drain_timeout;
+  while (true) {
+    LS_CO_ASSIGN(const SweepReport swept, co_await catalog.Sweep(context, id));
+    if (swept.held == 0) co_return OkStatus();
+    if (runtime.Now() >= last) co_return Unavailable("the drop still waits for a writer to stop; try again");
+    LS_CO_TRY(co_await SleepFor(runtime, context, kDropPoll));
+  }
 }
 
 /// Whether readers of one of these logs may need the record. A fence would make them refuse the log.
@@ -112,13 +124,12 @@ Task<Result<bool>> WasUploadedBefore(BackupFolder& folder, OpContext context, st
 
 }  // namespace
 
-Task<Status> LoadFromDrop(Deployment& deployment, OpContext context, StreamIdentifier name, std::string topic_id,
-                          FormerTopic* topic) {
+Task<Status> LoadFromDrop(Runtime& runtime, Deployment& deployment, OpContext context, StreamIdentifier name,
+                          std::string topic_id, FormerTopic* topic) {
   MetadataStore& meta = deployment.metadata();
   LS_CO_ASSIGN(const DroppedTopic drop, co_await ChooseDrop(meta, context, name, std::move(topic_id)));
   const StreamIdentifier& id = drop.stream.id;
-  LS_CO_ASSIGN(const SweepReport swept, co_await deployment.catalog().Sweep(context, id));
-  if (swept.held > 0) co_return Unavailable("the drop still waits for a writer to stop; try again");
+  LS_CO_TRY(co_await FinishDrop(runtime, deployment.catalog(), context, id));
   topic->stream = drop.stream;
   topic->origin = std::string(kRecoveryOrigin) + topic->topic_id();
   topic->as_of_ms = drop.since_ms;

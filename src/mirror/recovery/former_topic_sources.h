@@ -9,9 +9,9 @@
 namespace lakestream::mirror {
 
 /// Finishes the drop first, if that was interrupted. `topic_id` may be empty. Errors: not_found, precondition_failed
-/// (several drops match), unavailable (the drop still waits for a writer).
-Task<Status> LoadFromDrop(Deployment& deployment, OpContext context, StreamIdentifier name, std::string topic_id,
-                          FormerTopic* topic);
+/// (several drops match), unavailable (a writer of the topic has not stopped within 30 seconds).
+Task<Status> LoadFromDrop(Runtime& runtime, Deployment& deployment, OpContext context, StreamIdentifier name,
+                          std::string topic_id, FormerTopic* topic);
 
 /// `backup` is a folder or a URL. Errors: not_found, precondition_failed (it is another deployment's), corrupt.
 Task<Status> LoadFromBackup(Runtime& runtime, Deployment& deployment, OpContext context, StreamIdentifier name,
