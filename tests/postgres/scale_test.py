@@ -9,6 +9,7 @@ from testlib.kafka.kafka_calls import Client, partitions_of
 from testlib.servers.postgres_server import PgBouncer
 
 PARTITIONS = 300
+OFFSET_OUT_OF_RANGE = 1
 
 
 class ScaleTestCase(PostgresTestCase):
@@ -81,6 +82,19 @@ class WaitingConsumers(ScaleTestCase):
             "create or replace function @.log_hints(p_hints bytea) returns bytea language sql as "
             "$$ select int8send(nextval('@.hint_numbers')) $$",
         )
+
+    def test_a_trim_is_seen_within_a_second_although_its_notification_is_lost(self):
+        self.wait_at_the_ends(self.url)
+        self.pg.sql(self.SILENT.replace("@", self.schema))
+        self.consumer.produce("other", [b"first"])
+        for end in range(1, 4):
+            self.consumer.produce("other", [b"own"])
+            for _ in range(10):
+                self.assertEqual(self.consumer.fetch("other", end - 1).log_start_offset, end - 1)
+                time.sleep(0.1)
+            self.on(self.config(self.url), "trim", "other", "--before", end)
+            time.sleep(1)
+            self.assertEqual(self.consumer.fetch("other", end - 1).error_code, OFFSET_OUT_OF_RANGE)
 
 
 if __name__ == "__main__":

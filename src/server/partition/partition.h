@@ -32,6 +32,8 @@ class KafkaPartition {
   const Topic& topic() const { return *topic_; }
   LogId log() const { return tracked_.target.log; }
   PartitionEpochs epochs() const;
+  /// Another partition of the same topic.
+  KafkaPartition Sibling(LogId log) const { return {*owner_, topic_, log}; }
 
   /// Of the last lookup or read. Errors: fenced (deleted), corrupt, and the stores'.
   const Status& status() const { return status_; }

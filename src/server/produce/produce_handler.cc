@@ -486,7 +486,7 @@ Task<void> ProduceHandler::Call::SubmitTransactional(std::optional<std::string> 
   const std::vector<SubmissionOrder::EventPtr> earlier = handler_.order_.Enter(connection, transactional_, submitted);
   if (acknowledged_) request_.Proceed();
   for (const SubmissionOrder::EventPtr& event : earlier) co_await event->Wait();
-  co_await JoinTransaction(context_, request_, op_, std::move(transactional_id), transactional_);
+  co_await JoinTransaction(context_, handler_.order_, request_, op_, std::move(transactional_id), transactional_);
   for (std::size_t i = 0; i < transactional_.size(); ++i) {
     TransactionalBatch& one = transactional_[i];
     const bool joined = one.error.code == ErrorCode::kNone;

@@ -45,10 +45,33 @@ Task<bool> OpenEntryOf(OpContext op, const PoolClient& client, TransactionalBatc
   co_return true;
 }
 
+/// Its error is left to the request with the partition's batch, which opens the entry again.
+Task<bool> OpenEntryEarly(OpContext op, const PoolClient& client, KafkaPartition partition, LedgerEntry wanted) {
+  (void)co_await partition.OpenEntry(std::move(op), client, std::move(wanted));
+  co_return true;
+}
+
+/// The other partitions of the topic that this gateway leads, and that are in the transaction but have neither an entry
+/// nor a waiting batch. librdkafka sends their batches five at a time, and each five would otherwise wait for their own
+/// openings.
+std::vector<KafkaPartition> AwaitedPartitions(const SubmissionOrder& order, std::uint64_t connection,
+                                              const KafkaPartition& first, const TransactionRecord& record) {
+  std::vector<KafkaPartition> awaited;
+  for (const LogId log : first.topic().stream.logs) {
+    if (awaited.size() == kConcurrentOpenings) break;
+    if (!std::ranges::binary_search(record.logs, log) || order.Has(connection, log)) continue;
+    KafkaPartition partition = first.Sibling(log);
+    if (!partition.OpenWriter(ZoneOfProducer(record.producer.id)) || !partition.Leads()) continue;
+    const std::optional<TransactionEntry> entry = partition.FindEntry(record.producer.id);
+    if (!entry || entry->number != record.number) awaited.push_back(std::move(partition));
+  }
+  return awaited;
+}
+
 // A batch may be stamped only if its transaction was seen open after its entry existed. Whoever ends the transaction
 // then finds the entry.
-Task<KafkaError> Join(ProduceContext& context, const RequestContext& request, OpContext op, std::string digest,
-                      const BatchList& batches) {
+Task<KafkaError> Join(ProduceContext& context, SubmissionOrder& order, const RequestContext& request, OpContext op,
+                      std::string digest, const BatchList& batches) {
   txn::TransactionStore& store = context.transactions.store();
   txn::EnlistParams params{.producer = ProducerOf(*batches.front()),
                            .add = request.version() >= kFirstProduceThatEnlists};
@@ -61,18 +84,25 @@ Task<KafkaError> Join(ProduceContext& context, const RequestContext& request, Op
 
   const TransactionRecord& record = enlisted->stored.record;
   const LedgerEntry wanted{enlisted->stored.ref(), record.producer.id, record.started_ms, record.deadline_ms()};
-  bool opened = false;
+  const PoolClient& client = *request.session().client;
+  BatchList lacking = batches;
+  std::erase_if(lacking, [&](const auto* batch) { return batch->entry && batch->entry->number == record.number; });
+  if (lacking.empty()) co_return KafkaError();
   std::vector<Task<bool>> openings;
-  for (TransactionalBatch* batch : batches) {
-    if (!batch->entry || batch->entry->number != record.number) {
-      openings.push_back(OpenEntryOf(op, *request.session().client, *batch, wanted));
-      opened = true;
+  const std::uint64_t connection = request.session().connection_id;
+  const bool opens_early = !params.add && record.logs.size() > batches.size() && order.TryBeginEarlyOpening(connection);
+  if (opens_early) {
+    for (KafkaPartition& partition : AwaitedPartitions(order, connection, batches.front()->partition, record)) {
+      openings.push_back(OpenEntryEarly(op, client, std::move(partition), wanted));
     }
-    if (openings.size() < kConcurrentOpenings && batch != batches.back()) continue;
+  }
+  for (TransactionalBatch* batch : lacking) {
+    openings.push_back(OpenEntryOf(op, client, *batch, wanted));
+    if (openings.size() < kConcurrentOpenings && batch != lacking.back()) continue;
     co_await WhenAll(context.runtime, std::move(openings));
     openings.clear();
   }
-  if (!opened) co_return KafkaError();
+  if (opens_early) order.EndEarlyOpening(connection);
   params.add = false;
   const Result<txn::Ruled> confirmed = co_await store.Enlist(op, digest, params);
   if (const KafkaError error = EnlistError(context, confirmed); error.code != ErrorCode::kNone) co_return error;
@@ -103,7 +133,22 @@ void SubmissionOrder::Leave(std::uint64_t connection, const std::vector<Transact
   }
 }
 
-Task<void> JoinTransaction(ProduceContext& context, const RequestContext& request, OpContext op,
+bool SubmissionOrder::Has(std::uint64_t connection, LogId log) const {
+  const MutexLock lock(mutex_);
+  return last_.contains({connection, log});
+}
+
+bool SubmissionOrder::TryBeginEarlyOpening(std::uint64_t connection) {
+  const MutexLock lock(mutex_);
+  return opening_early_.insert(connection).second;
+}
+
+void SubmissionOrder::EndEarlyOpening(std::uint64_t connection) {
+  const MutexLock lock(mutex_);
+  opening_early_.erase(connection);
+}
+
+Task<void> JoinTransaction(ProduceContext& context, SubmissionOrder& order, const RequestContext& request, OpContext op,
                            std::optional<std::string> transactional_id, std::vector<TransactionalBatch>& batches) {
   const bool allowed =
       transactional_id && request.Allowed(AclOperation::kWrite, ResourceType::kTransactionalId, *transactional_id);
@@ -121,7 +166,8 @@ Task<void> JoinTransaction(ProduceContext& context, const RequestContext& reques
     }
   }
   if (joining.empty()) co_return;
-  const KafkaError error = co_await Join(context, request, op, txn::DigestOf(transactional_id.value_or("")), joining);
+  const std::string digest = txn::DigestOf(transactional_id.value_or(""));
+  const KafkaError error = co_await Join(context, order, request, op, digest, joining);
   for (TransactionalBatch* batch : joining) {
     if (error.code != ErrorCode::kNone) batch->error = error;
     if (batch->error.code != ErrorCode::kNone || !batch->entry) continue;

@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -35,15 +36,22 @@ class SubmissionOrder {
   std::vector<EventPtr> Enter(std::uint64_t connection, const std::vector<TransactionalBatch>& batches,
                               const EventPtr& submitted);
   void Leave(std::uint64_t connection, const std::vector<TransactionalBatch>& batches, const EventPtr& submitted);
+  /// Whether a request for the log has entered and not left.
+  bool Has(std::uint64_t connection, LogId log) const;
+
+  /// Only one request of a connection at a time opens the entries of partitions that have no batch yet.
+  bool TryBeginEarlyOpening(std::uint64_t connection);
+  void EndEarlyOpening(std::uint64_t connection);
 
  private:
-  Mutex mutex_;
+  mutable Mutex mutex_;
   std::map<std::pair<std::uint64_t, LogId>, EventPtr> last_ LS_GUARDED_BY(mutex_);
+  std::set<std::uint64_t> opening_early_ LS_GUARDED_BY(mutex_);
 };
 
 /// Makes the batches part of their producer's open transaction, and stamps them. Each ends with an error or an entry.
 /// From version 12 of Produce this enlists their logs; before, the client has done that.
-Task<void> JoinTransaction(ProduceContext& context, const RequestContext& request, OpContext op,
+Task<void> JoinTransaction(ProduceContext& context, SubmissionOrder& order, const RequestContext& request, OpContext op,
                            std::optional<std::string> transactional_id, std::vector<TransactionalBatch>& batches);
 
 }  // namespace lakestream::server

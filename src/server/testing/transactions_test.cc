@@ -101,6 +101,42 @@ TEST_F(GatewayTransactions, AWaitingConsumerGetsNoOpenBatchOfItsOwnGatewayWhenHi
   EXPECT_EQ(ValuesOf(consumer.Call(committed, 12)), (Strings{"open", "behind it"}));
 }
 
+// The first batch opens the entries of all three partitions. In the older protocol, both transactions have one epoch.
+TEST_F(GatewayTransactions, AnEntryThatWasOpenedEarlyServesOnlyItsOwnTransaction) {
+  Client client = Start().Connect();
+  client.CreateTopic("t", 3);
+  TransactionalProducer producer{client, "p"};
+  Require(producer.Init());
+  const auto add = [&](const std::vector<std::int32_t>& partitions) {
+    client.Call(wire::AddPartitionsToTxnRequest{"p", producer.id, producer.epoch, {{"t", partitions}}}, 3);
+  };
+  const auto produce = [&](std::int32_t partition, const std::string& value) {
+    wire::ProduceRequest request = ProduceTo("t", Transactional(Batch({value}, {producer.id, producer.epoch, 0})));
+    request.transactional_id = "p";
+    request.topic_data[0].partition_data[0].index = partition;
+    return FirstOf(client.Call(request, 10)).error_code;
+  };
+  const auto committed = [&](std::int32_t partition) {
+    wire::FetchRequest request = FetchFrom("t");
+    request.isolation_level = 1;
+    request.topics[0].partitions[0].partition = partition;
+    return ValuesOf(client.Call(request, 12));
+  };
+  add({0, 1, 2});
+  Require(produce(2, "aborted"));
+  client.Produce("t", Batch({"plain"}));
+  EXPECT_EQ(committed(0), Strings()) << "the entry of partition 0 is open";
+  Require(client.Call(wire::EndTxnRequest{"p", producer.id, producer.epoch, false}, 3).error_code);
+  EXPECT_EQ(produce(1, "too late"), kInvalidTxnState);
+  add({1});
+  Require(produce(1, "committed"));
+  Require(producer.Commit(3));
+  Advance(1s);
+  EXPECT_EQ(committed(0), Strings{"plain"});
+  EXPECT_EQ(committed(1), Strings{"committed"});
+  EXPECT_EQ(committed(2), Strings());
+}
+
 TEST_F(GatewayTransactions, IdsAreBoundedAndExpire) {
   TestGateway& gateway = Start({{"max.transactional.ids.per.user", "32"}, {"transactional.id.expiration.ms", "60000"}});
   Client client = gateway.Connect();

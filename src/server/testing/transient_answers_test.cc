@@ -162,6 +162,28 @@ TEST_P(TransientAnswers, AreAllListed) {
   EXPECT_GT(refusals, 0);
 }
 
+using TransientReplacements = GatewayTest;
+
+TEST_F(TransientReplacements, OlderJavaIsNotSentToLookForItsCoordinatorByACommit) {
+  TestGateway& gateway = Start();
+  gateway.Connect().CreateTopic("t");
+  const auto commit = [&](const std::string& software, std::int16_t version) {
+    Client client = gateway.Connect();
+    client.Call(wire::ApiVersionsRequest{software, "1.0"}, 3);
+    Require(client.Commit("g", "t", {{0, 1}}));
+    for (const MetadataOp op : kMetadataOps) {
+      if (op != MetadataOp::kAwaitChange) gateway.metadata_faults().Always(op, "", MetadataFault::FailUnavailable());
+    }
+    const ErrorCode error = ErrorOf(client.Call(CommitOf("g", "t", {{0, 2}}), version));
+    gateway.metadata_faults().Heal();
+    Advance(1min);
+    return error;
+  };
+  EXPECT_EQ(commit("apache-kafka-java", 8), kCoordinatorLoadInProgress);
+  EXPECT_EQ(commit("apache-kafka-java", 9), kCoordinatorNotAvailable);
+  EXPECT_EQ(commit("librdkafka", 8), kCoordinatorNotAvailable);
+}
+
 INSTANTIATE_TEST_SUITE_P(Gateway, TransientAnswers,
                          testing::Values(TransientCause::kFailedStore, TransientCause::kFullStore,
                                          TransientCause::kLostResponses, TransientCause::kSlowStore,

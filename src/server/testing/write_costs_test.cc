@@ -91,6 +91,29 @@ TEST_P(RequestCosts, Transactions) {
   }
 }
 
+TEST_P(RequestCosts, ATransactionOfLibrdkafka) {
+  kafka::BatchProducer producer = InitProducer(client, "p");
+  const std::int32_t width = std::min(partitions(), 30);
+  const auto transact = [&] {
+    wire::AddPartitionsToTxnRequest add{"p", producer.id, producer.epoch, {{"t"}}};
+    for (std::int32_t i = 0; i < width; ++i) add.v3_and_below_topics[0].partitions.push_back(i);
+    client.Call(add, 3);
+    std::deque<Pending<wire::ProduceResponse>> in_flight;
+    for (std::int32_t next = 0; next < width || !in_flight.empty(); in_flight.pop_front()) {
+      while (next < width && in_flight.size() < 5) {
+        wire::ProduceRequest request = ProduceTo("t", Transactional(RandomBatch(1, producer)));
+        request.transactional_id = "p";
+        request.topic_data[0].partition_data[0].index = next++;
+        in_flight.push_back(client.Send(request, 10));
+      }
+      Require(FirstOf(client.Receive(in_flight.front())).error_code);
+    }
+    Require(client.Call(wire::EndTxnRequest{"p", producer.id, producer.epoch, true}, 3).error_code);
+    ++producer.base_sequence;
+  };
+  ExpectBudget("transaction_narrow", Usual(gateway, transact, 0s));
+}
+
 TEST_P(RequestCosts, AnIdleMinute) {
   client.Produce("t", RandomBatch(1), partitions());
   Advance(2min);
