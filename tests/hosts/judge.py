@@ -111,12 +111,20 @@ def _judge_order(events):
 
 
 def _judge_errors(app, events):
-    """Only a transaction that has outlasted its timeout may fail."""
-    began = {}
+    """Only a transaction that has outlasted its timeout may fail.
+
+    Aborting it succeeds, so the producer then learns in its next transaction that it was fenced.
+    """
+    began, aborted_late = {}, set()
     for event in events:
         if event.kind == "begin":
             began[event.client] = event.time
-        expired = event.time - began.get(event.client, event.time) > TRANSACTION_TIMEOUT - TIMEOUT_MARGIN
+        late = event.time - began.get(event.client, event.time) > TRANSACTION_TIMEOUT - TIMEOUT_MARGIN
+        expired = late or event.client in aborted_late
+        if event.kind == "aborted" and late:
+            aborted_late.add(event.client)
+        elif event.kind in ("acked", "fatal"):
+            aborted_late.discard(event.client)
         if event.kind == "fatal" and not expired:
             yield "a fatal error", event
         elif event.kind == "failed" and app["retries"] and not expired:
