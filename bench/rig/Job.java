@@ -53,7 +53,8 @@ final class Job implements Runnable {
         try (var trace = Files.newBufferedWriter(folder.resolve("trace"))) {
             switch (words[2]) {
                 case "produce" -> produce(words[4].split(" "), Integer.parseInt(words[5]), Integer.parseInt(words[6]));
-                case "consume" -> consume(words[4], words[5], Integer.parseInt(words[6]));
+                case "consume" -> consume(words[4], words[5], Integer.parseInt(words[6]), 0);
+                case "process" -> consume(words[4], "", Integer.MAX_VALUE, 1_000_000_000L / Integer.parseInt(words[5]));
                 case "search" -> search(words[4], Long.parseLong(words[5]));
                 default -> throw new IllegalArgumentException(words[2]);
             }
@@ -110,7 +111,7 @@ final class Job implements Runnable {
         }
     }
 
-    private void consume(String topics, String only, int records) {
+    private void consume(String topics, String only, int records, long nanosPerRecord) {
         var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         Map<TopicPartition, Long> positions = new HashMap<>();
         var listener = new ConsumerRebalanceListener() {
@@ -134,7 +135,10 @@ final class Job implements Runnable {
             Set<Long> seen = new HashSet<>();
             while (seen.size() < records && !folder.resolve("stop").toFile().exists()) {
                 var polled = consumer.poll(Duration.ofMillis(100));
-                for (var r : polled) seen.add(trace(r.topic(), r.partition(), r.offset(), r.timestamp(), r.key(), r.value()));
+                for (var r : polled) {
+                    seen.add(trace(r.topic(), r.partition(), r.offset(), r.timestamp(), r.key(), r.value()));
+                    if (nanosPerRecord > 0) LockSupport.parkNanos(nanosPerRecord);
+                }
                 polled.nextOffsets().forEach((partition, next) -> positions.put(partition, next.offset()));
             }
         } finally {

@@ -129,6 +129,10 @@ class Java(Client):
         print("job", *words, sep="\t", file=self.process.stdin, flush=True)
         return self.process
 
+    def process_slowly(self, cluster: Cluster, topics: Iterable[str], per_second: int) -> Job:
+        """An application that handles so many records a second, from the start and until it is stopped."""
+        return self._start("process", cluster, f"group.id=group-{next(_groups)}", " ".join(topics), per_second)
+
     def search(self, cluster: Cluster, topic: str, timestamp: int) -> Job:
         """Finds the offset of the time in each partition. After a timeout, the trace is empty."""
         return self._start("search", cluster, "", topic, timestamp)

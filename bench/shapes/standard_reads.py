@@ -3,12 +3,13 @@
 import statistics
 import time
 
-from rig.clients import Client
+from rig.clients import Client, number
 from rig.clusters import Cluster, Gateways
 from rig.session import Run, shape
 from rig.sides import KAFKA
 from rig.traces import Row, mib, verify
 from shapes.standard_load import SECONDS, StandardLoad, stop_all
+from testlib.kafka import share_members
 
 BACKLOG_SECONDS = 180
 READ_SECONDS = 60  # after which a reader is stopped, and reports how far it got
@@ -52,8 +53,8 @@ def catch_up(run: Run) -> None:
         run.record("writing: MiB staged per MiB", cluster.metric("writer_staged_bytes_total") / 2**20 / mib(sent))
         run.record("writing: index records per MiB", cluster.metric("writer_index_records_total") / mib(sent))
     # A read is much shorter than writing its backlog, and the first one also warms up the JVMs.
-    for number in (1, 2, 3):
-        read_backlog(run, f"Java, earlier read {number}", cluster, run.java, [load.topics[300]], sent, repeatable)
+    for read in (1, 2, 3):
+        read_backlog(run, f"Java, earlier read {read}", cluster, run.java, [load.topics[300]], sent, repeatable)
     for client, partitions in ((run.java, 300), (run.librdkafka, 300), (run.librdkafka, 30), (run.librdkafka, 1)):
         label = f"{client.name}, topic of {partitions}"
         read_backlog(run, label, cluster, client, [load.topics[partitions]], sent, repeatable)
@@ -83,6 +84,43 @@ def small_groups(run: Run) -> None:
     sent = run.java.produce(cluster, dict.fromkeys(topics, 10), seconds).rows()
     load.sent()
     read_backlog(run, "30 groups", cluster, run.java, topics, sent, [])
+
+
+@shape("standard", KAFKA)
+def live_beside_backlog(run: Run) -> None:
+    """A Java application handles 35 records a second, of a backlog of 128 MB and of a topic that gets 20 a second."""
+    cluster, seconds = run.cluster(count=3, maintenance=False), run.scaled(BACKLOG_SECONDS, 10)
+    backlog, live = cluster.new_topic(12), cluster.new_topic(1)
+    sent = run.java.produce(cluster, {backlog: 400}, run.scaled(SECONDS), size=10_000).rows()
+    producer = run.java.produce(cluster, {live: 20}, seconds + 15, size=200)
+    time.sleep(10)
+    application = run.java.process_slowly(cluster, [backlog, live], 35)
+    application.stop_at(until := application.ready() + seconds)
+    verify(sent + producer.rows(), received := application.rows(), complete=False)
+    for name, topic in (("live topic", live), ("backlog", backlog)):
+        run.record(f"records of the {name}", sum(row.topic == topic and row.done < until for row in received))
+
+
+@shape("standard")
+def share_catch_up(run: Run) -> None:
+    """A share group and a consumer each read 300 partitions that got a third of 3 MB/s for three minutes."""
+    cluster, seconds = run.gateways(settings=share_members.SETTINGS, maintenance=False), run.scaled(BACKLOG_SECONDS)
+    topic, other = cluster.new_topic(300), cluster.new_topic(30)
+    sent = [row for row in run.java.produce(cluster, {topic: 1000, other: 2000}, seconds).rows() if row.topic == topic]
+    read_backlog(run, "consumer", cluster, run.java, [topic], sent, [])
+    cluster.empty_caches()
+    admin = run.enter_context(share_members.Admin(cluster.servers[0].address))
+    if error := admin.configure(topic, share_members.EARLIEST):
+        raise RuntimeError(f"configuring the group failed with the error code {error}")
+    with run.measured(cluster) as costs:
+        output = run.java.run(
+            f"ShareConsumerPerformance --bootstrap-server {cluster.address} --topic {topic} --group {topic} "
+            f"--num-records {len(sent)} --timeout 120000 --hide-header"
+        )
+    if number(r"^\d{4}-(?:[^,]+, ){5}(\d+)", output) < len(sent):
+        raise RuntimeError(f"the share group did not get all {len(sent)} records:\n{output}")
+    run.record("share group: MiB/s", mib(sent) / costs["seconds"])
+    run.record_costs("share group", costs, mib(sent), "MiB")
 
 
 @shape("standard", KAFKA)

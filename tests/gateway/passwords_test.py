@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import unittest
 
+from testlib import earlier_release
 from testlib.cases.security_case import SecureTestCase
 from testlib.kafka.accounts import credential, error_codes, mechanisms_accepting
 
@@ -13,7 +14,7 @@ RESOURCE_NOT_FOUND = 91
 JAAS = 'org.apache.kafka.common.security.scram.ScramLoginModule required user_alice="configured";'
 
 
-class Passwords(SecureTestCase):
+class PasswordTestCase(SecureTestCase):
     def setUp(self):
         super().setUp()
         self.g = self.secure_gateway({"listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": JAAS})
@@ -37,6 +38,8 @@ class Passwords(SecureTestCase):
     def delete(self, *mechanisms):
         return self.alter(deletions=[{"name": "alice", "mechanism": one} for one in mechanisms])
 
+
+class Passwords(PasswordTestCase):
     def test_changing_one_of_a_pair_ends_the_old_password(self):
         for mechanism, name, other in ((SHA_512, "SCRAM-SHA-512", 256), (SHA_256, "SCRAM-SHA-256", 512)):
             self.set("new", mechanism)
@@ -67,6 +70,26 @@ class Passwords(SecureTestCase):
         self.assertEqual(self.ways_in("new"), ["PLAIN", "SCRAM-SHA-512", "HTTP"])
         self.assertFalse(self.delete(SHA_256, SHA_512))
         self.assertEqual(self.ways_in("new"), [])
+
+
+class PasswordsBesideTheReleaseDeep(PasswordTestCase):
+    def test_the_last_release_reads_and_changes_the_records(self):
+        current = self.g.program
+
+        def restart_as(program):
+            self.g.stop()
+            self.g.program = program
+            self.g.start()
+
+        self.set("new", SHA_512)
+        restart_as(earlier_release.program("dde72eb8"))
+        self.assertEqual(self.ways_in("old"), [])
+        self.assertEqual(self.ways_in("new"), ["PLAIN", "SCRAM-SHA-512", "HTTP"])
+        self.assertIn("alice", self.g.run("user", "list").stdout)
+        self.set("newer", SHA_256, SHA_512)
+        restart_as(current)
+        self.assertEqual(self.ways_in("new"), [])
+        self.assertEqual(self.ways_in("newer"), ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "HTTP"])
 
 
 if __name__ == "__main__":

@@ -26,6 +26,8 @@ class Layout:
     one_name: bool = False
     patroni: bool = False
     pgbouncer: bool = False
+    # The command of an earlier release, with which the cluster starts.
+    earlier: Path | None = None
 
 
 def _make_certificate():
@@ -45,7 +47,8 @@ def _shifted_clock(seconds):
 
 class Cluster:
     def __init__(self, binary, layout):
-        self.binary, self.gateways = binary, ["g1", "g2", "g3"][: layout.gateways]
+        self.current, self.earlier = binary, layout.earlier
+        self.binary, self.gateways = layout.earlier or binary, ["g1", "g2", "g3"][: layout.gateways]
         self.net, self._processes = network.Network(), {}
         credentials = s3_requests.Credentials(USER, PASSWORD)
         self._environment = NO_METADATA | credentials.environment() | {"LAKESTREAM_DEPLOYMENT": "lake.toml"}
@@ -58,7 +61,7 @@ class Cluster:
         endpoint = f"http://bucket.test:{S3_PORT}"
         wait_for("the bucket", lambda: s3_requests.send(endpoint, credentials, "PUT", "/lake").status == 200)
         self._configure(["db"] if layout.one_name else self.database.members, endpoint)
-        run("admin", binary, "user", "create", USER, "--admin", input=PASSWORD, env=os.environ | self._environment)
+        run("admin", self.binary, "user", "create", USER, "--admin", input=PASSWORD, env=os.environ | self._environment)
         for host in self.gateways:
             self.start(host)
         self.await_gateways()

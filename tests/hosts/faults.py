@@ -38,6 +38,7 @@ class Fault:
     unnoticed: bool = False
     # It is worst when the primary is the first host in the URL.
     first_is_primary: bool = False
+    needs_earlier_release: bool = False
 
 
 def _fault(**options):
@@ -278,3 +279,27 @@ def packets_are_lost(cluster, load):
     for host in cluster.gateways:
         cluster.net.drop(host, "numgen random mod 100 < 2")
     _observe(load, 30)
+
+
+def _replace_gateways(cluster, load, binary):
+    """As docs/guides/upgrading.md says."""
+    cluster.binary = binary
+    for host in cluster.gateways:
+        cluster.stop(host)
+        cluster.start(host)
+        cluster.await_gateways()
+        if (done := cluster.command("doctor")).returncode:
+            raise Wrong(f"doctor failed after {host}: {done.stdout[-1500:]}{done.stderr[-600:]}")
+        _observe(load, 10)
+
+
+@_fault(needs_earlier_release=True)
+def upgrade(cluster, load):
+    """One gateway after another restarts with this release. Needs --earlier."""
+    _replace_gateways(cluster, load, cluster.current)
+
+
+@_fault(needs_earlier_release=True)
+def downgrade(cluster, load):
+    """One gateway after another restarts with the earlier release. Needs --earlier."""
+    _replace_gateways(cluster, load, cluster.earlier)

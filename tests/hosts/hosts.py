@@ -21,7 +21,7 @@ from cluster import Layout
 from faults import FAULTS
 from judge import Event, events_of, experience, judge
 from scenario import Scenario
-from testlib import launcher
+from testlib import earlier_release, launcher
 from testlib.servers.postgres_server import Postgres
 from testlib.servers.s3_server import Minio
 
@@ -65,7 +65,9 @@ def parse_arguments():
     )
     add = parser.add_argument
     add("command", nargs="?", default=launcher.LAKESTREAM, help="the lakestream binary; default: the release build")
-    add("--faults", nargs="+", choices=FAULTS, default=list(FAULTS), metavar="FAULT", help="default: all")
+    usual = [name for name, fault in FAULTS.items() if not fault.needs_earlier_release]
+    add("--faults", nargs="+", choices=FAULTS, default=usual, metavar="FAULT", help="default: all but upgrades")
+    add("--earlier", metavar="COMMIT", help="start with this release, which is built on first use")
     add("--seed", type=int, help="shuffle the faults")
     add("--gateways", type=int, choices=(1, 2, 3), default=3, help="default: 3")
     add("--one-name", action="store_true", help="the URL has a name that follows the primary, instead of all hosts")
@@ -79,13 +81,16 @@ def parse_arguments():
     options = parser.parse_args()
     if not (options.judge or options.inside or os.access(options.command, os.X_OK)):
         parser.error(f"{options.command} is not an executable file")
+    if not options.earlier and set(options.faults) - set(usual):
+        parser.error("these faults need --earlier")
     if options.seed is not None:
         random.Random(options.seed).shuffle(options.faults)
     return options
 
 
 def gather_evidence(options):
-    layout = Layout(options.gateways, options.one_name, options.patroni, options.pgbouncer)
+    earlier = options.earlier and Path(earlier_release.program(options.earlier))
+    layout = Layout(options.gateways, options.one_name, options.patroni, options.pgbouncer, earlier)
     evidence = Scenario(options.inside, layout, not options.few_clients).run(options.faults)
     Path("evidence.json").write_text(json.dumps(evidence))
 
@@ -98,6 +103,8 @@ def require_servers(options):
         databases.Patroni.require()
     if options.pgbouncer:
         isolation.require_program("pgbouncer", "PgBouncer")
+    if options.earlier:
+        earlier_release.program(options.earlier)
 
 
 def main():

@@ -76,6 +76,11 @@ class ClockDeep(RigTestCase):
         self.rig("--faults clock-is-ahead clock-is-behind")
 
 
+class UpgradeDeep(RigTestCase):
+    def test_from_the_last_release_and_back(self):
+        self.rig("--earlier dde72eb8 --faults upgrade downgrade upgrade failover")
+
+
 class MixDeep(RigTestCase):
     def test_all_faults(self):
         self.rig("--seed 1")

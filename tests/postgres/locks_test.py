@@ -1,10 +1,16 @@
 """How writers exclude each other on a partition, also beside the routines of release dde72eb8."""
 
+import itertools
 import re
 import subprocess
+import threading
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
-from testlib import archive
+from testlib import archive, earlier_release, launcher
+from testlib.cases import postgres_case
 from testlib.cases.fault_case import TRUSTING, FaultTestCase
 from testlib.common import ROOT, wait_until
 from testlib.kafka import producing as p
@@ -141,6 +147,81 @@ class EarlierLocks(LocksTestCase):
         self.lake = self.config(self.server.url)
         self.on(owner, "append", "t", input="b\n")
         self.assertEqual((self.write("b"), self.revision()), (1, "7"))
+
+
+class BesideTheReleaseDeep(FaultTestCase):
+    """Gateways of both releases write to the same partitions. Any gateway accepts a batch without a producer ID."""
+
+    def setUp(self):
+        earlier = earlier_release.program("dde72eb8")
+        with (
+            mock.patch.object(launcher, "LAKESTREAM", earlier),
+            mock.patch.object(postgres_case, "LAKESTREAM", earlier),
+        ):
+            super().setUp()
+            self.standby = self.add_standby()
+            self.primary.set_synchronous(True)
+            self.use(self.primary, self.standby, tables=TRUSTING)
+            self.on(self.lake, "stream", "create", "a", "--partitions", WIDTH)
+            self.old = self.serve()
+        self.stored, self.done = [], threading.Event()
+        self.pool, self.writers = self.enterContext(ThreadPoolExecutor(4)), []
+        self.addCleanup(self.done.set)
+
+    def start_writing(self, name, gateway):
+        def write(writer, width):
+            for n in itertools.takewhile(lambda _: not self.done.is_set(), range(100_000)):
+                value = f"{writer}-{n}".encode()
+                request = p.request("a", dict.fromkeys(range(width), wire.batch([value])), timeout_ms=5000)
+                try:
+                    with wire.Connection(gateway.address) as c:
+                        results = c.call("Produce", 9, **request).responses[0].partition_responses
+                except OSError:
+                    results = []
+                self.stored += [(writer, r.index, r.base_offset, value) for r in results if not r.error_code]
+                time.sleep(0.01)
+
+        self.writers += [self.pool.submit(write, f"{name}-{width}", width) for width in (1, WIDTH)]
+
+    def await_writes(self):
+        start = len(self.stored)
+
+        def requests(writer):
+            return sum(name == writer and index == 0 for name, index, _, _ in self.stored[start:])
+
+        names = {name for name, *_ in self.stored}
+        wait_until(lambda: len(names) == len(self.writers) and all(requests(name) >= 30 for name in names), 180)
+
+    def test_no_offset_is_assigned_twice(self):
+        def revision():
+            return self.primary.sql("select revision from lakestream.store")
+
+        self.start_writing("old", self.old)
+        backup = self.hold(self.primary, "begin; lock table lakestream.store in access share mode")
+        new = self.serve()
+        self.start_writing("new", new)
+        wait_until(lambda: len({name for name, *_ in self.stored}) == 4, 60)
+        self.await_writes()
+        self.assertEqual(revision(), "6")
+        backup.close()
+        wait_until(lambda: revision() == "7", 120)
+        self.await_writes()
+        self.primary.kill()
+        self.primary.restart()
+        self.await_writes()
+        time.sleep(12)  # until the gateways have recorded that commits wait for the standby
+        self.primary.kill()
+        self.standby.promote()
+        self.await_writes()
+        self.done.set()
+        for writer in self.writers:
+            writer.result()
+
+        for gateway in (self.old, new):
+            with wire.Connection(gateway.address) as c:
+                logs = [{r.offset: r.value for r in p.read_all(c, "a", index)} for index in range(WIDTH)]
+            self.assertEqual([each for each in self.stored if logs[each[1]].get(each[2]) != each[3]][:5], [])
+        self.on(self.lake, "fsck", "--deep")
 
 
 if __name__ == "__main__":
