@@ -88,7 +88,7 @@ def small_groups(run: Run) -> None:
 
 @shape("standard", KAFKA)
 def live_beside_backlog(run: Run) -> None:
-    """A Java application handles 35 records a second, of a backlog of 128 MB and of a topic that gets 20 a second."""
+    """A Java application handles 35 records a second, of a backlog of 120 MB and of a topic that gets 20 a second."""
     cluster, seconds = run.cluster(count=3, maintenance=False), run.scaled(BACKLOG_SECONDS, 10)
     backlog, live = cluster.new_topic(12), cluster.new_topic(1)
     sent = run.java.produce(cluster, {backlog: 400}, run.scaled(SECONDS), size=10_000).rows()

@@ -11,6 +11,7 @@ import random
 import shutil
 import sys
 import tempfile
+import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
@@ -22,6 +23,7 @@ from faults import FAULTS
 from judge import Event, events_of, experience, judge
 from scenario import Scenario
 from testlib import earlier_release, launcher
+from testlib.common import skip
 from testlib.servers.postgres_server import Postgres
 from testlib.servers.s3_server import Minio
 
@@ -104,7 +106,10 @@ def require_servers(options):
     if options.pgbouncer:
         isolation.require_program("pgbouncer", "PgBouncer")
     if options.earlier:
-        earlier_release.program(options.earlier)
+        try:
+            earlier_release.program(options.earlier)
+        except unittest.SkipTest as reason:
+            skip(str(reason))
 
 
 def main():
