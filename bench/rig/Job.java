@@ -22,6 +22,7 @@ import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
@@ -39,6 +40,7 @@ final class Job implements Runnable {
     private final Path folder;
     private final Map<String, Object> settings = new HashMap<>();
     private final List<Row> rows = new ArrayList<>();
+    private final SplittableRandom random = new SplittableRandom();
     private volatile Throwable failure;
 
     /** `words` are "job", the folder, the kind of job, the client's settings, and the arguments. */
@@ -53,6 +55,7 @@ final class Job implements Runnable {
         try (var trace = Files.newBufferedWriter(folder.resolve("trace"))) {
             switch (words[2]) {
                 case "produce" -> produce(words[4].split(" "), Integer.parseInt(words[5]), Integer.parseInt(words[6]));
+                case "produce-lightly" -> produceLightly(words[4].split(" "), Integer.parseInt(words[5]), Integer.parseInt(words[6]));
                 case "consume" -> consume(words[4], words[5], Integer.parseInt(words[6]), 0);
                 case "process" -> consume(words[4], "", Integer.MAX_VALUE, 1_000_000_000L / Integer.parseInt(words[5]));
                 case "search" -> search(words[4], Long.parseLong(words[5]));
@@ -80,7 +83,7 @@ final class Job implements Runnable {
     }
 
     /** Returns the record's identity. */
-    private long trace(String topic, int partition, long offset, long timestamp, byte[] key, byte[] value) {
+    private synchronized long trace(String topic, int partition, long offset, long timestamp, byte[] key, byte[] value) {
         long done = System.nanoTime();
         var checksum = new CRC32();
         checksum.update(key);
@@ -90,23 +93,50 @@ final class Job implements Runnable {
         return head.getLong(0);
     }
 
+    private static byte[] key(int number) {
+        return ("key-" + (int) (KEYS * Math.pow(number * GOLDEN_RATIO % 1, 3))).getBytes();
+    }
+
+    private byte[] value(int size, long due) {
+        byte[] value = new byte[size];
+        random.nextBytes(value);
+        ByteBuffer.wrap(value).putLong(8, due);
+        return value;
+    }
+
     private void produce(String[] turns, int seconds, int size) {
-        var random = new SplittableRandom();
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
             Arrays.stream(turns).distinct().forEach(producer::partitionsFor);
             long began = System.nanoTime();
             publish("ready", began);
             for (int number = 0; number < turns.length * seconds && failure == null; number++) {
                 long due = began + number * 1_000_000_000L / turns.length;
-                byte[] key = ("key-" + (int) (KEYS * Math.pow(number * GOLDEN_RATIO % 1, 3))).getBytes();
-                byte[] value = new byte[size];
-                random.nextBytes(value);
-                ByteBuffer.wrap(value).putLong(8, due);
+                byte[] key = key(number), value = value(size, due);
                 while (System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
                 producer.send(new ProducerRecord<>(turns[number % turns.length], key, value), (stored, error) -> {
                     if (error != null) failure = error;
                     else trace(stored.topic(), stored.partition(), stored.offset(), stored.timestamp(), key, value);
                 });
+            }
+        }
+    }
+
+    private void produceLightly(String[] turns, int seconds, int size) throws IOException, InterruptedException {
+        List<PartitionInfo> partitions;
+        try (var client = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+            partitions = Arrays.stream(turns).distinct().flatMap(topic -> client.partitionsFor(topic).stream()).toList();
+        }
+        try (var producer = new LightProducer(partitions, this::trace, error -> failure = error)) {
+            long began = System.nanoTime(), lingersUntil = began;
+            publish("ready", began);
+            for (int number = 0; number < turns.length * seconds && failure == null; number++) {
+                long due = began + number * 1_000_000_000L / turns.length;
+                if (due >= lingersUntil) {
+                    producer.flush();
+                    lingersUntil = Math.max(due + LightProducer.LINGER_NANOS, System.nanoTime());
+                    while (System.nanoTime() < lingersUntil) LockSupport.parkNanos(lingersUntil - System.nanoTime());
+                }
+                producer.send(turns[number % turns.length], key(number), value(size, due));
             }
         }
     }

@@ -64,6 +64,12 @@ class Job:
         return [Row.parse(line) for line in self.lines()]
 
 
+def _turns(rates: dict[str, int]) -> str:
+    """The topics of one second's records."""
+    turns = sorted(((n + 0.5) / rate, topic) for topic, rate in rates.items() for n in range(rate))
+    return " ".join(topic for _, topic in turns)
+
+
 class Client(contextlib.ExitStack):
     """`settings` are words such as "linger.ms=0". All others have the library's defaults."""
 
@@ -86,9 +92,7 @@ class Client(contextlib.ExitStack):
         self, cluster: Cluster, rates: dict[str, int], seconds: int, settings: str = "", size: int = RECORD_BYTES
     ) -> Job:
         """Sends so many keyed records a second to each topic, evenly spaced."""
-        turns = sorted(((n + 0.5) / rate, topic) for topic, rate in rates.items() for n in range(rate))
-        topics = " ".join(topic for _, topic in turns)
-        return self._start("produce", cluster, settings, topics, seconds, size, seconds=seconds)
+        return self._start("produce", cluster, settings, _turns(rates), seconds, size, seconds=seconds)
 
     def consume(
         self, cluster: Cluster, topics: Iterable[str], records: int, settings: str = "", only: Iterable[int] = ()
@@ -128,6 +132,10 @@ class Java(Client):
     def _launch(self, words: list[str]) -> Any:
         print("job", *words, sep="\t", file=self.process.stdin, flush=True)
         return self.process
+
+    def produce_lightly(self, cluster: Cluster, rates: dict[str, int], seconds: int) -> Job:
+        """Like `produce` with default settings, but by LightProducer.java, which leaves the cores to the servers."""
+        return self._start("produce-lightly", cluster, "", _turns(rates), seconds, RECORD_BYTES, seconds=seconds)
 
     def process_slowly(self, cluster: Cluster, topics: Iterable[str], per_second: int) -> Job:
         """An application that handles so many records a second, from the start and until it is stopped."""

@@ -201,6 +201,10 @@ class Gateways(Cluster):
             list(pool.map(launcher.Gateway.start, self.servers))
         producing.await_cluster(self.servers)
 
+    def age_index(self) -> None:
+        """Makes the index records a day older. Gateways notice that when they start."""
+        self.postgres.sql("update lakestream.records set created_ms = created_ms - 864e5 where get_byte(key, 0) = 0")
+
     def led_by_first(self, topic: str) -> list[int]:
         """The partitions whose leader is the first gateway."""
         first = self.servers[0]

@@ -52,12 +52,16 @@ class Sender:
     def schedule(self, rate: int, seconds: int) -> Iterator[tuple[int, int]]:
         """Yields each record's number and time when it is due, and handles acknowledgements meanwhile."""
         began = time.monotonic_ns()
+        # Even a sleep of zero takes so long that a high rate would fall behind, so a millisecond's records go together.
+        together = max(rate // 1000, 1)
         for number in range(rate * seconds):
-            due = began + number * 10**9 // rate
-            self.producer.poll(0)
-            while (left := (due - time.monotonic_ns()) / 1e9) > 0.001:  # a poll counts whole milliseconds
-                self.producer.poll(left)
-            time.sleep(max(left, 0))
+            due = began + number // together * together * 10**9 // rate
+            if number % together == 0:
+                self.producer.poll(0)
+                while (left := (due - time.monotonic_ns()) / 1e9) > 0.001:  # a poll counts whole milliseconds
+                    self.producer.poll(left)
+                if left > 0:
+                    time.sleep(left)
             yield number, due
 
     def wait(self) -> None:

@@ -4,11 +4,11 @@ import statistics
 import time
 
 from rig.clients import RECORDS_PER_MIB, TUNED_FOR_S3, produced_mib_per_second
-from rig.clusters import Cluster, Gateways
+from rig.report import percentile
 from rig.session import Run, shape
 from rig.sides import KAFKA
 from rig.traces import Row, mib, verify
-from shapes.standard_load import LEAD_IN, SECONDS, StandardLoad
+from shapes.standard_load import LEAD_IN, RATES, SECONDS, measure_for
 from shapes.standard_writes import read_back
 
 KEYED_RATE = 8000
@@ -19,30 +19,23 @@ def median_after(rows: list[Row], since: float) -> float:
     return statistics.median(row.milliseconds for row in rows if row.due >= since)
 
 
-def wal_mib(cluster: Cluster) -> float:
-    """What PostgreSQL has written to its log so far."""
-    if not isinstance(cluster, Gateways):
-        return 0
-    return int(cluster.postgres.sql("select pg_current_wal_lsn() - '0/0'")) / 2**20
-
-
-def measure_for(run: Run, cluster: Cluster, label: str, seconds: int) -> None:
-    before = wal_mib(cluster)
-    with run.measured(cluster) as costs:
-        time.sleep(seconds)
-    if isinstance(cluster, Gateways):
-        costs["MiB of PostgreSQL's WAL"] = wal_mib(cluster) - before
-    run.record_costs(label, costs, costs["seconds"], "second")
-
-
 @shape("capacity", KAFKA)
 def tenfold(run: Run) -> None:
-    """Latencies and costs under ten times the standard load."""
+    """Latencies and costs under ten times the standard load, from two light producers to one consumer."""
     cluster, lead_in, seconds = run.cluster(), run.scaled(LEAD_IN), run.scaled(SECONDS)
-    load = StandardLoad(run, cluster, lead_in + seconds, factor=10)
+    rates = {cluster.new_topic(partitions): 10 * rate // 2 for partitions, rate in RATES.items()}
+    consumer = run.java.consume(cluster, rates, 2 * sum(rates.values()) * (lead_in + seconds))
+    consumer.ready()
+    producers = [run.java.produce_lightly(cluster, rates, lead_in + seconds) for _ in range(2)]
+    since = max(job.ready() for job in producers) + lead_in
     time.sleep(lead_in)
     measure_for(run, cluster, "cluster", seconds)
-    load.record_latencies(run, lead_in, {"p50": 50, "p99": 99})
+    verify(sent := [row for job in producers for row in job.rows()], received := consumer.rows())
+    for kind, rows in (("produce", sent), ("end-to-end", received)):
+        for label, percent in (("p50", 50), ("p99", 99)):
+            run.record(
+                f"{kind} {label} ms", percentile((row.milliseconds for row in rows if row.due >= since), percent)
+            )
     run.record("peak MiB of a server", cluster.memory_mib())
 
 
@@ -73,7 +66,7 @@ def company_gateway(run: Run) -> None:
     rates = dict.fromkeys(topics, COMPANY_RATE // COMPANY_TOPICS // COMPANY_PRODUCERS)
     consumer = run.java.consume(cluster, topics, COMPANY_RATE * (lead_in + seconds))
     consumer.ready()
-    bulk = [run.java.produce(cluster, rates, lead_in + seconds) for _ in range(COMPANY_PRODUCERS)]
+    bulk = [run.java.produce_lightly(cluster, rates, lead_in + seconds) for _ in range(COMPANY_PRODUCERS)]
     beside = run.java.produce(cluster, {small: 20}, lead_in + seconds, size=200)
     since = max(job.ready() for job in (*bulk, beside)) + lead_in
     time.sleep(lead_in)

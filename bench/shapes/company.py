@@ -121,7 +121,7 @@ class Company:
             return files >= files_per_partition * 10 * len(self.topics) and repacked >= payload_bytes
 
         cluster.remove(cluster.servers[0]).stop()
-        cluster.postgres.sql("update lakestream.records set created_ms = created_ms - 864e5 where get_byte(key, 0) = 0")
+        cluster.age_index()
         cluster.add()
         with self.run.measured(cluster) as costs:
             wait_until(is_done, 1800)

@@ -4,7 +4,7 @@ import signal
 import time
 
 from rig.clients import Job
-from rig.clusters import Cluster
+from rig.clusters import Cluster, Costs, Gateways
 from rig.report import percentile
 from rig.session import Run, shape
 from rig.sides import KAFKA
@@ -19,10 +19,10 @@ LEAD_IN = 10  # seconds in which producers make their first writes to the partit
 class StandardLoad:
     """Java and librdkafka each send half of every topic's records. With `tailed`, each also reads all of them."""
 
-    def __init__(self, run: Run, cluster: Cluster, seconds: int, tailed: bool = True, factor: int = 1) -> None:
+    def __init__(self, run: Run, cluster: Cluster, seconds: int, tailed: bool = True) -> None:
         self.topics = {partitions: cluster.new_topic(partitions) for partitions in RATES}
-        rates = {self.topics[partitions]: rate * factor // 2 for partitions, rate in RATES.items()}
-        clients, records = (run.java, run.librdkafka), sum(RATES.values()) * factor * seconds
+        rates = {self.topics[partitions]: rate // 2 for partitions, rate in RATES.items()}
+        clients, records = (run.java, run.librdkafka), sum(RATES.values()) * seconds
         self.consumers = {client.name: client.consume(cluster, rates, records) for client in clients if tailed}
         for consumer in self.consumers.values():
             consumer.ready()
@@ -35,16 +35,22 @@ class StandardLoad:
         java, librdkafka = (producer.rows() for producer in self.producers.values())
         return java + librdkafka, librdkafka
 
-    def record_latencies(self, run: Run, lead_in: float, percents: dict[str, int]) -> None:
+    def latencies(self, lead_in: float) -> dict[str, list[float]]:
+        """Waits for all clients and verifies their records. Returns the milliseconds of each client and kind."""
         sent, repeatable = self.sent()
+        found = {}
         for name, consumer in self.consumers.items():
             verify(sent, received := consumer.rows(), repeatable=repeatable)
             since = self.producers[name].ready() + lead_in
             own = {row.identity: row for row in self.producers[name].rows() if row.due >= since}
-            arrived = [row for row in received if row.identity in own]
-            for kind, rows in (("produce", list(own.values())), ("end-to-end", arrived)):
-                for label, percent in percents.items():
-                    run.record(f"{name}: {kind} {label} ms", percentile((row.milliseconds for row in rows), percent))
+            found[f"{name}: produce"] = [row.milliseconds for row in own.values()]
+            found[f"{name}: end-to-end"] = [row.milliseconds for row in received if row.identity in own]
+        return found
+
+    def record_latencies(self, run: Run, lead_in: float, percents: dict[str, int]) -> None:
+        for name, milliseconds in self.latencies(lead_in).items():
+            for label, percent in percents.items():
+                run.record(f"{name} {label} ms", percentile(milliseconds, percent))
 
 
 def stop_all(jobs: list[Job], seconds: float) -> None:
@@ -54,6 +60,26 @@ def stop_all(jobs: list[Job], seconds: float) -> None:
         job.stop_at(deadline)
 
 
+def sizing_counters(cluster: Cluster) -> Costs:
+    """The terms of the manual's sizing. Reading them costs the gateways a scrape."""
+    if not isinstance(cluster, Gateways):
+        return {}
+    return {
+        "MiB of PostgreSQL's WAL": int(cluster.postgres.sql("select pg_current_wal_lsn() - '0/0'")) / 2**20,
+        "index records": cluster.metric("writer_index_records_total"),
+        "staged MiB": cluster.metric("writer_staged_bytes_total") / 2**20,
+        "batches": cluster.metric("writer_entries_total"),
+    }
+
+
+def measure_for(run: Run, cluster: Cluster, label: str, seconds: int) -> None:
+    before = sizing_counters(cluster)
+    with run.measured(cluster) as costs:
+        time.sleep(seconds)
+    costs |= {name: value - before[name] for name, value in sizing_counters(cluster).items()}
+    run.record_costs(label, costs, costs["seconds"], "second")
+
+
 @shape("standard", KAFKA)
 def latency(run: Run) -> None:
     """Latencies and costs under the standard load."""
@@ -61,11 +87,9 @@ def latency(run: Run) -> None:
     load = StandardLoad(run, cluster, lead_in + seconds)
     time.sleep(lead_in)
     began = time.monotonic()
-    with run.measured(cluster) as costs:
-        time.sleep(seconds)
+    measure_for(run, cluster, "cluster", seconds)
     load.record_latencies(run, lead_in, {"p50": 50, "p99": 99})
     run.record("MiB/s acknowledged", mib(row for row in load.sent()[0] if 0 <= row.done - began < seconds) / seconds)
-    run.record_costs("cluster", costs, costs["seconds"], "second")
     run.record("peak MiB of a server", cluster.memory_mib())
 
 
