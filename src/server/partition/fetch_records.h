@@ -23,6 +23,7 @@ struct BatchIndex {
   std::vector<Batch> batches;  ///< in the order of the result, without the marker
   std::int64_t end = 0;        ///< from the position up to here, an offset that no batch has is aborted or compacted
   bool in_own_files = false;   ///< the entries ended in a compacted file or a segment, which no other partition shares
+  std::int64_t appended_ms = 0;  ///< of the first entry
 };
 
 /// The record batches of entries, from the one that contains `from`, as a Fetch response carries them. Each

@@ -119,6 +119,7 @@ std::int64_t KafkaPartition::OnRead(const TargetRead& read, std::int64_t room, b
   if (index_ != nullptr && !read.read.places.empty()) {
     index_->in_own_files = read.read.places.back().file_type != FileType::kRaw;
   }
+  if (index_ != nullptr && !entries.empty()) index_->appended_ms = entries.front().header.timestamp_ms;
   status_ = records.status().With("log", log().value());
   if (records.ok()) records_ = *std::move(records);
   return static_cast<std::int64_t>(records_.size());

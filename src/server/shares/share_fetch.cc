@@ -10,6 +10,7 @@
 #include "server/partition/partition_set.h"
 #include "server/shares/batch_holes.h"
 #include "server/shares/share_apis.h"
+#include "server/shares/share_demand.h"
 #include "server/shares/share_takeover.h"
 
 namespace lakestream::server::shares {
@@ -26,8 +27,6 @@ constexpr Duration kMinWithheldDelay = std::chrono::milliseconds(2);
 constexpr Duration kSteeringInterval = std::chrono::seconds(20);
 constexpr std::size_t kMaxShareMemberId = 36;
 constexpr std::int64_t kMinShareReadBytes = std::int64_t{1} << 20U;
-/// Each partition in a response costs a stored acknowledgement, so the demand is not divided any finer.
-constexpr std::int64_t kMinShareRecords = 32;
 /// The memory of a session's partition while a request reads it.
 constexpr std::size_t kWantedShareBytes = 768;
 
@@ -99,6 +98,7 @@ class ShareCall {
   WantedShare Resolve(const TopicPartition& at);
   void ListItems(const wire::ShareFetchRequest& request);
   Task<void> Prepare();
+  std::vector<std::int64_t> Divide(const std::vector<Item*>& ready) const;
   /// The next partitions in turn that have enough records for the demand.
   std::vector<Item*> Choose(bool due, std::int64_t min_bytes);
   /// Returns whether it has read any partition.
@@ -284,6 +284,21 @@ Task<void> ShareCall::Prepare() {
   }
 }
 
+std::vector<std::int64_t> ShareCall::Divide(const std::vector<Item*>& ready) const {
+  // Partitions in files of their own share no objects, so dividing would only need more requests.
+  if (session_->in_own_files) return std::vector<std::int64_t>(ready.size(), demand_.records);
+  const std::int64_t now_ms = ToMillis(runtime_.clock.Wall());
+  std::vector<ShareBacklog> backlogs;
+  backlogs.reserve(ready.size());
+  for (const Item* item : ready) {
+    ShareBacklog& backlog = backlogs.emplace_back(ShareBacklog{item->reader->limit() - item->reader->position()});
+    if (!item->slot->appended_ms) continue;
+    backlog.age = std::chrono::milliseconds(now_ms - std::clamp<std::int64_t>(*item->slot->appended_ms, 0, now_ms));
+    backlog.waited = runtime_.Now() - item->slot->served_at;
+  }
+  return DivideDemand(backlogs, demand_.records);
+}
+
 std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes) {
   std::vector<Item*> chosen;
   std::int64_t records = 0;
@@ -305,11 +320,10 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
     bytes += reader.EstimateBytesLeft();
     if (ready.size() < groups::kSharesAtOnce) ready.push_back(&item);
   }
-  // Dividing the demand keeps the partitions level, so that one window serves them all from the same objects.
-  // A partition in files of its own would only need more requests.
+  const std::vector<std::int64_t> shares = Divide(ready);
   const std::int64_t least_bytes =
       std::max(kMinShareReadBytes / std::max<std::int64_t>(std::ssize(ready), 1), kMinShareReadBytes / 16);
-  for (std::size_t i = 0; i < ready.size() && !complete && records < demand_.records; ++i) {
+  for (std::size_t i = 0; i < shares.size() && !complete && records < demand_.records; ++i) {
     Item& item = *ready[i];
     KafkaPartition& reader = *item.reader;
     item.demand = demand_;
@@ -325,10 +339,7 @@ std::vector<ShareCall::Item*> ShareCall::Choose(bool due, std::int64_t min_bytes
       session_->has_last_attempt = false;
       item.demand.holds_none = true;
     }
-    const bool alone = complete || session_->in_own_files;
-    const std::int64_t sharers = alone ? 1 : std::ssize(ready) - static_cast<std::int64_t>(i);
-    const std::int64_t left = demand_.records - records;
-    const std::int64_t share = std::max((left + sharers - 1) / sharers, std::min(left, kMinShareRecords));
+    const std::int64_t share = std::min(complete ? demand_.records : shares[i], demand_.records - records);
     item.demand.records = std::min({share, reader.limit() - reader.position(), rules_->max_locks});
     records += item.demand.records;
     // The backlog may be far larger than what can be acquired, and would take memory from other readers.
@@ -385,17 +396,20 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
   if (room.grant == nullptr) co_return false;
 
   readers.clear();
+  // Partitions stay level only if each reads about its share: a quiet one no more, and a busy one no less.
+  const bool level = chosen.size() > 1 && !session_->in_own_files;
   std::erase_if(chosen, [&](Item* item) {
     if (!item->slot->share->Claim(session_->owner, item->reader->position().value(), item->demand)) return true;
     item->index = BatchIndex();
     // The margin is for the batch that is acquired to its end.
-    item->reader->ReadInto(&item->index, item->demand.records + std::max<std::int64_t>(item->demand.records / 4, 64));
+    const std::int64_t margin = std::max<std::int64_t>(item->demand.records / 4, level ? 0 : 64);
+    item->reader->ReadInto(&item->index, item->demand.records + margin);
     readers.push_back(item->reader);
     return false;
   });
   if (chosen.empty()) co_return false;
   const OpContext reading = request_.op().WithDeadline(runtime_.Now() + kShareReadTimeout);
-  const ReadPace pace = {.min_bytes = min_bytes_, .impatient = items_.size() > 1};
+  const ReadPace pace = {.min_bytes = level ? max_bytes_ : min_bytes_, .impatient = items_.size() > 1};
   co_await set_->Read(reading, readers, room.grant->bytes(), max_bytes_, pace);
   co_await ConfirmHolders(reading, chosen);
 
@@ -414,7 +428,11 @@ Task<bool> ShareCall::Deliver(OpContext patient, std::vector<Item*> chosen) {
       item->slot->share->SkipHoles(holes);
     }
     const std::int64_t added = Acquire(*item, records);
-    if (!item->index.batches.empty()) in_own_files = in_own_files.value_or(true) && item->index.in_own_files;
+    if (!item->index.batches.empty()) {
+      in_own_files = in_own_files.value_or(true) && item->index.in_own_files;
+      item->slot->appended_ms = item->index.appended_ms;
+      item->slot->served_at = runtime_.Now();
+    }
     item->stalled = item->index.end <= reader.position().value() && reader.InRange();
     bytes += added;
     // Isolated records and large batches fit only into an empty response, so their partition comes first in the next.

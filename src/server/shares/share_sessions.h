@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -20,6 +21,8 @@ struct ShareSession {
     HeldSharePtr share;
     bool fetching = true;  ///< one that is not remains while it has locks
     bool checked = false;  ///< since it was added, the share has been compared with the store
+    std::optional<std::int64_t> appended_ms = std::nullopt;  ///< of the records of its last turn
+    MonotonicTime served_at = {};
   };
 
   /// False if there is no memory for another partition.
