@@ -2,7 +2,7 @@
 
 import copy
 
-from judge import events_of, judge
+from judge import TRANSACTION_TIMEOUT, events_of, judge
 
 PLANTED = {}
 
@@ -77,6 +77,15 @@ def fence_a_producer(evidence):
     begin = _first(evidence, "transact", "begin")
     _append(evidence, begin)
     _append(evidence, begin, kind="fatal")
+
+
+@_breaks("a fatal error")
+def fence_long_after_an_expiry(evidence):
+    """An expired transaction excuses a fencing only until the producer has written again."""
+    begin = _first(evidence, "transact", "begin")
+    _append(evidence, begin)
+    later = evidence["events"][-1].time + TRANSACTION_TIMEOUT
+    evidence["events"] += [begin._replace(time=later, kind=kind) for kind in ("aborted", "begin", "acked", "fatal")]
 
 
 @_breaks("a failed send")

@@ -206,6 +206,14 @@ TEST(Read, AGapIsCorruptAndNamed) {
   EXPECT_EQ(world.ReadText(kLog, 0), "2:2 3:3 ->4");
 }
 
+TEST(Read, AnEntryThatOverlapsTheOneBeforeEndsTheRead) {
+  ReaderWorld world;
+  world.Append(kLog, "a", {{2, "a"}});
+  const std::vector<WalSection> wal = world.PutObject("b", {{kLog, {{2, "b"}}}});
+  world.PutMeta(kLog, IndexKey{kLog, Offset(3), 2}.Encode(), EncodeEntryIndex(world.RecordOf(wal[0], "b")));
+  EXPECT_EQ(world.ReadText(kLog, 0), "0:a ->2");
+}
+
 /// Gives an old answer for the marker the first time, as a store without snapshots may.
 class StaleMarkerStore final : public ForwardingMetadataStore {
  public:

@@ -109,16 +109,26 @@ class ApiCaller {
   std::int16_t epoch_ = -1;
 };
 
-enum class TransientCause : std::uint8_t { kFailedStore, kFullStore, kLostResponses, kSlowStore, kFailedBucket, kJoin };
+enum class TransientCause : std::uint8_t {
+  kFailedStore,
+  kFullPool,
+  kLostResponses,
+  kSlowStore,
+  kFailedBucket,
+  kJoin,
+  kShutdown,
+};
 
 class TransientAnswers : public GatewayTest, public testing::WithParamInterface<TransientCause> {
  protected:
   void Begin() {
     using enum TransientCause;
     const std::map<TransientCause, MetadataFault> faults = {{kFailedStore, MetadataFault::FailUnavailable()},
-                                                            {kFullStore, MetadataFault::Throttle()},
+                                                            {kFullPool, MetadataFault::Throttle()},
                                                             {kLostResponses, MetadataFault::LoseAnswer()},
-                                                            {kSlowStore, MetadataFault::Delay(2min)}};
+                                                            {kSlowStore, MetadataFault::Delay(2min)},
+                                                            {kShutdown, MetadataFault::Delay(2s)}};
+    if (GetParam() == kShutdown) gateway_.process().Terminate();
     if (GetParam() == kJoin) {
       other_.Start();
       Advance(5s);
@@ -131,11 +141,22 @@ class TransientAnswers : public GatewayTest, public testing::WithParamInterface<
     }
   }
 
+  ErrorCode AnswerOf(const std::function<ErrorCode()>& call) {
+    try {
+      return call();
+    } catch (const std::runtime_error&) {
+      // A gateway that has finished draining closes its connections.
+      if (gateway_.process().serving()) throw;
+      return kNone;
+    }
+  }
+
   void End() {
     if (GetParam() == TransientCause::kJoin) other_.Stop();
     gateway_.metadata_faults().Heal();
     gateway_.object_faults().Heal();
     Advance(3min);
+    if (GetParam() == TransientCause::kShutdown) gateway_.Start();
   }
 
   TestGateway& gateway_ = Start({{"group.initial.rebalance.delay.ms", "0"}});
@@ -152,7 +173,7 @@ TEST_P(TransientAnswers, AreAllListed) {
     ApiCaller caller(gateway_.Connect(), api);
     ASSERT_EQ(caller.calls().size(), apis.size());
     Begin();
-    const ErrorCode error = caller.calls().at(api)();
+    const ErrorCode error = AnswerOf(caller.calls().at(api));
     End();
     if (error == kNone) continue;
     ++refusals;
@@ -185,9 +206,10 @@ TEST_F(TransientReplacements, OlderJavaIsNotSentToLookForItsCoordinatorByACommit
 }
 
 INSTANTIATE_TEST_SUITE_P(Gateway, TransientAnswers,
-                         testing::Values(TransientCause::kFailedStore, TransientCause::kFullStore,
+                         testing::Values(TransientCause::kFailedStore, TransientCause::kFullPool,
                                          TransientCause::kLostResponses, TransientCause::kSlowStore,
-                                         TransientCause::kFailedBucket, TransientCause::kJoin));
+                                         TransientCause::kFailedBucket, TransientCause::kJoin,
+                                         TransientCause::kShutdown));
 
 }  // namespace
 }  // namespace lakestream::server::fixture
