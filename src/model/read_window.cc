@@ -141,8 +141,10 @@ class WindowPlanner {
     if (to_ms == kNever) return unreached;
     // The times come from stored records, so they are not added up as integers.
     const double advance_ms = from_ms == 0 ? 0 : static_cast<double>(to_ms) - static_cast<double>(from_ms);
-    const double beyond_ms = static_cast<double>(to_ms) + std::max<double>(advance_ms, kSameAgeMs);
     for (const std::uint32_t i : all_) {
+      // Running ahead would fetch many objects twice, so such a log waits if a few windows will reach it.
+      const double spans_ms = (InFewObjects(logs_[i]) ? 1 : 4) * advance_ms;
+      const double beyond_ms = static_cast<double>(to_ms) + std::max<double>(spans_ms, kSameAgeMs);
       const bool losing =
           static_cast<double>(logs_[i].waited_ms.value_or(0)) > std::max<double>(advance_ms, kMinWaitMs);
       if (logs_[i].follows && (losing || static_cast<double>(StartOf(i)) > beyond_ms)) unreached.push_back(i);

@@ -55,6 +55,12 @@ TEST(ReadWindow, FollowersBeyondTheOldestWindowGetAllThatTheyHaveAndTheirAgesTak
   EXPECT_EQ(Plan(logs, limits), (Taken{20, 0, 0, 0}));
 }
 
+TEST(ReadWindow, ABacklogWithAHeadStartOfAFewWindowsWaitsForTheOthers) {
+  EXPECT_EQ(Plan({Log(0, 20, Then::kLimit), Log(64, 99)}), (Taken{20, 0}));
+  EXPECT_EQ(Plan({Log(0, 20, Then::kLimit), Log(64, 8, Then::kEnd)}), (Taken{20, 8}));
+  EXPECT_EQ(Plan({Log(0, 20, Then::kLimit), Log(128, 30)}), (Taken{20, 30}));
+}
+
 TEST(ReadWindow, ALogStaysLevelOnlyWhileTheWindowsOutrunItsProducer) {
   std::vector<WindowLog> logs = {Log(0, 5, Then::kLimit), Log(0, 30)};
   logs[1].waited_ms = 3000;
