@@ -5,4 +5,4 @@ lakestream_library(server_shares
 
 lakestream_test(server_shares
   SOURCES batch_holes_test.cc share_demand_test.cc share_partition_test.cc
-  DEPS server_shares)
+  DEPS runtime_sim server_shares)

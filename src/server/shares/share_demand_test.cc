@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <chrono>
 #include <numeric>
-#include <random>
+
+#include "runtime/sim/sim_runtime.h"
 
 namespace lakestream::server::shares {
 namespace {
@@ -89,12 +90,14 @@ class SteadySession {
 
 class ShareDemandProperty : public testing::TestWithParam<unsigned> {
  protected:
-  std::mt19937 random_{GetParam()};
+  double Below(std::uint64_t bound) { return static_cast<double>(sim_.runtime().random.Below(bound)); }
+
+  SimScheduler sim_{GetParam()};
 };
 
 TEST_P(ShareDemandProperty, UnevenlyBusyPartitionsStayLevel) {
   SteadySession session;
-  for (int i = 0; i < 150; ++i) session.Add(0.5 + 70.0 / static_cast<double>(1 + random_() % 150), 600);
+  for (int i = 0; i < 150; ++i) session.Add(0.5 + 70.0 / (1 + Below(150)), 600);
   std::int64_t records = 0;
   std::int64_t requests = 0;
   for (; session.LeastAndGreatestLag().second > 30; ++requests) {
@@ -108,8 +111,8 @@ TEST_P(ShareDemandProperty, UnevenlyBusyPartitionsStayLevel) {
 
 TEST_P(ShareDemandProperty, ASlowConsumerKeepsUpWithAQuietPartitionBesideABacklog) {
   SteadySession session;
-  session.Add(0.2 + static_cast<double>(random_() % 100) / 100, 0);
-  for (int i = 0; i < 12; ++i) session.Add(static_cast<double>(10 + random_() % 1000), 86'400);
+  session.Add(0.2 + Below(100) / 100, 0);
+  for (int i = 0; i < 12; ++i) session.Add(10 + Below(1000), 86'400);
   for (int request = 0; request < 500; ++request) {
     session.Fetch(500, 35);
     ASSERT_LT(session.Lag(0), 90) << "request " << request;
