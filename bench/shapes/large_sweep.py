@@ -56,7 +56,8 @@ def large_sweep(run: Run) -> None:
     producing.await_cluster(cluster.servers)
 
     def observe(label: str, is_over: Callable[[], bool]) -> None:
-        medians, latencies = collections.defaultdict(list), collections.defaultdict(list)
+        medians: dict[str, list[float]] = collections.defaultdict(list)
+        latencies: dict[str, list[float]] = collections.defaultdict(list)
         with run.measured(cluster) as costs:
             while not (medians and is_over()):
                 if time.monotonic() > began + PATIENCE:

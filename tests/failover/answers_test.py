@@ -161,10 +161,16 @@ class Run:
             stored[name].append(int(number))
         found = {}
         for app in self.apps.values():
-            stuck = "stopped" * (app.name not in gone_on)
+            stuck = app.name not in gone_on and self._describe_stop(app)
             if finding := app.fatal or self._misread(app) or self._miswrote(app, acked[app.name], stored) or stuck:
                 found[app.name] = finding
         return found
+
+    def _describe_stop(self, app):
+        if not app.reads:
+            return f"stopped after {len(app.acked)} records"
+        read = {partition: offsets[-1:] for partition, offsets in app.read.items()}
+        return f"stopped: read {read} of {self.end}, and committed {committed(self.connection, app.name)}"
 
     @staticmethod
     def _misread(app):

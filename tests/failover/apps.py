@@ -92,7 +92,8 @@ class KafkaPython:
 
     def _poll(self, consumer):
         while True:
-            for record in itertools.chain(*consumer.poll(1000).values()):
+            # Release 3 joins again if a join ends between two polls, which in this busy process can repeat for good.
+            for record in itertools.chain(*consumer.poll(60_000).values()):
                 say(self.name, "read", record.partition, record.offset)
 
     def subscribe(self):
