@@ -48,9 +48,11 @@ foreach(part Release1132d292 Release1132d292OnPostgres Release050 Release050OnPo
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_release_test.py ${part})
   set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
 endforeach()
-add_test(NAME compatibility.ReleaseDde72eb8
-  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/cluster_release_test.py ReleaseDde72eb8)
-set_tests_properties(compatibility.ReleaseDde72eb8 PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
+foreach(part ReleaseDde72eb8 Release060)
+  add_test(NAME compatibility.${part}
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/cluster_release_test.py ${part})
+  set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
+endforeach()
 foreach(part Upgrade UpgradeOnPostgres)
   add_test(NAME compatibility.${part}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py ${part})

@@ -53,7 +53,7 @@ def fill(deployment, proxy):
     return {"backup": backup, "staged": staged, "records": deployment.records()}
 
 
-def main(out, work):
+def record(fill, out, work):
     folder = work / "postgres"
     folder.mkdir()
     with Minio() as minio, S3Proxy(minio.endpoint) as proxy, Postgres() as server:
@@ -69,4 +69,4 @@ def main(out, work):
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="lakestream-", dir="/tmp") as temporary:
-        main(pathlib.Path(sys.argv[1]), pathlib.Path(temporary))
+        record(fill, pathlib.Path(sys.argv[1]), pathlib.Path(temporary))
