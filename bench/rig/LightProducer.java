@@ -26,6 +26,7 @@ import org.apache.kafka.common.message.ProduceResponseData;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
+import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.SimpleRecord;
 import org.apache.kafka.common.requests.RequestHeader;
@@ -61,7 +62,7 @@ final class LightProducer implements AutoCloseable {
     private final Consumer<Throwable> onFailure;
     private final long id;
 
-    LightProducer(List<PartitionInfo> partitions, Listener listener, Consumer<Throwable> onFailure) throws IOException {
+    LightProducer(List<PartitionInfo> partitions, Listener listener, Consumer<Throwable> onFailure) throws IOException, InterruptedException {
         this.listener = listener;
         this.onFailure = onFailure;
         Map<String, Integer> counts = new HashMap<>();
@@ -128,11 +129,16 @@ final class LightProducer implements AutoCloseable {
             return new ByteBufferAccessor(ByteBuffer.wrap(frame).position(Integer.BYTES));
         }
 
-        long newProducerId() throws IOException {
-            write(ApiKeys.INIT_PRODUCER_ID, INIT_VERSION, new InitProducerIdRequestData().setTransactionalId(null));
-            var response = new InitProducerIdResponseData(read(), INIT_VERSION);
-            if (response.errorCode() != 0) throw new IOException(response.toString());
-            return response.producerId();
+        /** Apache Kafka refuses until it has fetched its first block of IDs. */
+        long newProducerId() throws IOException, InterruptedException {
+            for (int attempt = 1; ; attempt++) {
+                write(ApiKeys.INIT_PRODUCER_ID, INIT_VERSION, new InitProducerIdRequestData().setTransactionalId(null));
+                var response = new InitProducerIdResponseData(read(), INIT_VERSION);
+                if (response.errorCode() == 0) return response.producerId();
+                boolean loading = response.errorCode() == Errors.COORDINATOR_LOAD_IN_PROGRESS.code();
+                if (!loading || attempt == 300) throw new IOException(response.toString());
+                Thread.sleep(100);
+            }
         }
 
         synchronized boolean isBusy() {
