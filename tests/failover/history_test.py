@@ -124,6 +124,9 @@ class HistoryTestCase(ClientTestCase):
         gateway.program = program
         gateway.start()
         p.await_cluster(self.gateways)
+        # A consumer may read the first record at the interim leader. kafka-python 3 forgets its epoch when it moves on.
+        self.advance(1)
+        self.advance(1)
 
 
 class History(HistoryTestCase):
@@ -206,14 +209,12 @@ class HistoryMatrixDeep(HistoryTestCase):
         self.back_up()
         self.restore(8)
         self.replace(self.gateways[1], LAKESTREAM)
-        self.advance(2)
         self.restore(2)
 
     def test_recreations_with_a_longer_and_a_shorter_log(self):
         self.begin(ALL)
         self.recreate(8)
         self.replace(self.gateways[1], LAKESTREAM)
-        self.advance(2)
         self.recreate(2)
 
 
@@ -221,7 +222,6 @@ class HistoryUpgradeDeep(HistoryTestCase):
     def roll(self):
         for gateway in self.gateways:
             self.replace(gateway, LAKESTREAM)
-            self.advance(2)
 
     def test_an_upgrade_going_back_and_another_upgrade(self):
         earlier = earlier_release.program("6a0309e2")  # 0.3.0
