@@ -68,9 +68,11 @@ std::vector<std::string> ResolveFields(const std::vector<TableColumn>& fields,
     }
   }
   std::vector<std::string> resolved;
+  resolved.reserve(fields.size());  // `keys` points into it
   for (std::size_t i = 0; i < fields.size(); ++i) {
     std::string& key = resolved.emplace_back(found[i] != nullptr ? found[i]->field : fields[i].field);
     while (found[i] == nullptr && keys.contains(key)) key += '#';
+    keys.insert(key);  // an imported Protobuf schema can repeat a name
   }
   return resolved;
 }

@@ -4,6 +4,7 @@
 #include "export/decode/schema_columns.h"
 #include "schema/avro_decoder.h"
 #include "schema/avro_schema.h"
+#include "schema/protobuf/protobuf_schema.h"
 
 namespace lakestream {
 namespace {
@@ -56,6 +57,20 @@ TEST(SchemaColumns, RecursionAndHugeTreesBecomeText) {
   EXPECT_FALSE(AddColumnsForType(*schema->root, &table));
   EXPECT_EQ(Layout(table.columns),
             "next string, tree string, m list<element struct<key string, value struct<int int64, string string>>>");
+}
+
+TEST(SchemaColumns, ProtobufFieldsThatRepeatANameOrANumberEachGetOneColumn) {
+  for (const auto& [fields, layout] : {std::pair{"int64 a = 1; int64 a = 1;", "a int64, a_2 int64"},
+                                       {"int64 a = 1; string a = 2;", "a int64, a_2 string"},
+                                       {"int64 a = 1; int64 b = 1;", "a int64, b int64"}}) {
+    const auto schema = schema::ParseProtobufSchema(std::string("syntax = 'proto3'; message M { ") + fields + " }");
+    ASSERT_TRUE(schema.ok()) << fields;
+    TableSchema table;
+    table.evolves = table.native_types = true;
+    EXPECT_TRUE(AddColumnsForType(*(*schema)->root->nested[0], &table)) << fields;
+    EXPECT_FALSE(AddColumnsForType(*(*schema)->root->nested[0], &table)) << fields;
+    EXPECT_EQ(Layout(table.columns), layout);
+  }
 }
 
 TEST(ColumnWriter, FlagsOnlyValuesWithoutAColumn) {
