@@ -27,9 +27,9 @@ add_executable(long_await_loop long_await_loop.cc)
 lakestream_compiled_as(long_await_loop program_admin)
 lakestream_link(long_await_loop PRIVATE runtime runtime_sim)
 add_test(NAME house_tail_calls COMMAND long_await_loop)
-# Some headers of src/export include Arrow's, and those of python/native include nanobind's.
+# Some headers include those of Arrow, libpq or nanobind.
 find_package(ArrowParquet REQUIRED)
-set(includes $<TARGET_PROPERTY:ArrowParquet::parquet,INTERFACE_INCLUDE_DIRECTORIES>)
+set(includes $<TARGET_PROPERTY:ArrowParquet::parquet,INTERFACE_INCLUDE_DIRECTORIES> ${LIBPQ_INCLUDE_DIR})
 if(TARGET python_nanobind)
   list(APPEND includes $<TARGET_PROPERTY:python_nanobind,INCLUDE_DIRECTORIES>)
 endif()
