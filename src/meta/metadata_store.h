@@ -99,7 +99,8 @@ class MetadataSession {
   /// sequenced put's `admit` may call it.
   virtual bool ProvablyAlive() const = 0;
 
-  /// Ends the session: its ephemeral records are gone when this returns ok. Repeating it is harmless.
+  /// Ends the session: its ephemeral records are gone when this returns ok. Repeating it is harmless. If it fails
+  /// and the session is no longer provably alive, the session ends in the store's own time.
   virtual Task<Status> Close(OpContext context) = 0;
 };
 

@@ -21,7 +21,10 @@ Task<Status> LmdbSession::Close(OpContext context) {
   WriteOp& op = request->ops.emplace_back();
   op.kind = WriteOp::Kind::kEndSession;
   op.session = number_;
-  LS_CO_TRY(co_await environment->writer().Execute(std::move(context), request));
+  const Status executed = co_await environment->writer().Execute(std::move(context), request);
+  // No timeout ends this session if the write has failed. Without its lock, it ends like that of a killed process.
+  environment->locks().Release(number_);
+  LS_CO_TRY(executed);
   LS_CO_TRY(op.status);
   closed_ = true;
   co_return OkStatus();

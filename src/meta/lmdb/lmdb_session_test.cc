@@ -164,6 +164,19 @@ TEST_F(LmdbSessionTest, ProvablyAliveUntilClosed) {
   EXPECT_FALSE(lost->ProvablyAlive());
 }
 
+TEST_F(LmdbSessionTest, ASessionEndsAlthoughItsCloseHasFailed) {
+  const auto session = *Wait(client_.store().OpenSession(OpContext(), std::chrono::seconds(2)));
+  ASSERT_TRUE(Wait(client_.store().CreateEphemeral(OpContext(), TestPartition(), "/e/1", Buffer(), session)).ok());
+  ChildProcess holder(directory_.path());
+  ASSERT_EQ(holder.Answer(), "ok");
+  holder.Send("stop 7");  // with the write lock
+  holder.WaitUntilStopped();
+  EXPECT_FALSE(Wait(session->Close(client_.After(std::chrono::milliseconds(100)))).ok());
+  holder.Kill();
+  EXPECT_EQ(client_.Keys("/e/", "/e/~"), Strings());
+  EXPECT_TRUE(Wait(session->Close(OpContext())).ok());
+}
+
 TEST_F(LmdbSessionTest, AnotherPidNamespaceIsRefused) {
   ChildProcess child(directory_.path(), ChildProcess::Options{true});
   const std::string answer = child.Answer();

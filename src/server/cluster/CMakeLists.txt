@@ -6,6 +6,6 @@ lakestream_library(server_cluster
 lakestream_test(server_cluster
   SOURCES membership_test.cc node_ids_test.cc node_record_test.cc placement_test.cc recent_members_test.cc
     standbys_test.cc eviction_rule_test.cc store_clock_test.cc zone_list_test.cc
-  DEPS server_cluster meta_memory runtime_sim)
+  DEPS server_cluster meta_memory meta_wrap runtime_sim)
 
 lakestream_fuzz(zones DEPS server_cluster)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <iterator>
 #include <stop_token>
 #include <utility>
 #include <vector>
@@ -156,12 +157,20 @@ class Membership::Impl {
     Publish(std::move(rest));
   }
 
-  Task<void> CloseSessions(OpContext context) {
-    const std::vector<std::shared_ptr<MetadataSession>> open = sessions.TakeAll();
+  Task<bool> CloseSessions(OpContext context) {
+    std::vector<std::shared_ptr<MetadataSession>> open = sessions.TakeAll();
+    {
+      const MutexLock lock(mutex_);
+      std::ranges::copy(std::exchange(unclosed_, {}), std::back_inserter(open));
+    }
     std::vector<Task<Status>> closing;
     closing.reserve(open.size());
     for (const auto& session : open) closing.push_back(session->Close(context));
-    co_await WhenAll(runtime_, std::move(closing));  // one that cannot be closed times out
+    co_await WhenAll(runtime_, std::move(closing));
+    std::erase_if(open, [](const auto& session) { return !session->ProvablyAlive(); });  // it has ended or will end
+    const MutexLock lock(mutex_);
+    std::ranges::copy(open, std::back_inserter(unclosed_));
+    co_return open.empty();
   }
 
   const Duration session_timeout;
@@ -455,6 +464,7 @@ class Membership::Impl {
   mutable Mutex mutex_;
   /// The session of the last record, unless this gateway wants none.
   std::shared_ptr<MetadataSession> registration_ LS_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<MetadataSession>> unclosed_ LS_GUARDED_BY(mutex_);
   Status shared_address_ LS_GUARDED_BY(mutex_);
   Status excluded_ LS_GUARDED_BY(mutex_);
   std::shared_ptr<const ClusterView> view_ LS_GUARDED_BY(mutex_) = std::make_shared<const ClusterView>();
@@ -503,7 +513,7 @@ void Membership::SetWithdrawn(bool withdrawn) {
 }
 
 bool Membership::withdrawn() const { return impl_->withdrawing && view()->self_id < 0; }
-Task<void> Membership::EndSessions(OpContext context) { return impl_->CloseSessions(std::move(context)); }
+Task<bool> Membership::EndSessions(OpContext context) { return impl_->CloseSessions(std::move(context)); }
 
 void Membership::Collect(MetricSink& sink) const {
   sink.Gauge("lakestream_gateway_withdrawn",
@@ -527,7 +537,7 @@ Task<void> Membership::Leave(OpContext context) { return impl_->Leave(std::move(
 
 Task<void> Membership::Stop(OpContext context) {
   co_await impl_->StopWatching();
-  co_await impl_->CloseSessions(context);
+  (void)co_await impl_->CloseSessions(context);
 }
 
 }  // namespace lakestream::server

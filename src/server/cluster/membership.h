@@ -72,13 +72,14 @@ class Membership {
   void SetBypassesAcls(bool bypasses);
   bool standing_by() const;
 
-  /// While this is set, the gateway has no record, because it cannot reach the object store. Whoever sets it must call
-  /// EndSessions before clearing it: a withdrawn gateway abandons its claims.
+  /// While this is set, the gateway has no record, because it cannot reach the object store. It may be cleared only
+  /// after EndSessions has succeeded: a withdrawn gateway abandons its claims.
   void SetWithdrawn(bool withdrawn);
   /// Whether that has taken effect.
   bool withdrawn() const;
-  /// Closes the open sessions, which frees every claim of this gateway as a crash would.
-  Task<void> EndSessions(OpContext context);
+  /// Closes the open sessions, which frees every claim of this gateway as a crash would. Returns false if one is
+  /// still alive, which the next call closes again.
+  Task<bool> EndSessions(OpContext context);
 
  private:
   class Impl;

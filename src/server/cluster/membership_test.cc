@@ -8,6 +8,7 @@
 #include "base/testing/op_stream.h"
 #include "format/leader_epoch.h"
 #include "meta/memory/memory_metadata_store.h"
+#include "meta/wrap/fault_metadata_store.h"
 #include "runtime/sim/sim_runtime.h"
 #include "server/cluster/mismatch.h"
 #include "server/cluster/node_record.h"
@@ -27,6 +28,21 @@ TEST(GatewayMembership, ARegistrationThatArrivesLateLeavesNoSecondNode) {
   ASSERT_TRUE(sim.Run(SleepFor(sim.runtime(), {}, std::chrono::seconds(2))).ok());
   EXPECT_EQ(membership.view()->nodes.size(), 1U);
   EXPECT_EQ(membership.view()->self_id, 0);
+}
+
+TEST(GatewayMembership, ASessionThatSurvivesItsCloseIsClosedAgain) {
+  SimScheduler sim(1);
+  MemoryMetadataStore store(sim.runtime(), MemoryMetadataOptions());
+  MetadataFaultPlan faults(sim.runtime());
+  FaultMetadataStore meta(sim.runtime(), store, faults);
+  Settings settings;
+  Membership membership(sim.runtime(), meta, settings, false);
+  ASSERT_TRUE(sim.Run(membership.Session({}, NodesPartition())).ok());
+  faults.OnNext(MetadataOp::kCloseSession, "", MetadataFault::FailUnavailable());
+  EXPECT_FALSE(sim.Run(membership.EndSessions({})).value());
+  EXPECT_EQ(store.backend()->SessionIds().size(), 1U);
+  EXPECT_TRUE(sim.Run(membership.EndSessions({})).value());
+  EXPECT_TRUE(store.backend()->SessionIds().empty());
 }
 
 TEST(GatewayAddresses, OnlyALoopbackAddressBesideDistinctOnesMayBeShared) {

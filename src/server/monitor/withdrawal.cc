@@ -134,10 +134,10 @@ Task<void> Withdrawal::StayOut(OpContext op, Duration probation) {
   for (bool first = true;; first = false) {
     const Status slept = co_await SleepFor(runtime_, op, kTroublePoll);
     if (!slept.ok()) co_return;
-    co_await membership_.EndSessions(op.WithDeadline(runtime_.Now() + kTroubleCallTimeout));
+    const bool ended = co_await membership_.EndSessions(op.WithDeadline(runtime_.Now() + kTroubleCallTimeout));
     // Others pack staged records only after the writer's session has ended.
     if (first) deployment_.leases().EndSessions();
-    if (runtime_.Now() >= return_at || membership_.view()->nodes.empty()) co_return;
+    if (ended && (runtime_.Now() >= return_at || membership_.view()->nodes.empty())) co_return;
     const Status probed = co_await ProbeObjectStore(runtime_, deployment_, op);
     return_at = probed.ok() ? std::min(return_at, runtime_.Now() + probation) : MonotonicTime::max();
   }
