@@ -130,6 +130,7 @@ Result<std::string> EncodeCollectionResult(const CollectionResultRecord& record)
     boot.Add("id", JsonValue::String(record.boot->boot_id)).Add("ms", JsonValue::Int(record.boot->ms));
     json.Add("boot", std::move(boot));
   }
+  if (record.booted_ms) json.Add("booted_ms", JsonValue::Int(*record.booted_ms));
   if (!record.reused.empty()) {
     JsonValue runs = JsonValue::Array();
     for (const ReusedCandidates& run : record.reused) {
@@ -184,6 +185,7 @@ Result<CollectionResultRecord> DecodeCollectionResult(std::string_view value, st
     if (boot->kind != JsonValue::Kind::kObject) return fields.Fail("json field is not an object", "boot");
     LS_ASSIGN(record.boot, TakeBoot(JsonFields(*std::move(boot), object, "boot.")));
   }
+  LS_ASSIGN(record.booted_ms, fields.TakeOptionalInt("booted_ms", 0));
   if (std::optional<JsonValue> runs = fields.Take("reused")) {
     if (runs->kind != JsonValue::Kind::kArray) return fields.Fail("json field is not an array", "reused");
     for (JsonValue& run : runs->items) {

@@ -77,6 +77,8 @@ struct CollectionResultRecord {
   std::optional<BootStamp> boot;  ///< when it ended; none where that clock says nothing
   /// In the order of their objects. The counts above do not include them.
   std::vector<ReusedCandidates> reused = {};
+  /// The pass's start by the store's clock, less the time since the boot. It rises when that clock is set forward.
+  std::optional<std::int64_t> booted_ms = std::nullopt;
   friend bool operator==(const CollectionResultRecord&, const CollectionResultRecord&) = default;
 };
 /// /lakestream/gc/results/{number:020d}. Requires: number >= 0.

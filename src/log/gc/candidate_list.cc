@@ -120,11 +120,13 @@ Task<Status> CandidateWriter::Flush() {
   co_return OkStatus();
 }
 
-Task<Result<bool>> CandidateWriter::Publish(std::int64_t number, std::optional<BootStamp> boot) {
+Task<Result<bool>> CandidateWriter::Publish(std::int64_t number, std::optional<BootStamp> boot,
+                                            std::optional<std::int64_t> booted_ms) {
   LS_CO_TRY(co_await WriteUnchanged());
   Task<Status> flush = Flush();
   LS_CO_TRY(co_await flush);
   result_.boot = std::move(boot);
+  result_.booted_ms = booted_ms;
   LS_CO_ASSIGN(std::string value, EncodeCollectionResult(result_));
   const std::string key = CollectionResultKey(number);
   const Buffer bytes(std::move(value));

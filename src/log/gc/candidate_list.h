@@ -69,7 +69,8 @@ class CandidateWriter {
   Task<Status> Add(CollectionCandidate candidate, std::optional<CandidatePlace> stored = std::nullopt);
   /// Ends the pass: what was added is what counts from now on. False where another collector was first with a result of
   /// this number.
-  Task<Result<bool>> Publish(std::int64_t number, std::optional<BootStamp> boot);
+  Task<Result<bool>> Publish(std::int64_t number, std::optional<BootStamp> boot,
+                             std::optional<std::int64_t> booted_ms = std::nullopt);
   /// Takes back what was added.
   Task<Status> Discard();
 

@@ -290,7 +290,9 @@ Task<Status> CollectionPass::Publish() {
   LS_CO_TRY(Take(chosen, &model::PassFacts::listed));
   if (!model::IsComplete(facts_)) co_return first_flaw_;
   if (dry_run_) co_return OkStatus();
-  Task<Result<bool>> publish = writer_->Publish(base_.number + 1, StampNow());
+  std::optional<std::int64_t> booted_ms = ToMillis(report_.started - boot_.time_since_epoch());
+  if (options_.boot_id.empty() || *booted_ms < 0) booted_ms.reset();
+  Task<Result<bool>> publish = writer_->Publish(base_.number + 1, StampNow(), booted_ms);
   LS_CO_ASSIGN(const bool published, co_await publish);
   if (!published) co_return co_await GiveWay();
   // Numbers before the last are free again, once that has been tidied up.
@@ -328,7 +330,11 @@ Task<Status> CollectionPass::Choose() {
     model::PassMoment now;
     now.by_store = report_.started;
     now.boot = boot_;
+    const Duration since_end = model::RanAhead(before, now);
+    // The clock may have been set during the last pass. Only the candidates that it found first are not affected.
+    if (before.boot && base_.result->booted_ms) before = {WallTimeFromMillis(*base_.result->booted_ms), BootTime()};
     ran_ahead_ = model::RanAhead(before, now);
+    first_found_ms_ = std::max<std::int64_t>(base_.ended_ms + ToMillis(since_end) - ToMillis(ran_ahead_), 0);
     reader_.emplace(parts_.meta, context_, *base_.result);
     Task<Status> first = AdvanceBase();
     LS_CO_TRY(co_await first);
@@ -410,7 +416,7 @@ Task<Status> CollectionPass::Weigh(ObjectRoot root, const ObjectInfo& info, std:
   std::optional<WallTime> since;
   if (known) {
     const bool waits_anew = !known->since_ms;
-    since = WallTimeFromMillis(waits_anew ? base_.ended_ms : *known->since_ms) + ran_ahead_;
+    since = WallTimeFromMillis(waits_anew ? first_found_ms_ : *known->since_ms) + ran_ahead_;
     facts.waited = WaitedSince(*since);
   }
   const model::ObjectVerdict verdict = model::JudgeObject(facts, options_.grace, options_.wait());
@@ -442,7 +448,7 @@ Task<Status> CollectionPass::Weigh(ObjectRoot root, const ObjectInfo& info, std:
   std::optional<CandidatePlace> stored;
   if (known) {
     stored = known_place_;
-    if (stored->record.pass == base_.result->pass) stored->record.ended_ms = base_.ended_ms;
+    if (stored->record.pass == base_.result->pass) stored->record.ended_ms = first_found_ms_;
     stored->record.shift_ms += ToMillis(ran_ahead_);
   }
   Task<Status> add = writer_->Add(std::move(candidate), stored);

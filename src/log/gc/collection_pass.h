@@ -120,6 +120,7 @@ class CollectionPass {
   std::optional<CandidateReader> reader_;
   std::optional<CandidateWriter> writer_;  ///< none in a dry run
   Duration ran_ahead_{};
+  std::int64_t first_found_ms_ = 0;  ///< the time of the last pass's new candidates, before `ran_ahead_` is added
   CandidatePlace known_place_;  ///< of what BaseCandidate found last
 
   MonotonicTime next_delete_{};

@@ -296,6 +296,35 @@ TEST(CollectorClocks, AClockSetForwardEndsNoWaitInAReusedRecord) {
   EXPECT_EQ(w.Pass(), "waiting 0, garbage 500, deleted 500");
 }
 
+TEST(CollectorClocks, AClockSetForwardDuringAPassChangesNoWait) {
+  for (const int orphans : {1, 500}) {  // a full record is reused
+    OneMachine w("boot-1", orphans);
+    CallHook hook;
+    HookedMetadataStore hooked(w.meta, hook);
+    Collector collector(CollectorParts{w.machine.runtime(), hooked, w.wal, w.compacted, w.catalog}, w.options);
+    bool set = false;
+    hook.before = [&](int) -> Task<Status> {
+      const Result<ReadAnswer> begun = co_await w.meta.Get(OpContext(), CollectionHome(), CollectionPassKey(2));
+      if (begun->has_value() && !std::exchange(set, true)) w.machine.ShiftWall(hours(48));
+      co_return OkStatus();
+    };
+    // The hooked pass is the first to find this one.
+    const BufferChain chain(Buffer::CopyOf("orphan"));
+    ASSERT_TRUE(w.sim.Run(w.wal.Put(OpContext(), GcWorld::Wal(999), chain, PutMode::kCreate)).ok());
+    w.machine.ShiftWall(hours(2));
+    ASSERT_TRUE(w.sim.RunFor(kGrace / 2).ok());
+    ASSERT_TRUE(w.sim.Run(collector.Pass(OpContext(), [](const CollectedObject&) {})).ok());
+    ASSERT_TRUE(set);
+    const std::string count = std::to_string(orphans);
+    ASSERT_TRUE(w.sim.RunFor(kGrace / 4).ok());
+    EXPECT_EQ(w.Pass(), "waiting " + std::to_string(orphans + 1) + ", garbage 0, deleted 0");
+    ASSERT_TRUE(w.sim.RunFor(kGrace / 4 + 2 * kTick).ok());
+    EXPECT_EQ(w.Pass(), "waiting 1, garbage " + count + ", deleted " + count);
+    ASSERT_TRUE(w.sim.RunFor(kGrace / 2).ok());
+    EXPECT_EQ(w.Pass(), "waiting 0, garbage 1, deleted 1");
+  }
+}
+
 TEST(CollectorClocks, AfterAnotherBootTheStoresClockCounts) {
   OneMachine w("boot-1");
   w.options.boot_id = "boot-2";
