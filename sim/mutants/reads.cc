@@ -15,7 +15,7 @@ const MutantRegistration kRegistered[] = {
                         Rule::kMarkerIsReadEachTime, "trims", {"trims_are_seen"}, 100}),
     MutantRegistration({"read_begins_before",
                         "a read begins with the entry that ends where it begins",
-                        Rule::kReadBeginsAtItsOffset, "calm", {"monotonic_readers"}, 100}),
+                        Rule::kReadBeginsAtItsOffset, "calm", {"monotonic_readers", "nothing_corrupt"}, 100}),
     MutantRegistration({"hint_after_look",
                         "a tail takes its hint after it has looked",
                         Rule::kTailLooksAfterItsHint, "tails", {"tails_wake"}, 100}),
