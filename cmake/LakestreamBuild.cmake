@@ -201,14 +201,19 @@ function(lakestream_runs)
   add_custom_target(${name}_runs ALL DEPENDS ${ARGN})
 endfunction()
 
-# lakestream_test(NAME SOURCES a_test.cc ... DEPS ... [LABELS ...] [TIMEOUT seconds] [EXCEPT patterns...] [NO_MAIN] [OPTIMIZED])
+# lakestream_test(NAME SOURCES a_test.cc ... DEPS ... [LABELS ...] [TIMEOUT seconds] [EXCEPT patterns...] [NO_MAIN] [OPTIMIZED]
+#                 [REPLACES_NEW sources...])
 # One gtest program per folder; each case is a test of ctest. OPTIMIZED: compiled as the product is, for tests of what the
-# compiler makes of code in headers.
+# compiler makes of code in headers. REPLACES_NEW: those of SOURCES that define the global operator new. TSan builds
+# leave them out, because its runtime defines that operator too and the program would not link.
 function(lakestream_test name)
   if(NOT LAKESTREAM_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "NO_MAIN;OPTIMIZED" "TIMEOUT" "SOURCES;DEPS;LABELS;EXCEPT" ${ARGN})
+  cmake_parse_arguments(ARG "NO_MAIN;OPTIMIZED" "TIMEOUT" "SOURCES;DEPS;LABELS;EXCEPT;REPLACES_NEW" ${ARGN})
+  if(ARG_REPLACES_NEW AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
+    list(REMOVE_ITEM ARG_SOURCES ${ARG_REPLACES_NEW})
+  endif()
   set(target ${name}_test)
   add_executable(${target} ${ARG_SOURCES})
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})

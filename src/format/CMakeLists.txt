@@ -12,6 +12,7 @@ lakestream_test(format
     companion_fixtures_test.cc deployment_record_test.cc entry_index_test.cc file_index_test.cc fixtures_test.cc
     hardening_test.cc index_key_test.cc json_test.cc log_isolation_test.cc log_records_test.cc metadata_record_test.cc pack_test.cc packed_numbers_test.cc
     restore_points_test.cc row_metadata_test.cc share_record_test.cc topic_record_test.cc wal_object_test.cc
+  REPLACES_NEW hardening_test.cc
   DEPS format codec base)
 
 foreach(target catalog_keys catalog_records collection_records compaction_record companion deployment_record entry_index file_index index_key json

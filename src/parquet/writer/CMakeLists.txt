@@ -6,4 +6,5 @@ set_source_files_properties(parquet_writer.cc PROPERTIES COMPILE_DEFINITIONS "LA
 
 lakestream_test(parquet_writer
   SOURCES parquet_writer_test.cc writer_memory_test.cc
+  REPLACES_NEW writer_memory_test.cc
   DEPS parquet parquet_writer parquet_plain_arrow)
