@@ -15,7 +15,7 @@
 #       traces    a fresh seed must give the same simulator trace with each compiler
 #       arm64     a cross-compiled build under QEMU: tests/arm64, and the same simulator trace as on x86-64
 #       fuzz      live fuzzing of every target
-#   ./test.sh --deep [PART...] FOLDER...   asan, tsan and clang run all tests of these folders only (default: asan tsan)
+#   ./test.sh --deep [PART...] FOLDER...   asan, tsan and clang run the tests of these folders only (default: asan tsan)
 #   ./test.sh --deep --resume ...          continues an earlier run: what has passed, at any commit, is not repeated
 # LAKESTREAM_JOBS is the number of cores to use (default 2). To repeat one test: ctest --test-dir build/release -R NAME
 set -euo pipefail
