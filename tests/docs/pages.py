@@ -4,7 +4,8 @@
 docs/format: each example is a block after a comment that names where its bytes are stated,
 `<!-- bytes: FILE [first N] -->` before hexadecimal lines or `<!-- text: FILE -->` before text, of which ends of lines
 and indents do not count. Every error that a page tells of is one that the code has.
-docs/internals/testing.md, docs/reference/limits.md, tests/REQUIREMENTS.md: every test that it names is there. All pages: so is every file."""
+docs/internals/testing.md, docs/reference/limits.md, tests/REQUIREMENTS.md: every test that it names is there. All pages: so is every file.
+docs/guides and docs/reference: together they stay within their budget of words."""
 
 import argparse
 import glob
@@ -15,6 +16,8 @@ import sys
 import goldens
 
 PAGES = 'docs/format'
+USER_FOLDERS = ('docs/guides', 'docs/reference')
+MAX_USER_WORDS = 65000
 SECTIONS = ['Layout', 'Example', 'Limits', 'Errors', 'Code']
 _DIRECTIVE = re.compile(r'<!-- (bytes|text): (\S+)(?: first (\d+))? -->')
 _HEX_LINE = re.compile(r'([0-9a-f]{2}(?: [0-9a-f]{2})*)(?:  .*)?')
@@ -146,6 +149,14 @@ def check_format_page(root, name, text, index, codes, sentences):
         yield 1, f'{PAGES}/README.md does not list this page'
 
 
+def check_length(texts):
+    """Counts as `wc -w` does."""
+    words = sum(len(text.split()) for path, text in texts.items() if os.path.dirname(path) in USER_FOLDERS)
+    if words > MAX_USER_WORDS:
+        yield 1, (f'{" and ".join(USER_FOLDERS)} have {words:,} words, and may have {MAX_USER_WORDS:,}; '
+                  'remove what another page already says')
+
+
 def check_tree(root):
     """All findings as (path, line, message), and the number of pages of docs/format."""
     texts = {os.path.relpath(path, root): text for path, text in files_below(root, ('docs', 'tests'), ('.md',))}
@@ -153,7 +164,7 @@ def check_tree(root):
         texts['README.md'] = stream.read()
     sentences = source_texts(root)
     codes = {text for text in sentences if re.fullmatch('[a-z_]+', text)}
-    found, count = [], 0
+    found, count = [('docs/README.md', line, message) for line, message in check_length(texts)], 0
     for path, text in sorted(texts.items()):
         folder, name = os.path.split(path)
         checks = [check_references(root, os.path.join(root, folder), text)]
