@@ -151,6 +151,11 @@ class ChartFitsDeep(GatewayTest):
         self.assertEqual(changed["replicas"], 3)
         self.assertEqual(changed["template"]["spec"]["containers"][0]["envFrom"], [{"secretRef": {"name": "next"}}])
 
+        api.helm("upgrade", *release, "--reuse-values", "--set=spareServices=0,replicas=1")
+        self.assertEqual(services(), before, "clients still dial the pods that are being removed")
+        api.helm("upgrade", *release, "--reuse-values")
+        self.assertEqual(list(services()), ["lake-0-internal"])
+
     def test_a_scaled_release_is_upgraded_and_rolled_back(self):
         image.isolate()
         api = self.enterContext(ApiServer(self.tmp))
@@ -247,6 +252,15 @@ class ChartValuesDeep(unittest.TestCase):
         self.assertEqual(text.count("clusterIP: None"), 2)
         self.assertIn("replicas: 0\n", self.render(bucket="s3://b", standby=True, replicas=0))
         self.assertIn("standby needs bucket", self.render(standby=True))
+
+    def test_a_stopped_pod_keeps_its_address_unless_it_is_the_only_one(self):
+        def seconds(**values):
+            text = self.render(podServices=True, **values)
+            return int(re.search(r'keep-address-seconds: "(\d+)"', text)[1]) if "name: keep-address" in text else None
+
+        self.assertEqual([seconds(), seconds(replicas=1), seconds(replicas=1, maxReplicas=3)], [10, 0, 10])
+        self.assertEqual([seconds(bucket="s3://b"), seconds(bucket="s3://b", standby=True)], [None, 35])
+        self.assertNotIn("name: keep-address", self.render())
 
     def test_each_backup_has_its_own_folder(self):
         self.assertIn('"s3://b/backups/$(POD)?region=r"', self.render(backup={"url": "s3://b/backups/?region=r"}))

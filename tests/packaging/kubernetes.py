@@ -73,7 +73,7 @@ class ApiServer:
         return {k: base64.b64decode(v).decode() for k, v in data.items()} if kind == "secrets" else data
 
     def environment(self, pod):
-        metadata, (container,) = pod["metadata"], pod["spec"]["containers"]
+        metadata, container = pod["metadata"], pod["spec"]["containers"][0]
         fields = {f"metadata.labels['{name}']": value for name, value in metadata.get("labels", {}).items()}
         fields["metadata.name"] = metadata["name"]
         env = {}

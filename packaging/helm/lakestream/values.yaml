@@ -39,7 +39,8 @@ secrets:
 # Each pod advertises POD.RELEASE-pods.NAMESPACE.svc.CLUSTER_DOMAIN:9092.
 clusterDomain: cluster.local
 # Recommended: give each pod a service whose IP address survives it, so that a restart stalls no client. Pods then
-# advertise POD-internal.NAMESPACE.svc.CLUSTER_DOMAIN:9092, so first add those names to the certificate.
+# advertise POD-internal.NAMESPACE.svc.CLUSTER_DOMAIN:9092, so first add those names to the certificate. A second, small
+# container keeps a stopped pod for 10 seconds, until its clients have turned to other gateways.
 podServices: false
 # How many pods beyond `replicas` get their services in advance, for `podServices` and `external`.
 spareServices: 0

@@ -8,9 +8,13 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- if and .Values.bucket .Values.replicas }}{{ if .Values.standby }}2{{ else }}1{{ end }}{{ else }}{{ .Values.replicas }}{{ end }}
 {{- end }}
 
-{{/* How many pods get services of their own. */}}
+{{/*
+How many pods get services of their own. A pod that this upgrade removes keeps its service until the next one, because
+clients still dial it, and nothing refuses them at the address of a deleted service.
+*/}}
 {{- define "lakestream.addressable" -}}
-{{- add (.Values.maxReplicas | default (include "lakestream.replicas" .)) (int .Values.spareServices) }}
+{{- $wanted := add (.Values.maxReplicas | default (include "lakestream.replicas" .)) (int .Values.spareServices) }}
+{{- max $wanted (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" 0) }}
 {{- end }}
 
 {{- define "lakestream.toml" -}}

@@ -1,5 +1,6 @@
 {{- $external := .Values.external.domain -}}
 {{- $name := .Values.podServices | default false | ternary "$(POD)-internal" (printf "$(POD).%s-pods" .Release.Name) -}}
+{{- $keepsAddress := or .Values.standby (and .Values.podServices (not .Values.bucket)) -}}
 # Gateways have no state. This is a StatefulSet only because each needs a name of its own in DNS.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -23,7 +24,7 @@ spec:
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         checksum/config: {{ include "lakestream.toml" . | sha256sum }}
-        {{- if and .Values.standby (not (hasKey (.Values.podAnnotations | default dict) "kubectl.kubernetes.io/default-container")) }}
+        {{- if and $keepsAddress (not (hasKey (.Values.podAnnotations | default dict) "kubectl.kubernetes.io/default-container")) }}
         kubectl.kubernetes.io/default-container: gateway
         {{- end }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
@@ -96,12 +97,21 @@ spec:
             failureThreshold: 6
           resources: {{- include "lakestream.resources" .Values.resources | nindent 12 }}
           {{- include "lakestream.container" . | nindent 10 }}
-        {{- if .Values.standby }}
-        # Clients find the pods' own addresses under the bootstrap name, and DNS caches them for 30 seconds. A closed
-        # port refuses a client at once, but an address that has vanished makes it wait for its timeout.
+        {{- if $keepsAddress }}
+        # Keeps the pod for a while after its gateway has exited. A closed port refuses a client at once, but an address
+        # that has vanished makes it wait for its timeout.
         - name: keep-address
           image: {{ .Values.image | quote }}
-          command: [sh, -c, "trap 'busybox sleep 35; exit 0' TERM; busybox sleep 2147483647 & wait"]
+          command:
+            - sh
+            - -c
+            - |
+              trap : TERM
+              busybox sleep 2147483647 & wait
+              while busybox nc 127.0.0.1 9464 </dev/null 2>/dev/null; do busybox sleep 1; done
+              busybox sleep "$(cat /config/keep-address-seconds)" || true
+          volumeMounts:
+            - {name: config, mountPath: /config}
           resources:
             requests: {cpu: 50m, memory: 32Mi}
             limits: {cpu: 50m, memory: 32Mi}
