@@ -77,6 +77,7 @@ release  runc               likewise
 long   patroni              fails PostgreSQL over; its service is not used
 long   systemd-container    boots a system for the services of the .deb
 long   systemd              verifies the units of the .deb
+long   catatonit            holds the namespaces of a pod
 deep   clang-16?            second compiler: ASan, every UBSan check, TSan, libFuzzer
 deep   libclang-rt-16-dev?  run-time libraries of its sanitizers
 deep   llvm-16?             names and lines in their reports
@@ -160,6 +161,10 @@ long   java      micromamba  openjdk=21
 long   helm      micromamba  kubernetes-helm=4.2.0
 long   etcd      micromamba  etcd=3.4.16
 long   kube-apiserver  micromamba  kubernetes-server=1.34
+long   kubectl   micromamba  kubernetes-client=1.34
+long   coredns   micromamba  coredns=1.8.4
+long   containerd  apt-get    containerd
+long   host-local  apt-get    containernetworking-plugins
 long   docker-compose  micromamba  docker-compose
 long   actionlint  micromamba  actionlint=1.7.12
 '
@@ -439,6 +444,14 @@ build_with_go() {
     source_digest "$3" >"$2/digest" && rm -rf "${cache:?}/$1"
 }
 
+# unpack_package NAME DESTINATION PACKAGE: for a Debian package that would start a service if it were installed.
+# shellcheck disable=SC2317  # called through the array `install`
+unpack_package() {
+  local folder
+  mkdir -p "$2" && (cd "$2" && apt-get download "$3" && dpkg-deb --extract ./*.deb . && rm ./*.deb) || return
+  folder=$(find "$2" -type f -executable -name "$1" -printf '%P\n') && ln -s "${folder%/*}" "$2/bin"
+}
+
 # The servers are single executables, so their environments can be renamed.
 install_servers() {
   local name made installer package install
@@ -449,6 +462,7 @@ install_servers() {
     case $installer in
       micromamba) install=(micromamba create --yes --quiet --prefix "$made" --override-channels --channel conda-forge) ;;
       go) install=(env "GOBIN=$made/bin" go install) ;;
+      apt-get) install=(unpack_package "$name" "$made") ;;
       go-build) install=(build_with_go "$name" "$made") ;;
     esac
     if "${install[@]}" "$package" >"$work/log" 2>&1 </dev/null; then

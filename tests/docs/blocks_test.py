@@ -18,6 +18,7 @@ EXTRACTED = [
     ("README.md", "python", "pyiceberg", "tables/gateway_test.py"),
     ("docs/reference/backup.md", "sh", "restore --latest --force", "bucket/recovery_test.py"),
     ("docs/guides/change-data-capture.md", "sql", "", "testlib/cases/connect_case.py"),
+    ("docs/guides/containers.md", "sh", "kubectl", "hosts/chart_release.py"),
     ("docs/guides/deploy.md", "sh", "", "docs/deploy_test.py"),
     ("docs/legacy/earlier-releases.md", "sh", "$REGISTRY", "compatibility/feature_release_test.py"),
     ("docs/reference/mirrormaker.md", "sh", "--reset-offsets", "docs/mirroring_test.py"),

@@ -3,9 +3,9 @@
 import os
 import socket
 import subprocess
-import sys
 import unittest
 
+from testlib import no_ipv6
 from testlib.common import skip
 from testlib.kafka import producing, wire
 from testlib.kafka.kafka_calls import BROKER, ClientTestCase
@@ -24,18 +24,6 @@ GROUPS = {1: ("4:memory:/pod", "memory/memory.limit_in_bytes"), 2: ("0::/", "mem
 UNSHARE = ["unshare", "--map-root-user", "--mount"]
 LIMIT = """mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && echo "$1" >groups &&
 mount --bind groups /proc/$$/cgroup && echo "$3" >"$2" && cd "$OLDPWD" && shift 3 && exec "$@"
-"""
-# A seccomp filter that fails socket(AF_INET6, ...) as a kernel without IPv6 does.
-WITHOUT_IPV6 = """
-import ctypes, errno, os, platform, socket, struct, sys
-LOAD, UNLESS, RETURN = 0x20, 0x15, 0x06
-call = {"x86_64": 41, "aarch64": 198}[platform.machine()]
-steps = [(LOAD, 0, 0, 0), (UNLESS, 0, 3, call), (LOAD, 0, 0, 16), (UNLESS, 0, 1, socket.AF_INET6),
-         (RETURN, 0, 0, 0x50000 | errno.EAFNOSUPPORT), (RETURN, 0, 0, 0x7FFF0000)]
-code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
-prctl = ctypes.CDLL(None).prctl
-assert prctl(38, 1, 0, 0, 0) == prctl(22, 2, struct.pack("HP", len(steps), ctypes.addressof(code)), 0, 0) == 0
-os.execvp(sys.argv[1], sys.argv[1:])
 """
 
 
@@ -116,10 +104,9 @@ class AddressFamilies(unittest.TestCase):
         self.assertEqual(self.families("0.0.0.0"), ["127.0.0.1"])
 
     def test_without_ipv6_only_the_wildcard_falls_back(self):
-        prefix = [sys.executable, "-c", WITHOUT_IPV6]
-        self.assertEqual(self.families("[::]", prefix), ["127.0.0.1"])
+        self.assertEqual(self.families("[::]", no_ipv6.PREFIX), ["127.0.0.1"])
         with self.assertRaisesRegex(AssertionError, "cannot listen"):
-            self.families("[::1]", prefix)
+            self.families("[::1]", no_ipv6.PREFIX)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-# A cluster on separate hosts, between which packets vanish.
+# A cluster on separate hosts, between which packets vanish, and one on the pods of a Kubernetes node.
 include(../PythonTests.cmake)
 
 lakestream_runs(lakestream)

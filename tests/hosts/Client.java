@@ -109,6 +109,7 @@ public class Client implements ConsumerRebalanceListener {
   }
 
   private void send(KafkaProducer<String, String> producer, String value) {
+    note("sent", value);
     for (var each : partitions) {
       producer.send(new ProducerRecord<>(topic, each.partition(), null, value), (stored, error) -> {
         if (error != null) {

@@ -69,6 +69,7 @@ class Librdkafka(Client):
             self.note("acked", message.partition(), -1 if offset is None else offset, message.value().decode())
 
     def _send(self, producer, value):
+        self.note("sent", value=value)
         for partition in self.partitions:
             producer.produce(self.topic, value, partition=partition, on_delivery=self._delivered)
 
@@ -150,6 +151,7 @@ class KafkaPython(Client):
     def produce(self):
         producer = self.library.KafkaProducer(**self.settings)
         for value in self.values():
+            self.note("sent", value=value)
             for partition in self.partitions:
                 self._send(producer, partition, value)
         producer.flush()

@@ -42,10 +42,14 @@ def print_stalls(evidence):
         print("|", " | ".join(cell.ljust(width) for cell, width in zip(row, widths)), "|")
 
 
+def load_evidence(folder):
+    evidence = json.loads((folder / "evidence.json").read_text())
+    return evidence | {"events": [Event(*event) for event in evidence["events"]]}
+
+
 def report(folder, plant):
     """Returns whether the run passed."""
-    evidence = json.loads((folder / "evidence.json").read_text())
-    evidence["events"] = [Event(*event) for event in evidence["events"]]
+    evidence = load_evidence(folder)
     print_stalls(evidence)
     verdict = judge(planted.plant(plant, evidence) if plant else evidence)
     if evidence["problems"]:

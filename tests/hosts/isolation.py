@@ -31,11 +31,11 @@ def require():
         skip(f"network namespaces with nftables are not allowed here: {done.stderr.strip()}")
 
 
-def run(command, folder):
+def run(command, folder, prefix=()):
     """Returns the command's exit status. The kernel kills all that it has started, also if this process is killed."""
     foreign = ("PG", "AWS_", "LAKESTREAM_DEPLOYMENT", "PATRONI")
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(foreign) and "_proxy" not in k.lower()}
-    isolated = ["setpriv", "--pdeathsig", "KILL", *UNSHARE, *REAPER, *command]
+    isolated = ["setpriv", "--pdeathsig", "KILL", *prefix, *UNSHARE, *REAPER, *command]
     return subprocess.run(isolated, cwd=folder, env=inherited | {"PATH": PATH}, check=False).returncode
 
 

@@ -1,21 +1,8 @@
 """Applications keep running when a host or a link goes silent. Each test is one run of hosts.py."""
 
-import subprocess
-import sys
 import unittest
-from pathlib import Path
 
-from testlib import launcher
-from testlib.common import SKIP_STATUS
-
-
-class RigTestCase(unittest.TestCase):
-    def rig(self, arguments):
-        command = [sys.executable, Path(__file__).with_name("hosts.py"), launcher.LAKESTREAM, *arguments.split()]
-        status = subprocess.run(["setpriv", "--pdeathsig", "KILL", *command], check=False).returncode
-        if status == SKIP_STATUS:
-            self.skipTest("the rig cannot run here")
-        self.assertEqual(status, 0)
+from rig_case import RigTestCase
 
 
 class Silence(RigTestCase):

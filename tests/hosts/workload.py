@@ -3,7 +3,7 @@
 One process runs all clients of a library. A client's file has its Kafka settings, and rig.name, rig.topic,
 rig.partitions and rig.role. It appends the line "TIME KIND PARTITION OFFSET VALUE" to NAME.events for each event.
 
-  produce     writes NAME:NUMBER to each partition every second: acked, failed
+  produce     writes NAME:NUMBER to each partition every second: sent, acked, failed
   transact    does so in transactions, and aborts some: also begin, committing, committed, aborted
   consume     reads the partitions from their start: read
   subscribe   reads them as a member of a group: also assigned, and position for an acknowledged commit
@@ -95,7 +95,7 @@ def _applications_of(library, one_address, everything):
         yield app("transactions, short timeouts", "transact", "ledger", members=3, settings=SHORT_TIMEOUTS[library])
 
 
-def _login(library):
+def login(library):
     common = {"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512"}
     if library == "librdkafka":
         return common | {"sasl.username": USER, "sasl.password": PASSWORD, "ssl.ca.location": CERTIFICATE}
@@ -117,7 +117,7 @@ def _settings(app, client):
         settings["transactional.id"] = client
     if app.role == "produce" and app.library == "librdkafka":
         settings["enable.idempotence"] = str(app.idempotent).lower()
-    return settings | {"client.id": client} | _login(app.library) | app.settings
+    return settings | {"client.id": client} | login(app.library) | app.settings
 
 
 def _home(library):
@@ -212,7 +212,7 @@ class Workload:
         Path("stop").touch()
         producers = {c for app in self.applications if app.role in ("produce", "transact") for c in app.clients}
         network.wait_for("the producers to finish", lambda: self.collect() or producers <= self._done)
-        logs = self._read_logs()
+        logs = self.read_logs()
 
         def caught_up(app):
             read = {(e.partition, e.offset) for e in self.events if e.kind == "read" and e.client in app.clients}
@@ -224,9 +224,14 @@ class Workload:
             time.sleep(0.5)  # the judge reports what they have still not read
         return logs
 
-    def _read_logs(self):
+    def close(self):
+        for process in self._processes.values():
+            process.kill()
+            process.wait()
+
+    def read_logs(self):
         own = {"group.id": "audit", "enable.auto.commit": False, "enable.partition.eof": True, "log_level": 0}
-        consumer = confluent_kafka.Consumer(self._bootstrap | _login("librdkafka") | own)
+        consumer = confluent_kafka.Consumer(self._bootstrap | login("librdkafka") | own)
         unread = {(topic, partition) for topic, count in TOPICS.items() for partition in range(count)}
         consumer.assign([confluent_kafka.TopicPartition(*each, 0) for each in unread])
         logs = {topic: [] for topic in TOPICS}

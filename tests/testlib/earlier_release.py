@@ -1,4 +1,4 @@
-"""Builds the command of an earlier release from the repository's history, once for each machine."""
+"""Builds the command or the image of an earlier release from the repository's history, once for each machine."""
 
 import fcntl
 import io
@@ -7,32 +7,55 @@ import subprocess
 import tarfile
 import tempfile
 import unittest
+from pathlib import Path
 
 from testlib.common import CACHE, ROOT
 
 
 def program(commit="f9424c6a"):
-    built = CACHE / f"lakestream-{commit}"
-    CACHE.mkdir(parents=True, exist_ok=True)
-    # Several tests need it at once.
-    with (CACHE / f"lakestream-{commit}.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not built.exists():
-            _build(commit, built)
-    return str(built)
+    def take(tree):
+        return tree / "build/release/bin/lakestream"
+
+    return str(_built(f"lakestream-{commit}", commit, "bin/lakestream", take))
 
 
-def _build(commit, target):
-    archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=False)
+def image(commit):
+    """The archive of its container image. Packing it needs root."""
+
+    def pack(tree):
+        command = [tree / "packaging/pack.sh", "--fast", tree / "build/release", tree, "image"]
+        return subprocess.check_output(command, text=True).strip()
+
+    return _built(f"lakestream-image-{commit}.tar", commit, "lakestream_installables", pack)
+
+
+def extract(commit, folder, *paths):
+    archive = subprocess.run(["git", "-C", ROOT, "archive", commit, *paths], capture_output=True, check=False)
     if archive.returncode != 0:
         raise unittest.SkipTest(f"this clone lacks the commit {commit}")
-    with tempfile.TemporaryDirectory(dir=CACHE) as folder, tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tree:
+    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tree:
         tree.extractall(folder)
-        jobs = subprocess.check_output([ROOT / "tools/build-jobs.sh"], text=True).strip()
-        configure = ["--preset", "release", "-DLAKESTREAM_TESTS=OFF"]
-        for step in (configure, ["--build", "build/release", "--target", "bin/lakestream", "-j", jobs]):
-            subprocess.run(["cmake", *step], cwd=folder, check=True, stdout=subprocess.DEVNULL)
-        shutil.move(f"{folder}/build/release/bin/lakestream", target)
+
+
+def _built(name, commit, target, result):
+    """`result` returns the file to keep from the tree in which the target was built."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    # Several tests need it at once.
+    with (CACHE / f"{name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (CACHE / name).exists():
+            with tempfile.TemporaryDirectory(dir=CACHE) as folder:
+                extract(commit, folder)
+                _build(folder, target)
+                shutil.move(result(Path(folder)), CACHE / name)
+    return CACHE / name
+
+
+def _build(folder, target):
+    jobs = subprocess.check_output([ROOT / "tools/build-jobs.sh"], text=True).strip()
+    configure = ["--preset", "release", "-DLAKESTREAM_TESTS=OFF"]
+    for step in (configure, ["--build", "build/release", "--target", target, "-j", jobs]):
+        subprocess.run(["cmake", *step], cwd=folder, check=True, stdout=subprocess.DEVNULL)
 
 
 def released_command():
