@@ -52,6 +52,21 @@ def cpu_seconds(pid: int) -> float:
     return time.clock_gettime(clock.value)
 
 
+def family_cpu_seconds(server: Any) -> float:
+    """Of a server and its children, including those that have exited."""
+
+    def of_exited() -> float:
+        fields = Path(f"/proc/{server.pids()[0]}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+
+    while True:
+        exited = of_exited()
+        with contextlib.suppress(OSError):  # a child has exited meanwhile
+            running = sum(map(cpu_seconds, server.pids()))
+            if of_exited() == exited:
+                return exited + running
+
+
 def memory_mib(pid: int, kind: str) -> float:
     return int(re.findall(rf"{kind}:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) / 1024
 
@@ -140,11 +155,15 @@ class Gateways(Cluster):
         self.program, self.folder = program, folder
         self.settings: Settings = {"num.network.threads": None, **settings}  # undoes the tests' setting
         self._helpers: list[tuple[Helper, Sequence[str]]] = []
-        self._postgres_cpu: dict[int, float] = {}
+        self.postgres_settings: dict[str, str] = {}
         self.postgres: Any = None
 
     def deploy(self, storage: Storage, count: int = 0, zones: str = "", maintenance: bool = True, **more: Any) -> None:
-        """Starts `count` gateways: by default two on PostgreSQL, and otherwise one. `zones` has a letter for each."""
+        """Starts `count` gateways: by default two on PostgreSQL, and otherwise one. `zones` has a letter for each.
+
+        `postgres` has settings of that server. For the rest of `more`, see `add`.
+        """
+        self.postgres_settings = more.pop("postgres", {})
         self.deployment = self._start_stores(storage)
         if not maintenance:
             self.settings = {"maintenance.enable": False, "backup.enable": False, **self.settings}
@@ -167,7 +186,7 @@ class Gateways(Cluster):
         return str(file)
 
     def _start_postgres(self, storage: Storage) -> str:
-        self.postgres = self.enter_context(Postgres(parent=tempfile.gettempdir()))
+        self.postgres = self.enter_context(Postgres(self.postgres_settings, parent=tempfile.gettempdir()))
         if storage is Storage.STANDBY:
             self.enter_context(Postgres(primary=self.postgres, parent=tempfile.gettempdir()))
             self.postgres.set_synchronous(True)
@@ -201,9 +220,10 @@ class Gateways(Cluster):
             list(pool.map(launcher.Gateway.start, self.servers))
         producing.await_cluster(self.servers)
 
-    def age_index(self) -> None:
-        """Makes the index records a day older. Gateways notice that when they start."""
-        self.postgres.sql("update lakestream.records set created_ms = created_ms - 864e5 where get_byte(key, 0) = 0")
+    def age_index(self, through_ms: int = 2**62) -> None:
+        """Makes the index records that were created by that time a day older. Gateways notice that when they start."""
+        chosen = f"get_byte(key, 0) = 0 and created_ms <= {through_ms}"
+        self.postgres.sql(f"update lakestream.records set created_ms = created_ms - 864e5 where {chosen}")
 
     def led_by_first(self, topic: str) -> list[int]:
         """The partitions whose leader is the first gateway."""
@@ -222,8 +242,5 @@ class Gateways(Cluster):
         for helper, names in self._helpers:
             counters |= {name: value for name, value in helper.state().items() if name in names}
         if self.postgres:
-            for pid in self.postgres.pids():
-                with contextlib.suppress(OSError):
-                    self._postgres_cpu[pid] = cpu_seconds(pid)
-            counters["PostgreSQL's CPU s"] = sum(self._postgres_cpu.values())
+            counters["PostgreSQL's CPU s"] = family_cpu_seconds(self.postgres)
         return counters

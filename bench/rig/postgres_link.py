@@ -2,6 +2,7 @@
 
 import asyncio
 import collections
+import re
 import selectors
 import socket
 import sys
@@ -11,8 +12,18 @@ from typing import Any
 from rig import helper
 
 COUNTERS = ("statements", "MiB to PostgreSQL", "MiB from PostgreSQL")
+BYTES_OF = "link bytes of "  # begins the counter of one statement, which has both directions
+SNAPSHOT = "snapshots"  # in place of the statements that read one, which gateways do only for backups
 ROUND_TRIP_MS = 2
 state = dict.fromkeys((*COUNTERS, "statement_seconds"), 0.0) | {"round_trip_ms": ROUND_TRIP_MS}
+
+
+def statement_name(sql: bytes, previous: str) -> str:
+    """The first routine that the statement calls, or else its first words."""
+    text = " ".join(sql.decode(errors="replace").split())
+    if "level repeatable read" in text or (previous == SNAPSHOT and not text.startswith(("commit", "rollback"))):
+        return SNAPSHOT
+    return call[1] if (call := re.search(r'lakestream"?\.(\w+)\(', text)) else text[:60]
 
 
 class End(asyncio.Protocol):
@@ -20,6 +31,7 @@ class End(asyncio.Protocol):
 
     other: "End"
     counter = ""
+    statement = "connecting"  # the connection's latest
 
     def __init__(self) -> None:
         self.transport: Any = None
@@ -32,6 +44,7 @@ class End(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         state[self.counter] += len(data) / 2**20
+        state[BYTES_OF + self.statement] = state.get(BYTES_OF + self.statement, 0) + len(data)
         self.in_flight.append(data)
         asyncio.get_running_loop().call_later(state["round_trip_ms"] / 2000, self.deliver)
 
@@ -45,6 +58,8 @@ class End(asyncio.Protocol):
 
 
 class ServerEnd(End):
+    """Notifications count for the latest statement of the connection that listens."""
+
     counter = "MiB from PostgreSQL"
 
     def deliver(self) -> None:
@@ -78,6 +93,9 @@ class ClientEnd(End):
     def data_received(self, data: bytes) -> None:
         self.unparsed += data
         while len(self.unparsed) >= (size := max(1 + int.from_bytes(self.unparsed[1:5], "big"), 5)):
+            if self.unparsed[0] in b"QP":
+                sql = self.unparsed[5:size].lstrip(b"\0").partition(b"\0")[0]
+                self.statement = self.other.statement = statement_name(bytes(sql), self.statement)
             if self.unparsed[0] in b"QS":
                 self.asked_at = time.monotonic()
             del self.unparsed[:size]

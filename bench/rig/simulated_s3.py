@@ -105,17 +105,24 @@ async def delay(milliseconds: float, number: int, size: int) -> None:
     await asyncio.sleep(state["delay_factor"] * (seconds + size / 2**20 / Latency.mib_per_second))
 
 
+def count(kind: str, key: str) -> None:
+    """Also counts the request for its folder, as in "GETs in d/wal"."""
+    for name in (kind, f"{kind} in {'/'.join(key.split('/')[:2])}"):
+        state[name] = state.get(name, 0) + 1
+
+
 async def respond(method: str, target: str, headers: Fields, body: bytes) -> Response:
     path, _, parameters = target.partition("?")
     key, query = urllib.parse.unquote(path[1:].partition("/")[2]), dict(urllib.parse.parse_qsl(parameters, True))
     if method in ("GET", "HEAD"):
         response = read(key, headers) if key else on_bucket(query, body)
         size = len(response[2]) if method == "GET" else 0
-        state["GETs" if key else "PUTs"] += 1
+        count("GETs" if key else "PUTs", key)
         state["MiB from the bucket"] += size / 2**20
         await delay(Latency.get_ms, next(reads), size)
         return response
-    state["PUTs"] += method != "DELETE" and "delete" not in query
+    if method != "DELETE" and "delete" not in query:
+        count("PUTs", key)
     state["MiB to the bucket"] += len(body) / 2**20
     await delay(Latency.put_ms, next(writes), len(body))
     return write(method, key, query, headers, body) if key else on_bucket(query, body)
