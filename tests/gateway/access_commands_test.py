@@ -1,11 +1,14 @@
 """`lakestream acl` and `quota`, and what `lakestream user` does to access."""
 
 import json
+import signal
+import subprocess
 import unittest
 
 from testlib.cases.security_case import SecureTestCase, may_describe
 from testlib.common import wait_until
 from testlib.kafka.accounts import ANY_ACL, PASSWORD, acl, count_acls, login, mechanisms_accepting, must
+from testlib.servers.postgres_server import Postgres
 
 
 class AccessTestCase(SecureTestCase):
@@ -62,6 +65,8 @@ class AclCommand(AccessTestCase):
         self.assertEqual(self.effects(f"acl remove {everyone} --deny"), [("opens", "Cluster:kafka-cluster")])
         by_name = "acl add --principal User:ops --operation All --cluster --deny --host db.example"
         self.assertEqual(self.effects(by_name), [("none", "Cluster:kafka-cluster")])
+        starred = "acl add --principal User:ops --operation All --topic logs-* --deny"
+        self.assertIn(("none", "Topic:logs-*"), self.effects(starred))
         self.refused(2, "User:NAME", "acl", "add", "--principal", "ops", "--operation", "All", "--cluster")
         self.refused(2, "one resource", "acl", "remove", "--topic", "t", "--cluster")
         self.refused(2, "--principal", "acl", "remove")
@@ -161,6 +166,28 @@ class UserAccess(AccessTestCase):
         self.assertFalse(may_describe(other, "orders"))
         self.assertEqual(self.g.run("user", "password", "nobody", "--disconnect", input="x", check=False).returncode, 4)
         self.assertEqual([user["name"] for user in self.json("user list")], ["other", "shop"])
+
+
+class InterruptedPasswordChange(SecureTestCase):
+    def test_a_signal_between_its_two_writes(self):
+        postgres = self.enterContext(Postgres())
+        roots = "".join(f'{root} = "file://{self.tmp}/{root}"\n' for root in ("wal", "compacted"))
+        (self.tmp / "lake.toml").write_text(f'metadata = "{postgres.url}"\n{roots}')
+        gateway = self.gateway(deployment=self.tmp / "lake.toml")
+        gateway.stop()
+        gateway.run("user", "create", "shop", input=PASSWORD)
+        postgres.sql(
+            "create function slow() returns trigger language plpgsql as 'begin perform pg_sleep(2); return old; end'",
+            "create trigger slow before delete on lakestream.records for each row execute function slow()",
+        )
+        command = [gateway.program, "user", "password", "shop", "--disconnect", "--deployment", gateway.deployment]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as process:
+            process.stdin.write("new")
+            process.stdin.close()
+            wait_until(lambda: "PgSleep" in postgres.sql("select wait_event from pg_stat_activity"))
+            process.send_signal(signal.SIGHUP)
+            process.send_signal(signal.SIGINT)
+        self.assertEqual((process.returncode, gateway.run("user", "list").stdout.split()[:1]), (0, ["shop"]))
 
 
 if __name__ == "__main__":

@@ -49,8 +49,8 @@ class GroupReset(GroupTestCase):
             self.assertEqual((plan["skips"], plan["repeats"], [row["to"] for row in plan["offsets"]]), expected)
         self.assertEqual(self.offsets(), {0: 4})
 
-        old = self.reset("--to-latest", "--execute").stdout.split("--from-file:\n")[1]
-        self.assertEqual((old, self.offsets()), ("u,0,4\nu,1,-1\n", {0: 10, 1: 10}))
+        old = self.reset("--to-latest", "--execute").stdout
+        self.assertEqual((old.split("--from-file:\n")[1], self.offsets()), ("u,0,4\nu,1,-1\n", {0: 10, 1: 10}))
         self.reset("--from-file", "-", "--execute", input="\ufeff" + old.replace("\n", "\r\n"))
         self.assertEqual(self.offsets(), {0: 4})
 

@@ -98,6 +98,10 @@ RuleChange CompareAcls(const AclSet& before, const AclSet& after) {
       if (added && (!is_user || (acl.host != server::kAclWildcard && !server::Network::Parse(acl.host)))) {
         AddAclEffect(change, "none", acl, "a principal must be User:NAME, and a host *, an address or a CIDR range");
       }
+      if (added && acl.resource_type == ResourceType::kTopic && acl.resource_name.size() > 1 &&
+          acl.resource_name.find('*') != std::string::npos) {
+        AddAclEffect(change, "none", acl, "* is a wildcard only by itself; for a prefix, omit it and use --prefixed");
+      }
     }
   }
   for (const Acl& pattern : server::CoveredOnlyBy(before, after)) {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/try.h"
@@ -31,6 +32,7 @@ constexpr std::size_t kTimeSearchesAtOnce = 256;
 /// Without a time index, a search reads the partition.
 constexpr Duration kTimeSearchTimeout = std::chrono::hours(1);
 constexpr std::int64_t kMaxShift = std::int64_t{1} << 62;
+constexpr std::string_view kOldOffsetsTitle = "old offsets; to undo, give this output or these lines to --from-file:";
 
 struct GroupResetOptions {
   std::string id;
@@ -64,9 +66,10 @@ Result<ResetTargets> ReadOffsetFile(const std::string& path, const std::string& 
   std::istringstream lines(text);
   ResetTargets targets;
   int number = 0;
+  bool preview = text.find(kOldOffsetsTitle) != std::string::npos;
   for (std::string line; std::getline(lines, line);) {
     ++number;
-    if (Trimmed(line).empty()) continue;
+    if (std::exchange(preview, preview && Trimmed(line) != kOldOffsetsTitle) || Trimmed(line).empty()) continue;
     // Only the group can contain a comma.
     std::array<std::string, 3> fields;
     for (std::size_t i = fields.size(); i-- > 0;) {
@@ -134,7 +137,7 @@ class ResetPlan {
     plan.Add("repeats", JsonValue::Int(repeats)).Add("offsets", std::move(rows));
     Output& out = environment_.out();
     out.Write(options_.json ? DumpJson(plan) + "\n" : TreeText(plan));
-    if (!options_.json) out.Write("old offsets; to undo, give these lines to --from-file:\n" + old_offsets);
+    if (!options_.json) out.Write(std::string(kOldOffsetsTitle) + "\n" + old_offsets);
     out.Flush();
     if (!group_.exists()) environment_.Warn("the group does not exist, so the reset creates it");
     if (group_.share() != nullptr) environment_.Warn("acknowledged records beyond the new offsets are delivered again");

@@ -6,12 +6,15 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <map>
+#include <optional>
 
 #include "base/half_done.h"
 #include "base/try.h"
 #include "cli/command.h"
 #include "cli/commands/acl.h"
 #include "cli/environment.h"
+#include "cli/stop_signals.h"
 #include "codec/byte_order_mark.h"
 #include "codec/utf8.h"
 #include "format/json.h"
@@ -116,17 +119,25 @@ Status StorePassword(Environment& environment, const UserOptions& options, bool 
   }
   LS_ASSIGN(Deployment * deployment, environment.Open(create));
   const server::UserStore users(environment.runtime(), deployment->metadata());
-  // Gateways of every release close the connections of a user whose record was created again.
-  if (options.disconnect) LS_TRY(DeleteCredentials(users, options.name));
+  std::map<server::ScramMechanism, server::ScramCredential> credentials;
+  for (const server::ScramMechanism mechanism : server::kScramMechanisms) {
+    credentials[mechanism] = server::ScramCredential::FromPassword(
+        mechanism, options.iterations, server::SecureRandomBytes(server::kScramSaltBytes), password);
+  }
+  // Gateways of every release close the connections of a user whose record was created again. That takes two writes,
+  // so a signal must not end the command between them.
+  std::optional<StopSignals> deferred;
+  if (options.disconnect) {
+    deferred.emplace();
+    std::signal(SIGHUP, SIG_IGN);
+    LS_TRY(DeleteCredentials(users, options.name));
+  }
   const auto edit = [&](server::User& user) {
     if (create && UserExists(user)) {
       return AlreadyExists("the user already exists; use \"lakestream user password\"").With("user", user.name);
     }
     if (!create && !options.disconnect && !UserExists(user)) return UserNotFound(user.name);
-    for (const server::ScramMechanism mechanism : server::kScramMechanisms) {
-      user.credentials[mechanism] = server::ScramCredential::FromPassword(
-          mechanism, options.iterations, server::SecureRandomBytes(server::kScramSaltBytes), password);
-    }
+    user.credentials = credentials;
     user.one_password = true;
     return OkStatus();
   };
