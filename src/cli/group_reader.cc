@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "codec/base64url.h"
+#include "format/mirror_marks.h"
 #include "format/topic_record.h"
 #include "runtime/wait.h"
 #include "server/transactions/open_transactions.h"
@@ -15,7 +16,7 @@ namespace groups = server::groups;
 
 constexpr Duration kGroupReadTimeout = std::chrono::seconds(30);
 constexpr int kGroupsPerPage = 64;
-constexpr std::size_t kExactAgesPerGroup = 128;
+constexpr Duration kGroupAgesTime = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -23,20 +24,18 @@ GroupReader::GroupReader(Environment& environment, Deployment& deployment)
     : environment_(environment),
       metadata_(deployment.metadata()),
       topics_(deployment.reader()),
-      store_(environment.runtime(), metadata_),
-      ages_(environment.runtime(), topics_, kExactAgesPerGroup) {}
+      store_(environment.runtime(), metadata_) {}
 
-Status GroupReader::MeasureWaits(const std::string& id, GroupPartitions& partitions) {
+Status GroupReader::MeasureWaits(const std::string& id, GroupPartitions& partitions, std::size_t max_reads) {
+  Runtime& runtime = environment_.runtime();
   if (!stuck_) {
     LS_ASSIGN(stuck_, Wait(groups::ReadStuckPartitions(metadata_, Call())));
+    ages_deadline_ = runtime.Now() + kGroupAgesTime;
   }
-  const std::string digest = groups::GroupKey::Of(id).digest;
-  ages_.NextRound();
-  for (auto& [key, partition] : partitions) {
-    partition.progress.stuck = IsStuck(*stuck_, digest, partition.log, partition.progress);
-    ages_.Want(partition.log, partition.progress, partition.range, &partition.progress.age_ms);
-  }
-  Wait(ages_.Measure(Call(), ToMillis(environment_.runtime().clock.Wall())));
+  groups::LagAges ages(runtime, topics_, append_times_, ToMillis(runtime.clock.Wall()), ages_deadline_ - runtime.Now(),
+                       max_reads);
+  WantWaits(id, *stuck_, ages, partitions);
+  Wait(ages.Measure(Call()));
   return OkStatus();
 }
 
@@ -85,17 +84,19 @@ Result<GroupPartitions> GroupReader::Partitions(const std::string& id, const gro
     out.progress = groups::GroupProgress::Committed(committed.offset);
     out.commit_ms = committed.commit_ms;
   });
-  for (const auto& [member_id, topics] : Assignments(group)) {
-    for (const auto& [topic, indexes] : topics) {
-      for (const std::int32_t index : indexes) result[{topic, index}].member_id = member_id;
+  ForEachMember(group, [&result](const groups::AssignedMember& member) {
+    for (const auto& [topic, indexes] : member.assigned) {
+      for (const std::int32_t index : indexes) result[{topic, index}].member_id = member.id;
     }
-  }
+  });
   std::vector<GroupPartition*> beyond;
   std::vector<LogId> logs;
   for (auto& [key, partition] : result) {
     LS_ASSIGN(const TopicLogs* topic, Logs(key.first));
     if (key.second < 0 || key.second >= std::ssize(topic->ranges)) continue;
     partition.log = topic->logs[static_cast<std::size_t>(key.second)];
+    partition.topic_partitions = std::ssize(topic->logs);
+    partition.fillers = topic->fillers;
     partition.range = topic->ranges[static_cast<std::size_t>(key.second)];
     if (partition.range && partition.progress.IsBeyond(*partition.range)) {
       beyond.push_back(&partition);
@@ -110,16 +111,9 @@ Result<GroupPartitions> GroupReader::Partitions(const std::string& id, const gro
 
 Result<groups::LagCauses> GroupReader::Causes(const std::string& id, const GroupPartitions& partitions) {
   std::vector<LogId> blocked;
-  bool letters_wait = false;
-  groups::LagCauses causes;
-  for (const auto& [key, partition] : partitions) {
-    const groups::GroupLag lag = partition.lag();
-    if (lag.behind_transaction > 0) blocked.push_back(partition.log);
-    if (lag.stuck > 0) causes.stuck_partitions.push_back(key.first + "-" + std::to_string(key.second));
-    letters_wait = letters_wait || lag.waiting_dead_letters > 0;
-  }
+  groups::LagCauses causes = CausesOf(partitions, blocked);
   causes.transactional_ids = Wait(server::txn::FindBlockingTransactions(metadata_, Call(), blocked));
-  if (!letters_wait) return causes;
+  if (TotalLag(partitions).waiting_dead_letters == 0) return causes;
   LS_ASSIGN(const groups::GroupRulesPtr rules, Wait(groups::RulesForLag(configs_, Call(), id)));
   causes.dead_letter_topic = rules->dead_letter_topic;
   if (causes.dead_letter_topic.empty()) return causes;
@@ -130,18 +124,6 @@ Result<groups::LagCauses> GroupReader::Causes(const std::string& id, const Group
   return causes;
 }
 
-std::int64_t GroupReader::CountUncommitted(const GroupPartitions& partitions) const {
-  std::int64_t count = 0;
-  const std::string* previous = nullptr;
-  for (const auto& [key, partition] : partitions) {
-    const auto ends = ends_.find(key.first);
-    if (ends != ends_.end() && (previous == nullptr || *previous != key.first)) count += std::ssize(ends->second.logs);
-    previous = &key.first;
-    count -= partition.lag().measured;
-  }
-  return count;
-}
-
 Status GroupReader::FreeShares(const std::string& id, const groups::ShareTopics& topics, MetadataStore& metadata) {
   const groups::ShareStore shares(environment_.runtime(), metadata, groups::GroupKey::Of(id).digest);
   for (const auto& [topic_id, shared] : topics) {
@@ -149,20 +131,6 @@ Status GroupReader::FreeShares(const std::string& id, const groups::ShareTopics&
     LS_TRY(Wait(shares.Delete(Call(), topic->logs, shared.incarnation)));
   }
   return OkStatus();
-}
-
-std::map<std::string, groups::PartitionsByName> GroupReader::Assignments(const groups::Group& group) {
-  std::map<std::string, groups::PartitionsByName> result;
-  if (const groups::ShareGroup* share = group.share()) {
-    for (const auto& [id, member] : share->state().members) result[id] = share->AssignedByName(member);
-  } else if (const groups::ConsumerGroup* consumer = group.consumer()) {
-    for (const auto& [id, member] : consumer->state().members) result[id] = consumer->AssignedByName(member);
-  } else if (group.ProtocolType() == groups::kConsumerProtocolType && group.StateName() == "Stable") {
-    for (const auto& [id, member] : group.classic()->state().members) {
-      if (auto assignment = groups::ParseAssignment(member.assignment)) result[id] = std::move(assignment->partitions);
-    }
-  }
-  return result;
 }
 
 OpContext GroupReader::Call() const {
@@ -207,6 +175,7 @@ Result<const GroupReader::TopicLogs*> GroupReader::Logs(const std::string& name)
   LS_TRY(stream.status());
   LS_ASSIGN(topic.ranges, ReadRanges(stream->logs));
   topic.logs = stream->logs;
+  topic.fillers = MayHaveFillers(stream->properties);
   return &topic;
 }
 

@@ -79,12 +79,14 @@ Result<PartitionRange> TopicReader::RangeOf(const Result<LogEnds>& ends, ReadSco
   const Offset start = log_start.Effective(extent.first);
   // The log start is read after the last record.
   const Offset end = ends->log_start ? std::max(start, extent.end) : extent.end;
+  const Ledger* const ledger = ends->ledger.ok() ? ends->ledger->get() : nullptr;
   return PartitionRange{.start = start,
                         .stable = std::clamp(std::max(ends->Stable(), log_start.covered), std::min(start, end), end),
                         .end = end,
                         .cumulative_size = extent.cumulative_size,
                         .stored_size = extent.stored_size,
-                        .covered = log_start.covered};
+                        .covered = log_start.covered,
+                        .hides = ledger != nullptr && (ledger->paged > 0 || !ledger->hidden.empty())};
 }
 
 Task<std::vector<TargetRead>> TopicReader::Read(OpContext context, TrackedLogs logs, std::int64_t max_bytes,

@@ -21,6 +21,7 @@ struct PartitionRange {
   std::int64_t cumulative_size = 0;
   std::int64_t stored_size = 0;
   Offset covered = Offset(0);  ///< the records below it are compacted by key
+  bool hides = false;          ///< it may have entries of aborted transactions
 };
 
 /// Reads the partitions of topics for Fetch, `read` and `export`. A log holds entries; which of them are a topic's

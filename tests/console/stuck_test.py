@@ -2,6 +2,7 @@
 
 import json
 import os
+import subprocess
 import unittest
 
 from testlib import harness
@@ -9,6 +10,7 @@ from testlib.cases.console_case import Api, BrowserTestCase, ConsoleTestCase, jo
 from testlib.common import wait_until
 from testlib.kafka.accounts import acl, must
 from testlib.kafka.group_members import commit
+from testlib.kafka.transacting import Producer
 
 HOURS = 3
 
@@ -58,6 +60,58 @@ class StuckConsumer(BrowserTestCase):
         self.assertEqual(json.loads(gateway.run("group", "describe", "g", "--json").stdout)["problems"], [])
         wait_until(lambda: "group.progress" not in gateway.run("doctor").stdout)
         self.show(gateway, "overview", "No problems")
+
+
+class Ages(ConsoleTestCase):
+    def test_in_many_parquet_files(self):
+        partitions = range(300)
+        gateway = self.gateway(settings={"maintenance.enable": False}, env=in_the_past())
+        client = self.connect(gateway)
+        client.create("t", len(partitions), {"message.timestamp.after.max.ms": str(1 << 40)})
+        client.produce("t", [b"old"], partitions)
+        wait_until(lambda: not any(commit(client, "g", {("t", index): 0 for index in partitions})))
+        gateway.stop()
+        gateway.env = None
+        gateway.start()
+        for _ in range(2):  # the last append gets a file of its own
+            self.connect(gateway).produce("t", [b"young"], partitions)
+        gateway.run("compact", "--now")
+
+        described = json.loads(gateway.run("group", "describe", "g", "--json").stdout)
+        ages = {(row["lag_ms"] // 3_600_000, row["lag_ms_exact"]) for row in [described, *described["offsets"]]}
+        self.assertEqual(ages, {(HOURS, True)})
+        self.assertRegex(gateway.run("group", "list").stdout, r" 900 +>=108\d{5} ")
+
+        def shown():
+            group = Api(gateway)("group", group="g", limit=300)
+            return {(row["lag_ms"] // 3_600_000, row["lag_ms_exact"]) for row in group["partitions"]}
+
+        self.assertEqual(shown(), {(HOURS, True), (0, False)})
+        wait_until(lambda: shown() == {(HOURS, True)})
+
+    def test_behind_an_aborted_tail_and_its_mirror(self):
+        source = self.gateway(env=in_the_past())
+        client = self.connect(source)
+        client.create("t", 1, {"message.timestamp.after.max.ms": str(1 << 40)})
+        client.produce("t", [b"read"])
+        producer = Producer(client)
+        producer.send("t", b"aborted")
+        producer.abort()
+        mirror = self.gateway(deployment=self.tmp / "mirror", env=in_the_past())
+        command = [mirror.program, "mirror", "run", source.address, "--deployment", mirror.deployment, "--quiet"]
+        with subprocess.Popen(command, env=in_the_past()) as process:
+            try:
+                describe = ("stream", "describe", "t", "--json")
+                wait_until(lambda: '"end_offset":2' in mirror.run(*describe, check=False).stdout)
+            finally:
+                process.terminate()
+        for gateway in (source, mirror):
+            gateway.stop()
+            gateway.env = None
+            for offset, expected in ((0, (2, HOURS)), (1, (1, 0))):
+                gateway.run("group", "reset", "g", "--topic", "t", "--to-offset", str(offset), "--execute")
+                group = json.loads(gateway.run("group", "describe", "g", "--json").stdout)
+                self.assertEqual((group["lag"], group["lag_ms"] // 3_600_000), expected)
 
 
 class StuckConsumerWithAcls(ConsoleTestCase):

@@ -129,7 +129,7 @@ class ClassicGroup(GroupTestCase):
         summary |= {"uncommitted_partitions": 4, "dead_letters": None, "deleted_unread": 0, "problems": []}
         (listed,) = self.cli("list")
         self.assertGreater(listed.pop("lag_ms"), 0)
-        self.assertEqual(listed, summary)
+        self.assertEqual(listed, summary | {"lag_ms_exact": True})
         described = self.cli("describe", a.group)
         self.assertEqual(
             [(o["partition"], o["offset"], o["end_offset"], o["lag"], o["member_id"]) for o in described["offsets"]],

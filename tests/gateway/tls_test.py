@@ -223,7 +223,7 @@ class DocumentedMetrics(TlsTestCase):
         served = gateway.get("/metrics")
         page = (ROOT / "docs/reference/metrics.md").read_text()
         # These have a series only while a client is in trouble.
-        page = re.sub(r"`lakestream_gateway_(lagging_producer|group_stuck_seconds)`", "", page)
+        page = re.sub(r"`lakestream_gateway_(lagging_producer|group_stuck_seconds|group_lag_is_lower_bound)`", "", page)
         self.assertEqual(
             sorted(re.findall(r"^# TYPE (lakestream_gateway_\w+) (\w+)$", served, re.MULTILINE)),
             sorted(re.findall(r"^\| `(lakestream_gateway_\w+)` \| (\w+) \|", page, re.MULTILINE)),

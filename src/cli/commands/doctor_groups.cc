@@ -24,10 +24,11 @@ Task<std::vector<Diagnosis>> DiagnoseGroups(MetadataStore& meta, OpContext conte
       continue;
     }
     previous = &key.first;
-    diagnoses.push_back({check, Health::kWarning,
-                         fmt::format("the group {} has a member and a lag, but no progress since {} in {}-{}",
-                                     one.group, UtcText(one.since_ms), one.topic, one.partition),
-                         "\"lakestream group describe\" names the member; read its log, and restart or repair it"});
+    diagnoses.push_back({check, one.certain ? Health::kWarning : Health::kSkipped,
+                         fmt::format("the group {} has unread records, but no progress since {} in {}-{}{}", one.group,
+                                     UtcText(one.since_ms), one.topic, one.partition,
+                                     one.certain ? "" : "; it is stuck, unless it commits rarely or never"),
+                         "\"lakestream group describe\" names the consumer, unless it keeps restarting; read its log"});
   }
   co_return diagnoses;
 }

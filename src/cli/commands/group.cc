@@ -35,42 +35,38 @@ JsonValue NullableText(const std::optional<std::string>& value) {
   return value ? JsonValue::String(*value) : JsonValue::Null();
 }
 
-groups::GroupLag SumOfLags(const GroupPartitions& partitions) {
-  groups::GroupLag sum;
-  for (const auto& [key, partition] : partitions) sum += partition.lag();
-  return sum;
+void AddLag(JsonValue& object, const groups::GroupLag& lag, bool json) {
+  const bool marked = !json && lag.age.ms && !lag.age.exact;
+  object.Add("lag", NullableInt(lag.known()))
+      .Add("lag_ms", marked ? JsonValue::String(">=" + DumpJson(NullableInt(lag.age.ms))) : NullableInt(lag.age.ms));
+  if (json) object.Add("lag_ms_exact", JsonValue::Bool(lag.age.exact));
 }
 
 JsonValue GroupSummary(const std::string& id, const groups::Group& group, const groups::GroupLag& lag,
-                       std::int64_t uncommitted) {
+                       std::int64_t uncommitted, bool as_json) {
   JsonValue json = JsonValue::Object();
   json.Add("group", JsonValue::String(id))
       .Add("type", JsonValue::String(group.TypeName()))
       .Add("state", JsonValue::String(group.StateName()))
-      .Add("member_count", JsonValue::Int(static_cast<std::int64_t>(group.size())))
-      .Add("lag", NullableInt(lag.known()))
-      .Add("lag_ms", NullableInt(lag.age_ms))
-      .Add("uncommitted_partitions", JsonValue::Int(uncommitted))
+      .Add("member_count", JsonValue::Int(static_cast<std::int64_t>(group.size())));
+  AddLag(json, lag, as_json);
+  json.Add("uncommitted_partitions", JsonValue::Int(uncommitted))
       .Add("dead_letters", group.share() != nullptr ? JsonValue::Int(lag.dead_letters) : JsonValue::Null());
   return json;
 }
 
-template <class Members>
-JsonValue GroupMembers(const Members& members, const groups::Group& group) {
-  std::map<std::string, std::int64_t> assigned;
-  for (const auto& [id, topics] : GroupReader::Assignments(group)) {
-    for (const auto& [topic, indexes] : topics) assigned[id] += std::ssize(indexes);
-  }
+JsonValue GroupMembers(const groups::Group& group) {
   JsonValue list = JsonValue::Array();
-  for (const auto& [id, member] : members) {
-    JsonValue json = JsonValue::Object();
-    json.Add("member_id", JsonValue::String(id))
+  ForEachMember(group, [&list](const groups::AssignedMember& member) {
+    std::int64_t partitions = 0;
+    for (const auto& [topic, indexes] : member.assigned) partitions += std::ssize(indexes);
+    list.items.emplace_back(JsonValue::Object())
+        .Add("member_id", JsonValue::String(member.id))
         .Add("instance_id", NullableText(member.client.instance_id))
         .Add("client_id", JsonValue::String(member.client.id))
         .Add("host", JsonValue::String(member.client.host.substr(member.client.host.starts_with('/') ? 1 : 0)))
-        .Add("partitions", JsonValue::Int(assigned[id]));
-    list.Append(std::move(json));
-  }
+        .Add("partitions", JsonValue::Int(partitions));
+  });
   return list;
 }
 
@@ -90,11 +86,11 @@ Status ListGroups(Environment& environment, const GroupOptions& options) {
     LS_TRY(group.status());
     LS_ASSIGN(GroupPartitions partitions, reader.Partitions(id, *group));
     if (!group->exists()) continue;
-    LS_TRY(reader.MeasureWaits(id, partitions));
-    const groups::GroupLag lag = SumOfLags(partitions);
+    LS_TRY(reader.MeasureWaits(id, partitions, groups::LagAges::kReads));
+    const groups::GroupLag lag = TotalLag(partitions);
     LS_ASSIGN(const groups::LagCauses causes, reader.Causes(id, partitions));
     JsonValue problems = groups::DescribeProblems(lag, causes);
-    JsonValue summary = GroupSummary(id, *group, lag, reader.CountUncommitted(partitions));
+    JsonValue summary = GroupSummary(id, *group, lag, CountUncommitted(partitions), options.json);
     if (options.json) summary.Add("deleted_unread", JsonValue::Int(lag.deleted)).Add("problems", problems);
     list.Append(std::move(summary));
     for (JsonValue& problem : problems.items) {
@@ -121,27 +117,22 @@ Status DescribeGroup(Environment& environment, const GroupOptions& options) {
   if (!group.exists()) return NotFound("no such group; see \"lakestream group list\"").With("group", options.id);
   LS_TRY(reader.LoadTopicNames());
   LS_ASSIGN(GroupPartitions partitions, reader.Partitions(options.id, group));
-  LS_TRY(reader.MeasureWaits(options.id, partitions));
+  LS_TRY(reader.MeasureWaits(options.id, partitions, SIZE_MAX));
 
   LS_ASSIGN(const groups::LagCauses causes, reader.Causes(options.id, partitions));
-  const groups::GroupLag lag = SumOfLags(partitions);
-  JsonValue json = GroupSummary(options.id, group, lag, reader.CountUncommitted(partitions));
+  const groups::GroupLag lag = TotalLag(partitions);
+  JsonValue json = GroupSummary(options.id, group, lag, CountUncommitted(partitions), options.json);
   json.Add("deleted_unread", JsonValue::Int(lag.deleted));
   json.Add("protocol_type", JsonValue::String(group.ProtocolType()));
   if (const groups::ShareGroup* share = group.share()) {
-    json.Add("assignor", JsonValue::String(groups::kShareAssignor))
-        .Add("epoch", JsonValue::Int(share->state().epoch))
-        .Add("members", GroupMembers(share->state().members, group));
+    json.Add("assignor", JsonValue::String(groups::kShareAssignor)).Add("epoch", JsonValue::Int(share->state().epoch));
   } else if (const groups::ConsumerGroup* consumer = group.consumer()) {
-    json.Add("assignor", JsonValue::String(consumer->Assignor()))
-        .Add("epoch", JsonValue::Int(consumer->state().epoch))
-        .Add("members", GroupMembers(consumer->state().members, group));
+    json.Add("assignor", JsonValue::String(consumer->Assignor())).Add("epoch", JsonValue::Int(consumer->state().epoch));
   } else {
     const groups::ClassicState& state = group.classic()->state();
-    json.Add("assignor", NullableText(state.protocol_name))
-        .Add("epoch", JsonValue::Int(state.generation))
-        .Add("members", GroupMembers(state.members, group));
+    json.Add("assignor", NullableText(state.protocol_name)).Add("epoch", JsonValue::Int(state.generation));
   }
+  json.Add("members", GroupMembers(group));
   JsonValue offsets = JsonValue::Array();
   for (const auto& [key, partition] : partitions) {
     const std::optional<PartitionRange>& range = partition.range;
@@ -150,10 +141,9 @@ Status DescribeGroup(Environment& environment, const GroupOptions& options) {
     row.Add("topic", JsonValue::String(key.first))
         .Add("partition", JsonValue::Int(key.second))
         .Add("offset", NullableInt(partition.progress.OffsetIn(range)))
-        .Add("end_offset", range ? JsonValue::Int(range->end.value()) : JsonValue::Null())
-        .Add("lag", NullableInt(own.known()))
-        .Add("lag_ms", NullableInt(own.age_ms))
-        .Add("committed_ms", NullableInt(partition.commit_ms))
+        .Add("end_offset", range ? JsonValue::Int(range->end.value()) : JsonValue::Null());
+    AddLag(row, own, options.json);
+    row.Add("committed_ms", NullableInt(partition.commit_ms))
         .Add("member_id", NullableText(partition.member_id))
         .Add("stable_offset", range ? JsonValue::Int(range->stable.value()) : JsonValue::Null())
         .Add("deleted_unread", JsonValue::Int(own.deleted));

@@ -10,14 +10,12 @@
 
 #include "api/engine_access.h"
 #include "base/try.h"
+#include "format/mirror_marks.h"
 #include "log/deployment/deployment.h"
 #include "runtime/when_all.h"
 #include "server/cluster/membership.h"
 #include "server/console/console_call.h"
-#include "server/group_state/consumer_protocol.h"
-#include "server/group_state/group_lag.h"
-#include "server/group_state/lag_ages.h"
-#include "server/group_state/stuck_partitions.h"
+#include "server/group_state/group_partitions.h"
 #include "server/groups/coordinator.h"
 #include "server/groups/groups_service.h"
 #include "server/transactions/open_transactions.h"
@@ -26,12 +24,14 @@ namespace lakestream::server::console {
 namespace {
 
 using groups::Group;
+using groups::GroupPartition;
+using groups::GroupPartitions;
 using groups::GroupSummary;
 using groups::StoredGroup;
 
 constexpr std::ptrdiff_t kMaxGroupBytes = std::ptrdiff_t{64} << 20;
 constexpr std::size_t kMaxShownMembers = 500;
-constexpr std::size_t kExactAgesPerView = 64;
+constexpr Duration kViewAgesTime = std::chrono::seconds(2);
 
 /// Bounds the memory of the groups that one request holds at a time.
 struct GroupBudget {
@@ -47,29 +47,23 @@ bool MayDescribeGroup(const ConsoleCall& call, const std::string& id) {
   return call.context.Allowed(AclOperation::kDescribe, ResourceType::kGroup, id);
 }
 
-struct GroupPosition {
-  TopicLog place;
-  groups::GroupProgress progress = {};
-  std::int64_t commit_ms = -1;
-  std::string member = {};
-};
-/// By topic name and partition.
-using GroupPositions = std::map<std::pair<std::string, std::int32_t>, GroupPosition>;
+using NamedPartition = GroupPartitions::value_type;
 using KnownRanges = std::map<LogId, std::optional<PartitionRange>>;
 
 /// Null if the partition does not exist, or the user may not know of it.
-GroupPosition* AddPosition(const ConsoleCall& call, GroupPositions& positions, const TopicPtr& topic,
-                           std::int32_t partition) {
+GroupPartition* AddPosition(const ConsoleCall& call, GroupPartitions& positions, const TopicPtr& topic,
+                            std::int32_t partition) {
   const std::optional<LogId> log = topic != nullptr ? topic->LogOf(partition) : std::nullopt;
   if (!log || !call.MayDescribe(*topic)) return nullptr;
-  return &positions.try_emplace({topic->name, partition}, GroupPosition{{topic, *log}}).first->second;
+  const GroupPartition added{*log, topic->partitions(), MayHaveFillers(topic->stream.properties)};
+  return &positions.try_emplace({topic->name, partition}, added).first->second;
 }
 
 Task<Result<groups::GroupRulesPtr>> RulesOfGroup(const ConsoleCall& call, const std::string& id) {
   return groups::RulesForLag(call.state.groups.coordinator().configs(), call.op, id);
 }
 
-Task<Status> AddSharePositions(const ConsoleCall& call, const StoredGroup& stored, GroupPositions& positions) {
+Task<Status> AddSharePositions(const ConsoleCall& call, const StoredGroup& stored, GroupPartitions& positions) {
   LS_CO_ASSIGN(const groups::GroupRulesPtr rules, co_await RulesOfGroup(call, stored.id));
   const groups::ShareStore store(call.runtime(), call.state.gateway.metadata, groups::GroupKey::Of(stored.id).digest);
   for (const auto& [id, shared] : stored.group.share()->state().topics) {
@@ -77,7 +71,7 @@ Task<Status> AddSharePositions(const ConsoleCall& call, const StoredGroup& store
     if (topic == nullptr || !call.MayDescribe(*topic)) continue;
     LS_CO_ASSIGN(const std::vector<groups::StoredShare> shares, co_await store.Read(call.op, topic->stream.logs));
     for (std::int32_t index = 0; index < topic->partitions(); ++index) {
-      GroupPosition* const position = AddPosition(call, positions, topic, index);
+      GroupPartition* const position = AddPosition(call, positions, topic, index);
       if (position == nullptr) continue;
       position->progress = groups::GroupProgress::Shared(shares[static_cast<std::size_t>(index)], index,
                                                          shared.incarnation, shared.first_partitions, *rules);
@@ -86,12 +80,12 @@ Task<Status> AddSharePositions(const ConsoleCall& call, const StoredGroup& store
   co_return OkStatus();
 }
 
-Task<Result<GroupPositions>> CommittedPositions(const ConsoleCall& call, const StoredGroup& stored) {
+Task<Result<GroupPartitions>> CommittedPositions(const ConsoleCall& call, const StoredGroup& stored) {
   const Group& group = stored.group;
-  GroupPositions positions;
+  GroupPartitions positions;
   if (group.share() != nullptr) LS_CO_TRY(co_await AddSharePositions(call, stored, positions));
   group.offsets().ForEach([&](const groups::TopicPartition& at, const groups::CommittedOffset& committed) {
-    GroupPosition* const position = AddPosition(call, positions, call.state.topics.Find(at.topic), at.partition);
+    GroupPartition* const position = AddPosition(call, positions, call.state.topics.Find(at.topic), at.partition);
     if (position == nullptr || committed.offset < 0) return;
     position->progress = groups::GroupProgress::Committed(committed.offset);
     position->commit_ms = committed.commit_ms;
@@ -99,18 +93,21 @@ Task<Result<GroupPositions>> CommittedPositions(const ConsoleCall& call, const S
   co_return positions;
 }
 
-void WantRanges(const GroupPositions& positions, KnownRanges& known, std::vector<TopicLog>& wanted) {
-  for (const auto& [name, position] : positions) {
-    const auto [range, added] = known.try_emplace(position.place.log);
-    if (added || (range->second && position.progress.IsBeyond(*range->second))) wanted.push_back(position.place);
+/// Looks up the logs that are not known yet, and those whose known end a group has passed.
+Task<void> LearnRanges(const ConsoleCall& call, std::span<NamedPartition* const> rows, KnownRanges& known) {
+  std::vector<TopicLog> wanted;
+  for (const NamedPartition* row : rows) {
+    const auto& [name, position] = *row;
+    const auto [range, added] = known.try_emplace(position.log);
+    if (!added && !(range->second && position.progress.IsBeyond(*range->second))) continue;
+    const TopicPtr topic = call.state.topics.Find(name.first);
+    if (topic != nullptr && topic->LogOf(name.second) == position.log) wanted.push_back({topic, position.log});
   }
-}
-
-Task<void> LearnRanges(const ConsoleCall& call, const std::vector<TopicLog>& wanted, KnownRanges& known) {
   const std::vector<Result<PartitionRange>> ranges = co_await call.ReadRanges(wanted);
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     if (ranges[i].ok()) known[wanted[i].log] = *ranges[i];
   }
+  for (NamedPartition* row : rows) row->second.range = known[row->second.log];
 }
 
 /// Adds the lag as time to positions, and whether they are stuck.
@@ -118,24 +115,18 @@ class WaitMeter {
  public:
   explicit WaitMeter(const ConsoleCall& call)
       : call_(call),
-        ages_(call.runtime(), TopicReader(DeploymentOf(call.state.gateway.catalog).reader()), kExactAgesPerView) {}
+        ages_(call.runtime(), TopicReader(DeploymentOf(call.state.gateway.catalog).reader()),
+              call.state.groups.append_times(), call.state.gateway.membership.clock().NowMs(), kViewAgesTime) {}
 
   /// The positions must stay in place until Measure has ended.
-  Task<Status> Add(const StoredGroup& stored, GroupPositions& positions, const KnownRanges& known) {
-    const bool live = stored.group.size() > 0;
-    if (live && !std::exchange(read_stuck_, true)) {
+  Task<Status> Add(const StoredGroup& stored, GroupPartitions& positions) {
+    if (!stored.group.ProtocolType().empty() && !std::exchange(read_stuck_, true)) {
       LS_CO_ASSIGN(stuck_, co_await groups::ReadStuckPartitions(call_.state.gateway.metadata, call_.op));
     }
-    const std::string digest = groups::GroupKey::Of(stored.id).digest;
-    for (auto& [name, position] : positions) {
-      const LogId log = position.place.log;
-      position.progress.stuck = live && groups::IsStuck(stuck_, digest, log, position.progress);
-      const auto range = known.find(log);
-      if (range != known.end()) ages_.Want(log, position.progress, range->second, &position.progress.age_ms);
-    }
+    WantWaits(stored.id, stuck_, ages_, positions);
     co_return OkStatus();
   }
-  Task<void> Measure() { return ages_.Measure(call_.op, call_.state.gateway.membership.clock().NowMs()); }
+  Task<void> Measure() { return ages_.Measure(call_.op); }
 
  private:
   const ConsoleCall& call_;
@@ -145,32 +136,14 @@ class WaitMeter {
 };
 
 /// The worst is the greatest.
-auto Urgency(const groups::GroupLag& lag) { return std::tuple(lag.stuck > 0, lag.age_ms, lag.known()); }
-
-/// A partition that was not looked up counts as unreadable.
-groups::GroupLag LagAt(const GroupPosition& position, const KnownRanges& known) {
-  const auto range = known.find(position.place.log);
-  return groups::LagOf(position.progress, range != known.end() ? range->second : std::nullopt);
-}
-
-groups::GroupLag TotalLag(const GroupPositions& positions, const KnownRanges& known) {
-  groups::GroupLag total;
-  for (const auto& [name, position] : positions) total += LagAt(position, known);
-  return total;
-}
+auto Urgency(const groups::GroupLag& lag) { return std::tuple(lag.stall, lag.age.ms, lag.known()); }
 
 /// Leaves out what the user could not learn through the Kafka protocol.
 Task<Result<groups::LagCauses>> FindLagCauses(const ConsoleCall& call, const std::string& id,
-                                              const GroupPositions& positions, const KnownRanges& known) {
+                                              const GroupPartitions& positions) {
   std::vector<LogId> blocked;
-  bool letters_wait = false;
-  groups::LagCauses causes;
-  for (const auto& [name, position] : positions) {
-    const groups::GroupLag lag = LagAt(position, known);
-    if (lag.behind_transaction > 0) blocked.push_back(position.place.log);
-    if (lag.stuck > 0) causes.stuck_partitions.push_back(name.first + "-" + std::to_string(name.second));
-    letters_wait = letters_wait || lag.waiting_dead_letters > 0;
-  }
+  groups::LagCauses causes = CausesOf(positions, blocked);
+  const bool letters_wait = TotalLag(positions).waiting_dead_letters > 0;
   causes.transactional_ids = co_await txn::FindBlockingTransactions(call.state.gateway.metadata, call.op, blocked);
   std::erase_if(causes.transactional_ids, [&call](const std::string& name) {
     return !call.context.Allowed(AclOperation::kDescribe, ResourceType::kTransactionalId, name);
@@ -184,19 +157,6 @@ Task<Result<groups::LagCauses>> FindLagCauses(const ConsoleCall& call, const std
     causes.dead_letter_refusal = groups::DeadLetterRefusal(topic != nullptr ? &topic->stream : nullptr);
   }
   co_return causes;
-}
-
-/// The partitions of the group's topics that have no committed offset, and are therefore missing from the total lag.
-std::int64_t CountUncommitted(const GroupPositions& positions) {
-  std::int64_t count = 0;
-  const Topic* previous = nullptr;
-  for (const auto& [name, position] : positions) {
-    const Topic* const topic = position.place.topic.get();
-    if (previous == nullptr || previous->name != topic->name) count += topic->partitions();
-    previous = topic;
-    if (position.progress.known()) --count;
-  }
-  return count;
 }
 
 struct GroupRow {
@@ -226,19 +186,19 @@ Task<Result<std::vector<GroupRow>>> ListSlot(const ConsoleCall& call, int slot, 
 }
 
 /// Also notes each partition's member in `positions`.
-JsonValue DescribeMembers(const ConsoleCall& call, const Group& group, GroupPositions& positions) {
+JsonValue DescribeMembers(const ConsoleCall& call, const Group& group, GroupPartitions& positions) {
   JsonValue members = JsonValue::Array();
-  const auto add = [&](const std::string& id, const groups::MemberClient& client,
-                       const groups::PartitionsByName& assigned) {
+  ForEachMember(group, [&](const groups::AssignedMember& member) {
+    const auto& [id, client, assigned] = member;
     JsonValue topics = JsonValue::Array();
     for (const auto& [name, partitions] : assigned) {
       const TopicPtr topic = call.state.topics.Find(name);
       JsonValue visible = JsonValue::Array();
       for (const std::int32_t partition : partitions) {
-        GroupPosition* const position = AddPosition(call, positions, topic, partition);
+        GroupPartition* const position = AddPosition(call, positions, topic, partition);
         // A classic group's leader can assign a partition any number of times.
-        if (position == nullptr || (!position->member.empty() && group.share() == nullptr)) continue;
-        position->member = id.substr(0, 200);
+        if (position == nullptr || (position->member_id && group.share() == nullptr)) continue;
+        position->member_id = id.substr(0, 200);
         visible.Append(JsonValue::Int(partition));
       }
       if (visible.items.empty()) continue;
@@ -251,20 +211,7 @@ JsonValue DescribeMembers(const ConsoleCall& call, const Group& group, GroupPosi
                        .Add("client_id", JsonValue::String(client.id))
                        .Add("host", JsonValue::String(client.host))
                        .Add("assignment", std::move(topics)));
-  };
-  if (const groups::ShareGroup* const share = group.share()) {
-    for (const auto& [id, member] : share->state().members) add(id, member.client, share->AssignedByName(member));
-    return members;
-  }
-  if (const groups::ConsumerGroup* const consumer = group.consumer()) {
-    for (const auto& [id, member] : consumer->state().members) add(id, member.client, consumer->AssignedByName(member));
-    return members;
-  }
-  const bool assigned = group.ProtocolType() == groups::kConsumerProtocolType && group.StateName() == "Stable";
-  for (const auto& [id, member] : group.classic()->state().members) {
-    const auto assignment = assigned ? groups::ParseAssignment(member.assignment) : std::nullopt;
-    add(id, member.client, assignment ? assignment->partitions : groups::PartitionsByName());
-  }
+  });
   return members;
 }
 
@@ -285,8 +232,8 @@ Task<Status> MeasureGroups(const ConsoleCall& call, std::span<GroupRow> rows) {
           call.state.group_store.Load(call.op, groups::GroupKey::Of(rows[next].summary.id), budget.account));
     }
     const std::vector<Result<StoredGroup>> loaded = co_await WhenAll(call.runtime(), std::move(loads));
-    std::vector<GroupPositions> positions(loaded.size());
-    std::vector<TopicLog> wanted;
+    std::vector<GroupPartitions> positions(loaded.size());
+    std::vector<NamedPartition*> wanted;
     for (std::size_t i = 0; i < loaded.size(); ++i) {
       if (loaded[i].status().code() == StatusCode::kResourceExhausted) continue;
       LS_CO_TRY(loaded[i].status());
@@ -294,15 +241,15 @@ Task<Status> MeasureGroups(const ConsoleCall& call, std::span<GroupRow> rows) {
       DescribeMembers(call, loaded[i]->group, positions[i]);
       if (!topic.empty()) std::erase_if(positions[i], [&topic](const auto& one) { return one.first.first != topic; });
       chosen[i]->is_share = loaded[i]->group.share() != nullptr;
-      WantRanges(positions[i], known, wanted);
+      for (NamedPartition& entry : positions[i]) wanted.push_back(&entry);
     }
     co_await LearnRanges(call, wanted, known);
     for (std::size_t i = 0; i < loaded.size(); ++i) {
-      if (loaded[i].ok()) LS_CO_TRY(co_await waits.Add(*loaded[i], positions[i], known));
+      if (loaded[i].ok()) LS_CO_TRY(co_await waits.Add(*loaded[i], positions[i]));
     }
     co_await waits.Measure();
     for (std::size_t i = 0; i < chosen.size(); ++i) {
-      chosen[i]->lag = TotalLag(positions[i], known);
+      chosen[i]->lag = TotalLag(positions[i]);
       chosen[i]->uncommitted = CountUncommitted(positions[i]);
       chosen[i]->has_partitions = !positions[i].empty();
     }
@@ -311,21 +258,22 @@ Task<Status> MeasureGroups(const ConsoleCall& call, std::span<GroupRow> rows) {
   co_return OkStatus();
 }
 
-JsonValue DescribePosition(const GroupPositions::value_type& entry, const KnownRanges& known) {
-  const GroupPosition& position = entry.second;
-  const std::optional<PartitionRange>& range = known.at(position.place.log);
-  const groups::GroupLag lag = groups::LagOf(position.progress, range);
+JsonValue DescribePosition(const NamedPartition& entry) {
+  const GroupPartition& position = entry.second;
+  const std::optional<PartitionRange>& range = position.range;
+  const groups::GroupLag lag = position.lag();
   return JsonValue::Object()
       .Add("topic", JsonValue::String(entry.first.first))
       .Add("partition", JsonValue::Int(entry.first.second))
       .Add("offset", JsonValue::Int(position.progress.OffsetIn(range).value_or(-1)))
-      .Add("committed_ms", JsonValue::Int(position.commit_ms))
+      .Add("committed_ms", JsonValue::Int(position.commit_ms.value_or(-1)))
       .Add("end", JsonValue::Int(range ? range->end.value() : -1))
       .Add("stable", JsonValue::Int(range ? range->stable.value() : -1))
       .Add("lag", JsonValue::Int(lag.known().value_or(-1)))
-      .Add("lag_ms", JsonValue::Int(lag.age_ms.value_or(-1)))
+      .Add("lag_ms", JsonValue::Int(lag.age.ms.value_or(-1)))
+      .Add("lag_ms_exact", JsonValue::Bool(lag.age.exact))
       .Add("problems", groups::DescribeProblems(lag))
-      .Add("member", JsonValue::String(position.member));
+      .Add("member", JsonValue::String(position.member_id.value_or("")));
 }
 
 }  // namespace
@@ -364,7 +312,8 @@ Task<Result<JsonValue>> ViewGroups(const ConsoleCall& call) {
                     .Add("state", JsonValue::String(group.state))
                     .Add("members", MayDescribeGroup(call, group.id) ? Count(group.members) : JsonValue::Int(-1))
                     .Add("lag", JsonValue::Int(lag.known().value_or(-1)))
-                    .Add("lag_ms", JsonValue::Int(lag.age_ms.value_or(-1)))
+                    .Add("lag_ms", JsonValue::Int(lag.age.ms.value_or(-1)))
+                    .Add("lag_ms_exact", JsonValue::Bool(lag.age.exact))
                     .Add("problems", groups::DescribeProblems(lag))
                     .Add("dead_letters", JsonValue::Int(is_share ? lag.dead_letters : -1))
                     .Add("uncommitted", JsonValue::Int(uncommitted)));
@@ -384,31 +333,28 @@ Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call) {
   LS_CO_TRY(stored.damage);
   const Group& group = stored.group;
   if (!group.exists()) co_return NotFound("There is no such group.");
-  LS_CO_ASSIGN(GroupPositions positions, co_await CommittedPositions(call, stored));
+  LS_CO_ASSIGN(GroupPartitions positions, co_await CommittedPositions(call, stored));
   JsonValue members = DescribeMembers(call, group, positions);
   if (const std::string only = call.arguments.Text("topic"); !only.empty()) {
     std::erase_if(positions, [&only](const auto& one) { return one.first.first != only; });
   }
   const Page page = call.PageOf(positions.size(), 2000);
-  std::vector<const GroupPositions::value_type*> rows;
-  for (const auto& entry : positions) rows.push_back(&entry);
+  std::vector<NamedPartition*> rows;
+  for (NamedPartition& entry : positions) rows.push_back(&entry);
   const auto shown = std::span(rows).subspan(page.begin, page.end - page.begin);
   // The total lag takes a lookup of every partition, which a first view does not wait for.
   const bool total_lag = !call.arguments.Flag("brief") || shown.size() == positions.size();
   KnownRanges known;
-  std::vector<TopicLog> wanted;
-  for (const auto* entry : total_lag ? std::span(rows) : shown) {
-    if (known.try_emplace(entry->second.place.log).second) wanted.push_back(entry->second.place);
-  }
+  const std::span<NamedPartition*> wanted = total_lag ? std::span(rows) : shown;
   co_await LearnRanges(call, wanted, known);
   WaitMeter waits(call);
-  LS_CO_TRY(co_await waits.Add(stored, positions, known));
+  LS_CO_TRY(co_await waits.Add(stored, positions));
   co_await waits.Measure();
   if (total_lag && call.arguments.Text("sort") == "lag_ms") {
-    std::ranges::stable_sort(rows, std::greater(), [&](const auto* row) { return Urgency(LagAt(row->second, known)); });
+    std::ranges::stable_sort(rows, std::greater(), [](const auto* row) { return Urgency(row->second.lag()); });
   }
-  const groups::GroupLag lag = TotalLag(positions, known);
-  LS_CO_ASSIGN(const groups::LagCauses causes, co_await FindLagCauses(call, id, positions, known));
+  const groups::GroupLag lag = TotalLag(positions);
+  LS_CO_ASSIGN(const groups::LagCauses causes, co_await FindLagCauses(call, id, positions));
 
   JsonValue topics = JsonValue::Array();
   for (const auto& entry : positions) {
@@ -416,7 +362,7 @@ Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call) {
     if (topics.items.empty() || topics.items.back().text != topic) topics.Append(JsonValue::String(topic));
   }
   JsonValue partitions = JsonValue::Array();
-  for (const auto* entry : shown) partitions.Append(DescribePosition(*entry, known));
+  for (const auto* entry : shown) partitions.Append(DescribePosition(*entry));
   const std::shared_ptr<const ClusterView> view = call.state.gateway.membership.view();
   const Node* const coordinator = view->CoordinatorOf(key.slot);
   JsonValue json = JsonValue::Object();
@@ -424,7 +370,8 @@ Task<Result<JsonValue>> ViewGroup(const ConsoleCall& call) {
       .Add("state", JsonValue::String(group.StateName()))
       .Add("coordinator", JsonValue::Int(coordinator != nullptr ? coordinator->id : -1))
       .Add("lag", JsonValue::Int(lag.known().value_or(-1)))
-      .Add("lag_ms", JsonValue::Int(total_lag ? lag.age_ms.value_or(-1) : -1))
+      .Add("lag_ms", JsonValue::Int(total_lag ? lag.age.ms.value_or(-1) : -1))
+      .Add("lag_ms_exact", JsonValue::Bool(lag.age.exact))
       .Add("problems", groups::DescribeProblems(lag, causes))
       .Add("uncommitted", JsonValue::Int(CountUncommitted(positions)))
       .Add("dead_letters", JsonValue::Int(group.share() != nullptr ? lag.dead_letters : -1))
@@ -450,6 +397,7 @@ Task<Result<JsonValue>> ViewStuck(const ConsoleCall& call) {
         .Add("group", JsonValue::String(one.group))
         .Add("topic", JsonValue::String(one.topic))
         .Add("partition", JsonValue::Int(one.partition))
+        .Add("certain", JsonValue::Bool(one.certain))
         .Add("waited_ms", JsonValue::Int(now_ms - one.since_ms));
   }
   co_return rows;

@@ -36,8 +36,8 @@ std::optional<std::int64_t> GroupProgress::OffsetIn(const std::optional<Partitio
 }
 
 GroupLag& GroupLag::operator+=(const GroupLag& other) {
-  age_ms = std::max(age_ms, other.age_ms);
-  stuck += other.stuck;
+  age.Add(other.age);
+  stall = std::max(stall, other.stall);
   records += other.records;
   deleted += other.deleted;
   dead_letters += other.dead_letters;
@@ -53,7 +53,10 @@ GroupLag LagOf(const GroupProgress& progress, const std::optional<PartitionRange
   const std::int64_t start = range ? range->start.value() : 0;
   const ShareRecord unread{.start = start};
   const ShareRecord& record = progress.record ? *progress.record : unread;
-  GroupLag lag{.age_ms = progress.age_ms, .deleted = record.Lag(0, start), .dead_letters = record.dead_letters};
+  GroupLag lag{.age = progress.age,
+               .stall = progress.stall,
+               .deleted = record.Lag(0, start),
+               .dead_letters = record.dead_letters};
   std::int64_t first = record.start;
   for (const ShareRecord::Range& part : record.ranges) {
     if (AwaitsDeadLetter(part.state)) {
@@ -62,7 +65,6 @@ GroupLag LagOf(const GroupProgress& progress, const std::optional<PartitionRange
     }
     first += part.size;
   }
-  if (progress.stuck) lag.stuck = 1;
   if (progress.known()) ++(range ? lag.measured : lag.unreadable);
   if (!range) return lag;
   if (progress.known()) lag.records = record.Lag(start, range->end.value());
@@ -86,11 +88,15 @@ JsonValue DescribeProblems(const GroupLag& lag, const LagCauses& causes) {
     problems.Append(
         JsonValue::Object().Add("kind", JsonValue::String(kind)).Add("message", JsonValue::String(message)));
   };
-  if (lag.stuck > 0) {
-    std::string names;
-    for (const std::string& name : causes.stuck_partitions) names += (names.empty() ? "" : ", ") + name;
-    add("stuck", "The group has a member and a lag, but makes no progress in " +
-                     (names.empty() ? CountedNoun(lag.stuck, "partition") : names) + ". Read that member's log.");
+  std::string names;
+  for (const std::string& name : causes.stuck_partitions) names += (names.empty() ? " in " : ", ") + name;
+  if (lag.stall == Stall::kStuck) {
+    add("stuck", "The group has unread records, but makes no progress" + names +
+                     ". Its consumer hangs or keeps restarting, so read its log.");
+  }
+  if (lag.stall == Stall::kPossible) {
+    add("possibly_stuck",
+        "The group has unread records, but has never advanced. It is stuck, unless it commits rarely or never.");
   }
   if (lag.waiting_dead_letters > 0) {
     const std::string waits = "The group waits for " + CountedNoun(lag.waiting_dead_letters, "dead letter");

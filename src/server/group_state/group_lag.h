@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -15,6 +16,17 @@
 // report these results.
 
 namespace lakestream::server::groups {
+
+/// Of the oldest unread record, as LagAges measures it.
+struct LagAge {
+  void Add(const LagAge& other) { *this = {std::max(ms, other.ms), exact && other.exact}; }
+
+  std::optional<std::int64_t> ms = std::nullopt;
+  bool exact = true;  ///< otherwise it may be greater
+};
+
+/// As the group's coordinator reports it.
+enum class Stall : std::uint8_t { kNone, kPossible, kStuck };
 
 /// Where a group is in one partition. By default, that is unknown.
 struct GroupProgress {
@@ -33,8 +45,8 @@ struct GroupProgress {
   std::optional<ShareRecord> record = std::nullopt;  ///< that of a committed offset has only a start
   bool from_beginning = false;     ///< nothing is stored, but it is certain that the group gets every record
   bool may_read_committed = true;  ///< only the consumers of a consumer group know
-  std::optional<std::int64_t> age_ms = std::nullopt;  ///< as LagAges measures it
-  bool stuck = false;                                 ///< as the group's coordinator reports it
+  LagAge age = {};
+  Stall stall = Stall::kNone;
 };
 
 /// Of one partition, or the sum of several.
@@ -45,7 +57,8 @@ struct GroupLag {
     return measured > 0 && unreadable == 0 ? std::optional(records) : std::nullopt;
   }
 
-  std::optional<std::int64_t> age_ms = std::nullopt;  ///< of the oldest unread record
+  LagAge age = {};
+  Stall stall = Stall::kNone;  ///< the worst
   // Offsets.
   std::int64_t records = 0;  ///< retained, and not finished
   std::int64_t deleted = 0;  ///< deleted before they were finished
@@ -56,7 +69,6 @@ struct GroupLag {
   std::int64_t unreadable = 0;
   std::int64_t out_of_range = 0;        ///< the group is beyond their end
   std::int64_t behind_transaction = 0;  ///< it has finished exactly what precedes an open transaction
-  std::int64_t stuck = 0;
 };
 
 /// `range` is nothing if the partition cannot be read.

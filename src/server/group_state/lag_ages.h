@@ -1,56 +1,81 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
+#include "log/reader/recency_map.h"
 #include "server/group_state/group_lag.h"
 
 namespace lakestream::server::groups {
 
-/// Measures lag as time: the age of the oldest unread record, by append time
-/// (docs/adr/0077-lag-and-stuck-consumers.md).
-///
-/// The index has the time of a record in a WAL object, and one call of the metadata store covers 500 positions. For a
-/// repacked record it has only a later time, so the exact one takes a read of the file's companion. Those reads are
-/// limited, and go to the oldest positions. Thread safety: none.
+/// What LagAges has found out about positions, so that repeated measurements converge. Thread safety: any thread.
+class AppendTimes {
+  friend class LagAges;
+  /// The first record at or after a position.
+  struct First {
+    Offset from = Offset(0);                        ///< there is none between the position and here
+    std::optional<std::int64_t> ms = std::nullopt;  ///< unless it is exact, the entry at `from` is at least this old
+    bool exact = false;
+    bool exists = false;         ///< that entry is known to have a record for consumers
+    Offset covered = Offset(0);  ///< of the log at that time
+  };
+
+  Mutex mutex_;
+  RecencyMap<std::pair<LogId, Offset>, First> firsts_ LS_GUARDED_BY(mutex_);
+};
+
+/// One measurement of lag as time: the age of the oldest unread record, by append time
+/// (docs/adr/0077-lag-and-stuck-consumers.md). Thread safety: none.
 class LagAges {
  public:
-  /// `max_reads` applies until the next NextRound.
-  LagAges(Runtime& runtime, TopicReader reader, std::size_t max_reads)
-      : runtime_(runtime), reader_(reader), max_reads_(max_reads) {}
+  /// What a frequent measurement may read from the bucket, and what any reads at once.
+  static constexpr std::size_t kReads = 64;
 
-  /// The next Measure raises `*age_ms` to this partition's, if it finds that out.
-  void Want(LogId log, const GroupProgress& progress, const std::optional<PartitionRange>& range,
-            std::optional<std::int64_t>* age_ms);
+  /// A slow bucket must not hold up the lag in records, so all reads together take at most `read_time`.
+  LagAges(Runtime& runtime, TopicReader reader, AppendTimes& memory, std::int64_t now_ms, Duration read_time,
+          std::size_t max_reads = kReads)
+      : runtime_(runtime), reader_(reader), memory_(memory), now_ms_(now_ms), time_(read_time), reads_(max_reads) {}
+
+  /// Adds this partition's age to `*age`, by the end of the next Measure. Groups take turns in reading.
+  /// `fillers` is the topic's MayHaveFillers.
+  void Want(const std::string& group, LogId log, bool fillers, const GroupProgress& progress,
+            const std::optional<PartitionRange>& range, LagAge* age);
   std::size_t wanted() const { return wanted_.size(); }
-  /// A position that was measured in this round or the last costs nothing.
-  Task<void> Measure(OpContext context, std::int64_t now_ms);
-  void NextRound();
+  Task<void> Measure(OpContext context);
 
  private:
-  using Position = std::pair<LogId, Offset>;
-  struct AppendTime {
-    std::optional<std::int64_t> ms = std::nullopt;  ///< unless it is exact, the record is at least this old
-    bool indexed = false;
-    bool exact = false;
-    PartitionRange range = {};
-  };
-  using Entry = std::map<Position, AppendTime>::value_type;
+  struct Wanted {
+    LogId log;
+    Offset position;
+    PartitionRange range;
+    std::size_t group = 0;  ///< a hash
+    LagAge* age = nullptr;
+    AppendTimes::First first = {};
+    bool tried = false;  ///< another read would not help now
 
-  Task<void> ReadIndex(OpContext context, std::span<Entry* const> entries);
-  Task<void> ReadHeaders(OpContext context, std::span<Entry* const> entries);
+    bool has_gaps() const { return range.hides || first.from < range.covered; }
+  };
+
+  bool InDoubt(const Wanted& one) const;
+  bool NeedsRead(const Wanted& one) const;
+  void Finish(Wanted& one);
+  Task<void> ReadIndex(OpContext context, std::span<Wanted* const> some);
+  Task<void> ReadEntries(OpContext context, std::span<Wanted* const> some);
+  /// The oldest position of each group, then the second oldest of each, and so on.
+  std::vector<Wanted*> NextReads();
 
   Runtime& runtime_;
   const TopicReader reader_;
-  const std::size_t max_reads_;
-  std::size_t reads_ = 0;
-  std::map<Position, AppendTime> times_;
-  std::map<Position, AppendTime> earlier_;
-  std::vector<Entry*> unknown_;
-  std::vector<std::pair<const AppendTime*, std::optional<std::int64_t>*>> wanted_;
+  AppendTimes& memory_;
+  const std::int64_t now_ms_;
+  Duration time_;      ///< left
+  std::size_t reads_;  ///< left
+  std::vector<Wanted> wanted_;
 };
 
 }  // namespace lakestream::server::groups

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,6 @@ struct GroupOffsets {
   struct Committed {
     kafka::protocol::Uuid topic;
     std::int32_t partition = 0;
-    bool subscribed = false;  ///< by a member
     std::int64_t offset = 0;
     std::int64_t commit_ms = 0;
   };
@@ -23,13 +23,13 @@ struct GroupOffsets {
     kafka::protocol::Uuid topic;
     std::int64_t incarnation = 0;
     std::int32_t first_partitions = 0;
-    bool subscribed = false;
   };
 
   std::string id;
   std::string digest;  ///< of the ID, in hexadecimal
   std::vector<Committed> offsets = {};
   std::vector<Shared> shared = {};
+  std::set<kafka::protocol::Uuid> subscribed = {};  ///< by a member
   std::size_t members = 0;
   std::int64_t changed_ms = 0;  ///< of its last change of members
   std::int64_t used_ms = 0;     ///< of its last commit or change of members

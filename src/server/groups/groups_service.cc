@@ -5,6 +5,7 @@
 #include "server/core/admin_log.h"
 #include "server/core/metric_sink.h"
 #include "server/core/settings.h"
+#include "server/group_state/lag_ages.h"
 #include "server/groups/handlers.h"
 #include "server/topics/topics_service.h"
 
@@ -54,9 +55,10 @@ Task<Status> AwaitBorrowedSlot(groups::Coordinator& coordinator, const RequestCo
 
 GroupsService::GroupsService(GatewayContext& gateway, TopicsService& topics, Transactions& transactions,
                              Partitions& partitions)
-    : coordinator_(std::make_unique<groups::Coordinator>(
-          gateway, topics, transactions, partitions,
-          ReadGroupConfig(gateway.settings, *topics.group_configs().defaults()))) {}
+    : coordinator_(
+          std::make_unique<groups::Coordinator>(gateway, topics, transactions, partitions,
+                                                ReadGroupConfig(gateway.settings, *topics.group_configs().defaults()))),
+      append_times_(std::make_unique<groups::AppendTimes>()) {}
 
 GroupsService::~GroupsService() = default;
 

@@ -18,8 +18,9 @@ class RequestContext;
 class TopicsService;
 class Transactions;
 namespace groups {
+class AppendTimes;
 class Coordinator;
-}
+}  // namespace groups
 
 /// Consumer groups of both protocols and their committed offsets, the members of share groups, and their admin APIs.
 class GroupsService final : public Service {
@@ -37,6 +38,7 @@ class GroupsService final : public Service {
   Task<Status> Coordinate(const RequestContext& request, std::string group_id, Task<Status> work);
 
   groups::Coordinator& coordinator() { return *coordinator_; }
+  groups::AppendTimes& append_times() { return *append_times_; }
 
   void Register(Router& router) override;
   Task<Status> Start(OpContext context) override;
@@ -46,6 +48,7 @@ class GroupsService final : public Service {
 
  private:
   std::unique_ptr<groups::Coordinator> coordinator_;
+  const std::unique_ptr<groups::AppendTimes> append_times_;
   std::atomic<MonotonicTime> next_borrowing_ = MonotonicTime::min();
 };
 

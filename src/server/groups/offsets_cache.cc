@@ -12,12 +12,13 @@ namespace {
 constexpr std::size_t kMaxCachedOffsetBytes = std::size_t{1} << 20U;
 constexpr std::size_t kMaxCachedGroupKeys = 4000;
 constexpr std::size_t kCachedGroupBytes = 384;
+constexpr std::size_t kCachedTopicBytes = 64;
 /// With one page of offsets each, they fit in one page of a scan.
 constexpr std::size_t kGroupsPerRead = 48;
 
 std::size_t CachedBytes(const GroupOffsets& group) {
   return kCachedGroupBytes + group.id.size() + (group.offsets.size() * sizeof(GroupOffsets::Committed)) +
-         (group.shared.size() * sizeof(GroupOffsets::Shared));
+         (group.shared.size() * sizeof(GroupOffsets::Shared)) + (group.subscribed.size() * kCachedTopicBytes);
 }
 
 /// No later than Group::Expire would remove an offset or the group.
@@ -37,19 +38,17 @@ std::shared_ptr<const GroupOffsets> OffsetsOf(const GroupKey& key, const StoredG
   if (!stored.group.exists() || !stored.damage.ok()) return nullptr;
   GroupOffsets group{stored.id, key.digest};
   group.used_ms = group.changed_ms = stored.group.changed_ms();
-  std::set<Uuid> subscribed;
   for (const std::string& name : stored.group.SubscribedTopics().value_or(std::set<std::string>())) {
-    if (const TopicPtr topic = context.topics.Find(name)) subscribed.insert(topic->id);
+    if (const TopicPtr topic = context.topics.Find(name)) group.subscribed.insert(topic->id);
   }
   group.offsets.reserve(stored.group.offsets().size());
   stored.group.offsets().ForEach([&](const TopicPartition& at, const CommittedOffset& committed) {
-    group.offsets.push_back(
-        {at.topic, at.partition, subscribed.contains(at.topic), committed.offset, committed.commit_ms});
+    group.offsets.push_back({at.topic, at.partition, committed.offset, committed.commit_ms});
     group.used_ms = std::max(group.used_ms, committed.commit_ms);
   });
   if (const ShareGroup* const share = stored.group.share()) {
     for (const auto& [id, topic] : share->state().topics)
-      group.shared.push_back({id, topic.incarnation, topic.first_partitions, subscribed.contains(id)});
+      group.shared.push_back({id, topic.incarnation, topic.first_partitions});
   }
   group.members = stored.group.size();
   group.expires_ms = EarliestExpiry(stored.group, context.config.retention);

@@ -1,82 +1,165 @@
 #include "server/monitor/stuck_watch.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
+#include "format/mirror_marks.h"
+#include "meta/record_update.h"
 #include "server/cluster/membership.h"
 
 namespace lakestream::server {
 namespace {
 
+constexpr std::int64_t kWatchMinuteMs = 60'000;
+/// Twice the default of max.poll.interval.ms.
+constexpr std::int64_t kMinStuckWaitMs = 10 * kWatchMinuteMs;
+/// Until a group has advanced, it may be one that commits once an hour.
+constexpr std::int64_t kStuckWaitAtUnknownPaceMs = 120 * kWatchMinuteMs;
+/// Kubernetes starts a consumer that keeps crashing again after at most 5 minutes.
+constexpr std::int64_t kRejoinMs = 6 * kWatchMinuteMs;
+constexpr int kStuckPaceFactor = 3;
+/// Records of a quiet partition are far apart, which says little about its consumer. But one short wait may be luck.
+constexpr int kPacePerWait = 10;
+
 constexpr std::size_t kMaxWatchedPartitions = 200'000;
 constexpr std::size_t kMaxStuckPerGroup = 16;
 constexpr std::size_t kMaxStuckPartitions = 500;
-constexpr std::size_t kConfirmationsPerSurvey = 32;
-constexpr std::int64_t kConfirmationBytes = std::int64_t{256} << 10;
 constexpr Duration kStuckCallTimeout = std::chrono::seconds(5);
-/// A consumer that keeps crashing at one record leaves its group for moments.
-constexpr Duration kRejoinTime = std::chrono::minutes(2);
+
+constexpr const char* kPacesKey = "/lakestream/gateway/commit-paces";
+constexpr std::size_t kPaceDigestDigits = 16;
+constexpr std::size_t kMaxPacesBytes = std::size_t{96} << 10U;
+constexpr Duration kPacesInterval = std::chrono::minutes(5);
 
 }  // namespace
 
-void StuckWatch::Observe(const GroupOffsets& group, const std::string& label, const SurveyedPosition& position,
-                         const std::optional<PartitionRange>& range, std::int64_t now_ms) {
-  const std::optional<ShareRecord>& record = position.progress.record;
-  if (!record || (!position.subscribed && now_ms - group.changed_ms > ToMillis(kRejoinTime))) return;
+void StuckWatch::Begin(const groups::LagAges& ages, std::int64_t now_ms) {
+  ages_.emplace(ages);
+  now_ms_ = now_ms;
+  for (auto& [digest, group] : groups_) group.suspects.clear();
+}
+
+StuckWatch::Topics StuckWatch::Follow(const GroupOffsets& group, const std::string& label) {
+  const bool recent = now_ms_ - group.changed_ms <= kRejoinMs;
+  if (group.members == 0 && !recent) return {};
   WatchedGroup& watched = groups_[group.digest];
-  const std::int64_t commit_ms = position.commit_ms.value_or(now_ms);
+  watched.label = label;
+  watched.has_members = group.members > 0;
+  if (watched.has_members) watched.topics = group.subscribed;
+  // A member that crashes at once may never be there during a survey.
+  if (!watched.has_members && watched.topics.empty()) {
+    for (const GroupOffsets::Committed& committed : group.offsets) watched.topics.insert(committed.topic);
+  }
+  if (group.changed_ms - watched.changed_ms > kRejoinMs) watched.unsettled_ms = group.changed_ms;
+  watched.rebalanced = group.changed_ms != watched.changed_ms || now_ms_ - group.changed_ms < kWatchMinuteMs;
+  watched.changed_ms = group.changed_ms;
+  watched.restarts = recent && group.changed_ms - watched.unsettled_ms >= kMinStuckWaitMs;
+  return watched.topics;
+}
+
+void StuckWatch::Observe(const GroupOffsets& group, const SurveyedPosition& position,
+                         const std::optional<PartitionRange>& range) {
+  WatchedGroup& watched = groups_.at(group.digest);
+  const std::int64_t offset = position.progress.record ? position.progress.record->start : -1;
+  const std::int64_t commit_ms = position.commit_ms.value_or(now_ms_);
   if (!watched.partitions.contains(position.log)) {
-    if (!position.subscribed || watched_ == kMaxWatchedPartitions) return;
+    // Groups that never commit must leave room for the others.
+    if (!range || watched_ >= kMaxWatchedPartitions / (offset < 0 ? 2 : 1)) return;
     ++watched_;
-    const std::int64_t waiting_ms = std::min(std::max(commit_ms, group.changed_ms), now_ms);
-    watched.partitions[position.log].pace = {record->start, commit_ms, waiting_ms};
+    const std::int64_t waiting_ms = std::min(std::max(commit_ms, group.changed_ms), now_ms_);
+    watched.partitions[position.log] = {offset, commit_ms, waiting_ms, range->end};
   }
   WatchedPartition& partition = watched.partitions.at(position.log);
   partition.seen = true;
-  if (!position.subscribed || !range) return;
-  if (record->start < partition.pace.offset) partition.empty_until = Offset(0);
-  const Offset unread = std::max({Offset(record->start), range->start, partition.empty_until});
+  if (!range) return;
+  if (offset != partition.offset) {
+    // A first commit may only note where the consumer starts.
+    if (partition.offset >= 0 && offset >= 0) {
+      const std::int64_t wait_ms = now_ms_ - partition.waiting_ms;
+      const std::int64_t pace_ms = std::min(commit_ms - partition.moved_ms, kPacePerWait * wait_ms);
+      partition.usual_ms = std::max(pace_ms, partition.usual_ms.value_or(0) / 2);
+    }
+    partition = {offset, commit_ms, now_ms_, range->end, partition.usual_ms};
+    watched.unsettled_ms = now_ms_;
+    watched.restarts = false;
+  }
+  groups::GroupProgress progress = position.progress;
+  if (!progress.known()) {
+    // A new owner may start at the end.
+    if (watched.rebalanced) partition.due = range->end;
+    const bool never_ran = watched.restarts && !watched.usual_ms;
+    progress = groups::GroupProgress::Committed((never_ran ? range->start : partition.due).value());
+  }
+  const groups::GroupLag lag = groups::LagOf(progress, range);
   // Dead letters that wait are a problem of their own.
-  const bool waits = unread < range->stable && record->Lag(unread.value(), range->stable.value()) > 0 &&
-                     groups::LagOf(position.progress, range).waiting_dead_letters == 0;
-  partition.pace.Observe(record->start, commit_ms, waits, now_ms);
-  const bool overdue = partition.pace.Overdue(watched.usual_ms, now_ms);
-  partition.confirmed = partition.confirmed && overdue;
-  if (!overdue || watched.overdue == kMaxStuckPerGroup || overdue_.size() == kMaxStuckPartitions) return;
-  if (!partition.confirmed && suspects_.size() == kConfirmationsPerSurvey) return;
-  ++watched.overdue;
-  const std::pair key(group.digest, position.log);
-  overdue_[key] = {label, position.topic->name, position.partition, record->start, partition.pace.waiting_ms};
-  const ReadTarget target{position.log, unread, {.max_bytes = kConfirmationBytes}};
-  if (!partition.confirmed) suspects_.insert_or_assign(key, Suspect{&watched, &partition, target, *range});
+  if (lag.records == 0 || lag.behind_transaction > 0 || progress.OffsetIn(range) >= range->stable.value() ||
+      lag.waiting_dead_letters > 0) {
+    partition.waiting_ms = now_ms_;
+  } else if (partition.only_gaps || now_ms_ - partition.waiting_ms >= kMinStuckWaitMs) {
+    Suspect& suspect = watched.suspects.emplace_back(Suspect{position.topic, position.partition, position.log});
+    const bool fillers = MayHaveFillers(position.topic->stream.properties);
+    ages_->Want(group.digest, position.log, fillers, progress, range, &suspect.age);
+  }
 }
 
-Task<void> StuckWatch::Confirm(OpContext op, std::int64_t now_ms) {
-  std::vector<ReadTarget> targets;
-  for (const auto& [key, suspect] : suspects_) targets.push_back(suspect.unread);
-  const std::int64_t max_bytes = std::ssize(targets) * kConfirmationBytes;
-  const Result<std::vector<TargetRead>> reads = co_await reader_.ReadMany(op, targets, max_bytes, std::nullopt);
-  std::size_t next = 0;
-  for (const auto& [key, suspect] : suspects_) {
-    const TargetRead result = reads.ok() ? (*reads)[next++] : TargetRead{reads.status(), {}, {}};
-    WatchedPartition& partition = *suspect.partition;
-    const Offset from = suspect.unread.from;
-    // Compaction by key may have removed the rest of a batch that the group has begun.
-    const auto first = std::ranges::find_if(result.read.entries, [from, &own = suspect](const LogEntry& entry) {
-      return entry.header.offset >= from || from >= own.range.covered;
-    });
-    if (first != result.read.entries.end()) {
-      partition.pace.waiting_ms = std::max(partition.pace.waiting_ms, first->header.timestamp_ms);
-      partition.confirmed = partition.pace.Overdue(suspect.group->usual_ms, now_ms);
-    } else if (result.status.ok()) {
-      partition.empty_until = std::max(from, result.read.next);
-    } else {
-      partition.confirmed = result.status.code() == StatusCode::kCorrupt;
+void StuckWatch::Judge(const std::string& digest, WatchedGroup& group, groups::StuckPartitions& stuck) const {
+  std::size_t reported = 0;
+  std::optional<std::pair<LogId, groups::StuckPartition>> possible;
+  for (const Suspect& suspect : group.suspects) {
+    if (!suspect.age.ms) continue;
+    WatchedPartition& partition = group.partitions.at(suspect.log);
+    partition.only_gaps = suspect.age.ms == 0;
+    const std::int64_t waited_ms = std::min(now_ms_ - partition.waiting_ms, *suspect.age.ms);
+    if (suspect.age.exact) partition.waiting_ms = now_ms_ - waited_ms;
+    if (waited_ms < kMinStuckWaitMs || !(group.has_members || group.restarts)) continue;
+    const std::optional<std::int64_t> usual_ms = partition.usual_ms ? partition.usual_ms : group.usual_ms;
+    const bool certain = usual_ms ? waited_ms >= kStuckPaceFactor * *usual_ms
+                                  : partition.offset >= 0 && (group.restarts || waited_ms >= kStuckWaitAtUnknownPaceMs);
+    const groups::StuckPartition one{group.label,      suspect.topic->name, suspect.partition,
+                                     partition.offset, now_ms_ - waited_ms, certain};
+    if (!certain && !usual_ms && !possible) possible.emplace(suspect.log, one);
+    if (certain && reported++ < kMaxStuckPerGroup && stuck.size() < kMaxStuckPartitions) {
+      stuck[{digest, suspect.log}] = one;
     }
-    overdue_[key].since_ms = partition.pace.waiting_ms;
-    if (!partition.confirmed) overdue_.erase(key);
   }
+  if (possible && reported == 0 && stuck.size() < kMaxStuckPartitions / 2) {
+    stuck[{digest, possible->first}] = possible->second;
+  }
+}
+
+std::string StuckWatch::ExchangePaces(std::string_view stored) {
+  std::string others;
+  std::set<std::string_view> lines;
+  for (std::string_view left = stored; left.find('\n') != std::string_view::npos;) {
+    const std::string_view line = left.substr(0, left.find('\n') + 1);
+    left.remove_prefix(line.size());
+    if (line.size() < kPaceDigestDigits + 3) continue;
+    lines.insert(line);
+    const std::string digest(line.substr(0, kPaceDigestDigits));
+    const auto own = groups_.lower_bound(digest);
+    const auto minutes = LeadingNumber<std::int32_t>(line.substr(digest.size() + 1));
+    if (own == groups_.end() || !own->first.starts_with(digest)) {
+      others += line;
+    } else if (!own->second.usual_ms && minutes > 0) {
+      own->second.usual_ms = minutes * kWatchMinuteMs;
+    }
+  }
+  std::string paces;
+  bool changed = false;
+  for (auto& [digest, group] : groups_) {
+    group.recalled = true;
+    if (!group.usual_ms) continue;
+    // Shorter paces all have the same effect.
+    const std::int64_t minutes = std::max(*group.usual_ms, kMinStuckWaitMs / kStuckPaceFactor) / kWatchMinuteMs;
+    const std::string line = digest.substr(0, kPaceDigestDigits) + " " + std::to_string(minutes) + "\n";
+    changed = changed || !lines.contains(line);
+    paces += line;
+  }
+  paces += others;
+  return changed ? paces.substr(0, paces.rfind('\n', kMaxPacesBytes) + 1) : std::string(stored);
 }
 
 Task<Status> StuckWatch::Publish(OpContext op, const groups::StuckPartitions& stuck) {
@@ -96,27 +179,33 @@ Task<Status> StuckWatch::Publish(OpContext op, const groups::StuckPartitions& st
   co_return OkStatus();
 }
 
-Task<groups::StuckPartitions> StuckWatch::Finish(OpContext op, std::int64_t now_ms) {
-  if (!suspects_.empty()) co_await Confirm(op.WithDeadline(gateway_.runtime.Now() + kStuckCallTimeout), now_ms);
+Task<groups::StuckPartitions> StuckWatch::Finish(OpContext op) {
+  Runtime& runtime = gateway_.runtime;
+  co_await ages_->Measure(op);
+  bool exchange = false;
   for (auto& [digest, group] : groups_) {
     watched_ -= std::erase_if(group.partitions, [](const auto& entry) { return !entry.second.seen; });
-    group.usual_ms.reset();
+    std::optional<std::int64_t> slowest_ms;
     for (auto& [log, partition] : group.partitions) {
       partition.seen = false;
-      group.usual_ms = std::max(group.usual_ms, partition.pace.usual_ms);
+      slowest_ms = std::max(slowest_ms, partition.usual_ms);
     }
+    if (slowest_ms) group.usual_ms = slowest_ms;
+    exchange =
+        exchange || (group.usual_ms ? runtime.Now() >= next_exchange_ : !group.recalled && !group.suspects.empty());
   }
   std::erase_if(groups_, [](const auto& entry) { return entry.second.partitions.empty(); });
-  const groups::StuckPartitions stuck = std::exchange(overdue_, {});
-  // The next survey tries again.
-  (void)co_await Publish(op.WithDeadline(gateway_.runtime.Now() + kStuckCallTimeout), stuck);
+  // If one of the store's calls fails, a later survey repeats it.
+  if (exchange) {
+    next_exchange_ = runtime.Now() + kPacesInterval;
+    const RecordEdit edit = std::bind_front(&StuckWatch::ExchangePaces, this);
+    const OpContext call = op.WithDeadline(runtime.Now() + kStuckCallTimeout);
+    (void)co_await UpdateRecord(runtime, gateway_.metadata, call, kPacesKey, edit);
+  }
+  groups::StuckPartitions stuck;
+  for (auto& [digest, group] : groups_) Judge(digest, group, stuck);
+  (void)co_await Publish(op.WithDeadline(runtime.Now() + kStuckCallTimeout), stuck);
   co_return stuck;
-}
-
-void StuckWatch::Begin() {
-  suspects_.clear();
-  overdue_.clear();
-  for (auto& [digest, group] : groups_) group.overdue = 0;
 }
 
 }  // namespace lakestream::server

@@ -7,12 +7,14 @@
 #include <set>
 #include <span>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 
 #include "api/engine_access.h"
 #include "base/logging.h"
 #include "base/try.h"
 #include "codec/utf8.h"
+#include "format/mirror_marks.h"
 #include "log/deployment/deployment.h"
 #include "log/reader/segment_reader.h"
 #include "runtime/background.h"
@@ -46,17 +48,10 @@ constexpr std::size_t kSurveyedShareBytes = 256;
 constexpr std::size_t kSurveyStep = 256;
 constexpr Duration kLiveCommitAge = std::chrono::minutes(10);
 constexpr Duration kAbandonedGroupAge = std::chrono::hours(24);
-constexpr std::size_t kExactAgesPerSurvey = 32;
 constexpr std::size_t kAgesPerMeasurement = 10'000;
 constexpr Duration kUnwantedSurveyInterval = std::chrono::minutes(1);
 
 }  // namespace
-
-struct UsageSurvey::Waits {
-  groups::LagAges ages;
-  StuckWatch stuck;
-  MonotonicTime next_unwanted;
-};
 
 /// What a survey has found out, so that the next need not read it again.
 struct UsageSurvey::Measured {
@@ -223,9 +218,9 @@ struct LagSurvey {
   groups::LagAges* ages;  ///< null if nobody wants the snapshot
   StuckWatch& stuck;
   /// The ages that `ages` has yet to fill in. The last is that of the group being added.
-  std::vector<std::shared_ptr<std::optional<std::int64_t>>> open_ages = {};
+  std::vector<std::shared_ptr<groups::LagAge>> open_ages = {};
+  StuckWatch::Topics watched = {};  ///< of the group being added
 
-  std::int64_t NowMs() const { return gateway.membership.clock().NowMs(); }
   OpContext Call() const { return op.WithDeadline(gateway.runtime.Now() + kRangesTimeout); }
 
   /// One step: measures the positions, and clears them.
@@ -237,13 +232,13 @@ struct LagSurvey {
       if (range && position.progress.IsBeyond(*range)) ranges.WantAgain(position.topic, position.log);
     }
     LS_CO_TRY(co_await ranges.Read(op));
-    const std::string label = GroupLabel(group.id, group.digest);
-    const std::int64_t now_ms = NowMs();
     for (const Position& position : positions) {
       const std::optional<PartitionRange> range = ranges.Of(position.log);
       lags[position.topic->name] += groups::LagOf(position.progress, range);
-      stuck.Observe(group, label, position, range, now_ms);
-      if (ages != nullptr) ages->Want(position.log, position.progress, range, open_ages.back().get());
+      if (watched.contains(position.topic->id)) stuck.Observe(group, position, range);
+      const bool fillers = MayHaveFillers(position.topic->stream.properties);
+      if (ages != nullptr)
+        ages->Want(group.digest, position.log, fillers, position.progress, range, open_ages.back().get());
     }
     positions.clear();
     co_await Yield(gateway.runtime);
@@ -300,8 +295,7 @@ struct LagSurvey {
         const auto partition = static_cast<std::int32_t>(first + i);
         positions.push_back(
             {topic, partition, topic->stream.logs[first + i],
-             groups::GroupProgress::Shared(shares[i], partition, shared.incarnation, shared.first_partitions, *rules),
-             shared.subscribed});
+             groups::GroupProgress::Shared(shares[i], partition, shared.incarnation, shared.first_partitions, *rules)});
       }
       Remember(group, *topic, shares);
       LS_CO_TRY(co_await Measure(group, positions, lags));
@@ -310,28 +304,38 @@ struct LagSurvey {
   }
 
   Task<Status> Add(const GroupOffsets& group) {
-    if (ages == nullptr && ActivityOf(group, NowMs()) != UsageSnapshot::Activity::kLive) co_return OkStatus();
+    const std::string label = GroupLabel(group.id, group.digest);
+    watched = stuck.Follow(group, label);
+    if (ages == nullptr && watched.empty()) co_return OkStatus();
     // Many groups share each call of the store.
     if (ages != nullptr && std::max(ages->wanted(), open_ages.size()) >= kAgesPerMeasurement) {
-      co_await ages->Measure(op, NowMs());
+      co_await ages->Measure(op);
       open_ages.clear();
     }
-    open_ages.push_back(std::make_shared<std::optional<std::int64_t>>());
+    open_ages.push_back(std::make_shared<groups::LagAge>());
     Lags lags;
     for (const GroupOffsets::Shared& shared : group.shared) LS_CO_TRY(co_await MeasureShared(group, shared, lags));
     std::vector<Position> positions;
-    std::size_t steps = 0;
+    std::unordered_set<LogId> committed_logs;
     for (const GroupOffsets::Committed& committed : group.offsets) {
       const TopicPtr topic = topics.Find(committed.topic);
       const std::optional<LogId> log = topic != nullptr ? topic->LogOf(committed.partition) : std::nullopt;
-      if (log) {
-        positions.push_back({topic, committed.partition, *log, groups::GroupProgress::Committed(committed.offset),
-                             committed.subscribed, committed.commit_ms});
-      }
-      if (++steps % kSurveyStep == 0 || steps == group.offsets.size())
-        LS_CO_TRY(co_await Measure(group, positions, lags));
+      if (!log) continue;
+      committed_logs.insert(*log);
+      positions.push_back(
+          {topic, committed.partition, *log, groups::GroupProgress::Committed(committed.offset), committed.commit_ms});
+      if (positions.size() == kSurveyStep) LS_CO_TRY(co_await Measure(group, positions, lags));
     }
-    const std::string label = GroupLabel(group.id, group.digest);
+    for (const kafka::protocol::Uuid& id : watched) {
+      const TopicPtr topic = group.shared.empty() ? topics.Find(id) : nullptr;
+      for (std::int32_t partition = 0; topic != nullptr && partition < topic->partitions(); ++partition) {
+        const std::optional<LogId> log = topic->LogOf(partition);
+        if (log && !committed_logs.contains(*log)) positions.push_back({topic, partition, *log});
+        if (positions.size() == kSurveyStep) LS_CO_TRY(co_await Measure(group, positions, lags));
+      }
+    }
+    if (!positions.empty()) LS_CO_TRY(co_await Measure(group, positions, lags));
+    std::size_t steps = 0;
     const UsageSnapshot::Activity activity = ActivityOf(group, ToMillis(gateway.runtime.clock.Wall()));
     const auto members = group.shared.empty() ? std::nullopt : std::optional(static_cast<std::int64_t>(group.members));
     for (const auto& [topic, lag] : lags) {
@@ -354,9 +358,8 @@ UsageSurvey::UsageSurvey(GatewayContext& gateway, const TopicCache& topics, Part
       partitions_(partitions),
       groups_(groups),
       options_(options),
-      waits_(new Waits{{gateway.runtime, TopicReader(DeploymentOf(gateway.catalog).reader()), kExactAgesPerSurvey},
-                       {gateway, TopicReader(DeploymentOf(gateway.catalog).reader())},
-                       gateway.runtime.Now() + kUnwantedSurveyInterval}) {}
+      stuck_(std::make_unique<StuckWatch>(gateway)),
+      next_unwanted_(gateway.runtime.Now() + kUnwantedSurveyInterval) {}
 
 UsageSurvey::~UsageSurvey() = default;
 
@@ -373,17 +376,18 @@ Task<Result<UsageSnapshot>> UsageSurvey::Measure(OpContext op, bool wanted) {
   if (wanted && options_.max_topics > 0) {
     LS_CO_TRY(co_await SurveySizes(gateway_, op, topics_.List(), options_.max_topics, ranges, usage));
   }
-  waits_->ages.NextRound();
-  waits_->stuck.Begin();
-  groups::LagAges* const ages = wanted ? &waits_->ages : nullptr;
+  const std::int64_t now_ms = gateway_.membership.clock().NowMs();
+  const TopicReader reader(DeploymentOf(gateway_.catalog).reader());
+  groups::LagAges ages(gateway_.runtime, reader, groups_.append_times(), now_ms, kRangesTimeout);
+  stuck_->Begin(ages, now_ms);
   groups::GroupConfigs& configs = groups_.coordinator().configs();
-  LagSurvey survey{gateway_, topics_, configs, ranges, usage, options_.max_lags, op, ages, waits_->stuck};
+  LagSurvey survey{gateway_, topics_, configs, ranges, usage, options_.max_lags, op, wanted ? &ages : nullptr, *stuck_};
   const GroupsService::OffsetsVisitor visit = std::bind_front(&LagSurvey::Add, &survey);
   if (options_.max_lags > 0) LS_CO_TRY(co_await groups_.VisitOffsets(op, visit));
-  const std::int64_t now_ms = survey.NowMs();
-  co_await waits_->ages.Measure(op, now_ms);
-  const groups::StuckPartitions stuck = co_await waits_->stuck.Finish(op, now_ms);
+  co_await ages.Measure(op);
+  const groups::StuckPartitions stuck = co_await stuck_->Finish(op);
   for (const auto& [key, one] : stuck) {
+    if (!one.certain) continue;
     UsageSnapshot::Stuck& longest = usage.stuck[{one.group, one.topic}];
     if (now_ms - one.since_ms > longest.waited_ms) longest = {one.partition, now_ms - one.since_ms};
   }
@@ -418,7 +422,7 @@ Task<Duration> UsageSurvey::MeasureIfWanted(OpContext op) {
   Runtime& runtime = gateway_.runtime;
   const MonotonicTime started = runtime.Now();
   const Duration poll = std::min(kSurveyPoll, options_.interval);
-  const bool has_consumers = groups_.coordinator().shared().memory.groups() > 0 || !waits_->stuck.idle();
+  const bool has_consumers = groups_.coordinator().shared().memory.groups() > 0 || !stuck_->idle();
   bool wanted = false;
   {
     const MutexLock lock(mutex_);
@@ -426,10 +430,10 @@ Task<Duration> UsageSurvey::MeasureIfWanted(OpContext op) {
     if (!wanted) latest_ = nullptr;
     if (!wanted && !has_consumers) measured_ = nullptr;
   }
-  if (!wanted && (!has_consumers || started < waits_->next_unwanted)) co_return poll;
+  if (!wanted && (!has_consumers || started < next_unwanted_)) co_return poll;
   Result<UsageSnapshot> usage = co_await Measure(op, wanted);
   const Duration delay = std::max(options_.interval, kSurveyPauseFactor * (runtime.Now() - started));
-  waits_->next_unwanted = runtime.Now() + std::max(delay, kUnwantedSurveyInterval);
+  next_unwanted_ = runtime.Now() + std::max(delay, kUnwantedSurveyInterval);
   if (usage.ok()) {
     const MutexLock lock(mutex_);
     if (wanted) latest_ = std::make_shared<const UsageSnapshot>(*std::move(usage));
@@ -459,11 +463,17 @@ void UsageSurvey::Collect(MetricSink& sink) const {
                static_cast<double>(lag.records), {{"group", lag.group}, {"topic", lag.topic}});
   }
   std::set<std::string_view> aged;
+  std::vector<const std::string*> lower_bounds;
   for (const UsageSnapshot::GroupLag& lag : usage->lags) {
-    const std::optional<std::int64_t> age_ms = *lag.age_ms;
-    if (!age_ms || !aged.insert(lag.group).second) continue;
+    const groups::LagAge& age = *lag.age;
+    if ((!age.ms && age.exact) || !aged.insert(lag.group).second) continue;
     sink.Gauge("lakestream_gateway_group_lag_seconds", "Age of a group's oldest unread record, by append time.",
-               static_cast<double>(*age_ms) / 1000, {{"group", lag.group}});
+               static_cast<double>(age.ms.value_or(0)) / 1000, {{"group", lag.group}});
+    if (!age.exact) lower_bounds.push_back(&lag.group);
+  }
+  for (const std::string* group : lower_bounds) {
+    sink.Gauge("lakestream_gateway_group_lag_is_lower_bound", "1 while a group's lag in seconds may be too low.", 1,
+               {{"group", *group}});
   }
   for (const auto& [names, stuck] : usage->stuck) {
     sink.Gauge("lakestream_gateway_group_stuck_seconds", "Time without progress in a partition that is stuck.",

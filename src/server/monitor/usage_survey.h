@@ -15,7 +15,11 @@ namespace lakestream::server {
 
 class GroupsService;
 class Partitions;
+class StuckWatch;
 class TopicCache;
+namespace groups {
+struct LagAge;
+}
 
 /// The sizes of the partitions that this gateway leads, and the lag of the groups that it coordinates. The values of
 /// all gateways add up to those of the cluster.
@@ -38,7 +42,7 @@ struct UsageSnapshot {
     std::optional<std::int64_t> members = std::nullopt;
     std::int64_t dead_letters = 0;
     /// Of the whole group's oldest unread record. It is measured after the row has been made.
-    std::shared_ptr<std::optional<std::int64_t>> age_ms = nullptr;
+    std::shared_ptr<groups::LagAge> age = nullptr;
   };
   struct Stuck {
     std::int32_t partition = 0;
@@ -79,8 +83,6 @@ class UsageSurvey {
   void Collect(MetricSink& sink) const;
 
  private:
-  struct Waits;
-
   /// Partitions that cannot be read are left out. Errors: cancelled, and the store's for groups.
   Task<Result<UsageSnapshot>> Measure(OpContext op, bool wanted);
   /// Returns the delay before the next call.
@@ -91,7 +93,9 @@ class UsageSurvey {
   Partitions& partitions_;
   GroupsService& groups_;
   const Options options_;
-  const std::unique_ptr<Waits> waits_;  // used only by Run
+  // Only Run uses these two.
+  const std::unique_ptr<StuckWatch> stuck_;
+  MonotonicTime next_unwanted_;
   mutable Mutex mutex_;
   std::shared_ptr<const UsageSnapshot> latest_ LS_GUARDED_BY(mutex_);
   mutable std::shared_ptr<const Measured> measured_ LS_GUARDED_BY(mutex_);

@@ -13,8 +13,21 @@ class GatewayStuck : public GatewayTest {
     gateway.maintenance = !configs.empty();
     member.emplace(gateway.Start().Connect());
     member->client.CreateTopic("t", partitions, configs);
+    Join();
+  }
+  void Join() {
     Require(member->Join());
     Require(member->Sync());
+  }
+  void Leave() {
+    wire::LeaveGroupRequest request{.group_id = "g", .member_id = std::exchange(member->id, "")};
+    Require(member->client.Call(request, 2).error_code);
+  }
+  void Restart() {
+    gateway.Stop();
+    member.emplace(
+        ClassicMember{.client = gateway.Start().Connect(), .id = member->id, .generation = member->generation});
+    Advance(10s);
   }
 
   /// Keeps the member alive and the metrics wanted, and calls `step` each minute. Returns the minutes with an alarm.
@@ -36,6 +49,9 @@ class GatewayStuck : public GatewayTest {
     EXPECT_EQ(Live(minutes, [this](int) { Require(member->Commit({{0, Append()}})); }), 0);
   }
   Samples Stuck() { return gateway.Series("group_stuck_seconds"); }
+  /// Also counts what is only possibly stuck.
+  bool InReport() { return StoredKeys("stuck-partitions") > 0; }
+  bool LagIsExact() { return gateway.Series("group_lag_is_lower_bound").empty(); }
   double LagSeconds() { return gateway.Metric("group_lag_seconds", "g"); }
 
   /// Leaves a transaction with one record open, and returns the request that aborts it.
@@ -95,6 +111,74 @@ TEST_F(GatewayStuck, AConsumerThatCommitsHourlyIsNotStuck) {
   };
   EXPECT_EQ(Live(150, hourly), 0);
   EXPECT_NEAR(LagSeconds(), 30 * 60, 20);
+  Restart();
+  EXPECT_EQ(Live(25), 0);
+  EXPECT_FALSE(InReport()) << "the new gateway knows its pace";
+}
+
+TEST_F(GatewayStuck, ThePaceSurvivesARestart) {
+  Serve(1);
+  KeepUp();
+  Append();
+  EXPECT_EQ(Live(4), 0);
+  Restart();
+  EXPECT_EQ(Live(4), 0);
+  EXPECT_GT(Live(4), 0);
+  Restart();
+  Live(1);
+  EXPECT_EQ(Stuck().size(), 1U) << "the alert continues";
+}
+
+TEST_F(GatewayStuck, AGroupThatNeverAdvancedIsOnlyPossiblyStuckForTwoHours) {
+  Serve(1);
+  Append();
+  Require(member->Commit({{0, 0}}));
+  Live(9);
+  EXPECT_FALSE(InReport());
+  EXPECT_EQ(Live(2), 0);
+  EXPECT_TRUE(InReport());
+  EXPECT_EQ(Live(108), 0);
+  EXPECT_GT(Live(3), 0);
+}
+
+TEST_F(GatewayStuck, AConsumerThatKeepsCrashingIsStuckAlthoughNoSurveyMeetsIt) {
+  Serve(1);
+  Append();
+  Require(member->Commit({{0, 0}}));
+  Leave();
+  for (int minute = 1; minute <= 20; ++minute) {
+    Advance(1min);
+    if (minute != 10) {
+      EXPECT_EQ(Stuck().size(), minute < 10 ? 0U : 1U) << minute;
+    }
+    if (minute % 5 != 0) continue;
+    Join();
+    Leave();
+  }
+  Advance(7min);
+  EXPECT_FALSE(InReport()) << "it has been stopped";
+}
+
+TEST_F(GatewayStuck, APartitionWithoutACommitIsStuckOnceItGetsARecord) {
+  Serve(2);
+  Append(2);
+  KeepUp(15);
+  EXPECT_FALSE(InReport()) << "its consumer may have started at the end";
+  Append(2);
+  KeepUp(10);
+  Live(1);
+  EXPECT_NEAR(Stuck().at("g t 1"), 11 * 60, 40);
+  Require(member->Commit({{1, 2}}));
+  Live(1);
+  EXPECT_EQ(Stuck().count("g t 1"), 0U);
+}
+
+TEST_F(GatewayStuck, AGroupThatNeverCommitsRaisesNoAlarm) {
+  Serve(1);
+  const auto append = [this](int) { Append(); };
+  EXPECT_EQ(Live(14, append), 0);
+  EXPECT_TRUE(InReport());
+  EXPECT_EQ(Live(120, append), 0);
 }
 
 TEST_F(GatewayStuck, AnOpenOrAbortedTransactionIsNoLag) {
@@ -102,10 +186,14 @@ TEST_F(GatewayStuck, AnOpenOrAbortedTransactionIsNoLag) {
   KeepUp();
   const wire::EndTxnRequest abort = BeginTransaction();
   EXPECT_EQ(Live(20), 0);
+  EXPECT_NEAR(LagSeconds(), 20 * 60, 20);
   Require(member->client.Call(abort, 5).error_code);
   EXPECT_EQ(Live(25), 0);
+  EXPECT_EQ(LagSeconds(), 0);
+  EXPECT_TRUE(LagIsExact());
   Append();
   EXPECT_EQ(Live(9), 0) << "the wait begins with the first record that can be read";
+  EXPECT_NEAR(LagSeconds(), 9 * 60, 20);
   EXPECT_GT(Live(3), 0);
 }
 
@@ -127,6 +215,7 @@ TEST_F(GatewayStuck, TheEndOfACompactedTopicIsNoLag) {
   Require(FirstOf(member->client.Call(request, 12)).error_code);
   EXPECT_EQ(Live(25), 0);
   EXPECT_EQ(gateway.Metric("group_lag_records", "g t"), 2);
+  EXPECT_EQ(LagSeconds(), 0);
 }
 
 TEST_F(GatewayStuck, AgesSurviveRepackingAndAreReadOnce) {
@@ -140,6 +229,28 @@ TEST_F(GatewayStuck, AgesSurviveRepackingAndAreReadOnce) {
   const sim::StoreCost cost = gateway.Measure([this] { Live(2); });
   EXPECT_EQ(cost.gets, 0);
   EXPECT_NEAR(LagSeconds(), 7 * 60, 20);
+}
+
+TEST_F(GatewayStuck, AgesInManyParquetFilesAreLowerBoundsUntilEachIsRead) {
+  constexpr std::int32_t kPartitions = 500;
+  gateway.UseDistantStores();
+  Serve(kPartitions);
+  Offsets offsets;
+  for (std::int32_t i = 0; i < kPartitions; ++i) offsets[i] = 1;
+  offsets[kPartitions - 1] = 0;  // the index makes it look no older than the others
+  Live(9, [this](int minute) {
+    if (minute == 1 || minute > 5) Append(kPartitions);
+  });
+  ASSERT_GT(RepackAll(world(), gateway), 0);
+  Require(member->Commit(offsets));
+  const std::int64_t before_ms = NowMs();
+  const sim::StoreCost first = gateway.Measure([this] { Advance(20s); });
+  EXPECT_FALSE(LagIsExact());
+  EXPECT_LE(first.gets, 2 * 64);
+  const sim::StoreCost rest = gateway.Measure([this] { Live(3); });
+  EXPECT_TRUE(LagIsExact());
+  EXPECT_EQ(first.gets + rest.gets, kPartitions);
+  EXPECT_NEAR(LagSeconds(), (9 * 60) + (static_cast<double>(NowMs() - before_ms) / 1000), 60);
 }
 
 TEST_F(GatewayStuck, TenThousandLaggingPartitionsTakeFewCallsAndSeries) {

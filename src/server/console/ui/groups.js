@@ -24,6 +24,7 @@ const omission = ({ uncommitted }) => uncommitted > 0 && `omits ${plural(uncommi
 /** @type {Record<GroupProblem["kind"], [title: string, tone: Tone]>} */
 const PROBLEMS = {
   stuck: ["Stuck", "bad"],
+  possibly_stuck: ["Possibly stuck", "info"],
   dead_letters: ["Dead letters wait", "bad"],
   transaction: ["Open transaction", "info"],
   out_of_range: ["Out of range", "warn"],
@@ -34,8 +35,9 @@ const PROBLEMS = {
 const problemBadges = ({ problems }) =>
   problems.map(({ kind, message }) => h("p", { title: message }, badge(...PROBLEMS[kind])));
 
-/** @param {{ lag: number, lag_ms: number }} row */
-const timeLag = ({ lag, lag_ms }) => (lag_ms < 0 ? UNKNOWN : lag === 0 ? "0 s" : duration(lag_ms / 1000));
+/** @param {{ lag_ms: number, lag_ms_exact: boolean }} row */
+const timeLag = ({ lag_ms, lag_ms_exact }) =>
+  (lag_ms < 0 ? UNKNOWN : `${lag_ms_exact ? "" : "≥ "}${lag_ms === 0 ? "0 s" : duration(lag_ms / 1000)}`);
 
 /** @param {string} id */
 const groupLink = (id) => link(id || "(empty ID)", "group", { group: id });
@@ -165,7 +167,7 @@ export function groupPage(page) {
     tiles([
       ["State", group.state, `${group.type} protocol`],
       ["Lag", count(group.lag), omission(group) || "records"],
-      ["Behind", timeLag(group), "oldest unread record"],
+      ["Behind", timeLag(group), group.lag_ms_exact ? "oldest unread record" : "still measuring"],
       ["Members", count(group.member_count), `for ${plural(group.total, "partition")}`],
       group.dead_letters < 0 ? ["Coordinator", group.coordinator < 0 ? UNKNOWN : `Gateway ${group.coordinator}`]
         : ["Dead letters", count(group.dead_letters), "written so far"],

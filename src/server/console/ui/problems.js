@@ -199,17 +199,22 @@ export function findProblems(cluster, now, earlier) {
  * @returns {Problem[]}
  */
 export function stuckGroups(stuck) {
-  const longest = [...stuck].sort((a, b) => b.waited_ms - a.waited_ms);
-  return [...new Set(longest.map(({ group }) => group))].map((group) => {
+  const longest = stuck.filter(({ certain }) => certain).sort((a, b) => b.waited_ms - a.waited_ms);
+  /** @type {Problem[]} */
+  const problems = [...new Set(longest.map(({ group }) => group))].map((group) => {
     const [first, ...others] = longest.filter((one) => one.group === group);
     return {
       tone: "bad",
       title: `The group ${group} has made no progress in partition ${first.partition} of ${first.topic} for ` +
         `${duration(first.waited_ms / 1000)}${others.length > 0 ? ", and is stuck in others too" : ""}.`,
-      remedy: ["It has a member and a lag. ", link("The group’s page", "group", { group }),
-        " names that member, whose log should have the reason."],
+      remedy: ["Its consumer hangs or keeps restarting, so read its log. ",
+        link("The group’s page", "group", { group }), " lists the members."],
     };
   });
+  const possible = stuck.filter(({ certain }) => !certain).map(({ group, waited_ms }, index) =>
+    [index > 0 && ", ", link(group, "group", { group }), ` for ${duration(waited_ms / 1000)}`]);
+  const title = "These groups make no progress. They are stuck, unless they commit rarely or never.";
+  return possible.length === 0 ? problems : [...problems, { tone: "info", title, remedy: possible }];
 }
 
 /** @param {Metrics} metrics */

@@ -74,7 +74,7 @@ interface PartitionRow {
 }
 
 interface GroupProblem {
-  kind: "stuck" | "dead_letters" | "transaction" | "out_of_range" | "deleted_unread";
+  kind: "stuck" | "possibly_stuck" | "dead_letters" | "transaction" | "out_of_range" | "deleted_unread";
   message: string;
 }
 
@@ -85,6 +85,7 @@ interface GroupRow {
   members: number;
   lag: number;
   lag_ms: number;
+  lag_ms_exact: boolean;
   problems: GroupProblem[];
   uncommitted: number;
   dead_letters: number;
@@ -94,6 +95,7 @@ interface StuckPartition {
   group: string;
   topic: string;
   partition: number;
+  certain: boolean;
   waited_ms: number;
 }
 
@@ -114,6 +116,7 @@ interface GroupPosition {
   stable: number;
   lag: number;
   lag_ms: number;
+  lag_ms_exact: boolean;
   problems: GroupProblem[];
   member: string;
 }
@@ -124,6 +127,7 @@ interface Group {
   coordinator: number;
   lag: number;
   lag_ms: number;
+  lag_ms_exact: boolean;
   problems: GroupProblem[];
   uncommitted: number;
   dead_letters: number;
