@@ -1,8 +1,10 @@
+find_package(OpenSSL 1.1.1 REQUIRED COMPONENTS Crypto)
+
 lakestream_library(meta
   SOURCES checks.cc first_keys.cc follow_changes.cc forwarding.cc page_cursor.cc record_update.cc sequence.cc shard_sessions.cc
-    change_file.cc iterators.cc record_ranges.cc
+    change_file.cc iterators.cc record_ranges.cc scan_digest.cc
   DEPS base runtime
-  PRIVATE_DEPS codec fmt::fmt)
+  PRIVATE_DEPS codec fmt::fmt OpenSSL::Crypto)
 
 lakestream_test(meta
   SOURCES follow_changes_test.cc iterators_test.cc meta_rules_test.cc record_ranges_test.cc record_update_test.cc

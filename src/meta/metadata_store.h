@@ -71,6 +71,8 @@ struct ReadRequest {
   Partition partition;
   std::string key;
   KeyComparison comparison = KeyComparison::kEqual;
+  /// The record that the caller expects. It never changes the answer, but a remote store need not transfer it again.
+  std::shared_ptr<const MetadataRecord> expected = nullptr;
 };
 
 /// The record that answers a ReadRequest, or nothing.
@@ -148,11 +150,27 @@ struct SequencedPutAnswer {
   std::int64_t created_ms = 0;
 };
 
+/// Identifies a set of records by their contents (meta/scan_digest.h).
+struct ScanDigest {
+  static constexpr int kFingerprintBits = 60;
+
+  std::int64_t records = 0;
+  std::uint64_t sum = 0;  ///< of their fingerprints, modulo 2 to the power of kFingerprintBits
+
+  void Add(std::uint64_t fingerprint) { Add(ScanDigest{1, fingerprint}); }
+  void Add(const ScanDigest& other) {
+    records += other.records;
+    sum = (sum + other.sum) % (std::uint64_t{1} << kFingerprintBits);
+  }
+  friend bool operator==(const ScanDigest&, const ScanDigest&) = default;
+};
+
 /// A page may hold fewer records than asked for, even none: only the absence of `next` ends a scan.
 struct ScanPage {
   std::vector<MetadataRecord> records;
   /// Continues the scan where given back as `cursor`; none after the last page.
   std::optional<std::string> next;
+  ScanDigest omitted = {};  ///< see KeyRange::digest_suffices
 };
 
 struct KeyPage {
@@ -166,6 +184,8 @@ struct KeyRange {
   std::optional<Partition> partition;
   std::string from;  ///< inclusive
   std::string to;    ///< exclusive
+  /// Scan may leave records out of a page, and add them to its digest instead. Use DigestRange, which sets this.
+  bool digest_suffices = false;
 };
 
 /// What a back end may do differently; every other difference is a defect.
@@ -189,6 +209,8 @@ struct MetadataCapabilities {
   bool chained_puts = false;
   /// The requests of a call need a commit for each of their staged records.
   bool one_staged_record_per_commit = false;
+  /// ReadRequest::expected saves traffic.
+  bool uses_expected_records = false;
 };
 
 /// The linearizable key-value store of the specification, "Metadata store model", with its primitives by

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <random>
 
+#include "meta/scan_digest.h"
 #include "meta/testing/metadata_store_conformance.h"
 
 namespace lakestream::conformance_range_test {
@@ -204,6 +205,107 @@ TEST_P(MetadataStoreConformance, OneKeyInTwoShardsIsTwoRecords) {
     EXPECT_EQ(Keys(std::nullopt, "a", "z", limit), Strings({"k", "k"}));
     EXPECT_EQ(Keys(std::nullopt, "k", "z", limit), Strings({"k", "k"})) << "the lower bound counts in every shard";
   }
+}
+
+ScanDigest DigestOfRecords(const std::vector<MetadataRecord>& records) {
+  ScanDigest digest;
+  for (const MetadataRecord& record : records) digest.Add(FingerprintOf(record));
+  return digest;
+}
+
+TEST_P(MetadataStoreConformance, DigestIsThatOfTheScannedRecordsAndChangesWithThem) {
+  std::vector<ScanDigest> seen;
+  const auto expect_new_digest = [&](std::int64_t records) {
+    const Result<ScanDigest> digest = Run(DigestRange(runtime(), store(), Context(), KeyRange{kLog7, "b", "f"}));
+    ASSERT_TRUE(digest.ok()) << digest.status().ToString();
+    EXPECT_EQ(digest->records, records);
+    EXPECT_EQ(*digest, DigestOfRecords(Records(kLog7, "b", "f")));
+    EXPECT_EQ(std::ranges::count(seen, *digest), 0);
+    seen.push_back(*digest);
+  };
+  for (const char* key : {"a", "f", "/c"}) ASSERT_TRUE(Put(kLog7, key, "outside").ok());
+  expect_new_digest(0);
+  for (const char* key : {"b", "c", "d"}) ASSERT_TRUE(Put(kLog7, key, "v").ok());
+  expect_new_digest(3);
+  ASSERT_TRUE(Put(kLog7, "c", "v").ok());
+  expect_new_digest(3);
+  ASSERT_TRUE(Run(store().Delete(Context(), kLog7, "d")).ok());
+  expect_new_digest(2);
+  ASSERT_TRUE(Put(kLog7, "e", "").ok());
+  expect_new_digest(3);
+}
+
+TEST_P(MetadataStoreConformance, DigestSpansPages) {
+  std::vector<SequencedPutRequest> puts;
+  for (int i = 1000; i < 5100; ++i) puts.push_back(Request(kLog7, "k" + std::to_string(i), 1, 1));
+  (void)Sequences(std::move(puts));
+  const std::vector<MetadataRecord> all = Records(kLog7, "k", "l", 1000);
+  ASSERT_GT(all.size(), 2002u);
+  // A page has about 2,000 records.
+  for (const std::size_t count : {std::size_t{2000}, std::size_t{2001}, std::size_t{2002}, all.size() - 1}) {
+    const Result<ScanDigest> digest = Run(DigestRange(runtime(), store(), Context(), KeyRange{kLog7, "k", all[count].key}));
+    ASSERT_TRUE(digest.ok()) << digest.status().ToString();
+    EXPECT_EQ(*digest, DigestOfRecords({all.begin(), all.begin() + static_cast<std::ptrdiff_t>(count)})) << count;
+  }
+}
+
+TEST_P(MetadataStoreConformance, KeysThatResembleIndexKeysComeBackUnchanged) {
+  const std::string sound = IndexKey(7, 10, 500);
+  Strings keys = {sound,
+                  IndexKey(0, 0, 0),
+                  IndexKey(70, 9223372036854775807, 9223372036854775807),
+                  sound + "0",
+                  sound.substr(1),
+                  sound.substr(0, 41),
+                  std::string(62, '0'),
+                  std::string(62, '-'),
+                  std::string(20, '9') + "-" + std::string(20, '9') + "-" + std::string(20, '9')};
+  for (const std::size_t at : {0u, 5u, 19u, 20u, 21u, 40u, 41u, 42u, 61u}) {
+    for (const char c : {'-', 'x', ' ', '%', '\\', '\x01'}) keys.push_back(std::string(sound).replace(at, 1, 1, c));
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  std::vector<ReadRequest> requests;
+  for (const std::string& key : keys) {
+    ASSERT_TRUE(Put(kLog7, key, "of " + key).ok());
+    requests.push_back(ReadRequest{kLog7, key});
+  }
+  EXPECT_EQ(Keys(kLog7, "\x01", "z"), keys);
+  const std::vector<MetadataRecord> records = Records(kLog7, "\x01", "z", 7);
+  const Result<std::vector<ReadAnswer>> answers = Run(store().Read(Context(), requests));
+  ASSERT_TRUE(answers.ok()) << answers.status().ToString();
+  ASSERT_EQ(records.size(), keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    EXPECT_EQ(records[i].key, keys[i]);
+    EXPECT_EQ(records[i].value.text(), "of " + keys[i]);
+    ASSERT_TRUE((*answers)[i]) << keys[i];
+    EXPECT_EQ(FingerprintOf(*(*answers)[i]), FingerprintOf(records[i])) << keys[i];
+  }
+}
+
+TEST_P(MetadataStoreConformance, AnExpectedRecordNeverChangesTheAnswer) {
+  ASSERT_TRUE(Put(kLog7, "b", "one").ok());
+  const MetadataRecord stored = *Get(kLog7, "b");
+  const auto read = [&](const std::string& key, KeyComparison comparison, const MetadataRecord& expected) {
+    const std::vector<ReadRequest> requests = {{kLog7, key, comparison, std::make_shared<MetadataRecord>(expected)}};
+    const ReadAnswer answer = Run(store().Read(Context(), requests))->front();
+    return answer ? FingerprintOf(*answer) : 0;
+  };
+  // As after a failover that has lost commits, each differs from the stored record in one field.
+  std::vector<MetadataRecord> expectations(5, stored);
+  expectations[1].key = "c";
+  expectations[2].value = Buffer::CopyOf("two");
+  ++expectations[3].version;
+  ++expectations[4].created_ms;
+  for (const MetadataRecord& expected : expectations) {
+    EXPECT_EQ(FingerprintOf(expected) == FingerprintOf(stored), &expected == expectations.data());
+    EXPECT_EQ(read("b", KeyComparison::kEqual, expected), FingerprintOf(stored));
+    EXPECT_EQ(read("a", KeyComparison::kHigher, expected), FingerprintOf(stored));
+    EXPECT_EQ(read("b", KeyComparison::kCeiling, expected), FingerprintOf(stored));
+    EXPECT_EQ(read("c", KeyComparison::kFloor, expected), FingerprintOf(stored));
+  }
+  ASSERT_TRUE(Run(store().Delete(Context(), kLog7, "b")).ok());
+  EXPECT_EQ(read("b", KeyComparison::kEqual, stored), 0u);
 }
 
 }  // namespace
