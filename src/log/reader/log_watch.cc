@@ -10,7 +10,6 @@
 #include "log/reader/log_index.h"
 #include "log/reader/silent_shard.h"
 #include "log/reader/stable_offset.h"
-#include "runtime/when_all.h"
 
 namespace lakestream {
 namespace {
@@ -528,19 +527,8 @@ Task<Status> LogWatch::RunLookup(OpContext context, std::vector<LogId> logs, boo
   }
   Publish(lookup, ready);
   if (unconfirmed.empty()) co_return found.status();
-
-  std::vector<Task<Result<LogEnds>>> confirmations;
-  confirmations.reserve(unconfirmed.size());
-  for (const std::size_t i : unconfirmed) {
-    confirmations.push_back(ConfirmStableOffset(runtime_, meta_, context, logs[i], *(*found)[i]));
-  }
-  const std::vector<Result<LogEnds>> confirmed = co_await WhenAll(runtime_, std::move(confirmations));
+  co_await ConfirmEnds(runtime_, meta_, context, logs, unconfirmed, *found);
   if (!shared) LS_CO_TRY(context.Check(runtime_.Now()));
-  for (std::size_t k = 0; k < confirmed.size(); ++k) {
-    const std::size_t i = unconfirmed[k];
-    const Status status = confirmed[k].status();
-    (*found)[i] = IsSilence(status) ? SilentShard(logs[i]).With("cause", status.message()) : confirmed[k];
-  }
   Publish(lookup, unconfirmed);
   co_return OkStatus();
 }
