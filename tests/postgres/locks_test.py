@@ -113,7 +113,7 @@ class EarlierLocks(LocksTestCase):
         return self.server.sql("select revision from lakestream.store")
 
     def await_revision(self):
-        wait_until(lambda: self.write("b") is not None and self.revision() == "7", 60)
+        wait_until(lambda: self.write("b") is not None and self.revision() == "8", 60)
 
     def test_the_revision_waits_for_a_commit_in_flight(self):
         holder = self.hold(self.server, locking(self.of_a))
@@ -146,7 +146,7 @@ class EarlierLocks(LocksTestCase):
         self.assertEqual((self.write("b"), self.revision()), (0, "6"))
         self.lake = self.config(self.server.url)
         self.on(owner, "append", "t", input="b\n")
-        self.assertEqual((self.write("b"), self.revision()), (1, "7"))
+        self.assertEqual((self.write("b"), self.revision()), (1, "8"))
 
 
 class BesideTheReleaseDeep(FaultTestCase):
@@ -204,7 +204,7 @@ class BesideTheReleaseDeep(FaultTestCase):
         self.await_writes()
         self.assertEqual(revision(), "6")
         backup.close()
-        wait_until(lambda: revision() == "7", 120)
+        wait_until(lambda: revision() == "8", 120)
         self.await_writes()
         self.primary.kill()
         self.primary.restart()

@@ -20,6 +20,8 @@ namespace {
 constexpr int kMaxLooks = 16;
 constexpr std::int64_t kTailAgeMs = 2000;
 constexpr std::size_t kMaxKeptRecords = 65'536;
+/// Its place in a lookup of a log's ends. A new last record is the usual reason for the lookup, so none is expected.
+constexpr std::size_t kLastRecordAnswer = 2;
 
 Result<Offset> MarkerOf(const ReadAnswer& answer) {
   if (!answer) return Offset(0);
@@ -332,7 +334,7 @@ Result<std::optional<LogEnds>> LogIndex::EndsOf(LogId log, const ReadAnswer* ans
   LogExtent& extent = ends.extent;
   LS_ASSIGN(extent.trim_marker, MarkerOf(answers[0]));
   const MetadataRecord* first = OwnRecord(answers[1], log);
-  const MetadataRecord* last = OwnRecord(answers[2], log);
+  const MetadataRecord* last = OwnRecord(answers[kLastRecordAnswer], log);
   extent.first = extent.trim_marker;
   if (last == nullptr) return std::optional(ends);
 
@@ -351,6 +353,31 @@ Result<std::optional<LogEnds>> LogIndex::EndsOf(LogId log, const ReadAnswer* ans
   if (begin->span.end > extent.trim_marker) return std::optional(ends);
   *known_marker = extent.trim_marker;
   return std::optional<LogEnds>();
+}
+
+void LogIndex::ExpectKeptAnswers(LogId log, std::span<ReadRequest> requests) {
+  if (!keeps_answers_) return;
+  const std::lock_guard lock(mutex_);
+  const auto of_log = logs_.find(log);
+  if (of_log == logs_.end()) return;
+  const auto& kept = of_log->second.answers;
+  for (std::size_t i = 0; i < std::min(requests.size(), kept.size()); ++i) requests[i].expected = kept[i];
+}
+
+void LogIndex::KeepAnswers(LogId log, std::span<const ReadAnswer> answers) {
+  if (!keeps_answers_) return;
+  const std::lock_guard lock(mutex_);
+  const auto of_log = logs_.find(log);
+  if (of_log == logs_.end()) return;
+  auto& kept = of_log->second.answers;
+  kept.resize(std::max(kept.size(), answers.size()));
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    if (!answers[i] || i == kLastRecordAnswer) {
+      kept[i] = nullptr;
+    } else if (kept[i] == nullptr || kept[i]->version != answers[i]->version) {
+      kept[i] = std::make_shared<const MetadataRecord>(*answers[i]);
+    }
+  }
 }
 
 Task<Status> LogIndex::MarkDeleted(OpContext context, const std::vector<LogId>* logs,
@@ -387,10 +414,12 @@ Task<Result<std::vector<Result<LogEnds>>>> LogIndex::Ends(OpContext context, std
       requests.push_back(ReadRequest{partition, TrimMarkerKey(logs[i]), KeyComparison::kEqual});
       requests.push_back(ReadRequest{partition, std::move(above), KeyComparison::kHigher});
       requests.push_back(ReadRequest{partition, LastIndexKey(logs[i]), KeyComparison::kFloor});
-      if (!query.log_start) continue;
-      requests.push_back(ReadRequest{partition, LogStartKey(logs[i]), KeyComparison::kEqual});
-      // After the last record, so that it knows the transaction of every batch below the end.
-      requests.push_back(ReadRequest{partition, LedgerKey(logs[i]), KeyComparison::kEqual});
+      if (query.log_start) {
+        requests.push_back(ReadRequest{partition, LogStartKey(logs[i]), KeyComparison::kEqual});
+        // After the last record, so that it knows the transaction of every batch below the end.
+        requests.push_back(ReadRequest{partition, LedgerKey(logs[i]), KeyComparison::kEqual});
+      }
+      ExpectKeptAnswers(logs[i], std::span(requests).last(requests_per_log));
     }
     LS_CO_ASSIGN(const std::vector<ReadAnswer> batch, co_await meta_.Read(context, std::move(requests)));
     std::vector<std::size_t> again;
@@ -399,12 +428,13 @@ Task<Result<std::vector<Result<LogEnds>>>> LogIndex::Ends(OpContext context, std
       const std::size_t i = open[k];
       const ReadAnswer* const answers = &batch[k * requests_per_log];
       const Result<std::optional<LogEnds>> found = EndsOf(logs[i], answers, &markers[i]);
+      KeepAnswers(logs[i], std::span(answers, requests_per_log));
       if (!found.ok()) {
         ends[i] = found.status();
       } else if (*found) {
         ends[i] = **found;
         if (query.log_start) ends[i]->log_start = LogStartOf(answers[3]);
-        if (query.log_start) SetLedger(*ends[i], answers[4], OwnRecord(answers[2], logs[i]));
+        if (query.log_start) SetLedger(*ends[i], answers[4], OwnRecord(answers[kLastRecordAnswer], logs[i]));
         if (options_.format_version == kEntryIndexVersion && !OffsetsFit(*ends[i])) suspects.push_back(i);
       } else {
         again.push_back(i);

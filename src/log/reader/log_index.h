@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -88,6 +89,8 @@ class LogIndex {
   struct OfLog {
     std::map<Offset, KeptRecord> records;  ///< by end offset
     Offset marker;                  ///< B was at least this
+    /// The answers of the last lookup of its ends, by the place of their request.
+    std::vector<std::shared_ptr<const MetadataRecord>> answers;
   };
   struct Age {
     MonotonicTime read_at;
@@ -102,6 +105,9 @@ class LogIndex {
   /// From the answers for the marker, the first and the last record. Nothing if the lookup must be repeated with the
   /// marker that is then stored in `known_marker`.
   Result<std::optional<LogEnds>> EndsOf(LogId log, const ReadAnswer* answers, Offset* known_marker);
+  /// These two take one log's part of a lookup of ends, and spare the store sending what has not changed since the last.
+  void ExpectKeptAnswers(LogId log, std::span<ReadRequest> requests);
+  void KeepAnswers(LogId log, std::span<const ReadAnswer> answers);
   Task<Status> MarkDeleted(OpContext context, const std::vector<LogId>* logs, std::vector<Result<LogEnds>>* ends);
   void ExpireLocked();
   IndexRecordPtr CoverLocked(const OfLog& of_log, Offset wanted) const;
@@ -109,6 +115,7 @@ class LogIndex {
   Runtime& runtime_;
   MetadataStore& meta_;
   const ReaderOptions options_;
+  const bool keeps_answers_ = meta_.capabilities().uses_expected_records;
   std::mutex mutex_;
   std::map<LogId, OfLog> logs_;
   std::deque<Age> ages_;  ///< oldest first; may name records that are gone

@@ -4,7 +4,7 @@ lakestream_library(meta_postgres
   SOURCES call.cc client.cc connection.cc continuity.cc continuity_machine.cc hints.cc postgres_admin.cc
     postgres_metadata_store.cc postgres_options.cc routines.cc schema.cc session_keeper.cc vacuum.cc witness.cc
     hint_log.cc postgres_ranges.cc libpq.cc server_link.cc server_search.cc server_watch.cc postgres_survey.cc
-    stale_versions.cc
+    stale_versions.cc packed_reads.cc packed_records.cc
   DEPS meta runtime_posix
   PRIVATE_DEPS fmt::fmt meta_lmdb -ldl
   SYSTEM_INCLUDES ${LIBPQ_INCLUDE_DIR})

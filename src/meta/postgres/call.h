@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,9 +18,13 @@ struct Lookup {
   std::string from;  ///< a row key, inclusive
   std::string to;    ///< a row key, exclusive
   std::int64_t limit = 1;
+  std::shared_ptr<const MetadataRecord> expected;  ///< as in ReadRequest
+  bool digest_suffices = false;                    ///< as in KeyRange
 
   std::vector<MetadataRecord> found;
   bool truncated = false;  ///< by size
+  ScanDigest omitted;
+  std::optional<std::string> omitted_through;  ///< the last key of a digest that has reached the limit
 };
 
 struct Write {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "meta/postgres/packed_reads.h"
 #include "runtime/machine.h"
 
 namespace lakestream::postgres {
@@ -53,7 +54,7 @@ Client::Client(Runtime& runtime, const PostgresOptions& options, const OpenedSch
               {options, schema.generation, sender_tag_, stop_.get(), [this] { Schedule(Call::Kind::kEndSessions); },
                [this] { return continuity_.position(); },
                [this](const Observation& observation) { return continuity_.Observe(observation); }}),
-      continuity_(runtime, options, schema.generation, keeper_, [this] { Schedule(Call::Kind::kResume); }),
+      continuity_(runtime, options, schema, keeper_, [this] { Schedule(Call::Kind::kResume); }),
       watch_(runtime, options, stop_.get(), keeper_, continuity_),
       vacuum_(options, runtime.clock, stop_.get()) {
   connections_.push_back(std::move(writer));
@@ -266,13 +267,23 @@ void Client::Read(Connection& connection) {
   bulk_reads_ += bulk ? 1 : 0;
   if (!queue.empty()) WakeupOf(Role::kReader).notify_one();
   lock.unlock();
-  const Status status = RunLookups(connection, batch, [this, &batch] {
+  const Status status = LookUp(connection, batch, [this, &batch] {
     const MutexLock held(mutex_);
     return std::ranges::all_of(batch, [](const auto& call) { return call->state == Call::State::kAbandoned; });
   });
   lock.lock();
   bulk_reads_ -= bulk ? 1 : 0;
   Finish(batch, status);
+}
+
+Status Client::LookUp(Connection& connection, const Batch& batch, const std::function<bool()>& unwanted) {
+  if (continuity_.HasPackedReads() && CanPack(batch)) {
+    Status status = RunPackedLookups(connection, batch, unwanted);
+    // A failover can take the revision back, and a role may have been granted only the earlier routines.
+    if (status.code() != StatusCode::kFenced && status.code() != StatusCode::kPermissionDenied) return status;
+    continuity_.ForgetPackedReads();
+  }
+  return RunLookups(connection, batch, unwanted);
 }
 
 std::vector<Write*> Client::Admit(const Batch& batch) const {

@@ -58,6 +58,7 @@ class Client {
   /// Makes the connection ready to send. A failure says nothing about any call.
   Status Prepare(Role role, Connection& connection);
   void Read(Connection& connection);
+  Status LookUp(Connection& connection, const Batch& batch, const std::function<bool()>& unwanted);
   void EndSessions(Connection& connection);
   void SendWrites(Role role, Connection& connection);
   /// Runs `work` while no staged put is in flight.

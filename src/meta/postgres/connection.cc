@@ -17,6 +17,7 @@ namespace {
 
 constexpr unsigned kByteaType = 17;
 constexpr unsigned kInt8Type = 20;
+constexpr unsigned kTextType = 25;
 constexpr unsigned kByteaArrayType = 1001;
 constexpr unsigned kInt8ArrayType = 1016;
 constexpr Duration kReconnectInterval = std::chrono::milliseconds(200);
@@ -71,6 +72,8 @@ Parameters& Parameters::Int(std::int64_t value) {
 }
 
 Parameters& Parameters::Bytes(std::string value) { return Add(kByteaType, std::move(value)); }
+
+Parameters& Parameters::Text(std::string value) { return Add(kTextType, std::move(value)); }
 
 Parameters& Parameters::Ints(std::span<const std::int64_t> values) {
   std::string bytes = ArrayHeader(kInt8Type, values.size());

@@ -27,6 +27,7 @@ class Parameters {
  public:
   Parameters& Int(std::int64_t value);
   Parameters& Bytes(std::string value);
+  Parameters& Text(std::string value);
   Parameters& Ints(std::span<const std::int64_t> values);
   Parameters& ByteStrings(std::span<const std::string_view> values);
 

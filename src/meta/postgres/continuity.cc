@@ -41,14 +41,15 @@ ResumeReply ReplyOf(const Rows& row) {
 
 }  // namespace
 
-Continuity::Continuity(Runtime& runtime, const PostgresOptions& options, std::int64_t generation, SessionKeeper& keeper,
-                       std::function<void()> on_due)
+Continuity::Continuity(Runtime& runtime, const PostgresOptions& options, const OpenedSchema& schema,
+                       SessionKeeper& keeper, std::function<void()> on_due)
     : runtime_(runtime),
-      generation_(generation),
+      generation_(schema.generation),
       id_(-1 - static_cast<std::int64_t>(runtime.random.Below(std::numeric_limits<std::int64_t>::max()))),
       keeper_(keeper),
       on_due_(std::move(on_due)),
-      machine_(id_, options.synchronous_failover) {}
+      machine_(id_, options.synchronous_failover),
+      revision_(schema.revision) {}
 
 void Continuity::Attach(std::unique_ptr<WitnessStore> counts, std::shared_ptr<WitnessStore> timelines) {
   MutexLock lock(mutex_);
@@ -76,6 +77,16 @@ bool Continuity::superseded() const {
   return machine_.superseded();
 }
 
+bool Continuity::HasPackedReads() const {
+  const MutexLock lock(mutex_);
+  return revision_ >= kPackedReadsRevision;
+}
+
+void Continuity::ForgetPackedReads() {
+  const MutexLock lock(mutex_);
+  revision_ = std::min(revision_, kPackedReadsRevision - 1);
+}
+
 bool Continuity::Due() const {
   const MutexLock lock(mutex_);
   return machine_.Due(Alive());
@@ -88,7 +99,8 @@ Status Continuity::Refusal(bool assigns_offsets) const {
 
 WriteFence Continuity::Fence() const {
   const MutexLock lock(mutex_);
-  return {generation_, machine_.position(), machine_.witnessed(), !machine_.accepted(), {}, has_lock_table_};
+  const bool has_lock_table = revision_ >= kLockTableRevision;
+  return {generation_, machine_.position(), machine_.witnessed(), !machine_.accepted(), {}, has_lock_table};
 }
 
 void Continuity::Wrote(const Result<std::int64_t>& commits, bool staged, std::int64_t version) {
@@ -98,10 +110,10 @@ void Continuity::Wrote(const Result<std::int64_t>& commits, bool staged, std::in
 }
 
 Status Continuity::Upgrade(Connection& connection) {
-  const Result<bool> upgraded = UpgradeSchema(connection);
+  const Result<std::int64_t> upgraded = UpgradeSchema(connection);
   const MutexLock lock(mutex_);
-  has_lock_table_ = upgraded.ok() && *upgraded;
-  next_upgrade_ = has_lock_table_ ? MonotonicTime::max() : runtime_.Now() + kUpgradeInterval;
+  revision_ = upgraded.ok() ? *upgraded : 0;
+  next_upgrade_ = revision_ >= kRevision ? MonotonicTime::max() : runtime_.Now() + kUpgradeInterval;
   return upgraded.status();
 }
 

@@ -21,7 +21,7 @@ namespace lakestream::postgres {
 class Continuity {
  public:
   /// `on_due` asks for a call of Resume although nothing is to be written. It is called with no lock held.
-  Continuity(Runtime& runtime, const PostgresOptions& options, std::int64_t generation, SessionKeeper& keeper,
+  Continuity(Runtime& runtime, const PostgresOptions& options, const OpenedSchema& schema, SessionKeeper& keeper,
              std::function<void()> on_due);
 
   /// Until this is called, the process has no witness, and so assigns no offsets. Call it at most once.
@@ -32,6 +32,10 @@ class Continuity {
   bool AwaitsSlowCall() const;
   /// Whether the WAL root names a later timeline than the server's. A process finds that out when it first writes.
   bool superseded() const;
+  /// Whether the schema had the routines of packed reads when it was last seen.
+  bool HasPackedReads() const;
+  /// A call has shown that it lacks them now.
+  void ForgetPackedReads();
 
   // Only the two threads that write call these six, and Resume never runs beside a write.
 
@@ -40,7 +44,7 @@ class Continuity {
   /// Settles the last writes, calls `on_settled`, and then checks the server. Blocks, for several seconds after a
   /// restart or a promotion. ok also if the result is a refusal.
   Status Resume(Connection& connection, const std::function<void()>& on_settled);
-  /// Tries again, at long intervals, to give the schema its table of locks. Blocks briefly.
+  /// Tries again, at long intervals, to revise the schema. Blocks briefly.
   void RetryUpgrade(Connection& connection);
   /// Why records other than those of coordination may not be written, if so.
   Status Refusal(bool assigns_offsets) const;
@@ -102,7 +106,7 @@ class Continuity {
   std::shared_ptr<WitnessStore> timelines_ LS_GUARDED_BY(mutex_);
   std::shared_ptr<SessionState> session_ LS_GUARDED_BY(mutex_);
   ContinuityMachine machine_ LS_GUARDED_BY(mutex_);
-  bool has_lock_table_ LS_GUARDED_BY(mutex_) = false;
+  std::int64_t revision_ LS_GUARDED_BY(mutex_);  ///< read again before the first write to a server
   MonotonicTime next_upgrade_ LS_GUARDED_BY(mutex_) = MonotonicTime::max();
   std::int64_t highest_version_ LS_GUARDED_BY(mutex_) = 0;
   StatusCode logged_refusal_ LS_GUARDED_BY(mutex_) = StatusCode::kOk;

@@ -7,8 +7,12 @@
 #include "base/testing/temp_directory.h"
 #include "meta/lmdb/lmdb_snapshot.h"
 #include "meta/postgres/connection.h"
+#include "meta/postgres/packed_reads.h"
+#include "meta/postgres/packed_records.h"
 #include "meta/postgres/postgres_admin.h"
 #include "meta/postgres/testing/private_witnesses.h"
+#include "meta/record_ranges.h"
+#include "meta/scan_digest.h"
 #include "meta/staged_record.h"
 #include "meta/testing/metadata_store_conformance.h"
 
@@ -140,6 +144,18 @@ TEST_P(MetadataStoreConformance, PostgresSplitsLargeBatchesAndPages) {
   const TempDirectory copies;
   ASSERT_TRUE(ExportPostgres(TestServer(), runtime().clock, copies.path() + "/copy", count).ok());
   EXPECT_EQ(exported, 4504);
+
+  // The size ends a page in the first span, and the number of records in the second and the third.
+  const std::vector<RangeReader::Span> spans = {{"a", "e"}, {"p", "p3"}, {"p3", "q"}};
+  std::vector<std::string> copied;
+  const RecordSink note = [&](const SnapshotRecord& record) {
+    EXPECT_EQ(record.value.size(), record.key.size() == 1 ? large.size() : 1);
+    copied.emplace_back(record.key);
+    return OkStatus();
+  };
+  const RangeReading read = [&](RangeReader& reader) { return reader.Read(spans, std::int64_t{1} << 62, note); };
+  ASSERT_TRUE(ReadPostgresRanges(TestServer(), runtime().clock, read).ok());
+  EXPECT_TRUE(copied == Keys(kLog, "a", "q", 10'000));
 }
 
 TEST_P(MetadataStoreConformance, PostgresCloseRemovesRecordsAndChangesTheirPrefixHints) {
@@ -319,6 +335,95 @@ TEST_P(MetadataStoreConformance, PostgresStagesSeveralRecordsInOneCommitFromRevi
     for (const auto& answer : Run(client->SequencedPut(Context(), puts))) ASSERT_TRUE(answer.ok());
     const std::string counted = "(select count(distinct xmin::text) from @.staged) = " + std::to_string(commits);
     EXPECT_TRUE(RunSql(runtime(), "do $$ begin assert " + counted + "; end $$; delete from @.staged").ok());
+  }
+}
+
+/// Whether the server makes digests, which needs revision 8. Requires: one record, with the key "k".
+bool ServerMakesDigests(MetadataStore& store) {
+  const Result<ScanPage> page = Wait(store.Scan(OpContext(), KeyRange{kLog, "k", "l", true}, "", 10));
+  EXPECT_TRUE(page.ok() && page->omitted.records + std::ssize(page->records) == 1) << page.status().ToString();
+  return page.ok() && page->records.empty();
+}
+
+TEST_P(MetadataStoreConformance, PostgresReadsWithoutTheRoutinesOfRevision8UntilItHasAddedThem) {
+  for (const char* const loss : {"drop function @.read_keys, @.read_pages",
+                                 "revoke all on function @.read_keys, @.read_pages from public, current_user"}) {
+    const std::unique_ptr<MetadataStore> running = *OpenWithPrivateWitnesses(runtime(), TestServer());
+    ASSERT_TRUE(Run(running->Put(Context(), kLog, "k", Buffer::CopyOf("v"))).ok());
+    EXPECT_TRUE(ServerMakesDigests(*running));
+    ASSERT_TRUE(RunSql(runtime(), loss).ok());
+    EXPECT_FALSE(ServerMakesDigests(*running));
+    const std::string revision7 = "drop function if exists @.read_keys, @.read_pages; update @.store set revision = 7";
+    ASSERT_TRUE(RunSql(runtime(), revision7).ok());
+
+    const std::unique_ptr<MetadataStore> later = *OpenWithPrivateWitnesses(runtime(), TestServer());
+    EXPECT_FALSE(ServerMakesDigests(*later));
+    const Result<ScanDigest> scanned = Run(DigestRange(runtime(), *later, Context(), KeyRange{kLog, "k", "l"}));
+    ASSERT_TRUE(Run(later->Put(Context(), kLog, "other", Buffer())).ok());
+    EXPECT_TRUE(ServerMakesDigests(*later));
+    EXPECT_EQ(*Run(DigestRange(runtime(), *later, Context(), KeyRange{kLog, "k", "l"})), *scanned);
+  }
+}
+
+TEST_P(MetadataStoreConformance, PostgresNoticesAnotherValueWithTheSameVersion) {
+  ASSERT_TRUE(Put(kLog, "k", "one").ok());
+  const auto expected = std::make_shared<const MetadataRecord>(*Get(kLog, "k"));
+  const std::vector<ReadRequest> requests = {{kLog, "k", KeyComparison::kEqual, expected}};
+  const auto digest = [&] { return *Run(DigestRange(runtime(), store(), Context(), KeyRange{kLog, "k", "l"})); };
+  const ScanDigest before = digest();
+  const ReadAnswer same = Run(store().Read(Context(), requests))->front();
+  EXPECT_EQ(same->value.span().data(), expected->value.span().data()) << "it was not transferred";
+  ASSERT_TRUE(RunSql(runtime(), "update @.records set value = 'two'").ok());
+  EXPECT_NE(digest(), before);
+  EXPECT_EQ(Run(store().Read(Context(), requests))->front()->value.text(), "two");
+}
+
+TEST_P(MetadataStoreConformance, PostgresGivesEachLookupOfAStatementItsResult) {
+  for (const char* key : {"a1", "b2", "b3"}) ASSERT_TRUE(Put(kLog, key, key).ok());
+  const std::shared_ptr<MetadataSession> session = OpenSession(store());
+  ASSERT_TRUE(Run(store().CreateEphemeral(Context(), kLog, "c", Buffer(), session)).ok());
+  const auto call = std::make_shared<postgres::Call>(runtime().executor, postgres::Call::Kind::kRead);
+  using enum postgres::LookupKind;
+  for (const auto& [kind, from] :
+       {std::pair(kRecords, "b"), {kFirst, "a"}, {kKeys, "b3"}, {kFirst, "c"}, {kRecords, "d"}}) {
+    postgres::Lookup& lookup = call->lookups.emplace_back();
+    lookup.kind = kind;
+    lookup.from = postgres::RowKey(from);
+    lookup.to = postgres::kEndOfKeys;
+    lookup.limit = 2;
+  }
+  postgres::Connection connection(TestServer(), runtime().clock);
+  ASSERT_TRUE(connection.Open().ok());
+  const Status status = postgres::RunPackedLookups(connection, {call}, nullptr);
+  ASSERT_TRUE(status.ok()) << status.ToString();
+  std::string found;
+  for (const postgres::Lookup& lookup : call->lookups) {
+    for (const MetadataRecord& record : lookup.found)
+      found += record.key + "=" + std::string(record.value.text()) + " ";
+    found += "| ";
+  }
+  EXPECT_EQ(found, "b2=b2 b3=b3 | a1=a1 | b3= c= | c= | | ");
+  EXPECT_EQ(call->lookups[3].found.at(0).session, session->id());
+}
+
+TEST(PostgresPackedRecord, FollowsTheFormatAndRefusesWhatIsCutShort) {
+  using std::string_literals::operator""s;
+  const std::string packed =
+      "K7-3--"
+      "\0\0\0\0\0\0\0\x09"
+      "\0\0\0\0\0\0\x01\0"
+      "\0\0\0\x02"
+      "ab"s;
+  std::string_view rest = packed;
+  const Result<postgres::PackedRecord> record = postgres::TakePackedRecord(rest);
+  ASSERT_TRUE(record.ok() && rest.empty());
+  EXPECT_EQ(record->row_key,
+            "\0"
+            "00000000000000000007-00000000000000000003-00000000000000000000"s);
+  EXPECT_EQ(std::tuple(record->version, record->created_ms, record->value), std::tuple(9, 256, "ab"));
+  for (std::size_t size = 0; size < packed.size(); ++size) {
+    rest = std::string_view(packed).substr(0, size);
+    EXPECT_EQ(postgres::TakePackedRecord(rest).status().code(), StatusCode::kCorrupt) << size;
   }
 }
 

@@ -18,8 +18,6 @@
 namespace lakestream::postgres {
 namespace {
 
-/// Sorts after every row key.
-constexpr std::string_view kEndOfKeys = "\x02";
 constexpr std::int64_t kUnknownSession = -1;
 constexpr Duration kSlowCallPoll = std::chrono::milliseconds(200);
 
@@ -41,6 +39,7 @@ Lookup LookupOf(const ReadRequest& request) {
   std::string key = RowKey(request.key);
   Lookup lookup;
   lookup.to = kEndOfKeys;
+  lookup.expected = request.expected;
   switch (request.comparison) {
     case KeyComparison::kEqual:
       if (IsStaged(request.key)) lookup.kind = LookupKind::kStagedRecords;
@@ -254,8 +253,11 @@ class Store final : public MetadataStore, public MetadataAdmin {
   Task<void> AwaitPromotionReview() {
     const std::optional<Primary> server = options_.link->current();
     if (!server || server->identity.standing != ServerIdentity::Standing::kUnreviewed) co_return;
-    const std::string absent = "/lakestream/absent";
-    (void)co_await Delete(OpContext(), Partition::OfKey(absent), absent, WriteGuard());
+    while (true) {
+      const Status reviewed = co_await client_->Execute(OpContext(), NewCall(Call::Kind::kResume));
+      if (!reviewed.ok() || !IsForSlowCall(continuity().Refusal(false))) co_return;
+      (void)co_await SleepFor(runtime_, OpContext(), kSlowCallPoll);
+    }
   }
 
   Continuity& continuity() { return client_->continuity(); }
@@ -265,7 +267,8 @@ class Store final : public MetadataStore, public MetadataAdmin {
     capabilities.guarded_writes = true;
     capabilities.max_clock_skew = std::chrono::seconds(5);
     capabilities.staging = schema_.staging;
-    capabilities.one_staged_record_per_commit = !schema_.has_write_staged;
+    capabilities.one_staged_record_per_commit = !HasWriteStaged();
+    capabilities.uses_expected_records = true;
     capabilities.complete_hints = true;
     capabilities.counted_hints = true;
     return capabilities;
@@ -295,7 +298,13 @@ class Store final : public MetadataStore, public MetadataAdmin {
   }
 
  private:
+  bool HasWriteStaged() const { return schema_.revision >= kWriteStagedRevision; }
   std::shared_ptr<Call> NewCall(Call::Kind kind) const { return std::make_shared<Call>(runtime_.executor, kind); }
+
+  /// A command that gave up at such a refusal would leave the next one to begin the same slow listing again.
+  bool IsForSlowCall(const Status& refusal) {
+    return refusal.code() == StatusCode::kUnavailable && continuity().AwaitsSlowCall();
+  }
 
   Task<Result<WriteAnswer>> Apply(OpContext context, Status valid, Write write, WriteGuard guard) {
     LS_CO_TRY(valid);
@@ -303,14 +312,15 @@ class Store final : public MetadataStore, public MetadataAdmin {
     write.admit = &guard.admit;
     while (true) {
       const std::shared_ptr<Call> call = NewCall(Call::Kind::kWrite);
-      call->writes.push_back(write);
+      Write& sent = call->writes.emplace_back(std::move(write));
       LS_CO_TRY(co_await client_->Execute(context, call));
-      const Status refused = call->writes.front().status;
-      if (refused.ok()) co_return call->writes.front().answer;
-      // A command that gave up now would leave the next one to begin the same slow listing again.
-      if (refused.code() != StatusCode::kUnavailable || !continuity().AwaitsSlowCall()) co_return refused;
+      const Status refused = std::exchange(sent.status, OkStatus());
+      if (refused.ok()) co_return sent.answer;
+      if (!IsForSlowCall(refused)) co_return refused;
       const Status slept = co_await SleepFor(runtime_, context, kSlowCallPoll);
       if (!slept.ok()) co_return refused;
+      // Only a write that was not sent is unavailable, so it has no results in place of its arguments.
+      write = std::move(sent);
     }
   }
 
@@ -330,7 +340,7 @@ class Store final : public MetadataStore, public MetadataAdmin {
     for (const SequencedPutRequest& request : requests) {
       const bool full = call->writes.size() == kMaxStatementItems || bytes >= kMaxStatementBytes;
       const bool another_record = !call->writes.empty() && request.staged != call->writes.back().staged;
-      if (another_record && !(schema_.has_write_staged && call->staged && request.staged)) break;
+      if (another_record && !(HasWriteStaged() && call->staged && request.staged)) break;
       if (full || !prefixes.insert(request.prefix).second) break;
       Write& write = call->writes.emplace_back(WriteKind::kSequencedPut, request.partition, request.prefix);
       write.status = CheckPut(request);
@@ -361,12 +371,15 @@ class Store final : public MetadataStore, public MetadataAdmin {
     lookup.from = position.exclusive ? KeyAfter(RowKey(position.key)) : RowKey(position.key);
     lookup.to = RowKey(range.to);
     lookup.limit = limit + 1;
+    lookup.digest_suffices = range.digest_suffices;
     LS_CO_TRY(co_await client_->Execute(std::move(context), call));
     ScanPage page;
     page.records = std::move(lookup.found);
     const bool more = std::ssize(page.records) > limit;
     if (more) page.records.pop_back();
     if ((more || lookup.truncated) && !page.records.empty()) page.next = EncodePageCursor(0, page.records.back().key);
+    page.omitted = lookup.omitted;
+    if (lookup.omitted_through) page.next = EncodePageCursor(0, *lookup.omitted_through);
     co_return page;
   }
 

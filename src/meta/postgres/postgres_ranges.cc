@@ -1,8 +1,11 @@
 #include "meta/postgres/postgres_ranges.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "base/try.h"
+#include "meta/postgres/packed_records.h"
 #include "meta/postgres/schema.h"
 #include "meta/record_ranges.h"
 
@@ -24,25 +27,24 @@ constexpr std::string_view kCountSpans = R"sql(
     from (select version from @.records where key >= lo and key < hi and session is null
           union all select version from @.staged where key >= lo and key < hi) r) counted)sql";
 
-// As in the routine `read`, a page ends with the first null value.
+// Returns the records that fit in 8 MiB, the span of the last one, and how many records there were before that limit.
 constexpr std::string_view kReadSpans = R"sql(
-  select n, key, case when sum(length(value)) over (order by n, key rows unbounded preceding) <= 8388608 then value end,
-    version, created_ms
+  select string_agg({pack}, '' order by n, key) filter (where fits), max(n) filter (where fits), count(*)
+  from (select *, null::int8 "session", sum(length(value)) over (order by n, key rows unbounded preceding) <= 8388608 fits
   from (select n, r.* from unnest($1, $2, $3) with ordinality u(lo, hi, above, n), lateral (
       (select key, value, version, created_ms from @.records
        where key >= lo and key < hi and version > above and version <= $4 and session is null order by key limit $5)
       union all
       (select key, value, version, created_ms from @.staged
        where key >= lo and key < hi and version > above and version <= $4 order by key limit $5)) r
-    order by n, key limit $5) page
-  order by n, key)sql";
+    order by n, key limit $5) page) sized)sql";
 
 /// The bounds of some spans as row keys.
 struct RowBounds {
   explicit RowBounds(std::span<const RangeReader::Span> spans) {
     for (const RangeReader::Span& span : spans) {
       from.push_back(RowKey(span.from));
-      to.push_back(span.to.empty() ? "\x02" : RowKey(span.to));
+      to.push_back(span.to.empty() ? std::string(kEndOfKeys) : RowKey(span.to));
       above.push_back(span.above);
     }
   }
@@ -107,18 +109,21 @@ class PostgresRangeReader final : public RangeReader {
   }
 
   Status ReadSome(RowBounds bounds, std::int64_t through, const RecordSink& sink) {
+    const std::string statement = fmt::format(fmt::runtime(kReadSpans), fmt::arg("pack", kPackRecord));
     for (std::ptrdiff_t first = 0;;) {
       Parameters parameters = bounds.AsParameters(first);
       parameters.Ints(std::span(bounds.above).subspan(static_cast<std::size_t>(first))).Int(through).Int(kRowsPerRead);
-      LS_ASSIGN(const Rows rows, Run(kReadSpans, parameters));
-      int row = 0;
-      for (; row < rows.size() && !rows.IsNull(row, 2); ++row) {
-        LS_TRY(sink({rows.Bytes(row, 1).substr(1), rows.Bytes(row, 2), rows.Int(row, 3), rows.Int(row, 4)}));
+      LS_ASSIGN(const Rows rows, Run(statement, parameters));
+      PackedRecord record;
+      int count = 0;
+      for (std::string_view page = rows.Bytes(0, 0); !page.empty(); ++count) {
+        LS_ASSIGN(record, TakePackedRecord(page));
+        LS_TRY(sink({std::string_view(record.row_key).substr(1), record.value, record.version, record.created_ms}));
       }
-      if (row == rows.size() && row < kRowsPerRead) return OkStatus();
-      if (row == 0) return Corrupt("a record in PostgreSQL is larger than a page");
-      first += rows.Int(row - 1, 0) - 1;
-      bounds.from.at(static_cast<std::size_t>(first)) = std::string(rows.Bytes(row - 1, 1)) + '\0';
+      if (count == rows.Int(0, 2) && count < kRowsPerRead) return OkStatus();
+      if (count == 0) return Corrupt("a record in PostgreSQL is larger than a page");
+      first += rows.Int(0, 1) - 1;
+      bounds.from.at(static_cast<std::size_t>(first)) = record.row_key + '\0';
     }
   }
 

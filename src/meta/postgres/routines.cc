@@ -2,6 +2,8 @@
 
 #include <string_view>
 
+#include "meta/postgres/packed_reads.h"
+
 namespace lakestream::postgres {
 namespace {
 
@@ -584,7 +586,7 @@ std::string RoutinesScript() {
                                       kRecordRoutines, kFirstRevisionRoutines}) {
     script += part;
   }
-  return script;
+  return script + PackedReadsScript();
 }
 
 }  // namespace lakestream::postgres

@@ -6,9 +6,7 @@
 namespace lakestream::postgres {
 namespace {
 
-constexpr std::int64_t kRevision = 7;
-constexpr std::int64_t kWriteStagedRevision = 6;
-/// This one is enough for writing.
+/// This revision is enough for writing.
 constexpr std::int64_t kRequiredRevision = 3;
 
 constexpr std::string_view kReadCommitted = "set transaction isolation level read committed;";
@@ -96,8 +94,8 @@ end $$;
 do $$
 declare g record;
 begin
-  if (select revision from @.store) > 7 then raise 'a newer release has revised the schema'; end if;
-  update @.store set revision = 7;
+  if (select revision from @.store) > 8 then raise 'a newer release has revised the schema'; end if;
+  update @.store set revision = 8;
   if to_regclass('@.locks') is not null then return; end if;
   -- Its rows only serve to be locked, and a write inserts those that are missing.
   create unlogged table @.locks (id int8 primary key) with (vacuum_truncate = off);
@@ -163,20 +161,21 @@ Result<OpenedSchema> OpenSchema(Connection& connection, bool create) {
     return PreconditionFailed("the PostgreSQL schema was renamed; run \"lakestream doctor\" once as its owner");
   }
   if (store.renamed) LS_TRY(UpgradeSchema(connection).status());
-  return OpenedSchema{store.generation, store.layout == kLayout, store.revision >= kWriteStagedRevision};
+  return OpenedSchema{store.generation, store.layout == kLayout, store.revision};
 }
 
-Result<bool> UpgradeSchema(Connection& connection) {
+Result<std::int64_t> UpgradeSchema(Connection& connection) {
   LS_ASSIGN(const StoreRow store, ReadStoreRow(connection));
-  if (store.revision >= kRevision && !store.renamed) return true;
+  if (store.revision >= kRevision && !store.renamed) return store.revision;
   if (store.revision > kRevision) return Unimplemented("the PostgreSQL schema was renamed; use a newer release");
   const bool optional = store.revision >= kRequiredRevision && !store.renamed;
-  if (optional && !store.owned) return false;
+  if (optional && !store.owned) return store.revision;
   // Every writer waits behind a request for the lock.
   const char* const patience = optional ? "set local lock_timeout = '250ms';" : "set local lock_timeout = '2s';";
   const Status upgraded =
       connection.RunScript(std::string(kReadCommitted).append(patience).append(kAddedTables).append(RoutinesScript()));
-  if (upgraded.ok() || (optional && connection.is_open())) return upgraded.ok();
+  if (upgraded.ok()) return kRevision;
+  if (optional && connection.is_open()) return store.revision;
   if (upgraded.code() != StatusCode::kPermissionDenied) return upgraded.With("step", "upgrading the schema");
   return upgraded.With("remedy", "run \"lakestream doctor\" once as the owner of the schema, which upgrades it");
 }

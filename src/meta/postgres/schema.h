@@ -10,10 +10,17 @@ namespace lakestream::postgres {
 
 // The tables and functions in the database (docs/format/postgres.md), and the numbers that they share with the client.
 
+/// The revision that this version gives a schema.
+inline constexpr std::int64_t kRevision = 8;
 /// The layout of new stores, which may hold staged records.
 inline constexpr std::int64_t kLayout = 2;
 /// The same tables without staged records, so releases that cannot read those may open it.
 inline constexpr std::int64_t kLayoutWithoutStaging = 1;
+
+// The revisions that added what a client can do without.
+inline constexpr std::int64_t kWriteStagedRevision = 6;
+inline constexpr std::int64_t kLockTableRevision = 7;
+inline constexpr std::int64_t kPackedReadsRevision = 8;
 
 /// Each partition belongs to one of this many advisory locks.
 inline constexpr int kLockStripes = 256;
@@ -63,13 +70,15 @@ inline constexpr std::int64_t kMalformedSequence = -4;
 inline constexpr std::int64_t kSequenceOverflow = -5;
 inline constexpr std::int64_t kStagedTableFull = -6;
 
+/// Sorts after every row key.
+inline constexpr std::string_view kEndOfKeys = "\x02";
 /// A key with the byte before it that makes byte order the store's order.
 std::string RowKey(std::string_view key);
 
 struct OpenedSchema {
   std::int64_t generation = 0;  ///< a restore changes it, and so does a change of layout
   bool staging = false;
-  bool has_write_staged = false;  ///< the procedure that takes several staged records
+  std::int64_t revision = 0;
 };
 
 /// Connects and checks the layout.
@@ -77,8 +86,7 @@ struct OpenedSchema {
 Result<OpenedSchema> OpenSchema(Connection& connection, bool create);
 
 /// Adds what this version needs for writing to a schema that an earlier release created. That release can still use it.
-/// Returns whether the schema has the table of locks. It may lack that if the role does not own it, or while a backup
-/// is running.
-Result<bool> UpgradeSchema(Connection& connection);
+/// Returns the schema's revision, which may stay behind if the role does not own it, or while a backup is running.
+Result<std::int64_t> UpgradeSchema(Connection& connection);
 
 }  // namespace lakestream::postgres
