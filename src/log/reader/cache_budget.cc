@@ -38,6 +38,7 @@ void CacheBudget::TouchLocked(Slot slot) {
 
 void CacheBudget::RetireLocked(Slot slot) {
   TouchLocked(slot);
+  SetReprievesLocked(slot, 0);
   items_.splice(items_.end(), items_, slot);
 }
 
@@ -49,7 +50,20 @@ void CacheBudget::SpendLocked(Slot slot) {
   spent_bytes_ += slot->bytes;
 }
 
+void CacheBudget::ProtectLocked(Slot slot, bool protect) {
+  // With the default limit, a reader may read 1 MiB of each of several thousand logs before it returns to the first.
+  constexpr int kReprieves = 64;
+  SetReprievesLocked(slot, protect && !slot->ahead && !slot->spent ? kReprieves : 0);
+}
+
+void CacheBudget::SetReprievesLocked(Slot slot, int reprieves) {
+  if (slot->reprieves > 0) protected_bytes_ -= slot->bytes;
+  slot->reprieves = reprieves;
+  if (reprieves > 0) protected_bytes_ += slot->bytes;
+}
+
 void CacheBudget::DropLocked(Slot slot) {
+  SetReprievesLocked(slot, 0);
   std::list<Item>& list = ListOf(slot);
   const Item item = std::move(*slot);
   list.erase(slot);
@@ -62,7 +76,13 @@ void CacheBudget::ShrinkLocked() {
   while (ahead_bytes_ > ahead_limit_) DropLocked(std::prev(ahead_.end()));
   while (spent_bytes_ > spent_limit_.value_or(0)) DropLocked(std::prev(spent_.end()));
   while (bytes_ > limit_ - std::min(ahead_bytes_, limit_ / 4)) {
-    DropLocked(std::prev(spent_.empty() ? items_.end() : spent_.end()));
+    const Slot oldest = std::prev(spent_.empty() ? items_.end() : spent_.end());
+    if (oldest->reprieves == 0 || protected_bytes_ > limit_ / 2) {
+      DropLocked(oldest);
+    } else {
+      SetReprievesLocked(oldest, oldest->reprieves - 1);
+      TouchLocked(oldest);
+    }
   }
 }
 

@@ -18,6 +18,7 @@ class CacheBudget {
     std::function<void()> drop;  ///< takes the item out of its cache; called with the mutex held
     bool ahead = false;
     bool spent = false;
+    int reprieves = 0;  ///< how often it still moves to the front instead of being dropped
   };
   using Slot = std::list<Item>::iterator;
 
@@ -45,6 +46,9 @@ class CacheBudget {
   void RetireLocked(Slot slot);
   /// Retires an item that was fetched ahead for one reader, who is done with it.
   void SpendLocked(Slot slot);
+  /// A protected item outlasts many generations of the others, as long as such items take at most half of the limit.
+  /// That is for what a reader needs again after it has read more than the cache holds.
+  void ProtectLocked(Slot slot, bool protect);
   void NoteHitLocked() { ++hits_; }
   /// Takes the item out of its cache.
   void DropLocked(Slot slot);
@@ -52,6 +56,7 @@ class CacheBudget {
   void ShrinkLocked();
 
  private:
+  void SetReprievesLocked(Slot slot, int reprieves);
   std::list<Item>& ListOf(Slot slot) { return slot->ahead ? ahead_ : slot->spent ? spent_ : items_; }
 
   const std::int64_t limit_;
@@ -64,6 +69,7 @@ class CacheBudget {
   std::int64_t bytes_ = 0;
   std::int64_t ahead_bytes_ = 0;
   std::int64_t spent_bytes_ = 0;  ///< part of bytes_
+  std::int64_t protected_bytes_ = 0;
   std::int64_t hits_ = 0;
 };
 

@@ -317,13 +317,31 @@ TEST_P(CatchUpSeeds, EveryLogIsServedWithinAFewReadsWhateverItsAge) {
 
 INSTANTIATE_TEST_SUITE_P(Reader, CatchUpSeeds, testing::Range(1, 13));
 
-TEST_F(CatchUp, EachPackIsFetchedOnceAndLookedUpOnce) {
+TEST_F(CatchUp, EachPackIsFetchedOnceAndLookedUpAtMostTwice) {
   Write({.skew = 3, .objects = 40});
   std::vector<Consumer> group = Group(1);
   Read(group);
   EXPECT_LE(wal_.gets, 44);
   EXPECT_LE(wal_.bytes, group[0].bytes * 11 / 10);
-  EXPECT_LE(world_.meta.reads.size(), 60U);
+  EXPECT_LE(world_.meta.reads.size(), 100U);  // a read does not rely on the lookup of read-ahead in flight
+}
+
+TEST_F(CatchUp, TheNextWindowIsFetchedAheadOfAQuickReaderOnly) {
+  Write({.objects = 40});
+  Pass(1min);
+  Consumer consumer = Group(1).front();
+  consumer.max_bytes = 4 * kMiB;
+  const auto read_after = [&](Duration pause) {
+    Pass(pause);
+    consumer.slowest = {};
+    EXPECT_TRUE(world_.sim.Run(Consume(&consumer, 1)).ok());
+    return ToMillis(consumer.slowest);
+  };
+  EXPECT_GT(read_after(0s), 30);
+  EXPECT_LT(read_after(100ms), 10);
+  EXPECT_LT(read_after(5s), 10);
+  EXPECT_GT(read_after(5s), 30);
+  EXPECT_LE(wal_.bytes, consumer.bytes * 12 / 10);
 }
 
 TEST_F(CatchUp, ALoneMemberIsFetchedWithoutItsPack) {

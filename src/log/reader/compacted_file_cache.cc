@@ -69,6 +69,11 @@ CompactedFileCache::CompactedFileCache(Runtime& runtime, ObjectStore& store, Cac
       tails_(runtime, budget, background),
       pages_(runtime, budget, background) {}
 
+void CompactedFileCache::Protect(const std::string& path, bool protect) {
+  rows_.Protect(path, protect);
+  tails_.Protect(path, protect);
+}
+
 void CompactedFileCache::Forget(const std::string& path) {
   pages_.Forget(path);
   rows_.Forget(path);
@@ -102,13 +107,14 @@ Task<Result<CompanionPtr>> CompactedFileCache::FetchRows(OpContext context, std:
   co_return rows_.Keep(path, *std::move(finished), bytes);
 }
 
-Task<Result<CompactedTailPtr>> CompactedFileCache::FetchTail(OpContext context, std::string path) {
+Task<Result<CompactedTailPtr>> CompactedFileCache::FetchTail(OpContext context, std::string path,
+                                                             std::uint64_t first_bytes) {
   if (CompactedTailPtr kept = tails_.Find(path)) co_return kept;
-  const Result<ObjectTail> last = co_await store_.GetTail(context, path, kParquetFirstTail);
+  const Result<ObjectTail> last = co_await store_.GetTail(context, path, first_bytes);
   if (!last.ok()) co_return InObject(last.status(), path);
   const std::uint64_t size = last->object_size;
   Buffer tail = last->bytes;
-  if (tail.size() != std::min(size, kParquetFirstTail)) co_return TooShort(path, "footer", size);
+  if (tail.size() != std::min(size, first_bytes)) co_return TooShort(path, "footer", size);
   LS_CO_ASSIGN(std::uint64_t wanted, ParquetFile::TailNeeded(path, size, tail.span()));
   // Each round asks for what the one before told of: the footer, then the offset indexes.
   while (wanted > tail.size()) {
@@ -123,14 +129,20 @@ Task<Result<CompactedTailPtr>> CompactedFileCache::FetchTail(OpContext context, 
     LS_CO_ASSIGN(wanted, ParquetFile::TailNeeded(path, size, tail.span()));
   }
   LS_CO_ASSIGN(ParquetFile file, ParquetFile::Open(path, size, tail.span()));
-  const Buffer whole = tail.size() == size ? tail : Buffer();
+  // The callers decode what they need of a larger file, so keeping it would cache that twice.
+  const Buffer whole = size <= kParquetFirstTail ? tail : Buffer();
   const std::size_t bytes = file.MemoryBytes() + whole.size();
-  co_return tails_.Keep(path, CompactedTail{std::move(file), whole}, bytes);
+  const CompactedTailPtr kept = tails_.Keep(path, CompactedTail{std::move(file), whole}, bytes);
+  co_return tail.size() == size ? std::make_shared<const CompactedTail>(CompactedTail{kept->file, tail}) : kept;
 }
 
 Task<Result<Buffer>> CompactedFileCache::FetchRange(OpContext context, std::string path, CompactedTailPtr tail,
                                                     ParquetRange range) {
-  if (!tail->whole.empty()) co_return tail->whole.Slice(range.offset, range.length);
+  if (!tail->whole.empty()) {
+    // Uncompressed pages would keep the whole file in memory.
+    const Buffer slice = tail->whole.Slice(range.offset, range.length);
+    co_return range.length + kParquetFirstTail < tail->whole.size() ? Buffer::CopyOf(slice.span()) : slice;
+  }
   const ByteRange bytes = {range.offset, range.length};
   Result<Buffer> got = co_await store_.Get(std::move(context), path, bytes);
   if (!got.ok()) co_return InObject(got.status(), path);
@@ -171,9 +183,13 @@ Task<Result<CompanionPtr>> CompactedFileCache::Rows(OpContext context, std::stri
   co_return co_await shared;
 }
 
-Task<Result<CompactedTailPtr>> CompactedFileCache::Tail(OpContext context, std::string path) {
+Task<Result<CompactedTailPtr>> CompactedFileCache::Tail(OpContext context, std::string path,
+                                                        std::uint64_t payload_bytes) {
   if (CompactedTailPtr kept = tails_.Find(path)) co_return kept;
-  const auto fetch = [this, &path](OpContext own) { return FetchTail(std::move(own), path); };
+  // An eighth more covers the rows' lengths and the page headers. A disk would save no round trip.
+  const bool bucket = store_.capabilities().read_block_bytes == 0;
+  const std::uint64_t bytes = kParquetFirstTail + (bucket ? payload_bytes + payload_bytes / 8 : 0);
+  const auto fetch = [this, &path, bytes](OpContext own) { return FetchTail(std::move(own), path, bytes); };
   Task<Result<CompactedTailPtr>> shared = tails_.Load(std::move(context), path, fetch);
   co_return co_await shared;
 }

@@ -23,7 +23,8 @@ using CompanionPtr = std::shared_ptr<const Companion>;
 /// The end of a compacted file, decoded. Never changes.
 struct CompactedTail {
   ParquetFile file;
-  Buffer whole;  ///< the file itself, where it is so short that all of it came along; else empty
+  /// The file itself, if all of it came along. The cache keeps it only up to kParquetFirstTail bytes.
+  Buffer whole;
 };
 using CompactedTailPtr = std::shared_ptr<const CompactedTail>;
 
@@ -36,6 +37,8 @@ class CompactedFileCache {
   static constexpr std::uint64_t kCompanionPiece = std::uint64_t{4} << 20;
   /// Pages that follow each other come in one GET up to so many bytes.
   static constexpr std::uint64_t kMostAtOnce = std::uint64_t{8} << 20;
+  /// A file with up to this much payload is worth fetching whole.
+  static constexpr std::int64_t kSmallFileBytes = std::int64_t{1} << 20;
 
   /// `background` may be null. All outlive this.
   CompactedFileCache(Runtime& runtime, ObjectStore& store, CacheBudget& budget, BackgroundTasks* background = nullptr);
@@ -44,8 +47,9 @@ class CompactedFileCache {
   /// Errors: not_found, corrupt, unavailable.
   Task<Result<CompanionPtr>> Rows(OpContext context, std::string path, std::size_t max_rows);
 
+  /// If `payload_bytes` is not 0, the request to a bucket is long enough for a whole file with that much payload.
   /// Errors: not_found; those of ParquetFile::Open; unavailable.
-  Task<Result<CompactedTailPtr>> Tail(OpContext context, std::string path);
+  Task<Result<CompactedTailPtr>> Tail(OpContext context, std::string path, std::uint64_t payload_bytes = 0);
 
   /// The payloads of rows [first, first + count), each of the size that its row tells. Takes no more memory than they
   /// and one page. Requires: `rows` and `tail` are those of the path, with as many rows as each other, and have these.
@@ -55,12 +59,14 @@ class CompactedFileCache {
                                              CompactedTailPtr tail, std::int64_t first, std::int64_t count,
                                              bool ahead = false);
 
+  /// Whether the file's companion and footer outlast the cached pages (CacheBudget::ProtectLocked).
+  void Protect(const std::string& path, bool protect);
   /// Drops all that is kept of the file and its companion.
   void Forget(const std::string& path);
 
  private:
   Task<Result<CompanionPtr>> FetchRows(OpContext context, std::string path, std::size_t max_rows);
-  Task<Result<CompactedTailPtr>> FetchTail(OpContext context, std::string path);
+  Task<Result<CompactedTailPtr>> FetchTail(OpContext context, std::string path, std::uint64_t first_bytes);
   Task<Result<std::vector<Buffer>>> FetchPages(OpContext context, std::string path, CompanionPtr rows,
                                                CompactedTailPtr tail, ExtentCache::Range range);
   Task<Result<Buffer>> FetchRange(OpContext context, std::string path, CompactedTailPtr tail, ParquetRange range);

@@ -65,8 +65,9 @@ Task<Result<CompanionPtr>> CompactedFiles::Rows(OpContext context, IndexRecordPt
   co_return rows;
 }
 
-Task<Result<CompactedTailPtr>> CompactedFiles::Tail(OpContext context, CompactedPlace place) {
-  Task<Result<CompactedTailPtr>> fetch = cache_.Tail(std::move(context), place.path);
+Task<Result<CompactedTailPtr>> CompactedFiles::Tail(OpContext context, CompactedPlace place,
+                                                    std::uint64_t payload_bytes) {
+  Task<Result<CompactedTailPtr>> fetch = cache_.Tail(std::move(context), place.path, payload_bytes);
   Result<CompactedTailPtr> tail = co_await fetch;
   if (tail.status().code() == StatusCode::kNotFound) co_return MissingObject(place.path);
   if (tail.ok()) LS_CO_TRY(CheckSerdeType((*tail)->file, place));

@@ -35,14 +35,15 @@ class CompactedFiles {
   /// The rows of file `i`, which lies at `path`: those that the record tells of.
   Task<Result<CompanionPtr>> Rows(OpContext context, IndexRecordPtr record, std::size_t i, std::string path);
 
-  /// The file's end. Errors: unimplemented, with entry_serde_type=, where that is not the place's.
-  Task<Result<CompactedTailPtr>> Tail(OpContext context, CompactedPlace place);
+  /// As CompactedFileCache::Tail. Errors: unimplemented, with entry_serde_type=, where that is not the place's.
+  Task<Result<CompactedTailPtr>> Tail(OpContext context, CompactedPlace place, std::uint64_t payload_bytes = 0);
 
   /// As CompactedFileCache::Payloads.
   Task<Result<std::vector<Buffer>>> Payloads(OpContext context, std::string path, CompanionPtr rows,
                                              CompactedTailPtr tail, model::RowRange range, bool ahead = false);
 
-  /// As CompactedFileCache::Forget.
+  // As in CompactedFileCache.
+  void Protect(const std::string& path, bool protect) { cache_.Protect(path, protect); }
   void Forget(const std::string& path) { cache_.Forget(path); }
 
  private:

@@ -36,19 +36,22 @@ Task<Status> CompactedPart::OpenRows(OpContext context) {
   co_return OkStatus();
 }
 
-Task<Status> CompactedPart::OpenTail(OpContext context) {
-  Task<Result<CompactedTailPtr>> fetch = files_.Tail(std::move(context), place_);
+Task<Status> CompactedPart::OpenTail(OpContext context, std::int64_t wanted_bytes) {
+  const std::int64_t bytes = ProRataBytes(record_->span, model::OffsetsOfFile(record_->span, *record_->files, i_));
+  const bool whole = bytes <= CompactedFileCache::kSmallFileBytes && wanted_bytes >= bytes / 2;
+  Task<Result<CompactedTailPtr>> fetch =
+      files_.Tail(std::move(context), place_, whole ? static_cast<std::uint64_t>(bytes) : 0);
   LS_CO_ASSIGN(tail_, co_await fetch);
   co_return OkStatus();
 }
 
-Task<Status> CompactedPart::Open(OpContext context, std::int64_t /*wanted_bytes*/) {
+Task<Status> CompactedPart::Open(OpContext context, std::int64_t wanted_bytes) {
   Task<Result<CompactedPlace>> find = files_.Find(context, log_, record_, i_);
   LS_CO_ASSIGN(place_, co_await find);
   if (purpose_ == PartPurpose::kHeaders) co_return co_await OpenRows(std::move(context));
   std::vector<Task<Status>> steps;
   steps.push_back(OpenRows(context));
-  steps.push_back(OpenTail(std::move(context)));
+  steps.push_back(OpenTail(std::move(context), wanted_bytes));
   const std::vector<Status> opened = co_await WhenAll(runtime_, std::move(steps));
   for (const Status& step : opened) LS_CO_TRY(step);
   if (tail_->file.rows() != static_cast<std::int64_t>(rows_->rows())) {
@@ -56,6 +59,7 @@ Task<Status> CompactedPart::Open(OpContext context, std::int64_t /*wanted_bytes*
         .With("rows", tail_->file.rows())
         .With("expected", rows_->rows());
   }
+  files_.Protect(place_.path, true);
   co_return OkStatus();
 }
 
@@ -105,6 +109,7 @@ Status CompactedPart::AppendTo(LogRead* read) {
     read->next = header.end();
     read->entries.push_back(LogEntry{header, std::move(payloads_[i])});
   }
+  if (read->next == end_) files_.Protect(place_.path, false);
   return OkStatus();
 }
 

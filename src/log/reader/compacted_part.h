@@ -34,7 +34,7 @@ class CompactedPart final : public ReadPart {
 
  private:
   Task<Status> OpenRows(OpContext context);
-  Task<Status> OpenTail(OpContext context);
+  Task<Status> OpenTail(OpContext context, std::int64_t wanted_bytes);
   Status Fail(std::string_view sentence, std::string_view field, Offset offset) const;
 
   Runtime& runtime_;

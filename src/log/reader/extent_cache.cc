@@ -131,7 +131,11 @@ Result<std::vector<ExtentCache::NodePtr>> ExtentCache::Claim(const OpContext& co
     for (auto at = FirstEndingAbove(nodes, range.begin); at != nodes.end() && at->first < range.end; ++at) {
       const NodePtr& node = at->second;
       if (covering.empty() || covering.back() != node) covering.push_back(node);
-      if (request.ahead) continue;
+      if (request.ahead) {
+        // A read often ends inside a page. The next one would wait for a GET if that page were dropped meanwhile.
+        if (node->slot && node->read && !node->read_to_end) budget_.TouchLocked(*node->slot);
+        continue;
+      }
       node->read = true;
       node->read_to_end = range.end >= node->range.end;
       TouchLocked(*node);

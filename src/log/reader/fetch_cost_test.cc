@@ -258,9 +258,32 @@ TEST_F(FetchCost, ReadManyCoalescesAcrossLogs) {
     for (std::size_t i = 0; i < targets.size(); ++i) {
       ASSERT_EQ(Verify(static_cast<int>(targets[i].log.value()), (*results)[i].read), log_bytes_);
     }
-    EXPECT_EQ(wal_.gets, stride == 1 ? 4 : 8);
+    EXPECT_EQ(wal_.gets, 4);
     EXPECT_LE(FetchedOver(stored_), 1.02);
   }
+}
+
+TEST_F(FetchCost, AnObjectComesWholeOnlyIfTheRangeOfItsSectionsWouldCoverMostOfIt) {
+  Write(1, 81, 1, 4 * kKiB);
+  const auto read = [this](int first, int last, int stride) {
+    StartReader();
+    std::vector<ReadTarget> targets;
+    for (int log = first; log <= last; log += stride) targets.push_back(ReadTarget{LogId(log), Offset(0)});
+    const auto results = world_.sim.Run(reader_->ReadMany(OpContext(), targets, 64 * kMiB));
+    EXPECT_EQ(Verify(last, results->back().read), log_bytes_);
+    return wal_.gets;
+  };
+  EXPECT_EQ(read(1, 79, 3), 1);  // a zone's share
+  EXPECT_EQ(read(40, 40, 1), 2);
+  EXPECT_LT(wal_.bytes, 9 * kKiB);
+  EXPECT_EQ(read(27, 53, 1), 2);
+  EXPECT_LT(FetchedOver(stored_), 0.4);
+  // Logs that are far apart may have nothing between them.
+  EXPECT_EQ(read(10, 70, 60), 2);
+  // A disk closes no gaps.
+  wal_.block_bytes = 512;
+  read(1, 79, 3);
+  EXPECT_LT(FetchedOver(stored_), 0.4);
 }
 
 TEST_F(FetchCost, ReadManyOfMoreSectionsThanOneRoundHolds) {

@@ -108,7 +108,7 @@ struct LogReader::Impl {
         packs(r, m, objects, background.get()),
         files(r, compacted, homes, budget, background.get()),
         caches{r, index, objects, packs, files},
-        scanner(caches, *background, budget),
+        scanner(caches, *background, budget, o.read_ahead_bytes),
         watch(r, m, index),
         segments(r, m, compacted, homes, budget, background.get()),
         read_ahead(caches, *background, o.read_ahead_bytes) {}
@@ -136,8 +136,9 @@ struct LogReader::Impl {
   std::atomic<std::int64_t> entries{0};
   std::atomic<std::int64_t> bytes{0};
 
-  /// Counts a read and tells read-ahead of it. `more`: what follows is worth reading ahead.
-  void Finish(const ReadTarget& target, const Status& status, const LogRead& read, bool more, bool many_logs);
+  /// Counts a read and tells read-ahead of it. `scan` is null unless the entries come from it.
+  void Finish(const ReadTarget& target, const TargetRead& result, const LogScan* scan, bool many_logs,
+              std::int64_t file_logs);
   /// Steps R1 to R4 for one log, with new lookups where an object is missing or damaged.
   Task<Result<LogRead>> ReadOne(OpContext context, ReadTarget target, model::ReadAllowance* total, ReadPace pace);
   /// Reads the logs that the batch could not serve, one by one, with what is left of `max_bytes`.
@@ -150,17 +151,21 @@ struct LogReader::Impl {
                                              std::int64_t max_bytes, std::optional<MonotonicTime> wait_until);
 };
 
-void LogReader::Impl::Finish(const ReadTarget& target, const Status& status, const LogRead& read, bool more,
-                             bool many_logs) {
-  (status.ok() ? reads : failed).fetch_add(1, std::memory_order_relaxed);
+void LogReader::Impl::Finish(const ReadTarget& target, const TargetRead& result, const LogScan* scan, bool many_logs,
+                             std::int64_t file_logs) {
+  const LogRead& read = result.read;
+  (result.status.ok() ? reads : failed).fetch_add(1, std::memory_order_relaxed);
   if (read.entries.empty() || target.bounds.headers_only) return;
   ReadAhead::FinishedRead finished;
   finished.log = target.log;
   finished.from = target.from;
   finished.next = read.next;
   finished.bytes = EntryBytes(read);
-  finished.more = more && read.next < target.bounds.until;
+  finished.more =
+      scan != nullptr && scan->worth_reading_ahead && read.next < std::min(result.extent.end, target.bounds.until);
   finished.many_logs = many_logs;
+  finished.file_bytes = scan != nullptr ? scan->file_bytes : 0;
+  finished.file_logs = file_logs;
   entries.fetch_add(std::ssize(read.entries), std::memory_order_relaxed);
   bytes.fetch_add(finished.bytes, std::memory_order_relaxed);
   read_ahead.OnRead(finished);
@@ -291,7 +296,7 @@ Task<std::vector<TargetRead>> LogReader::ReadTracked(OpContext context, TrackedL
   model::ReadAllowance total(kNoBound, max_bytes);
   if (!scans.empty()) co_await impl_->scanner.Run(context, scans, &total, pace);
 
-  std::vector<bool> read_ahead(logs.size());
+  std::vector<const LogScan*> served(logs.size());
   auto next_scan = scans.begin();
   for (std::size_t i = 0; i < logs.size(); ++i) {
     if (!readable(*logs[i])) continue;
@@ -302,7 +307,7 @@ Task<std::vector<TargetRead>> LogReader::ReadTracked(OpContext context, TrackedL
     LogScan& scan = *next_scan++;
     if (MayBeMissing(scan.status)) impl_->index.Forget(scan.log, scan.read.next);
     if (!scan.read.entries.empty()) {
-      read_ahead[i] = scan.worth_reading_ahead && scan.read.next < results[i].extent.end;
+      served[i] = &scan;
       results[i].read = std::move(scan.read);
     } else if (scan.at_end || MayBeMissing(scan.status) || LooksDamaged(scan.status)) {
       again.push_back(i);
@@ -312,13 +317,15 @@ Task<std::vector<TargetRead>> LogReader::ReadTracked(OpContext context, TrackedL
     }
   }
   if (!again.empty()) co_await impl_->ReadAgain(context, logs, std::move(again), max_bytes, pace, &results);
+  const auto file_logs = std::ranges::count_if(scans, [](const LogScan& scan) { return scan.file_bytes > 0; });
   for (std::size_t i = 0; i < logs.size(); ++i) {
     TargetRead& result = results[i];
     const ReadTarget& target = logs[i]->target;
     if (!result.read.entries.empty() && !target.bounds.include_trimmed) KeepAdjacentEntries(target, result);
     if (!result.read.entries.empty()) result.extent.end = std::max(result.extent.end, result.read.next);
-    impl_->Finish(target, result.status, result.read, read_ahead[i], logs.size() > 1);
+    impl_->Finish(target, result, served[i], logs.size() > 1, file_logs);
   }
+  if (file_logs > 0) impl_->read_ahead.OnScans(scans, max_bytes - total.bytes());
   co_return results;
 }
 

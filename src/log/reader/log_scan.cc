@@ -17,6 +17,7 @@ namespace {
 /// Lagging windows divide this many objects among them, so that the store's queue stays short for a newcomer.
 constexpr std::size_t kLaggingObjects = 256;
 constexpr int kMaxLookupWaves = 4;
+constexpr Duration kNextWindowPatience = std::chrono::milliseconds(250);
 
 /// A list of tasks that run side by side, up to a limit.
 class Steps {
@@ -62,6 +63,13 @@ double RecordsLeft(const LogScan& scan) {
   return static_cast<double>(scan.bounds.until - scan.wanted) / static_cast<double>(span.end - span.start);
 }
 
+/// Whether the reader is new, or has come back soon enough that index records looked up ahead would still be cached.
+bool ReadsQuickly(std::span<const LogScan> scans, MonotonicTime now) {
+  std::optional<MonotonicTime> last_read;
+  for (const LogScan& scan : scans) last_read = std::max(last_read, scan.history.left_at);
+  return !last_read || now - *last_read < std::chrono::seconds(2);
+}
+
 /// An object that takes longer fails its logs with deadline_exceeded.
 struct ObjectPatience {
   Duration usual;
@@ -72,11 +80,11 @@ struct ObjectPatience {
 class ScanWindow {
  public:
   ScanWindow(const ReadCaches& caches, std::span<LogScan> scans, model::WindowLimits limits,
-             std::atomic<std::size_t>& lagging_windows, std::optional<ObjectPatience> patience)
+             std::atomic<std::size_t>& lagging_windows, std::optional<ObjectPatience> patience, PartPurpose wanted)
       : caches_(caches), limits_(limits), lagging_windows_(lagging_windows), patience_(patience) {
     for (LogScan& scan : scans) {
       if (Finished(scan) || lanes_.size() == limits_.parts) continue;
-      const PartPurpose purpose = scan.bounds.headers_only ? PartPurpose::kHeaders : PartPurpose::kEntries;
+      const PartPurpose purpose = scan.bounds.headers_only ? PartPurpose::kHeaders : wanted;
       const ReadBounds left = {scan.allowance.records(), std::min(limits.bytes, scan.allowance.bytes()),
                                scan.bounds.until, scan.allowance.entries()};
       lanes_.push_back(Lane{&scan, PartSource(caches, scan.log, purpose, scan.record), left, scan.wanted});
@@ -95,8 +103,62 @@ class ScanWindow {
     if (lagging_) --lagging_windows_;
   }
 
-  Task<void> Run(OpContext context, bool many_logs) {
-    co_await Choose(context);
+  /// Looks up more records of the logs whose parts were all chosen, until the window is full.
+  Task<void> Choose(OpContext context) {
+    SizeLookups();
+    for (int wave = 0; wave < kMaxLookupWaves; ++wave) {
+      Steps lookups;
+      bool grown = false;
+      for (std::size_t i = 0; i < lanes_.size(); ++i) {
+        Lane& lane = lanes_[i];
+        if (wave > 0) {
+          if (window_.taken[i] < lane.max_parts || logs_[i].then != model::WindowLog::Then::kUnknown || HeldBack(lane))
+            continue;
+          lane.max_parts = std::min(4 * lane.max_parts, limits_.parts);
+        }
+        grown = true;
+        if (AddParts(lane, logs_[i])) lookups.Add(LookUpParts(context, &lane, &logs_[i]), &lane.lookup);
+      }
+      if (!grown) break;
+      (void)co_await lookups.Run(caches_.runtime);
+      for (std::size_t i = 0; i < lanes_.size(); ++i) {
+        NumberObjects(lanes_[i], logs_[i]);
+        if (lagging_ || model::IsTail(logs_[i], now_ms_)) continue;
+        lagging_ = true;
+        limits_.objects = std::clamp<std::size_t>(kLaggingObjects / ++lagging_windows_, 2, limits_.objects);
+      }
+      window_ = model::PlanWindow(logs_, limits_);
+    }
+    for (std::size_t i = 0; i < lanes_.size(); ++i) {
+      const Lane& lane = lanes_[i];
+      std::int64_t bytes = 0;
+      for (std::size_t k = 0; k < lane.parts.size() && lane.parts[k]->AsRaw() == nullptr; ++k) {
+        bytes += logs_[i].parts[k].bytes;
+      }
+      lane.scan->file_bytes = std::max(lane.scan->file_bytes, bytes);
+    }
+  }
+
+  /// The scans of the reader's next window, if this one has chosen many old sections, and the last lies in a pack.
+  std::vector<LogScan> NextScans() const {
+    constexpr std::size_t kManySections = 32;
+    std::vector<LogScan> next;
+    if (!lagging_ || window_.order.size() < kManySections) return next;
+    const std::uint32_t last = window_.order.back();
+    if (logs_[last].parts[window_.taken[last] - 1].pack_bytes == 0) return next;
+    for (std::size_t i = 0; i < lanes_.size(); ++i) {
+      const LogScan& scan = *lanes_[i].scan;
+      if (!scan.comes_back() || scan.history.failing_since) continue;
+      const Offset at = window_.taken[i] == 0 ? scan.wanted : lanes_[i].parts[window_.taken[i] - 1]->end();
+      if (at < scan.bounds.until) next.emplace_back(scan.log, at, scan.bounds, scan.record).follows = true;
+    }
+    return next;
+  }
+
+  /// Instead of Read, for a window that is ahead of its reader.
+  Task<void> FetchPacks(OpContext context) { return Load(std::move(context), Step::kPacks); }
+
+  Task<void> Read(OpContext context, bool many_logs) {
     co_await Load(context, Step::kOpen);
     PlanEntries();
     co_await Load(std::move(context), Step::kFetch);
@@ -104,7 +166,7 @@ class ScanWindow {
   }
 
  private:
-  enum class Step : std::uint8_t { kOpen, kFetch };
+  enum class Step : std::uint8_t { kOpen, kFetch, kPacks };
   /// One scan in this window.
   struct Lane {
     LogScan* scan;
@@ -198,44 +260,17 @@ class ScanWindow {
     }
   }
 
-  /// Looks up more records of the logs whose parts were all chosen, until the window is full.
-  Task<void> Choose(OpContext context) {
-    SizeLookups();
-    for (int wave = 0; wave < kMaxLookupWaves; ++wave) {
-      Steps lookups;
-      bool grown = false;
-      for (std::size_t i = 0; i < lanes_.size(); ++i) {
-        Lane& lane = lanes_[i];
-        if (wave > 0) {
-          if (window_.taken[i] < lane.max_parts || logs_[i].then != model::WindowLog::Then::kUnknown || HeldBack(lane))
-            continue;
-          lane.max_parts = std::min(4 * lane.max_parts, limits_.parts);
-        }
-        grown = true;
-        if (AddParts(lane, logs_[i])) lookups.Add(LookUpParts(context, &lane, &logs_[i]), &lane.lookup);
-      }
-      if (!grown) break;
-      (void)co_await lookups.Run(caches_.runtime);
-      for (std::size_t i = 0; i < lanes_.size(); ++i) {
-        NumberObjects(lanes_[i], logs_[i]);
-        if (lagging_ || model::IsTail(logs_[i], now_ms_)) continue;
-        lagging_ = true;
-        limits_.objects = std::clamp<std::size_t>(kLaggingObjects / ++lagging_windows_, 2, limits_.objects);
-      }
-      window_ = model::PlanWindow(logs_, limits_);
-    }
-  }
-
   Task<void> Load(OpContext context, Step step) {
     std::vector<Object> objects(object_count_);
     for (std::size_t i = 0; i < lanes_.size(); ++i) {
       const Lane& lane = lanes_[i];
       const bool lagging = !model::IsTail(logs_[i], now_ms_);
-      for (std::size_t k = 0; k < (step == Step::kOpen ? window_.taken[i] : lane.planned); ++k) {
+      for (std::size_t k = 0; k < (step == Step::kFetch ? lane.planned : window_.taken[i]); ++k) {
         Object& object = objects[logs_[i].parts[k].object];
         RawPart* const raw = lane.parts[k]->AsRaw();
+        if (step == Step::kPacks && (raw == nullptr || !raw->member())) continue;
         if (raw == nullptr) object.file = lane.parts[k].get();
-        if (raw != nullptr && (step == Step::kOpen || !raw->member())) object.sections.push_back(raw);
+        if (raw != nullptr && (step != Step::kFetch || !raw->member())) object.sections.push_back(raw);
         if (!lane.scan->bounds.headers_only) object.bytes += logs_[i].parts[k].bytes;
         object.lagging = object.lagging && lagging;
         object.slow = object.slow && lane.scan->history.slow();
@@ -249,7 +284,7 @@ class ScanWindow {
           patience_ ? context.WithDeadline(now + (object.slow ? patience_->slow : patience_->usual)) : context;
       if (ReadPart* const file = object.file) {
         steps.Add(step == Step::kOpen ? file->Open(own, object.bytes) : file->Fetch(own), &file->status);
-      } else if (step == Step::kOpen) {
+      } else if (step != Step::kFetch) {
         steps.Add(RawPart::OpenTogether(own, object.sections, object.bytes, object.lagging), nullptr);
       } else {
         steps.Add(RawPart::FetchTogether(own, object.sections, object.lagging), nullptr);
@@ -317,6 +352,37 @@ LogScan::LogScan(LogId log_id, Offset from, const ReadBounds& read_bounds, Index
   read.next = from;
 }
 
+LogScanner::NextWindowPtr LogScanner::StartNextWindow(std::vector<LogScan> scans, std::int64_t bytes) {
+  if (scans.empty()) return nullptr;
+  auto next = std::make_shared<NextWindow>(caches_.runtime, scans.front());
+  background_.Spawn(FetchNextWindow(next, std::move(scans), bytes));
+  const MutexLock lock(mutex_);
+  next_window_ = next;
+  return next;
+}
+
+LogScanner::NextWindowPtr LogScanner::FindNextWindow(std::span<const LogScan> scans) {
+  const MutexLock lock(mutex_);
+  const NextWindowPtr next = next_window_.lock();
+  const auto expected = [&next](const LogScan& scan) { return scan.log == next->log && scan.start == next->start; };
+  return next != nullptr && std::ranges::any_of(scans, expected) ? next : nullptr;
+}
+
+Task<Status> LogScanner::FetchNextWindow(NextWindowPtr next, std::vector<LogScan> scans, std::int64_t bytes) {
+  const OpContext context = background_.ContextFor(OpContext());
+  model::WindowLimits limits = {.bytes = bytes, .serves_first = false};
+  limits.pack_bytes = std::min(limits.pack_bytes, (read_ahead_bytes_ + 3) / 4);
+  ScanWindow window(caches_, scans, limits, windows_ahead_, std::nullopt, PartPurpose::kReadAhead);
+  const MonotonicTime began = caches_.runtime.Now();
+  co_await window.Choose(context);
+  next->looked_up.Set();
+  LS_CO_TRY(co_await next->may_fetch.WaitFor(context));
+  // On a store this slow, the next read would take these GETs for stuck, and repeat them.
+  if (caches_.runtime.Now() - began >= std::chrono::seconds(1)) co_return OkStatus();
+  co_await window.FetchPacks(context);
+  co_return OkStatus();
+}
+
 Task<void> LogScanner::Run(OpContext context, std::span<LogScan> scans, model::ReadAllowance* total, ReadPace pace) {
   for (LogScan& scan : scans) scan.allowance.Share(total);
   std::optional<ObjectPatience> patience;
@@ -336,14 +402,29 @@ Task<void> LogScanner::Run(OpContext context, std::span<LogScan> scans, model::R
       if (failing(scan)) scan.allowance.Limit(1, scan.bounds.until);
     }
   }
+  const NextWindowPtr started = patience ? FindNextWindow(scans) : nullptr;
+  if (started != nullptr) {
+    // Otherwise the same index records would be looked up twice.
+    const OpContext briefly = context.WithDeadline(began + kNextWindowPatience);
+    (void)co_await started->looked_up.WaitFor(briefly);
+  }
   const MonotonicTime last_start = LastWindowStart(context, began);
   const std::int64_t room = total->bytes();
   for (bool first = true; !total->full() && !std::ranges::all_of(scans, Finished); first = false) {
     const std::int64_t bytes = room - total->bytes();
     if (bytes > 0 && (bytes >= pace.min_bytes || caches_.runtime.Now() >= last_start)) break;
     if (!first && patience && caches_.runtime.Now() >= last_start) break;
-    ScanWindow window(caches_, scans, {.bytes = total->bytes(), .serves_first = first}, lagging_windows_, patience);
-    co_await window.Run(context, scans.size() > 1);
+    ScanWindow window(caches_, scans, {.bytes = total->bytes(), .serves_first = first}, lagging_windows_, patience,
+                      PartPurpose::kEntries);
+    co_await window.Choose(context);
+    NextWindowPtr next;
+    // Several lagging readers fill each other's waits, and would only compete for the memory.
+    if (first && patience && read_ahead_bytes_ > 0 && lagging_windows_ == 1 && windows_ahead_ < 2 &&
+        ReadsQuickly(scans, began)) {
+      next = StartNextWindow(window.NextScans(), room);
+    }
+    co_await window.Read(context, scans.size() > 1);
+    if (next != nullptr) next->may_fetch.Set();
   }
   if (!remembers) co_return;
   const MonotonicTime now = caches_.runtime.Now();

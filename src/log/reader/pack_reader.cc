@@ -66,6 +66,7 @@ Task<void> PackReader::ReadPacked(OpContext context, std::span<Wanted* const> me
   const std::string& pack = members.front()->member->pack;
   const Result<WalObjectCache::Extents> extents =
       co_await objects_.Payloads(context, pack, std::nullopt, std::move(frames), purpose);
+  if (purpose == PartPurpose::kReadAhead) co_return;
   if (extents.status().code() == StatusCode::kCorrupt && members.size() > 1) {
     // A disk refuses a whole range for one damaged block.
     co_await ReadPacked(context, members.first(members.size() / 2), purpose);
@@ -93,7 +94,7 @@ Task<void> PackReader::Read(OpContext context, std::span<Wanted> members, PartPu
   const std::string& pack = left.front()->member->pack;
   // Staged records are deleted only once their pack exists, so one that is absent speaks for all.
   if (!objects_.payloads().Knows(pack)) {
-    const bool lagging = purpose == PartPurpose::kBacklog;
+    const bool lagging = purpose == PartPurpose::kBacklog || purpose == PartPurpose::kReadAhead;
     if (lagging) co_await ReadStaged(context, Members(1, left.front()));
     if (!lagging || HasMemberBytes(left.front())) co_await ReadStaged(context, left);
     std::erase_if(left, HasMemberBytes);

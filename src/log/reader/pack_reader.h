@@ -27,7 +27,7 @@ class PackReader {
   PackReader(Runtime& runtime, MetadataStore& meta, WalObjectCache& objects, BackgroundTasks* background)
       : meta_(meta), objects_(objects), lookups_(runtime, background) {}
 
-  /// Requires: the members are ordered by their offsets.
+  /// Read-ahead only fills the cache. Requires: the members are ordered by their offsets.
   Task<void> Read(OpContext context, std::span<Wanted> members, PartPurpose purpose);
 
  private:

@@ -39,10 +39,28 @@ Status RawPart::TakeSection(const Result<FetchedObjectPtr>& opened) {
   return OkStatus();
 }
 
+/// Sections lie in the order of their logs, so the logs between the wanted ones are taken to have sections of the same
+/// size. Many of them may have none, so a gap counts for only a few. That bounds the cost of a wrong guess.
+std::uint64_t RawPart::EstimateGaps(std::span<RawPart* const> parts, std::uint64_t wanted_bytes) {
+  constexpr std::int64_t kMaxLogsInGap = 8;
+  constexpr std::uint64_t kMaxClosedGap = 1 << 20;  // as in model::PlanFetch
+  std::vector<std::int64_t> logs;
+  for (const RawPart* part : parts) logs.push_back(part->log_.value());
+  std::ranges::sort(logs);
+  const std::uint64_t section = std::min(wanted_bytes / parts.size(), kMaxClosedGap + 1);
+  std::uint64_t bytes = 0;
+  for (std::size_t i = 1; i < logs.size(); ++i) {
+    const std::uint64_t gap = section * std::clamp<std::int64_t>(logs[i] - logs[i - 1] - 1, 0, kMaxLogsInGap);
+    if (gap <= kMaxClosedGap) bytes += gap;
+  }
+  return bytes;
+}
+
 Task<Status> RawPart::OpenSections(OpContext context, std::span<RawPart*> parts, std::int64_t wanted_bytes,
                                    bool lagging) {
   Result<FetchedObjectPtr> opened = FetchedObjectPtr();
   std::optional<std::int64_t> opened_size;
+  const std::uint64_t gap_bytes = parts.size() > 1 ? EstimateGaps(parts, static_cast<std::uint64_t>(wanted_bytes)) : 0;
   for (RawPart* part : parts) {
     const EntryIndexValue& index = part->record_->index;
     if (std::exchange(opened_size, index.file_size) != index.file_size || (opened.ok() && !(*opened)->Covers(part->log_))) {
@@ -55,6 +73,7 @@ Task<Status> RawPart::OpenSections(OpContext context, std::span<RawPart*> parts,
       if (part->purpose_ != PartPurpose::kHeaders) {
         request.section_bytes = static_cast<std::uint64_t>(std::max(wanted_bytes, index.entry_size_bytes));
         request.wanted_bytes = static_cast<std::uint64_t>(wanted_bytes);
+        request.gap_bytes = gap_bytes;
       }
       Task<Result<FetchedObjectPtr>> opening = part->caches_.objects.Open(context, std::move(request));
       opened = co_await opening;
@@ -70,8 +89,10 @@ Task<Status> RawPart::OpenMembers(OpContext context, std::span<RawPart*> parts, 
   for (const RawPart* part : parts) {
     if (members.empty() || *members.back().location != part->object()) members.push_back({&*part->member_, &part->object()});
   }
-  const PartPurpose purpose = lagging ? PartPurpose::kBacklog : PartPurpose::kEntries;
+  const bool ahead = parts.front()->purpose_ == PartPurpose::kReadAhead;
+  const PartPurpose purpose = ahead ? PartPurpose::kReadAhead : lagging ? PartPurpose::kBacklog : PartPurpose::kEntries;
   co_await parts.front()->caches_.packs.Read(std::move(context), members, purpose);
+  if (ahead) co_return OkStatus();
   const auto decode = [](const PackReader::Wanted& member) -> Result<FetchedObjectPtr> {
     LS_TRY(member.bytes.status());
     auto directory = std::make_shared<FetchedObject>();

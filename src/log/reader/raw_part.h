@@ -42,6 +42,7 @@ class RawPart final : public ReadPart {
  private:
   static Task<Status> OpenMembers(OpContext context, std::span<RawPart*> parts, bool lagging);
   static Task<Status> OpenSections(OpContext context, std::span<RawPart*> parts, std::int64_t wanted_bytes, bool lagging);
+  static std::uint64_t EstimateGaps(std::span<RawPart* const> parts, std::uint64_t wanted_bytes);
   Status TakeSection(const Result<FetchedObjectPtr>& opened);
   model::PayloadRange RangeOf(const model::PlannedEntry& entry) const;
 

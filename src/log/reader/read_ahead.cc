@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.h"
+#include "log/reader/next_turns.h"
 
 namespace lakestream {
 namespace {
@@ -25,6 +26,7 @@ Task<Status> OpenCompactedFileAt(ReadCaches caches, OpContext context, LogId log
   LS_CO_TRY((co_await source.Refill(context, at, bounds)).status());
   const ReadPartPtr part = source.PartAt(at);
   if (part == nullptr || part->AsRaw() != nullptr) co_return OkStatus();
+  if (part->bytes() <= CompactedFileCache::kSmallFileBytes) co_return OkStatus();  // its slice fetches it whole
   co_return co_await part->Open(context, 0);
 }
 
@@ -46,8 +48,11 @@ ReadAhead::ReadAhead(const ReadCaches& caches, BackgroundTasks& background, std:
 
 std::int64_t ReadAhead::WindowLocked(const Stream& stream) const {
   // A quarter of the budget is left for errors in the size estimates.
-  const std::int64_t share = budget_bytes_ / 4 * 3 / std::max<std::int64_t>(1, std::ssize(streams_));
-  return share < kMinWindow ? 0 : std::min(share, std::max(kInitialWindow, kWindowGrowth * stream.read_bytes));
+  const std::int64_t logs = std::max<std::int64_t>({1, std::ssize(streams_), stream.file_logs});
+  const std::int64_t share = (budget_bytes_ / 4 * 3 - turn_bytes_) / logs;
+  // Slices are half a window. Smaller ones than a read would add requests, and the read would still wait for the rest.
+  const std::int64_t least = std::max(kMinWindow, 2 * std::min(stream.file_bytes, kMaxParquetSlice));
+  return share < least ? 0 : std::min(share, std::max(kInitialWindow, kWindowGrowth * stream.read_bytes));
 }
 
 bool ReadAhead::HasRoomLocked(const Stream& stream) const {
@@ -68,6 +73,8 @@ void ReadAhead::OnRead(const FinishedRead& read) {
     const MutexLock lock(mutex_);
     streams_.Expire(now, kStreamIdleTime);
     first_reads_.Expire(now, kStreamIdleTime);
+    while (!turns_.empty() && now - turns_.oldest().used > kStreamIdleTime) EndTurnLocked(turns_.oldest().key);
+    EndTurnLocked(from);
     if (const StreamPtr* known = streams_.Find(from)) {
       stream = *known;
       streams_.Erase(from);
@@ -87,6 +94,8 @@ void ReadAhead::OnRead(const FinishedRead& read) {
     stream->position = read.next;
     stream->read_bytes += read.bytes;
     stream->many_logs = read.many_logs;
+    stream->file_bytes = read.file_bytes;
+    stream->file_logs = read.file_logs;
     while (!stream->issued.empty() && stream->issued.front().until <= read.next) {
       stream->issued_bytes -= stream->issued.front().bytes;
       stream->issued.pop_front();
@@ -95,6 +104,68 @@ void ReadAhead::OnRead(const FinishedRead& read) {
     stream->pumping = true;
   }
   background_.Spawn(Pump(std::move(stream)));
+}
+
+void ReadAhead::EndTurnLocked(StreamKey key) {
+  if (const std::int64_t* bytes = turns_.Find(key)) turn_bytes_ -= *bytes;
+  turns_.Erase(key);
+}
+
+bool ReadAhead::AwaitsTurn(StreamKey key) {
+  const MutexLock lock(mutex_);
+  return turns_.Find(key) != nullptr;
+}
+
+void ReadAhead::OnScans(std::span<const LogScan> scans, std::int64_t bytes) {
+  if (budget_bytes_ == 0 || !background_.running()) return;
+  const MonotonicTime now = caches_.runtime.Now();
+  std::int64_t ahead = 0;
+  for (const LogScan* scan : NextTurns(scans)) {
+    // The second read's worth hides slow requests, but leaves room for the first of other readers.
+    if (ahead >= 2 * bytes) break;
+    const std::int64_t limit = ahead < bytes ? budget_bytes_ / 2 : budget_bytes_ / 8 * 3;
+    ahead += scan->file_bytes;
+    const StreamKey key(scan->log, scan->read.next);
+    {
+      const MutexLock lock(mutex_);
+      // Without a stream, only a consumer of several logs is expected to go on.
+      const StreamPtr* const stream = streams_.Find(key);
+      if (stream != nullptr ? WindowLocked(**stream) > 0 : !scan->comes_back() || scans.size() == 1) continue;
+      if (turns_.Find(key) != nullptr) {
+        turns_.Touch(key, now);
+        continue;
+      }
+      const std::int64_t charged = std::max(scan->file_bytes, kMinWindow / 2);
+      if (turn_bytes_ + charged > limit) continue;
+      turns_.Touch(key, now) = charged;
+      turn_bytes_ += charged;
+    }
+    ReadBounds bounds = scan->bounds;
+    bounds.max_bytes = std::min(bounds.max_bytes, scan->file_bytes / 4 * 5 + kMinWindow / 2);
+    background_.Spawn(FetchTurn(scan->log, scan->read.next, bounds, scan->record));
+  }
+}
+
+Task<Status> ReadAhead::FetchTurn(LogId log, Offset from, ReadBounds bounds, IndexRecordPtr known) {
+  const OpContext context = background_.ContextFor(OpContext());
+  LS_CO_TRY(co_await slots_.Acquire(context, 1));
+  const SlotGuard slot(slots_);
+  PartSource source(caches_, log, PartPurpose::kReadAhead, std::move(known));
+  model::ReadAllowance allowance(bounds.max_records, bounds.max_bytes);
+  allowance.Limit(bounds.max_entries, bounds.until);
+  for (Offset at = from; at < bounds.until && !allowance.full() && AwaitsTurn({log, from});) {
+    const ReadPartPtr part = source.PartAt(at);
+    if (part == nullptr) {
+      LS_CO_ASSIGN(const bool more, co_await source.Refill(context, at, bounds));
+      if (more) continue;
+    }
+    if (part == nullptr || part->AsRaw() != nullptr) break;
+    LS_CO_TRY(co_await part->Open(context, allowance.bytes()));
+    LS_CO_TRY(part->Plan(at, allowance));
+    LS_CO_TRY(co_await part->Fetch(context));
+    at = part->end();
+  }
+  co_return OkStatus();
 }
 
 std::optional<Offset> ReadAhead::NextOffset(Stream& stream) {

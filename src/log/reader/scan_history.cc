@@ -35,6 +35,7 @@ bool ScanHistories::Remember(LogId log, Offset from, const LogRead& read, const 
   }
   if (histories_.size() >= kMaxScanHistories) histories_.PopOldest();
   ScanHistory& history = histories_.Touch({log, read.next}, now);
+  history.passed_over = read.entries.empty();
   if (left && (!status.ok() || !history.left_at)) history.left_at = now;
   if (status.ok() || status.code() == StatusCode::kCancelled) return false;
   history.failing_since = history.failing_since.value_or(now);

@@ -24,7 +24,8 @@ struct ScanHistory {
   std::optional<MonotonicTime> left_at;        ///< when a read first ended there, before the end of the log
   std::optional<MonotonicTime> failing_since;  ///< its next object is damaged, unavailable or slow
   MonotonicTime failed_at;
-  bool damaged = false;  ///< the store responded, so waiting for it again costs little
+  bool passed_over = false;  ///< the last read gave it no entries
+  bool damaged = false;      ///< the store responded, so waiting for it again costs little
 };
 
 /// The histories of the logs that a read has failed on or left before their end. Thread safety: any thread.

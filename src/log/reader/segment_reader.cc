@@ -190,6 +190,7 @@ Task<Status> SegmentReader::ReadSegments(OpContext context, ReadTarget target, R
       if (!TakeSegmentEntries(*entries, *block, allowance, read)) break;
       blocks_.Retire(key);
     }
+    footers_.Protect(segment->name, block != footer->end());
     if (block != footer->end()) break;
   }
   if (read->entries.empty()) read->next = until;

@@ -55,6 +55,8 @@ class ValueCache {
   /// Makes the value the next to be evicted.
   void Retire(const std::string& key) { Apply(key, &CacheBudget::RetireLocked); }
   void Forget(const std::string& key) { Apply(key, &CacheBudget::DropLocked); }
+  /// As CacheBudget::ProtectLocked.
+  void Protect(const std::string& key, bool protect) { Apply(key, &CacheBudget::ProtectLocked, protect); }
 
  private:
   static constexpr std::size_t kItemOverheadBytes = 256;
@@ -63,9 +65,10 @@ class ValueCache {
     CacheBudget::Slot slot;
   };
 
-  void Apply(const std::string& key, void (CacheBudget::*action)(CacheBudget::Slot)) {
+  template <class... Args>
+  void Apply(const std::string& key, void (CacheBudget::*action)(CacheBudget::Slot, Args...), Args... args) {
     const std::lock_guard lock(budget_.mutex());
-    if (const auto found = items_.find(key); found != items_.end()) (budget_.*action)(found->second.slot);
+    if (const auto found = items_.find(key); found != items_.end()) (budget_.*action)(found->second.slot, args...);
   }
 
   CacheBudget& budget_;  ///< its mutex guards `items_`

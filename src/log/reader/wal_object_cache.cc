@@ -48,11 +48,14 @@ bool WalObjectCache::WantsWhole(const WalOpenRequest& request) {
   // A legacy record does not give the object's size.
   if (IsLegacyVersion(options_.format_version) || directories_.WasWhole(request.name)) return true;
   const std::uint64_t region = request.region_bytes;
+  const std::uint64_t gaps = block_bytes_ == 0 ? request.gap_bytes : 0;
   if (region <= static_cast<std::uint64_t>(options_.whole_object_bytes)) {
-    return region <= static_cast<std::uint64_t>(options_.first_fetch_bytes) || request.section_bytes >= region / 2;
+    return region <= static_cast<std::uint64_t>(options_.first_fetch_bytes) ||
+           request.section_bytes + gaps >= region / 2;
   }
   // This saves a round trip, and S3 verifies its checksum only for a whole object.
-  return request.wanted_bytes >= region - region / 4 && region <= std::min(kMaxWholeFetchBytes, cache_bytes_ / 4);
+  return request.wanted_bytes + gaps >= region - region / 4 &&
+         region <= std::min(kMaxWholeFetchBytes, cache_bytes_ / 4);
 }
 
 Task<Result<FetchedObjectPtr>> WalObjectCache::FetchWhole(OpContext context, WalOpenRequest request, bool verify_size) {
@@ -160,8 +163,8 @@ Task<Result<WalObjectCache::Extents>> WalObjectCache::Payloads(OpContext context
     ExtentCache::Plan planned;
     const std::uint64_t block = purpose == PartPurpose::kSweep ? kSweepBlockBytes : block_bytes_;
     planned.ranges = model::PlanFetch(missing, {object_bytes, block, payloads_.CountLocked(name)});
-    // Bytes that are fetched mostly for other logs do not belong to this reader's read-ahead.
-    if (ahead && 3 * model::BytesOfRanges(planned.ranges) <= 4 * model::BytesOfRanges(missing)) {
+    // Bytes that are fetched mostly for other logs do not belong to this reader's read-ahead, unless it fetches packs.
+    if (ahead && (!object_bytes || 3 * model::BytesOfRanges(planned.ranges) <= 4 * model::BytesOfRanges(missing))) {
       planned.use = ExtentCache::Use::kAhead;
     }
     return planned;

@@ -39,6 +39,7 @@ struct WalOpenRequest {
   std::uint64_t header_estimate = 0;  ///< 0 if unknown
   std::uint64_t section_bytes = 0;    ///< payload bytes of the logs being read
   std::uint64_t wanted_bytes = 0;     ///< the part of those that this read is expected to take
+  std::uint64_t gap_bytes = 0;        ///< an estimate of what a bucket's range would include between those sections
   PartPurpose purpose = PartPurpose::kEntries;
 };
 

@@ -21,7 +21,13 @@ constexpr std::size_t kMinSharedBytes = 4096;
 /// Collects new bytes in one buffer, between slices of the entries.
 class RecordsBuilder {
  public:
-  explicit RecordsBuilder(const PartitionEpochs& epochs) : epochs_(epochs) {}
+  RecordsBuilder(const PartitionEpochs& epochs, const std::vector<LogEntry>& entries) : epochs_(epochs) {
+    std::size_t bytes = 0;
+    for (const LogEntry& entry : entries) {
+      bytes += entry.payload.size() < kMinSharedBytes ? entry.payload.size() : kPatchedBytes;
+    }
+    own_.reserve(bytes);
+  }
 
   std::int64_t size() const { return static_cast<std::int64_t>(own_.size() + shared_bytes_); }
 
@@ -33,7 +39,6 @@ class RecordsBuilder {
       for (const Buffer& part : message.parts()) own_.append(part.text());
       return OkStatus();
     }
-    if (own_.empty()) own_.reserve(bytes < kMinSharedBytes ? bytes : kPatchedBytes * 16);
     AppendInt64(own_, offset.value());
     AppendInt32(own_, static_cast<std::int32_t>(bytes - kafka::kLengthEnd));
     // By its last offset, because clients pair the epoch with their position after the batch.
@@ -101,7 +106,7 @@ Result<bool> AddEntry(RecordsBuilder& builder, const LogEntry& entry, Offset fro
 
 Result<BufferChain> AssembleRecords(const std::vector<LogEntry>& entries, const PartitionEpochs& epochs, Offset from,
                                     Offset next, std::int64_t max_bytes, bool at_least_one, BatchIndex* index) {
-  RecordsBuilder builder(epochs);
+  RecordsBuilder builder(epochs, entries);
   for (const LogEntry& entry : entries) {
     const Result<bool> more = AddEntry(builder, entry, from, max_bytes, at_least_one, index);
     if (!more.ok() && builder.size() == 0) return more.status().With("entry", entry.header.offset.value());
