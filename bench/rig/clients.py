@@ -71,7 +71,7 @@ def _turns(rates: dict[str, int]) -> str:
 
 
 class Client(contextlib.ExitStack):
-    """`settings` are words such as "linger.ms=0". All others have the library's defaults."""
+    """`settings` are words such as "linger.ms=0". All others have the library's defaults, but see librdkafka_job.py."""
 
     name = ""
 

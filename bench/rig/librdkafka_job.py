@@ -9,7 +9,7 @@ import threading
 import time
 import traceback
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -28,13 +28,21 @@ def key(number: int) -> bytes:
     return b"key-%d" % (KEYS * (number * GOLDEN_RATIO % 1) ** 3)
 
 
+def new_value(size: int, due: int) -> bytes:
+    return HEAD.pack(random.getrandbits(63), due) + random.randbytes(size - HEAD.size)
+
+
+def trace_line(topic: str, partition: int, offset: int, timestamp: int, record_key: bytes, value: bytes) -> str:
+    done = time.monotonic_ns()
+    (identity, due), checksum = HEAD.unpack_from(value), zlib.crc32(value, zlib.crc32(record_key))
+    return f"{topic} {partition} {offset} {identity} {checksum} {timestamp} {len(value)} {due} {done}\n"
+
+
 def row(message: Any) -> str:
     if message.error():
         raise RuntimeError(message.error())
-    done, value = time.monotonic_ns(), message.value()
-    (identity, due), checksum = HEAD.unpack_from(value), zlib.crc32(value, zlib.crc32(message.key()))
-    place = f"{message.topic()} {message.partition()} {message.offset()}"
-    return f"{place} {identity} {checksum} {message.timestamp()[1]} {len(value)} {due} {done}\n"
+    timestamp = message.timestamp()[1]
+    return trace_line(message.topic(), message.partition(), message.offset(), timestamp, message.key(), message.value())
 
 
 class Sender:
@@ -46,7 +54,7 @@ class Sender:
     def send(self, topic: str, size: int, due: int, partition: int = -1) -> None:
         while self.sent - len(self.lines) >= 100_000:  # the library's queue is full
             self.producer.poll(1)
-        value = HEAD.pack(random.getrandbits(63), due) + random.randbytes(size - HEAD.size)
+        value = new_value(size, due)
         self.producer.produce(topic, value, key(self.sent), partition, lambda _, sent: self.lines.append(row(sent)))
         self.sent += 1
 
@@ -97,7 +105,9 @@ def produce(folder: Path, settings: dict[str, Any], topics: str, seconds: str, s
 
 
 def consume(folder: Path, settings: dict[str, Any], topics: str, only: str, records: str) -> list[str]:
-    consumer, stop = confluent_kafka.Consumer({"log_level": 0, **settings}), threading.Event()
+    # By default, a full queue stops the fetches for a second. A backlog would measure only those pauses.
+    defaults = {"log_level": 0, "fetch.queue.backoff.ms": 10}
+    consumer, stop = confluent_kafka.Consumer(defaults | settings), threading.Event()
     _unclosed.append(consumer)
     positions: dict[tuple[str, int], int] = {}
 
@@ -133,13 +143,13 @@ def exit_with_the_rig() -> None:
     os._exit(1)
 
 
-def main() -> None:
+def run_job(**jobs: Callable[..., list[str]]) -> None:
+    """Runs the job that the rig names on standard input, reports its trace or its error, and exits."""
     gc.disable()  # its pauses would count as the broker's
     folder, job, settings, *arguments = input().split("\t")
     threading.Thread(target=exit_with_the_rig, daemon=True).start()
-    function: Any = {"produce": produce, "consume": consume}[job]
     try:
-        lines = function(Path(folder), dict(word.split("=", 1) for word in settings.split()), *arguments)
+        lines = jobs[job](Path(folder), dict(word.split("=", 1) for word in settings.split()), *arguments)
         Path(folder, "trace").write_text("".join(lines))
         publish(Path(folder, "done"), "")
     except Exception:
@@ -148,4 +158,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_job(produce=produce, consume=consume)

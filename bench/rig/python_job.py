@@ -2,19 +2,13 @@
 
 import asyncio
 import functools
-import gc
-import os
-import random
 import sys
-import threading
 import time
-import traceback
-import zlib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from rig.librdkafka_job import HEAD, exit_with_the_rig, key, publish
+from rig.librdkafka_job import key, new_value, publish, run_job, trace_line
 from testlib import wheels
 
 
@@ -31,14 +25,12 @@ class Records:
         publish(self.folder / "ready", began := time.monotonic_ns())
         for number in range(self.total):
             due = began + number * 10**9 // len(self.turns)
-            value = HEAD.pack(random.getrandbits(63), due) + random.randbytes(self.size - HEAD.size)
+            value = new_value(self.size, due)
             yield (due - time.monotonic_ns()) / 1e9, self.turns[number % len(self.turns)], key(number), value
 
     def acknowledge(self, record_key: bytes, value: bytes, stored: Any, timestamp: int | None = None) -> None:
-        (identity, due), checksum = HEAD.unpack_from(value), zlib.crc32(value, zlib.crc32(record_key))
-        place = f"{stored.topic} {stored.partition} {stored.offset}"
-        times = f"{timestamp or stored.timestamp} {len(value)} {due} {time.monotonic_ns()}"
-        self.lines.append(f"{place} {identity} {checksum} {times}\n")
+        place = stored.topic, stored.partition, stored.offset
+        self.lines.append(trace_line(*place, timestamp or stored.timestamp, record_key, value))
 
 
 def with_kafka_python(address: str, records: Records) -> None:
@@ -74,24 +66,16 @@ async def with_aiokafka(address: str, records: Records) -> None:
         await producer.flush()
 
 
-def main() -> None:
-    gc.disable()  # its pauses would count as the broker's
-    folder, _, settings, *arguments = input().split("\t")
-    threading.Thread(target=exit_with_the_rig, daemon=True).start()
-    address, records = settings.split()[0].partition("=")[2], Records(Path(folder), *arguments)
-    try:
-        if sys.argv[1] == "aiokafka":
-            asyncio.run(with_aiokafka(address, records))
-        else:
-            with_kafka_python(address, records)
-        if len(records.lines) != records.total:
-            raise RuntimeError(f"{len(records.lines)} of {records.total} records were acknowledged")
-        Path(folder, "trace").write_text("".join(records.lines))
-        publish(Path(folder, "done"), "")
-    except Exception:
-        publish(Path(folder, "done"), traceback.format_exc())
-    os._exit(0)
+def produce(folder: Path, settings: dict[str, str], *arguments: str) -> list[str]:
+    address, records = settings["bootstrap.servers"], Records(folder, *arguments)
+    if sys.argv[1] == "aiokafka":
+        asyncio.run(with_aiokafka(address, records))
+    else:
+        with_kafka_python(address, records)
+    if len(records.lines) != records.total:
+        raise RuntimeError(f"{len(records.lines)} of {records.total} records were acknowledged")
+    return records.lines
 
 
 if __name__ == "__main__":
-    main()
+    run_job(produce=produce)

@@ -3,7 +3,7 @@
 import statistics
 import time
 
-from rig.clients import Client, number
+from rig.clients import TUNED_FOR_S3, Client, number
 from rig.clusters import Cluster, Gateways
 from rig.session import Run, shape
 from rig.sides import KAFKA
@@ -73,6 +73,33 @@ def catch_up_objects(run: Run) -> None:
     topic, sent = write_objects(run, cluster)
     for client in (run.java, run.librdkafka):
         read_backlog(run, client.name, cluster, client, [topic], sent, [])
+
+
+def write_repacked(run: Run, cluster: Cluster) -> dict[int, tuple[str, list[Row]]]:
+    """A topic and its records for each number of partitions. The widest needs several turns for most partitions."""
+    jobs = {}
+    for partitions, seconds, batch in ((1, 10, 10**6), (12, 10, 10**6), (300, 24, 2**17)):
+        topic = cluster.new_topic(partitions, UNSTAGED)
+        settings = f"{TUNED_FOR_S3} batch.size={batch}"
+        job = run.java.produce(cluster, {topic: run.scaled(10_000)}, seconds if run.scale >= 0.1 else 1, settings, 4096)
+        jobs[partitions] = topic, job
+    topics = {partitions: (topic, job.rows()) for partitions, (topic, job) in jobs.items()}
+    if isinstance(cluster, Gateways):
+        cluster.age_index()
+        run.execute(cluster.program, "compact", "--now", "--deployment", cluster.deployment)
+    return topics
+
+
+@shape("standard", KAFKA)
+def replay(run: Run) -> None:
+    """Consumers read repacked topics: 390 MiB in one partition and in 12, and 940 MiB in 300."""
+    cluster = run.cluster(maintenance=False)
+    topics = write_repacked(run, cluster)
+    topic, sent = topics[12]
+    read_backlog(run, "Java, earlier read", cluster, run.java, [topic], sent, [])
+    for client in (run.java, run.librdkafka):
+        for partitions, (topic, sent) in topics.items():
+            read_backlog(run, f"{client.name}, topic of {partitions}", cluster, client, [topic], sent, [])
 
 
 @shape("standard", KAFKA)
