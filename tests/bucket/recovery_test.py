@@ -347,6 +347,33 @@ class SalvageDeep(SalvageTestCase):
         self.assertIn(letters, [f"abcdef{repeated}ghijkl" for repeated in ("", "g", "gh")])
 
 
+class OneAtATime(RecoveryTestCase):
+    def begin(self, lake, interval_ms, holds):
+        """Returns a gateway whose backup hangs in its listing, before it has a pin."""
+        self.on(lake, "stream", "create", "t")
+        self.proxy.add_fault("hold", method="GET", contains="backups", count=holds)
+        self.addCleanup(self.proxy.release)
+        holder = self.serve(lake, {"backup.interval.ms": interval_ms})
+        wait_until(lambda: self.proxy.stats()["held"], 60)
+        return holder
+
+    def test_the_others_wait_until_the_holder_dies(self):
+        lake = self.lake()
+        holder = self.begin(lake, 3_600_000, holds=-1)
+        others = [self.serve(lake, {"backup.interval.ms": 3_600_000}) for _ in range(2)]
+        self.assertEqual(self.proxy.stats()["held"], 1)
+        holder.kill()
+        wait_until(lambda: self.proxy.stats()["held"] == 2, 60)
+        self.proxy.reset()
+        wait_until(self.backups, 60)
+        self.assertEqual([gateway.metrics()[FAILING] for gateway in others], [0, 0])
+
+    def test_a_holder_that_hangs_is_replaced(self):
+        lake = self.lake()
+        self.begin(lake, 300, holds=1)
+        self.await_backup(self.serve(lake))
+
+
 class Backups(RecoveryTestCase):
     def test_only_their_own_old_ones_are_deleted(self):
         lake = self.lake()

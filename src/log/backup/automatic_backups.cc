@@ -14,6 +14,7 @@
 #include "format/catalog_records.h"
 #include "log/backup/backup.h"
 #include "log/backup/backup_changes.h"
+#include "log/backup/backup_claim.h"
 #include "log/deployment/sign_of_life.h"
 #include "log/holds/holds.h"
 #include "log/holds/pins.h"
@@ -32,8 +33,6 @@ constexpr std::int64_t kMaxBackupChanges = 48;
 constexpr std::int64_t kMinChangedBackupBytes = std::int64_t{1} << 20;
 /// Between a backup and the next one that a new topic or a gateway's start causes.
 constexpr Duration kMinBackupGap = std::chrono::seconds(30);
-/// A large store takes minutes to copy, and a second copy would slow the first down. But the first may hang.
-constexpr std::int64_t kMaxCopyingIntervals = 3;
 constexpr Duration kAutomaticBackupTimeout = std::chrono::minutes(30);
 /// After this, an incomplete backup is abandoned.
 constexpr Duration kAbandonedBackupAge = 2 * kAutomaticBackupTimeout;
@@ -253,6 +252,29 @@ Task<Status> WriteNewest(Runtime& runtime, Deployment& deployment, OpContext con
   co_return OkStatus();
 }
 
+Task<Result<bool>> BackUpUnlessDone(Runtime& runtime, Deployment& deployment, OpContext context,
+                                    std::optional<std::int64_t> begun) {
+  const OpContext writing = context.WithDeadline(runtime.Now() + kAutomaticBackupTimeout);
+  // Another process may have made the backup, and released its claim, since the caller found it due.
+  LS_CO_ASSIGN(const AutomaticBackupTimes times, co_await ReadAutomaticBackupTimes(deployment.metadata(), writing));
+  if (times.begun != begun) co_return false;
+  LS_CO_ASSIGN(BackupFolder folder, co_await BackupFolder::Open(runtime, deployment.options(), deployment.id()));
+  Status written = co_await WriteNewest(runtime, deployment, writing, folder);
+  // Another gateway's newer copy ends this backup's pin. The second attempt brings that copy up to date.
+  if (written.code() == StatusCode::kPreconditionFailed) {
+    LogMessage(LogLevel::kInfo, "the automatic backup starts again", written);
+    LS_CO_TRY(co_await CheckStillOwner(runtime, deployment, writing));
+    written = co_await WriteNewest(runtime, deployment, writing, folder);
+  }
+  const Status pruned = co_await PruneBackups(runtime, deployment, context.WithDeadline(runtime.Now() + kPruneTimeout),
+                                              folder, written.ok());
+  if (written.ok() && !pruned.ok() && pruned.code() != StatusCode::kCancelled) {
+    LogMessage(LogLevel::kWarning, "old automatic backups were not deleted", pruned);
+  }
+  LS_CO_TRY(written);
+  co_return true;
+}
+
 }  // namespace
 
 BackupRetention::BackupRetention(const std::vector<std::int64_t>& complete, std::int64_t now_ms)
@@ -281,7 +303,7 @@ bool AutomaticBackupTimes::IsDue(std::int64_t now_ms, Duration interval, std::in
   if (!begun) return true;
   // A backup from the future, by another gateway's clock, must not hold up the next one.
   const std::int64_t age_ms = std::abs(now_ms - *begun);
-  if (copying) return age_ms >= kMaxCopyingIntervals * ToMillis(interval);
+  if (copying) return age_ms >= kMaxBackupWaitIntervals * ToMillis(interval);
   return age_ms >= ToMillis(interval) || (*begun < changed_ms && age_ms >= ToMillis(kMinBackupGap));
 }
 
@@ -308,23 +330,16 @@ Task<Result<AutomaticBackupTimes>> ReadAutomaticBackupTimes(MetadataStore& meta,
   co_return times;
 }
 
-Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpContext context) {
-  const OpContext writing = context.WithDeadline(runtime.Now() + kAutomaticBackupTimeout);
-  LS_CO_TRY(co_await CheckStillOwner(runtime, deployment, writing));
-  LS_CO_ASSIGN(BackupFolder folder, co_await BackupFolder::Open(runtime, deployment.options(), deployment.id()));
-  Status written = co_await WriteNewest(runtime, deployment, writing, folder);
-  // Another gateway's newer copy ends this backup's pin. The second attempt brings that copy up to date.
-  if (written.code() == StatusCode::kPreconditionFailed) {
-    LogMessage(LogLevel::kInfo, "the automatic backup starts again", written);
-    LS_CO_TRY(co_await CheckStillOwner(runtime, deployment, writing));
-    written = co_await WriteNewest(runtime, deployment, writing, folder);
-  }
-  const Status pruned = co_await PruneBackups(runtime, deployment, context.WithDeadline(runtime.Now() + kPruneTimeout),
-                                              folder, written.ok());
-  if (written.ok() && !pruned.ok() && pruned.code() != StatusCode::kCancelled) {
-    LogMessage(LogLevel::kWarning, "old automatic backups were not deleted", pruned);
-  }
-  co_return written;
+Task<Result<bool>> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpContext context, Duration interval,
+                                       std::optional<std::int64_t> begun) {
+  // Before the claim, so that a process which cannot reach the bucket delays no other.
+  const OpContext checking = context.WithDeadline(runtime.Now() + kAutomaticBackupTimeout);
+  LS_CO_TRY(co_await CheckStillOwner(runtime, deployment, checking));
+  BackupClaim claim(runtime, deployment.metadata(), deployment.sessions());
+  Result<bool> made = co_await claim.Acquire(context, interval);
+  if (made.ok() && *made) made = co_await BackUpUnlessDone(runtime, deployment, context, begun);
+  co_await claim.Release();
+  co_return made;
 }
 
 Task<Status> ReleaseAutomaticPins(MetadataStore& meta, OpContext context) {

@@ -8,8 +8,8 @@
 #include "log/backup/backup_folder.h"
 #include "log/deployment/deployment.h"
 
-// Backups that gateways write beside the roots (docs/adr/0057-automatic-backups.md). Any number of processes may do so
-// at once.
+// Backups that gateways write beside the roots (docs/adr/0057-automatic-backups.md). Any number of processes may try at
+// once.
 
 namespace lakestream {
 
@@ -29,7 +29,9 @@ Task<Result<AutomaticBackupTimes>> ReadAutomaticBackupTimes(MetadataStore& meta,
 
 /// Writes one, adds the changes to the newest, or finds that up to date. Whether or not that succeeds, it then releases
 /// and deletes those that are no longer needed. A failure of that step is only logged.
-Task<Status> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpContext context);
+/// Returns false, and does nothing, if another process has the BackupClaim, or AutomaticBackupTimes::begun has changed.
+Task<Result<bool>> BackUpAutomatically(Runtime& runtime, Deployment& deployment, OpContext context, Duration interval,
+                                       std::optional<std::int64_t> begun);
 
 /// Their pins never expire, so this must follow when they are turned off.
 Task<Status> ReleaseAutomaticPins(MetadataStore& meta, OpContext context);

@@ -68,6 +68,7 @@ Task<Result<bool>> BackupService::IsDue(OpContext context) {
   log_ids_version_ = version;
 
   LS_CO_ASSIGN(const AutomaticBackupTimes times, co_await ReadAutomaticBackupTimes(meta, context));
+  begun_ms_ = times.begun;
   if (times.completed.value_or(0) > failed_ms_) failed_ = false;
   if (!failed_) obstacles_.Note("backup", std::nullopt, OkStatus());
   // An upload with an unknown outcome leaves its pin.
@@ -84,8 +85,9 @@ Task<Duration> BackupService::Pass(OpContext context) {
   // Other metrics report a metadata store that is down, and the age of the backup keeps growing.
   if (!due.ok() || !*due) co_return poll;
   const std::int64_t began_ms = NowMs();
-  const Status written = co_await BackUpAutomatically(runtime_, deployment_, context);
-  if (work_.stopping()) co_return poll;
+  const Result<bool> made = co_await BackUpAutomatically(runtime_, deployment_, context, interval_, begun_ms_);
+  if (work_.stopping() || (made.ok() && !*made)) co_return poll;
+  const Status written = made.status();
   failed_ = !written.ok();
   obstacles_.Note("backup", std::nullopt, written);
   if (written.ok()) {

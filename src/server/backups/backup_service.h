@@ -14,7 +14,7 @@ class Deployment;
 
 namespace lakestream::server {
 
-/// Backs the metadata up into the bucket (docs/adr/0057-automatic-backups.md). There is no leader: a gateway starts a
+/// Backs the metadata up into the bucket (docs/adr/0057-automatic-backups.md). There is no leader: a gateway claims a
 /// backup when the newest pin shows that one is due.
 class BackupService final : public Service {
  public:
@@ -36,6 +36,7 @@ class BackupService final : public Service {
   const Duration interval_;
   bool enabled_ = false;
   std::optional<std::int64_t> log_ids_version_;
+  std::optional<std::int64_t> begun_ms_;  ///< of the newest backup, as of the last poll
   /// When this gateway last noticed a new log. At first its start, which may follow a restore or a move.
   std::int64_t changed_ms_;
   std::atomic<std::int64_t> newest_ms_;  ///< of the newest backup; without one, when this gateway started
