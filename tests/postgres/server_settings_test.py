@@ -70,6 +70,30 @@ class RestrictedServer(FaultTestCase):
         self.append("a", folder)
 
 
+class WalSettings(FaultTestCase):
+    CHECKS = ("metadata.max_wal_size", "metadata.wal_compression")
+
+    def warnings(self, **settings):
+        self.primary.sql(*(f"alter system set {name} = '{value}'" for name, value in settings.items()))
+        self.primary.sql("select pg_reload_conf()")
+        wait_until(lambda: all(self.primary.sql(f"show {name}") == value for name, value in settings.items()))
+        return {name: check["remedy"] for name, check in self.doctor(self.lake).items() if name in self.CHECKS}
+
+    def test_doctor_warns_only_where_the_records_make_them_matter(self):
+        self.assertEqual(self.warnings(max_wal_size="32MB"), {})
+        self.primary.sql(
+            "insert into lakestream.records select int8send(n), repeat('x', 1000)::bytea, 0, 0"
+            " from generate_series(1, 20000) n",
+            "delete from lakestream.records where length(key) = 8 and version = 0",
+        )
+        found = self.warnings(max_wal_size="32MB")
+        self.assertEqual(tuple(found), self.CHECKS)
+        self.assertIn("max_wal_size = 1GB", found[self.CHECKS[0]])
+        self.assertEqual(tuple(self.warnings(wal_compression="pglz")), self.CHECKS[:1])
+        self.assertEqual(self.warnings(full_page_writes="off"), {})
+        self.assertEqual(self.warnings(full_page_writes="on", wal_compression="off", max_wal_size="1GB"), {})
+
+
 class DisturbedConnections(FaultTestCase):
     def backends(self, condition="true"):
         return int(self.primary.sql(f"select count(*) from pg_stat_activity where usename = 'lake' and {condition}"))

@@ -175,6 +175,12 @@ class Doctor {
     for (const std::string& found : hosts.old_snapshots) {
       metadata_.Add("vacuum", Health::kWarning, found, kOldSnapshotRemedy);
     }
+    const std::function<Result<PostgresWalSettings>()> read_wal = [&] {
+      return ReadPostgresWalSettings(postgres, runtime_.clock);
+    };
+    // Only advice depends on them, and a compatible database may lack them.
+    const Result<PostgresWalSettings> wal = co_await RunBlocking(runtime_, read_wal);
+    if (wal.ok()) CheckWalSettings(*wal, server.table_bytes, metadata_);
     if (!server.has_schema || server.pooled) co_return true;
     LS_CO_ASSIGN(client_, co_await OpenMetadataStore(runtime_, options_.metadata_url, options_, IfAbsent::kFail));
     co_return true;

@@ -37,6 +37,26 @@ void CheckFailover(const PostgresReport& server, const PostgresOptions& options,
   }
 }
 
+void CheckWalSettings(const PostgresWalSettings& wal, std::int64_t table_bytes, Checklist& list) {
+  constexpr std::int64_t kLargeTableBytes = std::int64_t{512} << 20;
+  if (!wal.full_pages) return;
+  // PostgreSQL begins a checkpoint after about half of max_wal_size, and a sweep logs each page at least once.
+  const bool forces_checkpoints = table_bytes > wal.max_bytes / 2;
+  if (forces_checkpoints) {
+    list.Add("max_wal_size", Health::kWarning,
+             fmt::format("{} MiB is too little for {} MiB of records, so repacking forces checkpoints, which multiply "
+                         "its WAL",
+                         wal.max_bytes >> 20, table_bytes >> 20),
+             fmt::format("set max_wal_size = {}GB, if the server's disk has that much room", (table_bytes >> 28) + 1));
+  }
+  if (!wal.compressed && (forces_checkpoints || table_bytes > kLargeTableBytes)) {
+    list.Add("wal_compression", Health::kWarning,
+             fmt::format("it is off, so repacking copies the pages of {} MiB of records to the WAL uncompressed",
+                         table_bytes >> 20),
+             "set wal_compression = zstd, or on if the server lacks zstd");
+  }
+}
+
 std::string_view PostgresRemedy(StatusCode code) {
   switch (code) {
     case StatusCode::kPermissionDenied:

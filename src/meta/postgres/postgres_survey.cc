@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "base/try.h"
 #include "meta/postgres/server_search.h"
 #include "meta/postgres/vacuum.h"
 
@@ -34,6 +35,15 @@ PostgresSurvey SurveyPostgresHosts(PostgresOptions options, const Clock& clock, 
   const std::string holder = postgres::OldestSnapshot(**connection, postgres::SnapshotAge::kOld);
   if (!holder.empty()) survey.old_snapshots.push_back("an old snapshot holds PostgreSQL's vacuum back: " + holder);
   return survey;
+}
+
+Result<PostgresWalSettings> ReadPostgresWalSettings(const PostgresOptions& options, const Clock& clock) {
+  postgres::Connection connection(options, clock);
+  LS_TRY(connection.Open());
+  LS_ASSIGN(const postgres::Rows row, connection.Run(R"sql(
+    select pg_size_bytes(current_setting('max_wal_size')), current_setting('full_page_writes'),
+      current_setting('wal_compression'))sql"));
+  return PostgresWalSettings{row.Int(0, 0), row.Bytes(0, 1) == "on", row.Bytes(0, 2) != "off"};
 }
 
 }  // namespace lakestream

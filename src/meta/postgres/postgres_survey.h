@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,15 @@ inline constexpr const char* kOldSnapshotRemedy =
 
 /// Asks all hosts. Blocks for a few seconds if one is silent, or until `stop_fd` is readable.
 PostgresSurvey SurveyPostgresHosts(PostgresOptions options, const Clock& clock, int stop_fd = -1);
+
+struct PostgresWalSettings {
+  std::int64_t max_bytes = 0;  ///< max_wal_size
+  bool full_pages = false;     ///< a page's first change after a checkpoint logs all of it
+  bool compressed = false;
+};
+
+/// Blocks.
+Result<PostgresWalSettings> ReadPostgresWalSettings(const PostgresOptions& options, const Clock& clock);
 
 /// Lets the calls with these options share one choice of server, and the addresses that they have resolved.
 void ShareServerChoice(PostgresOptions& options);
