@@ -252,7 +252,6 @@ void CompactionPlan::Decide(Kind kind, PlanReason reason) {
   decision_.kind = kind;
   decision_.reason = reason;
   if (kind == Kind::kTrimFirst) decision_.trim_to = *trim_to_;
-  if (kind != Kind::kNothing) decision_.look_again_ms.reset();
 }
 
 Duration CompactionPlan::AgeOf(std::int64_t created_ms) const {

@@ -134,7 +134,7 @@ struct CompactionDecision {
 
   Offset trim_to;  ///< kTrimFirst: hard trim to this offset, at or below B; the files of PARQUET records come first
 
-  /// kNothing: when time alone will change this; nothing where it takes an append, or another change.
+  /// kNothing: when time alone will change this, if it will. kCompact: when the next record settles, if it has not.
   std::optional<std::int64_t> look_again_ms;
 
   std::int64_t quarantined = 0;    ///< records met that are quarantined

@@ -77,11 +77,12 @@ struct Log {
   }
 };
 
-void ExpectRange(const CompactionDecision& decision, PlanReason reason, std::int64_t start, std::int64_t end) {
+void ExpectRange(const CompactionDecision& decision, PlanReason reason, std::int64_t start, std::int64_t end,
+                 std::optional<std::int64_t> next_settles_ms = std::nullopt) {
   EXPECT_EQ(decision.kind, Kind::kCompact) << Explain(decision);
   EXPECT_EQ(PlanReasonName(decision.reason), PlanReasonName(reason)) << Explain(decision);
   EXPECT_EQ(decision.range, (CompactionRange{Offset(start), Offset(end)})) << Explain(decision);
-  EXPECT_FALSE(decision.look_again_ms) << Explain(decision);
+  EXPECT_EQ(decision.look_again_ms, next_settles_ms) << Explain(decision);
 }
 
 void ExpectNothing(const CompactionDecision& decision, PlanReason reason) {
@@ -231,6 +232,8 @@ TEST(CompactionPlan, YoungRecordsStay) {
   ExpectNothing(d, PlanReason::kTooSmall);
   EXPECT_EQ(d.range, (CompactionRange{Offset(0), Offset(10)}));
   EXPECT_EQ(d.look_again_ms, kNowMs + 60'000);
+  log.options.small_range_cost = 0;
+  ExpectRange(log.Plan(), PlanReason::kAtOnce, 0, 10, kNowMs + 60'000);
   // Neither are they trimmed: a writer may look for its answer below the marker, too.
   log.situation.trim_marker = Offset(20);
   EXPECT_EQ(log.Plan().trim_to, Offset(10));
@@ -276,7 +279,7 @@ TEST(CompactionPlan, OldAndLargeEnough) {
   ExpectRange(log.Plan(), PlanReason::kOldEnough, 0, 160);
   // Also before one that is too young.
   log.Raw(1).records[16].created_ms = kNowMs;
-  ExpectRange(log.Plan(), PlanReason::kOldEnough, 0, 160);
+  ExpectRange(log.Plan(), PlanReason::kOldEnough, 0, 160, kNowMs + 60'000);
   log.records.resize(16);
   ExpectNothing(log.Plan(), PlanReason::kTooSmall);
 }

@@ -154,6 +154,21 @@ class Watch(TestCase):
         watch.communicate(timeout=harness.TIMEOUT)
         self.assertEqual(watch.returncode, 128 + signal.SIGTERM)
 
+    def test_now_does_not_follow_a_producer(self):
+        self.ok("stream", "create", "s", "--binding", "raw")
+        self.ok("append", "s", stdin=b"a\n")
+        began = time.monotonic()
+        producer = self.start("append", "s")
+        watch = self.start("compact", "--watch", "--now")
+        while time.monotonic() < began + 2 or not self.files():
+            self.assertIsNone(watch.poll())
+            producer.stdin.write(b"line\n")
+            producer.stdin.flush()
+            time.sleep(0.001)
+        watch.kill()
+        rounds = 1 + (time.monotonic() - began) // 9
+        self.assertLessEqual(len(self.files()), 4 * rounds)
+
     def test_another_process_takes_over_what_a_killed_one_left(self):
         self.ok("stream", "create", "s", "--binding", "raw")
         log = json.loads(self.ok("stream", "describe", "s", "--json"))["partitions"][0]["log_id"]

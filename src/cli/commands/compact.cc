@@ -173,7 +173,8 @@ class CompactRun {
   }
 
   Task<Result<model::PassEnd>> Pass(OpContext context) {
-    Task<Result<CompactionRound>> all = Round(std::move(context), false);
+    // With --now, a producer would otherwise make each pass due at once.
+    Task<Result<CompactionRound>> all = Round(std::move(context), options_.now);
     LS_CO_ASSIGN(const CompactionRound round, co_await all);
     co_return round.more ? model::PassEnd::kMore : model::PassEnd::kDone;
   }

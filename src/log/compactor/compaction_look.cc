@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "format/log_records.h"
 #include "log/fields/stored_offsets.h"
+#include "model/read_plan.h"
 
 namespace lakestream {
 
@@ -47,6 +48,10 @@ Task<Result<CompactionLook>> LookAtCompaction(MetadataStore& meta, OpContext con
     look.owner = OwnerOf(look.record);
   }
   LS_CO_ASSIGN(look.trim_marker, fields.trim_marker());
+  if (const Result<StoredIndex> last = fields.last(); last.ok()) {
+    const Result<model::IndexSpan> span = model::SpanOf(last->key, last->index);
+    if (span.ok()) look.last_start = span->start;
+  }
   look.fenced = fields.fenced();
   look.owner_lives = look.owner == own_session;
   if (look.owner.empty() || look.owner_lives) co_return look;

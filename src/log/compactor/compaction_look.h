@@ -21,6 +21,7 @@ struct CompactionLook {
   std::string owner;                    ///< the session that it names; empty where it names none
   bool owner_lives = false;             ///< its claim stands, or the owner is the asker
   Offset trim_marker;                   ///< B, in the same snapshot
+  Offset last_start;                    ///< of the log's last index record; 0 if there is none, or it is damaged
   bool fenced = false;
 
   model::CompactionState state() const;

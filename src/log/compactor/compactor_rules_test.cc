@@ -157,6 +157,27 @@ TEST(CompactorRules, RangeIsCheckedAgain) {
   });
 }
 
+TEST(CompactorRules, ARecordThatIsLostMeanwhileIsNoticed) {
+  ExpectOutcome("stuck idle0 R6 R9", [] {
+    OneLog log;
+    const Hold get = log.HoldAt(log.process.wal_faults, ObjectOp::kGet);
+    log.world.RemoveIndex(kLog, 0, 3);
+    return log.End(get);
+  });
+}
+
+TEST(CompactorRules, ARecordThatOverlapsTheLastOneIsNoticed) {
+  OneLog log;
+  const MetadataRecord last = log.world.IndexRecords(kLog)[1];
+  log.world.PutMeta(kLog, IndexKey{kLog, Offset(6), 5}.Encode(), std::string(last.value.text()));
+  CompactorOptions options = EagerOptions();
+  options.plan.max_index_records = 2;
+  CompactorProcess& process = log.world.AddProcess(options);
+  ASSERT_TRUE(process.Pass(One())->ok());
+  EXPECT_EQ(process.Outcome(kLog).status.code(), StatusCode::kCorrupt);
+  EXPECT_EQ(log.world.Index(kLog), "R3 R6 R6 R9");
+}
+
 TEST(CompactorRules, InstalledBeforeRetired) {
   ExpectOutcome("R3 R6 R9", [] {
     OneLog log;

@@ -132,6 +132,9 @@ Task<Status> LogJob::Claim(OpContext context, CompactionLook look) {
     again_at_once_ = true;
     co_return Unavailable("the range was trimmed or taken over during compaction").With("log", log_.value());
   }
+  // A sweep is nearly certain to take several waiting records, so a plan before the claim would only scan them again.
+  const bool several_wait = look.last_start > std::max(FirstUncompacted(look.record), look.trim_marker);
+  if (!claimed_ms_ && plan_options_.sweep_through_ms && several_wait) co_return co_await EnsureClaim(std::move(context));
   const std::int64_t now_ms = claimed_ms_.value_or(ToMillis(shared_.parts.runtime.clock.Wall()));
   Task<Result<LogPlan>> planning =
       shared_.plans.Plan(shared_.parts.runtime, shared_.parts.meta, context, log_, look, plan_options_, now_ms);
@@ -179,6 +182,7 @@ Task<Status> LogJob::Claim(OpContext context, CompactionLook look) {
   work_.range = plan.decision.range;
   work_.trim_marker = look.trim_marker;
   work_.records = std::move(plan.records);
+  digest_ = plan.digest;
   LS_CO_ASSIGN(key_, IndexKey::Decode(work_.records.back().key));
   work_.names.clear();
   for (std::int64_t i = 0; i < plan.decision.most_files; ++i) {
@@ -245,8 +249,9 @@ void LogJob::ForgetFiles() {
 }
 
 Task<Status> LogJob::BeginInstall(OpContext context, CompactionLook look) {
-  Task<Result<model::RangeCheck::Answer>> check = CheckRange(
-      shared_.parts.runtime, shared_.parts.meta, context, log_, decision_.range, decision_.cumulative_after, look.trim_marker);
+  Task<Result<model::RangeCheck::Answer>> check =
+      CheckRange(shared_.parts.runtime, shared_.parts.meta, context, log_, decision_.range, decision_.cumulative_after,
+                 digest_, look.trim_marker);
   LS_CO_ASSIGN(const model::RangeCheck::Answer answer, co_await check);
   if (answer == model::RangeCheck::Answer::kChanged) {
     // A trim, or another compactor that took the range, may have come since the look: the next turn judges anew.

@@ -154,6 +154,7 @@ class LogJob {
 
   model::CompactionDecision decision_;
   IndexKey key_;                   ///< of the range's last record
+  ScanDigest digest_;              ///< of the range's records, as planned
   RangeWork work_;
   bool wants_files_ = false;
   std::optional<RangeFiles> files_;

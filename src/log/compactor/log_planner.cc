@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "format/index_key.h"
 #include "log/compactor/pooled_scan.h"
+#include "meta/scan_digest.h"
 #include "runtime/scan_steps.h"
 
 namespace lakestream {
@@ -71,7 +72,7 @@ Task<Result<LogPlan>> PlanLog(Runtime& runtime, MetadataStore& meta, OpContext c
       end = decoded.plan.end;
       const bool candidate = from == nullptr && Candidate(decoded, look, situation.next);
       plan.Add(std::move(decoded.plan));
-      if (candidate) answer.records.push_back(std::move(decoded.record));
+      if (candidate) answer.records.emplace_back(std::move(decoded.record)).fingerprint = FingerprintOf(stored);
       if (!plan.wants_more()) return false;
     }
     return true;
@@ -85,6 +86,11 @@ Task<Result<LogPlan>> PlanLog(Runtime& runtime, MetadataStore& meta, OpContext c
       return record.span.start < answer.decision.range.start || record.span.end > answer.decision.range.end;
     });
     answer.records.shrink_to_fit();
+    // The plan has not judged the record that it read after its range.
+    if (std::ssize(answer.records) > answer.decision.index_records) {
+      return Corrupt("an index record overlaps the one before it").With("object", answer.records.back().key);
+    }
+    for (const RangeRecord& record : answer.records) answer.digest.Add(record.fingerprint);
     return OkStatus();
   };
   LS_CO_TRY(co_await RunScanStep(runtime, answer.records.size(), keep_range));
@@ -93,9 +99,12 @@ Task<Result<LogPlan>> PlanLog(Runtime& runtime, MetadataStore& meta, OpContext c
 
 Task<Result<model::RangeCheck::Answer>> CheckRange(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log,
                                                    CompactionRange range, std::int64_t cumulative_after,
-                                                   Offset trim_marker) {
+                                                   ScanDigest planned, Offset trim_marker) {
   model::RangeCheck check(range, cumulative_after, trim_marker);
   const KeyRange keys = IndexRange(log, IndexKeyFloorOf(log, range.start + 1), IndexKeyCeilingOf(log, range.end));
+  LS_CO_ASSIGN(const ScanDigest stored_now, co_await DigestRange(runtime, meta, context, keys));
+  if (planned == stored_now) co_return model::RangeCheck::Answer::kHolds;
+  // Only the records show whether a trim explains the difference.
   const PageConsumer add = [&](const std::vector<MetadataRecord>& page) -> Result<bool> {
     for (const MetadataRecord& stored : page) {
       if (!IsIndexKeyOf(stored.key, log)) continue;

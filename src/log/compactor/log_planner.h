@@ -22,6 +22,7 @@ struct PlanProgress {
 struct LogPlan {
   model::CompactionDecision decision;
   std::vector<RangeRecord> records;
+  ScanDigest digest;  ///< of `records`
   std::optional<PlanProgress> progress;
 };
 
@@ -30,10 +31,11 @@ struct LogPlan {
 Task<Result<LogPlan>> PlanLog(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log, CompactionLook look,
                               model::CompactionOptions options, std::int64_t now_ms, const PlanProgress* from = nullptr);
 
-/// Whether C1 still holds of a range. Errors: corrupt, unavailable.
+/// Whether C1 still holds of a range. Its records are transferred only if they no longer have the `planned` digest.
+/// Errors: corrupt, unavailable.
 Task<Result<model::RangeCheck::Answer>> CheckRange(Runtime& runtime, MetadataStore& meta, OpContext context, LogId log,
                                                    CompactionRange range, std::int64_t cumulative_after,
-                                                   Offset trim_marker);
+                                                   ScanDigest planned, Offset trim_marker);
 
 /// The payload bytes of all WAL objects that the log's RAW records name, those of other logs in them too: what cannot be
 /// deleted while it is not compacted. Records that cannot be read, now or at all, are left out.

@@ -20,7 +20,8 @@ struct RangeRecord {
   std::string key;
   EntryIndexValue index;
   model::IndexSpan span;
-  std::int64_t created_ms = 0;  ///< the time of its entries
+  std::int64_t created_ms = 0;    ///< the time of its entries
+  std::uint64_t fingerprint = 0;  ///< of the stored record
 };
 
 /// Files to write: those of one log's range.

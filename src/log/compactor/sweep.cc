@@ -36,6 +36,11 @@ bool IsNotWorthSorting(const WalWindow::Object& object) {
 
 }  // namespace
 
+bool NeedsAnotherPass(const CompactionOutcome& outcome) {
+  const bool caught_up = outcome.kind == CompactionOutcome::Kind::kCompacted && outcome.decision.look_again_ms;
+  return outcome.has_more() && !caught_up;
+}
+
 std::int64_t MaxSweepBytes(const CompactorOptions& options, std::size_t logs) {
   // A longer window would make no log's files larger.
   const std::int64_t full_files = static_cast<std::int64_t>(logs) * (options.plan.target_bytes / 4);
@@ -148,7 +153,7 @@ Task<Status> Sweep::Write(OpContext context, CompactionObserver observer, Compac
   std::vector<LogId> more;
   skipped_.insert(passes_.front().begin(), passes_.front().end());
   const CompactionObserver note = [&](const CompactionOutcome& outcome) {
-    if (outcome.has_more() && !request_.one_range) more.push_back(outcome.log);
+    if (NeedsAnotherPass(outcome) && !request_.one_range) more.push_back(outcome.log);
     skipped_.erase(outcome.log);
     observer(outcome);
   };

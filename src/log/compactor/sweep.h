@@ -22,6 +22,10 @@ struct SweepRequest {
   std::optional<std::int64_t> due_through_ms = std::nullopt;
 };
 
+/// Whether to repeat a pass for the log at once. That is not so if its range ended at a record that had not settled:
+/// each further pass would write a file of the few records that have settled since.
+bool NeedsAnotherPass(const CompactionOutcome& outcome);
+
 /// The most payload that one sweep of so many logs takes.
 std::int64_t MaxSweepBytes(const CompactorOptions& options, std::size_t logs);
 

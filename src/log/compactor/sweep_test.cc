@@ -67,6 +67,49 @@ TEST_F(SweepTest, EachObjectIsFetchedOnce) {
   ExpectCompacted();
 }
 
+TEST_F(SweepTest, EachIndexRecordIsTransferredTwice) {
+  std::vector<std::string> keys;
+  for (const LogId log : logs) {
+    const std::vector<MetadataRecord> records = world.IndexRecords(log);
+    // The passes for the last record begin at the one before it.
+    for (std::size_t i = 0; i + 2 < records.size(); ++i) keys.push_back(records[i].key);
+  }
+  CompactorProcess& process = Add(1 << 20);
+  Sweep sweep(*process.compactor, {logs});
+  while (!sweep.done()) ASSERT_TRUE(Step(sweep).ok());
+  ExpectCompacted();
+  for (const std::string& key : keys) ASSERT_EQ(process.meta.transfers[key], 2) << key;
+  EXPECT_EQ(world.Count("/lakestream/compaction-claim/"), 0U);
+}
+
+TEST_F(SweepTest, LogsAreRepackedInTheOrderOfTheirIds) {
+  for (const int heavy : {7, 15})
+    world.Append(LogId(heavy), "heavy-" + std::to_string(heavy), {{1, std::string(30'000, 'h')}});
+  world.Settle();
+  std::vector<LogId> order;
+  const CompactionObserver note = [&order](const CompactionOutcome& outcome) {
+    if (outcome.kind == CompactionOutcome::Kind::kCompacted && outcome.range.start == Offset(0)) {
+      order.push_back(outcome.log);
+    }
+  };
+  Sweep sweep(*Add(1 << 20).compactor, {std::vector(logs.rbegin(), logs.rend())});
+  while (!sweep.done()) ASSERT_TRUE(world.sim.Run(sweep.Step(OpContext(), note, &totals)).ok());
+  EXPECT_EQ(order, logs);
+}
+
+TEST_F(SweepTest, RecordsThatSettleMeanwhileGetNoFilesOfTheirOwn) {
+  const LogId busy(21);
+  for (int i = 0; i < 900; ++i) {
+    world.Append(busy, "busy-" + std::to_string(i), {{1, "entry"}});
+    ASSERT_TRUE(world.sim.RunFor(std::chrono::milliseconds(100)).ok());
+  }
+  CompactorProcess& process = world.AddProcess();
+  process.compacted_faults.Always(ObjectOp::kPut, "", Fault::Delay(std::chrono::milliseconds(200)));
+  Sweep sweep(*process.compactor, {{busy}});
+  while (!sweep.done()) ASSERT_TRUE(Step(sweep).ok());
+  EXPECT_EQ(totals.compacted, 1);
+}
+
 TEST_F(SweepTest, TheUnwantedStartOfAPackIsNotFetched) {
   const std::vector<LogId> packed = {LogId(31), LogId(32), LogId(33)};
   std::vector<TestSection> entries;

@@ -134,7 +134,9 @@ class WindowScan {
     std::ranges::sort(window.objects, {}, [](const auto& object) { return std::tie(object.first_ms, object.name); });
     window.logs.reserve(logs_.size());
     for (const auto& [id, log] : logs_) window.logs.push_back(log);
-    std::ranges::sort(window.logs, {}, [](const auto& log) { return std::pair(-log.weight, log.id); });
+    // A commit stores its logs' records in this order, so that deleting them in it finishes with each of PostgreSQL's
+    // pages quickly. A page that is changed again after a checkpoint is written to its WAL whole.
+    std::ranges::sort(window.logs, {}, &WalWindow::Log::id);
     return window;
   }
 

@@ -35,7 +35,7 @@ struct WalWindow {
     std::uint64_t skipped() const { return from > bytes / 2 && from < bytes ? static_cast<std::uint64_t>(from) : 0; }
   };
 
-  std::vector<Log> logs;        ///< those with such records, the heaviest first
+  std::vector<Log> logs;        ///< those with such records, by ascending ID
   std::vector<Object> objects;  ///< the oldest first
   std::int64_t through_ms = 0;
   bool truncated = false;  ///< `through_ms` was lowered to keep within the limits

@@ -7,7 +7,7 @@ lakestream_library(log_upkeep
 lakestream_test(log_upkeep
   SOURCES collection_gauges_test.cc job_loop_test.cc log_groups_test.cc maintenance_test.cc
     short_grace_test.cc company_test.cc idle_scans_test.cc store_calls_test.cc sweep_progress_test.cc
-  DEPS log_upkeep meta_memory objstore_memory runtime_sim
+  DEPS log_upkeep meta_memory objstore_memory objstore_wrap runtime_sim
   TIMEOUT 360)  # the company tests are slow under sanitizers
 
 if(LAKESTREAM_TESTS)

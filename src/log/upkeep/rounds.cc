@@ -132,15 +132,19 @@ Task<Status> CompactGroup(Compactor& compactor, OpContext context, std::vector<N
     std::vector<LogId> more;
     const CompactionObserver observer = [&](const CompactionOutcome& outcome) {
       const Offset reached = outcome.kind == CompactionOutcome::Kind::kCompacted ? outcome.range.end : outcome.trimmed_to;
-      if (outcome.has_more() && (drain_to == nullptr || reached <= drain_to->at(outcome.log))) more.push_back(outcome.log);
+      const bool drained = drain_to != nullptr && reached > drain_to->at(outcome.log);
+      if (NeedsAnotherPass(outcome) && !drained) more.push_back(outcome.log);
       round.files += static_cast<std::int64_t>(outcome.files.size());
       told(*named.at(outcome.log), outcome);
     };
     Task<Result<CompactionTotals>> pass = compactor.Pass(context, std::exchange(logs, std::vector<LogId>()), observer);
     LS_CO_ASSIGN(const CompactionTotals totals, co_await pass);
     round.totals.Add(totals);
-    round.more = round.more || !more.empty();
-    if (drain_to != nullptr) logs = std::move(more);
+    if (drain_to != nullptr) {
+      logs = std::move(more);
+    } else if (!more.empty()) {
+      round.more = true;
+    }
   }
   co_return OkStatus();
 }
@@ -177,6 +181,8 @@ Task<Status> CompactAll(Compactor& compactor, OpContext context, LogGroups group
 
 Task<Status> RetainGroup(Retainer& retainer, OpContext context, std::vector<NamedLog> group,
                          model::DefaultRetention fallback, RetentionTold told, RetentionRound& round) {
+  // Like a sweep, it deletes index records in the order in which they are stored.
+  std::ranges::sort(group, {}, &NamedLog::log);
   const GroupRules rules(group, fallback, told, &round);
   const RetentionObserver observer = [&](const RetentionOutcome& outcome) {
     Count(outcome, &round);

@@ -4,8 +4,10 @@
 #include "log/holds/holds.h"
 #include "log/key_ranges.h"
 #include "log/trim/soft_trim.h"
+#include "log/upkeep/rounds.h"
 #include "log/upkeep/testing/maintenance_world.h"
 #include "meta/iterators.h"
+#include "objstore/wrap/fault_object_store.h"
 
 namespace lakestream::maintenance_test {
 namespace {
@@ -197,6 +199,29 @@ TEST_F(SweepProgress, LogsWithTheFilesOfAnotherProgramAreSwept) {
   }
   StartSweeping();
   WriteSteadily(22, 3);
+}
+
+TEST_F(MaintenanceTest, CompactNowDoesNotFollowTheRecordsThatSettleMeanwhile) {
+  const std::vector<LogId> logs = Create("busy", 2);
+  const MonotonicTime end = sim.Now() + 90s;
+  while (sim.Now() < end) {
+    Append(logs);
+    Wait(200ms);
+  }
+  Runtime& runtime = writer_node.runtime();
+  FaultPlan faults(runtime);
+  faults.Always(ObjectOp::kPut, "", Fault::Delay(1s));
+  FaultObjectStore slow(runtime, compacted, faults);
+  CatalogHomes homes(meta);
+  MemoryScratchSpace scratch;
+  Compactor compactor(CompactorParts{runtime, meta, meta, wal, slow, leases, homes, scratch}, compaction);
+  CompactionRound round;
+  const CompactionTold ignore = [](const NamedLog&, const CompactionOutcome&) {};
+  LogGroups groups(catalog, {*StreamIdentifier::Parse("busy")}, [](const Status&) {});
+  EXPECT_TRUE(sim.Run(CompactAll(compactor, OpContext(), std::move(groups), true, ignore, round)).ok());
+  EXPECT_TRUE(sim.Run(compactor.Stop(OpContext())).ok());
+  EXPECT_EQ(round.files, 2);
+  EXPECT_FALSE(round.more);
 }
 
 }  // namespace

@@ -146,7 +146,8 @@ Task<Status> Sweeper::Pass(OpContext context, SweepShare share, CompactionTold t
     compacted_ += outcome.kind == CompactionOutcome::Kind::kCompacted ? 1 : 0;
     table_.Update(outcome.log, [&outcome](LogRow& row) {
       const bool left = outcome.kind == CompactionOutcome::Kind::kNothing;
-      row.swept.left_until_ms = left ? outcome.decision.look_again_ms.value_or(model::kNeverDue) : 0;
+      const std::int64_t until_ms = outcome.decision.look_again_ms.value_or(left ? model::kNeverDue : 0);
+      row.swept.left_until_ms = outcome.kind == CompactionOutcome::Kind::kStuck ? 0 : until_ms;
     });
     round.files += std::ssize(outcome.files);
     told(member.named, outcome);

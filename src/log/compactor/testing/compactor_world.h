@@ -112,8 +112,14 @@ class MortalMetadataStore final : public ForwardingMetadataStore {
     return Pass(inner().DeleteRange(std::move(c), std::move(p), std::move(from), std::move(to), std::move(g)));
   }
   Task<Result<ScanPage>> Scan(OpContext c, KeyRange r, std::string cursor, int limit) override {
-    return Pass(inner().Scan(std::move(c), std::move(r), std::move(cursor), limit));
+    const bool digest = r.digest_suffices;
+    Task<Result<ScanPage>> scan = Pass(inner().Scan(std::move(c), std::move(r), std::move(cursor), limit));
+    Result<ScanPage> page = co_await scan;
+    if (digest || !page.ok()) co_return page;
+    for (const MetadataRecord& record : page->records) ++transfers[record.key];
+    co_return page;
   }
+  std::map<std::string, int> transfers;  ///< by key, in scans for which no digest suffices
 
  private:
   static Task<Result<WriteAnswer>> Earlier(std::int64_t ms, Task<Result<WriteAnswer>> call) {
