@@ -22,18 +22,23 @@ RECORDS = BACKLOG_BYTES // RECORD_BYTES
 SWEEP_AGE, PATIENCE = 600, 900
 
 
-def _produce(settings, records, stop):
+def _produce(release, settings, records, stop):
     """Returns the bytes that were acknowledged."""
-    errors, value, sent = [], os.urandom(RECORD_BYTES), 0
-    own = {"enable.idempotence": True, "queue.buffering.max.kbytes": 256 << 10, "delivery.report.only.error": True}
-    producer = confluent_kafka.Producer(settings | own | {"on_delivery": lambda error, _: errors.append(error)})
-    while sent < records and not stop.is_set():
+    errors, value, sent, checked = [], os.urandom(RECORD_BYTES), 0, time.monotonic()
+    # An idempotent producer would have only five requests in flight, and so fill no buffer of the gateway.
+    own = {"enable.idempotence": False, "queue.buffering.max.kbytes": 512 << 10, "linger.ms": 100}
+    own["on_delivery"] = lambda error, _: error and errors.append(error)
+    producer = confluent_kafka.Producer(settings | own)
+    while sent < records and not errors and not stop.is_set():
         try:
             producer.produce(TOPIC, value, partition=sent % PARTITIONS)
             sent += 1
         except BufferError:
-            producer.poll(0.05)
-    if producer.flush(PATIENCE) or any(errors):
+            producer.poll(0.1)
+            if time.monotonic() > checked + 10:
+                release.check_restarts()
+                checked = time.monotonic()
+    if producer.flush(PATIENCE) or errors:
         raise Wrong(f"the bulk load was not acknowledged: {errors[:1]}")
     return sent * RECORD_BYTES
 
@@ -67,12 +72,12 @@ def run(release):
     with release.connect("lake") as connection:
         producing.create_topic(connection, TOPIC, PARTITIONS)
     due = time.monotonic() + SWEEP_AGE
-    _produce(settings, RECORDS, stop)
+    _produce(release, settings, RECORDS, stop)
     time.sleep(max(0, due - time.monotonic()))
     if repacked() > BACKLOG_BYTES / 2:
         raise Wrong("the backlog was repacked before the load began")
     with ThreadPoolExecutor(1 + CONSUMERS) as threads:
-        producer = threads.submit(_produce, settings, 2 * RECORDS, stop)
+        producer = threads.submit(_produce, release, settings, 2 * RECORDS, stop)
         consumers = [threads.submit(_replay, settings, stop) for _ in range(CONSUMERS)]
         try:
             wait_for("the sweep", lambda: repacked() > 0.9 * BACKLOG_BYTES, PATIENCE, interval=3)
@@ -83,4 +88,4 @@ def run(release):
     if not release.metrics("lake-0")["lakestream_compaction_scratch_bytes_total"]:
         raise Wrong("the backlog was repacked without a sweep's sort")
     peak = int(re.search(r"VmHWM:\s*(\d+)", kubectl("exec", "lake-0", "--", "cat", "/proc/1/status"))[1]) >> 10
-    print(f"  the gateway peaked at {peak} MiB, and received {producer.result() // MIB} MiB during the sweep")
+    print(f"  the gateway peaked at {peak} MiB, and received {producer.result() // MIB} MiB once the sweep was due")

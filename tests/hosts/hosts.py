@@ -47,9 +47,8 @@ def load_evidence(folder):
     return evidence | {"events": [Event(*event) for event in evidence["events"]]}
 
 
-def report(folder, plant):
+def report(evidence, plant=None):
     """Returns whether the run passed."""
-    evidence = load_evidence(folder)
     print_stalls(evidence)
     verdict = judge(planted.plant(plant, evidence) if plant else evidence)
     if evidence["problems"]:
@@ -122,13 +121,13 @@ def main():
         gather_evidence(options)
         return 0
     if options.judge:
-        return 0 if report(options.judge, options.plant) else 1
+        return 0 if report(load_evidence(options.judge), options.plant) else 1
     require_servers(options)
     folder = Path(tempfile.mkdtemp(prefix="lakestream-hosts-"))
     print(f"logs are in {folder}", flush=True)
     binary = Path(options.command).resolve()
     inside = [sys.executable, "-u", Path(__file__).resolve(), *sys.argv[1:], "--inside", binary]
-    passed = isolation.run(inside, folder) == 0 and report(folder, options.plant)
+    passed = isolation.run(inside, folder) == 0 and report(load_evidence(folder), options.plant)
     if passed and not options.keep:
         shutil.rmtree(folder)
     return 0 if passed else 1

@@ -167,10 +167,9 @@ def main():
     except unittest.SkipTest:
         shutil.rmtree(folder)
         raise
-    late = delays.report(hosts.load_evidence(folder), options.idle)
-    for detail in late:
-        print(f"WRONG: {detail}")
-    passed = hosts.report(folder, plant=None) and not late
+    evidence = hosts.load_evidence(folder)
+    evidence["problems"] += delays.report(evidence, options.idle)
+    passed = hosts.report(evidence)
     if passed and not options.keep:
         shutil.rmtree(folder)
     return 0 if passed else 1

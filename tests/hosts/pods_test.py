@@ -1,11 +1,12 @@
 """The Helm chart on real pods, under load. Each test is one run of pods.py."""
 
+import os
 import re
 import subprocess
 import sys
+import tempfile
 import unittest
 from pathlib import Path
-from shutil import rmtree
 
 from rig_case import RigTestCase
 from testlib.common import SKIP_STATUS, wait_until
@@ -53,16 +54,16 @@ class PodsMemoryDeep(PodsTestCase):
 class PodsKilledDeep(unittest.TestCase):
     def test_the_cluster_ends_with_the_rig(self):
         command = ["setpriv", "--pdeathsig", "KILL", sys.executable, Path(__file__).with_name("pods.py"), "rollout"]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as rig:
+        environment = os.environ | {"TMPDIR": self.enterContext(tempfile.TemporaryDirectory())}
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as rig:
             printed = ""
             while not printed.endswith("rollout\n") and (line := rig.stdout.readline()):
                 printed += line
             rig.kill()
-        if rig.returncode == SKIP_STATUS or "SKIP" in printed:
+        if rig.returncode == SKIP_STATUS:
             self.skipTest(printed)
         self.assertRegex(printed, "rollout\n$")
         folder = Path(re.search(r"logs are in (\S+)", printed)[1])
-        self.addCleanup(rmtree, folder)
         # A control group cannot be removed while it has a process.
         wait_until(lambda: not (folder / "data").exists(), 120)
         self.assertEqual(list(Path("/sys/fs/cgroup").rglob(folder.name)), [])
