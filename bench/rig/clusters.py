@@ -161,7 +161,7 @@ class Gateways(Cluster):
     def deploy(self, storage: Storage, count: int = 0, zones: str = "", maintenance: bool = True, **more: Any) -> None:
         """Starts `count` gateways: by default two on PostgreSQL, and otherwise one. `zones` has a letter for each.
 
-        `postgres` has settings of that server. For the rest of `more`, see `add`.
+        `postgres` has settings of that server that need no restart. For the rest of `more`, see `add`.
         """
         self.postgres_settings = more.pop("postgres", {})
         self.deployment = self._start_stores(storage)
@@ -186,7 +186,9 @@ class Gateways(Cluster):
         return str(file)
 
     def _start_postgres(self, storage: Storage) -> str:
-        self.postgres = self.enter_context(Postgres(self.postgres_settings, parent=tempfile.gettempdir()))
+        self.postgres = self.enter_context(Postgres(parent=tempfile.gettempdir()))
+        for name, value in self.postgres_settings.items():
+            self.postgres.sql(f"alter system set {name} = '{value}'", "select pg_reload_conf()")
         if storage is Storage.STANDBY:
             self.enter_context(Postgres(primary=self.postgres, parent=tempfile.gettempdir()))
             self.postgres.set_synchronous(True)
