@@ -1,5 +1,5 @@
-"""Opens the clusters that releases left when they were killed (see record_cluster.py, record_drops.py and
-record_failover.py)."""
+"""Opens the clusters that releases left when they were killed (see record_cluster.py, record_drops.py,
+record_failover.py and record_positions.py)."""
 
 import json
 import lzma
@@ -12,7 +12,7 @@ import staging_state as state
 from gateway_state import SETTINGS
 from testlib import archive, launcher
 from testlib.common import wait_until
-from testlib.kafka import transacting
+from testlib.kafka import share_members, transacting
 from testlib.kafka.accounts import credential, mechanisms_accepting, must
 from testlib.servers.postgres_server import Postgres
 from testlib.servers.s3_server import Minio
@@ -126,6 +126,31 @@ class Release060AfterAFailover(ClusterTestCase):
         renamed = re.sub(r"timeline-\d+", f"timeline-{system}", marker)
         self.assertEqual(minio.request("PUT", f"/{minio.bucket}/{renamed}", body=b"").status, 200)
         self.assertRaisesRegex(AssertionError, "has been replaced", self.deployment.records)
+
+
+class Release070(ClusterTestCase):
+    release = "0.7.0"
+
+    def expect_everything(self):
+        self.expect_records(self.deployment, self.expected["records"])
+        with self.serve() as gateway, share_members.Admin(gateway.address) as admin:
+            wait_until(lambda: transacting.group_offset(admin, "readers", "jobs") == (4, 0))
+            self.assertEqual(admin.progress("workers", "jobs")[0], 3)
+            producer = transacting.Producer(admin, "teller")
+            producer.send("events", b"next")
+            producer.commit()
+            self.assertEqual(
+                self.deployment.run("read", "events", "--partition", "0").split()[-2:], ["committed", "next"]
+            )
+
+    def test_a_deleted_topic_is_recovered_with_its_readers(self):
+        self.load_database()
+        self.deployment.run("stream", "recover", "jobs")
+        self.expect_everything()
+
+    def test_the_automatic_backup(self):
+        self.deployment.command("restore", "--latest", "--force", "--to", self.deployment.name)
+        self.expect_everything()
 
 
 if __name__ == "__main__":

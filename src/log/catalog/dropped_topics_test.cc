@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/testing/bytes.h"
 #include "format/cleaning_record.h"
 #include "format/deployment_record.h"
 #include "format/ledger.h"
@@ -206,6 +207,18 @@ TEST(DroppedTopics, AnIndexOfAnySizeIsSaved) {
   world.ExpectAllSaved();
   EXPECT_EQ(world.Remove(true), 1U);
   EXPECT_EQ(world.CountKeys(kDroppedPartition), 0);
+}
+
+// Made from the format's description with Python's zstandard and crc32c. A recording would need megabytes.
+TEST(DroppedTopics, ReadsALogInPartsOfRelease070) {
+  DropWorld world;
+  const std::string home(kDroppedPartition);
+  world.Put(home + "part-60-0-1214213163", Hex("28b52ffd20042100000161013128b52ffd200421000001620132"), home);
+  world.Put(home + "part-60-1-389958513", Hex("28b52ffd200421000001630133"), home);
+  world.Put(home + "log-60", Hex("000000023017b5fa00000002485f6c2b173e4b7128b52ffd200421000001640134"), home);
+  const Result<SavedRecords> saved = world.Saved(LogId(60));
+  ASSERT_TRUE(saved.ok()) << saved.status().ToString();
+  EXPECT_EQ(*saved, SavedRecords({{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4"}}));
 }
 
 TEST(DroppedTopics, ALogWithoutOneOfItsPartsIsNotTakenForTheWhole) {
