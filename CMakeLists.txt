@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(lakestream VERSION 0.6.0 DESCRIPTION "Durable, ordered logs on object storage" LANGUAGES CXX)
+project(lakestream VERSION 0.7.0 DESCRIPTION "Durable, ordered logs on object storage" LANGUAGES CXX)
 
 # Under add_subdirectory or FetchContent, only the library is built.
 option(LAKESTREAM_TESTS "build the tests; without them gtest is not needed" ${PROJECT_IS_TOP_LEVEL})
