@@ -149,10 +149,25 @@ class StandardShapesDeep(RigTestCase):
         self.assertGreaterEqual(shapes["commits"]["produce: statements per call"][OURS][0], 1)
 
 
+class BillShapesDeep(RigTestCase):
+    def test_each_runs_and_its_figures_make_a_bill(self):
+        life = {name: sides[OURS][0] for name, sides in self.run_tiny("bill")["index-life"].items()}
+        # An index record's key and value alone have 130 bytes, and its object is fetched in two zones.
+        self.assertGreater(life["under load: bytes for writes"], 130)
+        self.assertGreater(life["under load: bytes of WAL"], 130)
+        self.assertGreater(life["GETs of other zones for each WAL object"], 1.5)
+        for name in ("under load: bytes for lookups", "under load: bytes for backups", "sweep: bytes on the link"):
+            self.assertGreater(life[name], 20, name)
+        self.assertGreater(life["vacuum: PostgreSQL's µs"], 0)  # of a backend that has exited
+        bill = [sys.executable, "-B", ROOT / "bench/bill.py"]
+        renewed = subprocess.check_output([*bill, "--rounds", self.folder / "rounds.json"])
+        self.assertNotEqual(renewed, subprocess.check_output(bill))
+
+
 class OtherShapesDeep(RigTestCase):
     def test_each_runs(self):
         listed = [line.split()[:2] for line in bench("--list").stdout.splitlines()]
-        names = [name for group, name in listed if group != "standard" and name != "python"]
+        names = [name for group, name in listed if group not in ("standard", "bill") and name != "python"]
         self.assertEqual(list(self.run_tiny(*names)), names)
         chart = [sys.executable, "-B", ROOT / "bench/chart.py"]
         self.assertIn(b"</svg>", subprocess.check_output([*chart, self.folder / "rounds.json"]))
