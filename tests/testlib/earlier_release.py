@@ -2,6 +2,7 @@
 
 import fcntl
 import io
+import os
 import shutil
 import subprocess
 import tarfile
@@ -54,8 +55,10 @@ def _built(name, commit, target, result):
 def _build(folder, target):
     jobs = subprocess.check_output([ROOT / "tools/build-jobs.sh"], text=True).strip()
     configure = ["--preset", "release", "-DLAKESTREAM_TESTS=OFF"]
+    # Lets a release's image reuse the objects of its command, which was built in another folder.
+    environment = os.environ | {"CCACHE_BASEDIR": folder, "CCACHE_NOHASHDIR": "1"}
     for step in (configure, ["--build", "build/release", "--target", target, "-j", jobs]):
-        subprocess.run(["cmake", *step], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["cmake", *step], cwd=folder, env=environment, check=True, stdout=subprocess.DEVNULL)
 
 
 def released_command():
