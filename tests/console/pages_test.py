@@ -26,7 +26,7 @@ class Pages(BrowserTestCase):
         browser.open(gateway.http_url)
         browser.expect("Produce your first record", f"kcat -b {gateway.address} -P", "free of")
         self.assertNotIn("bill", browser.text())
-        browser.expect_no_problems()
+        browser.expect_problems(0)
         browser.click("Create a topic here")
         browser.fill(name="bad name", partitions=5, configs="retention.ms=2h\nlakestream.table=json")
         browser.click("Create")

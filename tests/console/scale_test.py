@@ -99,7 +99,7 @@ class ScaleDeep(BrowserTestCase):
         self.show(gateway, "records", "Partition 0 cannot be read", "No records could be read", topic="t")
         self.show(gateway, "overview", "problem")
         s3.restart()
-        browser.expect_no_problems()
+        browser.expect_problems(0)
         self.show(gateway, "records", "1 of 1 record", topic="t")
 
 

@@ -50,7 +50,8 @@ class StuckConsumer(BrowserTestCase):
         self.assertRegex(gateway.run("doctor").stdout, r"warning +group.progress +the group g .* in t-2\n")
         self.assertIn("ok", gateway.get("/ready"))
 
-        self.show(gateway, "overview", "1 problem", "The group g has made no progress in partition 2 of t for 3 h")
+        self.show(gateway, "overview", "The group g has made no progress in partition 2 of t for 3 h")
+        self.browser.expect_problems(1)
         self.browser.expect("Groups furthest behind", "no members")
         self.assertEqual(self.browser.texts("main td a[href*='group=']"), ["g", "old"])
         self.show(gateway, "group", "Stuck", "no progress in t-2", group="g")
@@ -59,7 +60,8 @@ class StuckConsumer(BrowserTestCase):
         self.assertEqual(member.commit({("t", 2): 4}), [0])
         self.assertEqual(json.loads(gateway.run("group", "describe", "g", "--json").stdout)["problems"], [])
         wait_until(lambda: "group.progress" not in gateway.run("doctor").stdout)
-        self.show(gateway, "overview", "No problems")
+        self.show(gateway, "overview", "Groups furthest behind")
+        self.browser.expect_problems(0)
 
 
 class Ages(ConsoleTestCase):

@@ -4,6 +4,7 @@ import base64
 import fcntl
 import json
 import os
+import re
 import select
 import shutil
 import subprocess
@@ -130,14 +131,15 @@ class Browser:
     def expect(self, *texts):
         self.until(lambda: (shown := self.text()) and all(text in shown for text in texts), texts)
 
-    def expect_no_problems(self):
+    def expect_problems(self, count):
         """Apart from little free space, which depends on the machine that runs the test."""
 
-        def healthy():
+        def counted():
             shown = self.text()
-            return ("1 problem on" if "of the disk is free" in shown else "No problems") in shown
+            total = count + ("of the disk is free" in shown)
+            return re.search(rf"^{total or 'No'} problems?\b", shown, re.MULTILINE)
 
-        self.until(healthy, "an overview without problems")
+        self.until(counted, f"an overview with {count} problems")
 
     def click(self, text):
         """Clicks the last button or link with this text or label, which is that of a dialog if one is open."""
