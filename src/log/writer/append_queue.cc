@@ -7,6 +7,12 @@
 #include "log/writer/staging_budget.h"
 
 namespace lakestream {
+namespace {
+
+/// The index records of more logs take about as long as a further commit.
+constexpr std::int64_t kMaxCatchUpLogsToShare = 32;
+
+}  // namespace
 
 void AppendQueue::Count(OfLog& of_log, std::int64_t entries, std::int64_t bytes) {
   of_log.counts.entries += entries;
@@ -181,7 +187,10 @@ std::vector<SectionPtr> AppendQueue::TakeStaged(std::int64_t target_bytes, const
     }
   };
   take(false);
-  if (catch_up_cost_ > 0) take(true);
+  const auto catches_up = [this](const auto& listed) { return logs_.at(listed.second).catches_up; };
+  catch_up_passed_over_ = catch_up_cost_ > 0 && !catch_up_passed_over_ && !sections.empty() &&
+                          std::ranges::count_if(staged_logs_, catches_up) > kMaxCatchUpLogsToShare;
+  if (catch_up_cost_ > 0 && !catch_up_passed_over_) take(true);
   for (const SectionPtr& section : sections) Settle(logs_.find(section->log));
   std::ranges::sort(sections, {}, [](const SectionPtr& section) { return section->log; });
   return sections;

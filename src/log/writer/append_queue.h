@@ -58,7 +58,8 @@ class AppendQueue {
   /// section of its own stays queued.
   std::vector<SectionPtr> TakeObject(std::int64_t target_bytes);
   /// Takes the sections of one staged object from the logs that `is_free` accepts, in log-id order. It ends with the
-  /// entry that takes it to `target_bytes`. Logs that catch up get only the room that the others leave.
+  /// entry that takes it to `target_bytes`. Logs that catch up get only the room that the others leave. If they are
+  /// many, they would slow the others' commit, so they wait for the next object, but never twice in a row.
   std::vector<SectionPtr> TakeStaged(std::int64_t target_bytes, const std::function<bool(LogId)>& is_free);
 
   /// Takes out the appends of a log that come from one of these callers, from `first_turn` on.
@@ -105,6 +106,7 @@ class AppendQueue {
   Counts blocked_;
   std::int64_t staged_cost_ = 0;
   std::int64_t catch_up_cost_ = 0;
+  bool catch_up_passed_over_ = false;
 };
 
 }  // namespace lakestream

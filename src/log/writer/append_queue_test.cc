@@ -20,6 +20,18 @@ class AppendQueueTest : public ::testing::Test {
     return append;
   }
 
+  void AddStaged(std::int64_t first_log, std::int64_t logs, bool catches_up) {
+    for (std::int64_t log = first_log; log < first_log + logs; ++log) {
+      auto append = std::make_shared<PendingAppend>(AppendRequest{.log = LogId(log), .payload = Buffer(std::string("x"))});
+      append->turn = ++turns_;
+      append->catches_up = catches_up;
+      queue_.Add(append, std::nullopt);
+    }
+  }
+  std::size_t TakeStagedLogs() {
+    return queue_.TakeStaged(1000, [](LogId) { return true; }).size();
+  }
+
   /// The log ids and entry counts of an object, for example "1:2 5:1".
   static std::string Shape(const std::vector<SectionPtr>& sections) {
     std::string shape;
@@ -54,6 +66,21 @@ TEST_F(AppendQueueTest, AnObjectTakesTheLogsThatWaitedLongest) {
   EXPECT_EQ(Shape(queue_.TakeObject(100)), "4:2 5:2");
   EXPECT_EQ(Shape(queue_.TakeObject(100)), "2:2 3:2");
   EXPECT_EQ(Shape(queue_.TakeObject(100)), "1:2");
+}
+
+TEST_F(AppendQueueTest, ManyLogsThatCatchUpWaitForOneCommitOfTheOthersAtMost) {
+  AddStaged(100, 50, true);
+  EXPECT_EQ(TakeStagedLogs(), 50);
+  for (int round = 0; round < 2; ++round) {
+    AddStaged(100, 50, true);
+    AddStaged(1, 2, false);
+    EXPECT_EQ(TakeStagedLogs(), 2);
+    AddStaged(1, 2, false);
+    EXPECT_EQ(TakeStagedLogs(), 52);
+  }
+  AddStaged(100, 5, true);
+  AddStaged(1, 2, false);
+  EXPECT_EQ(TakeStagedLogs(), 7);
 }
 
 TEST_F(AppendQueueTest, ALogIsCutAtTheTargetUnlessLittleWouldRemain) {

@@ -417,6 +417,15 @@ TEST_F(LaggingProducersTest, TenThousandUnevenPartitionsLeaveIndexRecordsForASma
   EXPECT_LE(small.Percentile(50), kPut / 2);
 }
 
+TEST_F(LaggingProducersTest, ASmallAppendWaitsForOneWideCommitButIsNotPartOfAnother) {
+  Producer& wide = Add({.rate = 12 * kMB, .partitions = 300, .keys = Keys::kUneven});
+  Producer& small = AddSmallTopic();
+  Run(6s);
+  Measure(10s);
+  EXPECT_TRUE(KeepsUp(wide));
+  EXPECT_LT(small.Percentile(50), wide.Percentile(50) * 4 / 5);
+}
+
 TEST_F(LaggingProducersTest, ASlowBucketStretchesTheTrial) {
   faults_.Always(ObjectOp::kPut, "", Fault::Delay(500ms));
   Producer& producer = Add({.rate = 2 * kMB, .partitions = 4});
