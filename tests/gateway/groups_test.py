@@ -205,6 +205,8 @@ class CommittedOffsets(GroupTestCase):
         self.delete("t")
         self.create("t", 1)
         self.assertEqual(self.fetch(7, "g", {"name": "t"})[0].committed_offset, -1)
+        # A deployment in a bucket keeps them for as long as the topic can be recovered. A folder has nothing to forget.
+        self.g.run("stream", "purge", "t", "--forget", check=False)
         wait_until(lambda: not self.listed())
 
 
