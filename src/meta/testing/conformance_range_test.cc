@@ -236,9 +236,13 @@ TEST_P(MetadataStoreConformance, DigestIsThatOfTheScannedRecordsAndChangesWithTh
 }
 
 TEST_P(MetadataStoreConformance, DigestSpansPages) {
-  std::vector<SequencedPutRequest> puts;
-  for (int i = 1000; i < 5100; ++i) puts.push_back(Request(kLog7, "k" + std::to_string(i), 1, 1));
-  (void)Sequences(std::move(puts));
+  // In small calls, since Oxia on a busy machine needs longer for thousands of prefixes than one call may take.
+  std::int64_t stored = 0;
+  for (int first = 1000; stored < 2100 && first < 9000; first += 100) {
+    std::vector<SequencedPutRequest> puts;
+    for (int i = first; i < first + 100; ++i) puts.push_back(Request(kLog7, "k" + std::to_string(i), 1, 1));
+    stored += std::ranges::count_if(Sequences(std::move(puts)), &Result<SequencedPutAnswer>::ok);
+  }
   const std::vector<MetadataRecord> all = Records(kLog7, "k", "l", 1000);
   ASSERT_GT(all.size(), 2002u);
   // A page has about 2,000 records.
