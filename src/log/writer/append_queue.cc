@@ -9,7 +9,7 @@
 namespace lakestream {
 namespace {
 
-/// The index records of more logs take about as long as a further commit.
+/// Each log adds an index record to the commit. With this many or fewer, a separate commit would gain little.
 constexpr std::int64_t kMaxCatchUpLogsToShare = 32;
 
 }  // namespace

@@ -22,7 +22,8 @@ class AppendQueueTest : public ::testing::Test {
 
   void AddStaged(std::int64_t first_log, std::int64_t logs, bool catches_up) {
     for (std::int64_t log = first_log; log < first_log + logs; ++log) {
-      auto append = std::make_shared<PendingAppend>(AppendRequest{.log = LogId(log), .payload = Buffer(std::string("x"))});
+      AppendRequest request{.log = LogId(log), .payload = Buffer(std::string("x"))};
+      auto append = std::make_shared<PendingAppend>(std::move(request));
       append->turn = ++turns_;
       append->catches_up = catches_up;
       queue_.Add(append, std::nullopt);
