@@ -81,5 +81,10 @@ if(ArrowParquet_FOUND AND NOT TARGET ArrowParquet::parquet)
         INTERFACE_INCLUDE_DIRECTORIES ${ArrowParquet_WHEEL}/include)
     endforeach()
     target_link_libraries(ArrowParquet::parquet INTERFACE ArrowParquet::wheel_parquet ArrowParquet::wheel_arrow)
+    # The wheel's libparquet exports another release of libcrypto, and the loader takes each function from the first
+    # library that has it. Link options come before all libraries, whichever order CMake gives those.
+    find_package(OpenSSL QUIET REQUIRED COMPONENTS Crypto)
+    target_link_options(ArrowParquet::parquet INTERFACE
+      LINKER:--push-state,--no-as-needed,${OPENSSL_CRYPTO_LIBRARY},--pop-state)
   endif()
 endif()

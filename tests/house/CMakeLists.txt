@@ -14,7 +14,11 @@ add_test(NAME house_selftest
 add_test(NAME house_headers
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/headers.py --root ${CMAKE_SOURCE_DIR}
     --compiler ${CMAKE_CXX_COMPILER})
-lakestream_runs(lakestream)
+set(shipped lakestream lakestream-bench lakestream_shared)
+if(TARGET lakestream_python)
+  list(APPEND shipped lakestream_python)
+endif()
+lakestream_runs(${shipped})
 lakestream_linked_at(program_admin unoptimized lakestream)
 lakestream_linked_at("(program_)?(std|light)" optimized lakestream lakestream_cli_records)
 list(APPEND unoptimized lakestream_cli_arguments)
@@ -23,6 +27,8 @@ list(TRANSFORM unoptimized REPLACE ".+" "$<TARGET_FILE:\\0>")
 list(TRANSFORM optimized REPLACE ".+" "$<TARGET_OBJECTS:\\0>")
 add_test(NAME house_link_order COMMAND_EXPAND_LISTS
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/link_order.py $<TARGET_FILE:lakestream> ${unoptimized} -- ${optimized})
+list(TRANSFORM shipped REPLACE ".+" "$<TARGET_FILE:\\0>")
+add_test(NAME house_arrow_symbols COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/arrow_symbols.py ${shipped})
 add_executable(long_await_loop long_await_loop.cc)
 lakestream_compiled_as(long_await_loop program_admin)
 lakestream_link(long_await_loop PRIVATE runtime runtime_sim)

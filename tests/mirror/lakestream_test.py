@@ -503,6 +503,7 @@ class Logins(MirrorTestCase):
             (stored | other_name | {"ssl.endpoint.identification.algorithm": ""}, 0, "orders"),
             (stored | other_name, 1, "hostname mismatch"),
             (stored | {"ssl.truststore.location": "client.pem"}, 1, "not trusted"),
+            ({"bootstrap.servers": source.address, "security.protocol": "SSL"}, 1, "not trusted"),
             (stored | {"ssl.truststore.location": "missing"}, 2, "file=missing"),
             (stored | {"ssl.keystore.password": "wrong"}, 2, "ssl.keystore.password"),
             (tls, 1, "ssl.keystore.location"),
