@@ -5,7 +5,7 @@ umask 022
 here=$(dirname "${BASH_SOURCE[0]}")
 tree=$1 root=$2 prefix=$3 version=$4
 
-mkdir -p "$root"/{DEBIAN,etc/default,lib/systemd,usr/lib/lakestream}
+mkdir -p "$root"/{DEBIAN,etc/default,etc/lakestream,lib/systemd,usr/lib/lakestream}
 cp -a "$tree/." "$prefix/include" "$root/usr"
 mv "$root/usr/share/lakestream/systemd/default" "$root/etc/default/lakestream"
 mv "$root/usr/share/lakestream/systemd" "$root/lib/systemd/system"

@@ -224,6 +224,9 @@ class DebianTestCase(BundleTestCase):
             *user, "lakestream", *arguments, "--deployment", "/var/lib/lakestream/data", env=ENV, **options
         )
 
+    def test_the_folder_of_the_production_checklist_exists(self):
+        self.assertTrue((self.root / "etc/lakestream").is_dir())
+
     def test_an_upgrade_keeps_the_data_the_settings_and_the_library(self):
         self.assertEqual(self.as_service("read", "kept"), "one\n")
         self.assertIn("LAKESTREAM_LOG=debug\n", (self.root / "etc/default/lakestream").read_text())
