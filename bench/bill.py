@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Calculates the manual's monthly bills from the figures in bill.json, and prints their tables' rows.
 
-`bill.py --measure` renews the figures with the shapes of the group `bill`, and then the manual's tables. It takes
-about five minutes, and its latencies need an idle machine. $LAKESTREAM names the command.
+`bill.py --measure` renews the figures with three rounds of the group `bill`, and then the manual's tables. It takes
+about 15 minutes, and its latencies need an idle machine. $LAKESTREAM names the command.
 """
 
 import argparse
@@ -222,8 +222,8 @@ def parse() -> argparse.Namespace:
 
 def measure() -> Figures:
     with tempfile.NamedTemporaryFile() as file:
-        once = ("--alone", "--rounds=1", "--no-warm-up", "--json", file.name)
-        if subprocess.run([sys.executable, "-B", ROOT / "bench/run.py", *SHAPES, *once], check=False).returncode:
+        flags = ("--alone", "--rounds=3", "--no-warm-up", "--json", file.name)
+        if subprocess.run([sys.executable, "-B", ROOT / "bench/run.py", *SHAPES, *flags], check=False).returncode:
             sys.exit("a shape has failed, so nothing was written")
         return read_rounds(Path(file.name), OURS)
 
