@@ -99,6 +99,8 @@ struct Plan {
   int tellers = 0;    ///< transactional producers; with any, consumers read only committed records
   int watchers = 0;   ///< that keep asking any gateway for a partition's offsets
   int zones = 0;      ///< that the gateways are spread over
+  int slow_request_odds = 50;    ///< the network holds one in this many Kafka requests for seconds
+  bool brief_producers = false;  ///< a producer takes a new ID whenever all its batches are acknowledged
   int catalogers = 0;    ///< where there are some, appends go to the catalog's logs too
   int names = 4;         ///< of streams that catalogers fight for
   bool topics = false;   ///< half of the names are topics, which come back

@@ -52,7 +52,7 @@ KafkaClient::Exchange KafkaClient::SendRequest(const std::string& host, ApiVersi
   }
   exchange.until = OpContext().WithDeadline(runtime_.Now() + timeout_).WithCancel(connection.broker->gone());
   exchange.response.emplace(runtime_.executor);
-  const bool slow = random_.Below(50) == 0 || slow_network_;
+  const bool slow = random_.Below(static_cast<std::uint64_t>(world_.plan().slow_request_odds)) == 0 || slow_network_;
   const Duration longest = slow ? std::chrono::milliseconds(4000) : std::chrono::milliseconds(5);
   connection.broker->Deliver(connection.remote, api.EncodeRequest(client_id_, request), UpTo(random_, longest),
                              *exchange.response);

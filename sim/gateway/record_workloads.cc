@@ -23,8 +23,11 @@ constexpr std::size_t kBatchesInFlight = 5;
 /// The batches of one producer for one partition, from the earliest that is not acknowledged.
 class BatchWindow {
  public:
-  BatchWindow(KafkaClient& client, int producer, std::int32_t partition, kafka::BatchProducer identity)
-      : client_(client), next_{partition, 0, producer, 0}, identity_(identity) {}
+  BatchWindow(KafkaClient& client, int producer, std::int32_t partition)
+      : client_(client), next_{partition, 0, producer, 0} {}
+
+  /// Takes a new producer ID for the next batches.
+  Task<void> Identify();
 
   bool empty() const { return batches_.empty(); }
   bool full() const { return batches_.size() == kBatchesInFlight; }
@@ -48,8 +51,24 @@ class BatchWindow {
   kafka::BatchProducer identity_;
   std::deque<Batch> batches_;
   std::string leader_;
-  bool failed_ = false;  ///< a batch of this round
+  bool failed_ = false;      ///< a batch of this round
+  bool reconnects_ = false;  ///< after every round that has failed
 };
+
+Task<void> BatchWindow::Identify() {
+  wire::InitProducerIdRequest request;
+  request.transactional_id.reset();
+  wire::InitProducerIdResponse response;
+  while (response.producer_id < 0) {
+    co_await client_.Pause();
+    (void)co_await client_.Call(client_.AnyHost(), request, 4, response);
+  }
+  identity_ = {response.producer_id, response.producer_epoch, 0};
+  if (!client_.world().plan().brief_producers) co_return;
+  // As if the partition had forgotten the producer.
+  if (client_.random().Below(2) == 0) identity_.base_sequence = 100;
+  reconnects_ = client_.random().Below(4) == 0;
+}
 
 // The key and the value identify a record, whatever happens to the header of its batch.
 void BatchWindow::Add(std::int32_t records) {
@@ -90,6 +109,7 @@ Task<bool> BatchWindow::Send() {
     if (!answered) break;
     if (!OnResponse(*one.first, response.responses.at(0).partition_responses.at(0))) co_return false;
   }
+  if (failed_ && reconnects_) client_.Disconnect(leader_);
   if (failed_) leader_.clear();
   // No real client changes its zone, but its retries can reach any gateway.
   if (failed_ && client_.world().plan().zones > 0 && client_.random().Below(4) == 0) client_.MoveToAnyZone();
@@ -205,14 +225,8 @@ Task<void> CreateDeadLetterTopic(KafkaClient& client, std::string name) {
 
 Task<void> RunIdempotentProducer(KafkaClient& client, int producer, std::int32_t partition) {
   client.MoveToAnyZone();
-  wire::InitProducerIdRequest request;
-  request.transactional_id.reset();
-  wire::InitProducerIdResponse identity;
-  while (identity.producer_id < 0) {
-    co_await client.Pause();
-    (void)co_await client.Call(client.AnyHost(), request, 4, identity);
-  }
-  BatchWindow window(client, producer, partition, {identity.producer_id, identity.producer_epoch, 0});
+  BatchWindow window(client, producer, partition);
+  co_await window.Identify();
   for (bool alive = true; alive;) {
     for (std::uint64_t more = 1 + client.random().Below(kBatchesInFlight); more > 0 && !window.full(); --more) {
       if (client.world().TakeOperation()) window.Add(1 + static_cast<std::int32_t>(client.random().Below(3)));
@@ -220,6 +234,7 @@ Task<void> RunIdempotentProducer(KafkaClient& client, int producer, std::int32_t
     if (window.empty()) break;
     alive = co_await window.Send();
     co_await client.Pause();
+    if (window.empty() && client.world().plan().brief_producers) co_await window.Identify();
   }
 }
 

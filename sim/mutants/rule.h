@@ -123,6 +123,7 @@ enum class Rule : std::uint8_t {
   kTakeoverReplays,
   kRestoredOffsetsAreRewritten,
   kProducerIdFixesTheZone,
+  kOlderConnectionsDoNotRepeat,
   // Transactions.
   kClaimCuts,
   kClaimCutsItsZone,

@@ -41,6 +41,15 @@ void FillProducers(Plan& plan, Random& random) {
   plan.metadata.max_late = milliseconds(900);
 }
 
+// A partition knows hardly any of the producers that retry, and their abandoned connections still deliver batches.
+void FillBriefProducers(Plan& plan, Random& random) {
+  FillProducers(plan, random);
+  plan.producers = 12;
+  plan.consumers = 0;
+  plan.brief_producers = true;
+  plan.slow_request_odds = 8;
+}
+
 void FillCommits(Plan& plan, Random& random) {
   FillGateways(plan, random);
   plan.committers = 6;
@@ -112,6 +121,8 @@ void FillWatermarks(Plan& plan, Random& random) {
 const ScenarioRegistration kRegistered[] = {
     ScenarioRegistration({"gateway_queues", "a share group's workers acknowledge while partitions move", FillQueues}),
     ScenarioRegistration({"gateway_producers", "idempotent producers retry while partitions move", FillProducers}),
+    ScenarioRegistration({"gateway_new_producers", "unknown producers retry while their earlier copies are delayed",
+                          FillBriefProducers}),
     ScenarioRegistration({"gateway_commits", "consumers commit offsets while coordinators change", FillCommits}),
     ScenarioRegistration(
         {"gateway_zones", "idempotent producers of several zones share partitions", FillInZones<FillProducers>}),

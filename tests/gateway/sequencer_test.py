@@ -84,6 +84,23 @@ class SequencerTest(GatewayTest):
         last = 2**31 - 1
         self.assertEqual([self.send(2, sequence) for sequence in (last, last, 0)], [-p.NOT_LEADER, 3, 4])
 
+    def test_a_copy_on_another_open_connection_is_no_retry_of_an_unknown_producer(self):
+        self.start()
+        abandoned, live = self.c, self.connect(self.g)
+        live.call("ApiVersions", 0)
+        # Batch 0 has failed on both connections.
+        for connection in (live, abandoned):
+            self.c = connection
+            self.assertEqual(self.send(1, 1), -p.NOT_LEADER)
+        self.c = live
+        self.assertEqual([self.send(1, 0), self.send(1, 1)], [0, 1])
+
+    def test_an_unknown_producer_may_reconnect_before_it_retries(self):
+        self.start()
+        self.assertEqual(self.send(1, 7), -p.NOT_LEADER)
+        self.c = self.connect(self.g)
+        self.assertEqual(self.send(1, 7), 0)
+
     def test_retries_join_appends_in_flight(self):
         self.start(deployment=self.configuration(STALLED_WRITER))
         self.assertEqual(self.send(1, 0), 0)

@@ -34,6 +34,7 @@ enum class ClientSoftware : std::uint8_t { kOther, kJava, kKafkaPython2, kKafkaP
 /// What is known about one connection. Only a handler that has not called Proceed may change it.
 struct ClientSession {
   std::uint64_t connection_id = 0;  ///< unique in this process
+  MonotonicTime accepted_at = {};
   SecurityProtocol protocol = SecurityProtocol::kPlaintext;
   std::string listener;  ///< Endpoint::Name of the listener that accepted the connection
   std::string host;      ///< the client's IP address

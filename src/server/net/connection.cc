@@ -56,14 +56,14 @@ Connection::Connection(ConnectionEnvironment& environment, std::uint64_t id, con
     : environment_(environment),
       socket_(std::move(socket)),
       transport_(std::move(transport)),
-      accepted_(environment.runtime.Now()),
-      active_(accepted_) {
+      active_(environment.runtime.Now()) {
   session_.connection_id = id;
+  session_.accepted_at = active_;
   session_.protocol = listener.protocol;
   session_.listener = listener.Name();
   session_.host = socket_->peer_host();
   session_.port = socket_->peer_port();
-  if (delay > Duration::zero()) session_.muted_until = accepted_ + delay;
+  if (delay > Duration::zero()) session_.muted_until = session_.accepted_at + delay;
   Identify();
 }
 
@@ -135,7 +135,7 @@ std::optional<CloseReason> Connection::Expired(MonotonicTime now) const {
   if (state_ == State::kClosed) return std::nullopt;
   if (state_ == State::kLingering) return now - active_ > kLingerTimeout ? std::optional(reason_) : std::nullopt;
   const ConnectionLimits& limits = environment_.limits;
-  if ((!authenticated_ && now - accepted_ > limits.authentication_timeout) ||
+  if ((!authenticated_ && now - session_.accepted_at > limits.authentication_timeout) ||
       (request_began_ && now - *request_began_ > limits.request_timeout) ||
       (!output_.empty() && now - output_.oldest() > limits.response_timeout)) {
     return CloseReason::kTimeout;

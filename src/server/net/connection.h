@@ -122,7 +122,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Complete(std::uint64_t sequence, Reply& reply, std::size_t request_bytes) LS_REQUIRES(mutex_);
 
   ConnectionEnvironment& environment_;
-  ClientSession session_;  ///< belongs to the running handler, except for `client`
+  ClientSession session_;  ///< belongs to the running handler, except for `client` and `accepted_at`
   std::stop_source cancel_;
 
   Mutex mutex_;
@@ -162,7 +162,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool awaiting_read_ LS_GUARDED_BY(mutex_) = false;
   bool awaiting_write_ LS_GUARDED_BY(mutex_) = false;
 
-  const MonotonicTime accepted_;
   MonotonicTime active_ LS_GUARDED_BY(mutex_);  ///< when a request last completed, or started on an idle connection
   std::optional<MonotonicTime> request_began_ LS_GUARDED_BY(mutex_);
 };

@@ -482,6 +482,7 @@ Task<void> ProduceHandler::Call::Submit(TopicPtr topic, ProduceRequest::Partitio
   if (idle || wide()) turn = co_await AwaitTurn();
   auto batch = std::make_shared<RequestBatch>(std::move(verdict.batch), countdown_, std::move(turn));
   batch->connection = request_.session().connection_id;
+  batch->connected_at = request_.session().accepted_at;
   batch->behind = pace_.behind();
   submitted_.push_back(Submitted{batch, &response, topic->config.log_append_time, zone});
   partition.Append(*request_.session().client, std::move(batch));
@@ -503,6 +504,7 @@ Task<void> ProduceHandler::Call::SubmitTransactional(std::optional<std::string> 
     auto batch = std::make_shared<RequestBatch>(std::move(one.valid), countdown_, std::move(turn));
     batch->transaction = one.entry;
     batch->connection = connection;
+    batch->connected_at = request_.session().accepted_at;
     batch->behind = pace_.behind();
     submitted_.push_back(Submitted{batch, transactional_responses_[i], one.partition.topic().config.log_append_time,
                                    ZoneOfProducer(batch->batch.producer_id)});

@@ -297,7 +297,29 @@ TEST_F(ClaimTest, AnIndeterminateAppendIsResolvedByAReplay) {
   EXPECT_EQ(Elapse(), Action::kReplay);
 }
 
-using SequencerTest = ClaimTest;
+class SequencerTest : public ClaimTest {
+ protected:
+  struct Connection {
+    std::uint64_t id;
+    MonotonicTime accepted_at;
+  };
+
+  Connection Connect() {
+    step_.now += 1ms;
+    return {++connections_, step_.now};
+  }
+  SubmissionPtr SubmitOn(const Connection& connection, std::int64_t producer, std::int32_t sequence) {
+    auto submission = std::make_shared<Submission>();
+    submission->batch = {producer, 0, sequence, 1};
+    submission->connection = connection.id;
+    submission->connected_at = connection.accepted_at;
+    claim_.Submit(step_, submission);
+    return submission;
+  }
+
+ private:
+  std::uint64_t connections_ = 0;
+};
 
 TEST_F(SequencerTest, RetriesShareTheOutcomeOfTheOriginal) {
   Serve();
@@ -341,11 +363,7 @@ TEST_F(SequencerTest, AGapIsRetriableHoweverOftenTheEarlierBatchFails) {
     claim_.NoteRefused(1);
     EXPECT_EQ(Reply(Submit(1, 2)), retry_);
   }
-  const auto elsewhere = std::make_shared<Submission>();
-  elsewhere->batch = {1, 0, 2, 1};
-  elsewhere->connection = 7;
-  claim_.Submit(step_, elsewhere);
-  EXPECT_EQ(Reply(elsewhere), retry_) << "the first copy was on a connection that the client has abandoned";
+  EXPECT_EQ(Reply(SubmitOn(Connect(), 1, 2)), retry_) << "the client has abandoned the first copy's connection";
 }
 
 TEST_F(SequencerTest, SequencesWrapToZero) {
@@ -361,6 +379,52 @@ TEST_F(SequencerTest, AnUnknownProducerStartsWithItsLowestSequenceOnTheSecondAtt
   Serve();
   for (const std::int32_t sequence : {6, 5, 6, 6}) EXPECT_EQ(Reply(Submit(2, sequence)), retry_);
   const SubmissionPtr earliest = Submit(2, 5);
+  EXPECT_EQ(step_.appends, std::vector{earliest});
+}
+
+TEST_F(SequencerTest, ACopyFromAnAbandonedConnectionIsNoRetryOfAnUnknownProducer) {
+  Serve();
+  for (const std::int64_t producer : {2, 3}) {
+    const Connection abandoned = Connect();
+    const Connection live = Connect();
+    for (const Connection& connection : {abandoned, live}) {
+      claim_.OnAppended(step_, *SubmitOn(connection, producer, 0), Unavailable("not stored"));
+      Next();
+    }
+    step_.appends.clear();
+    EXPECT_EQ(Reply(SubmitOn(producer == 2 ? live : abandoned, producer, 1)), retry_);
+    EXPECT_EQ(Reply(SubmitOn(producer == 2 ? abandoned : live, producer, 1)), retry_);
+    const std::vector retries{SubmitOn(live, producer, 0), SubmitOn(live, producer, 1)};
+    ASSERT_EQ(step_.appends, retries);
+    for (const SubmissionPtr& retry : retries) Store(retry, (2 * producer) + retry->batch.first_sequence);
+  }
+}
+
+TEST_F(SequencerTest, AnUnknownProducerMayReconnectBeforeItRetries) {
+  Serve();
+  const Connection first = Connect();
+  for (const std::int32_t sequence : {5, 6}) EXPECT_EQ(Reply(SubmitOn(first, 2, sequence)), retry_);
+  const SubmissionPtr earliest = SubmitOn(Connect(), 2, 5);
+  EXPECT_EQ(step_.appends, std::vector{earliest});
+}
+
+TEST_F(SequencerTest, ACopyFromAnAbandonedConnectionIsNoRetryOfAnInheritedProducer) {
+  // The table has sequences 0 to 9. The transaction begins at 20, and that batch is lost on both connections.
+  ProducerTable table;
+  table.Add({1, 0, 0, 10, -1, 0}, 0);
+  Sequencer sequencer(std::move(table), Offset(30), 1);
+  const auto send = [&](std::int32_t sequence, std::uint64_t connection) {
+    auto submission = std::make_shared<Submission>();
+    submission->batch = {1, 0, sequence, 1};
+    submission->transaction = TransactionEntry{.begin = Offset(30), .incarnation = 1};
+    submission->connection = connection;
+    sequencer.Submit(step_, submission);
+    return submission;
+  };
+  EXPECT_EQ(Reply(send(21, 1)), retry_);
+  EXPECT_EQ(Reply(send(21, 2)), retry_);
+  EXPECT_EQ(Reply(send(20, 2)), retry_);
+  const SubmissionPtr earliest = send(20, 2);
   EXPECT_EQ(step_.appends, std::vector{earliest});
 }
 

@@ -131,13 +131,15 @@ bool Sequencer::StartsAtEarliestBatch(const SequencerStep& step, const Submissio
 }
 
 // Clients retry from their earliest batch. So that is the lowest sequence, if it arrives for the second time and no
-// batch of the producer was refused elsewhere in between.
+// batch of the producer was refused elsewhere in between. Another connection counts only if it was accepted after the
+// first attempt. On an older one, an earlier batch may have failed before that attempt.
 bool Sequencer::RepeatsEarliestBatch(const SequencerStep& step, const Submission& submission, bool on_one_connection) {
   const ProducerBatch& batch = submission.batch;
   const auto found = first_attempts_.find(batch.producer_id);
   const bool seen = found != first_attempts_.end() && found->second.batch.epoch == batch.epoch &&
                     step.now - found->second.at < kFirstAttemptLifetime &&
-                    (!on_one_connection || found->second.connection == submission.connection);
+                    (found->second.connection == submission.connection ||
+                     (!on_one_connection && submission.connected_at > found->second.at));
   if (seen && batch.first_sequence == found->second.batch.first_sequence) return true;
   if (seen && batch.first_sequence > found->second.batch.first_sequence) return false;
   if (first_attempts_.size() >= step.config.max_producers) first_attempts_.clear();

@@ -68,6 +68,7 @@ struct Submission {
   ProducerBatch batch;
   std::optional<TransactionEntry> transaction;  ///< with whose serial the batch is stamped
   std::uint64_t connection = 0;                 ///< that the batch came on
+  MonotonicTime connected_at = {};              ///< when the gateway accepted that connection
   /// Stores nothing. Its reply follows the claim and the replies to the producer's earlier batches.
   bool barrier = false;
 

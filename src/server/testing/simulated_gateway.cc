@@ -110,7 +110,9 @@ void SimulatedGateway::Deliver(const std::shared_ptr<SimulatedConnection>& conne
                                const Future<Buffer>& response) {
   const auto next_turn = std::make_shared<Event>(runtime_.executor);
   std::shared_ptr<Event> turn = std::exchange(connection->turn, next_turn);
-  handlers_.Spawn(Handle(connection, std::move(turn), next_turn, std::move(frame), runtime_.Now() + delay, response));
+  const MonotonicTime arrival = runtime_.Now() + delay;
+  if (!turn) connection->session.accepted_at = arrival;
+  handlers_.Spawn(Handle(connection, std::move(turn), next_turn, std::move(frame), arrival, response));
 }
 
 void SimulatedGateway::Disconnect(std::shared_ptr<SimulatedConnection> connection) {
