@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(lakestream VERSION 0.7.0 DESCRIPTION "Durable, ordered logs on object storage" LANGUAGES CXX)
 
 # Under add_subdirectory or FetchContent, only the library is built.

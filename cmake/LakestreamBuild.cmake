@@ -1,23 +1,21 @@
 # How every folder of this project is built: one library per folder, tests beside the code.
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+# No source uses modules, and scanning for them would preprocess every file twice.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 endif()
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-# The gate shows that Debian 12's g++ has no warnings on x86-64, so there a user's build shares the gate's flags and
+# The gate shows that g++ 16.2 has no warnings on x86-64, so there a user's build shares the gate's flags and
 # objects. Another compiler's warnings must not end that build.
 if(LAKESTREAM_WERROR STREQUAL "AUTO")
   string(COMPARE EQUAL "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR}"
-    "GNU 12.2.0 x86_64" LAKESTREAM_WERROR)
+    "GNU 16.2.0 x86_64" LAKESTREAM_WERROR)
 endif()
 add_compile_options(-Wall -Wextra -Wnon-virtual-dtor $<$<BOOL:${LAKESTREAM_WERROR}>:-Werror> -fno-omit-frame-pointer)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19)
-  # It reports a deprecated call inside std::stable_sort of libstdc++ 12.
-  add_compile_options(-Wno-deprecated-declarations)
-endif()
 # The engine's static libraries also make up the shared library. Set for all targets, as they share precompiled headers.
 add_compile_options(-fPIC $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition> -fvisibility-inlines-hidden)
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
@@ -33,9 +31,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # is optimized in a parent's debug build too.
   if(NOT PROJECT_IS_TOP_LEVEL)
     add_compile_options($<$<NOT:$<CONFIG:Release,RelWithDebInfo,MinSizeRel>>:-O2>)
-  endif()
-  if(NOT LAKESTREAM_WERROR)
-    add_compile_options(-Wno-restrict)  # false alarms on std::string in g++ 12; the presets have their own flags
   endif()
 endif()
 
@@ -61,6 +56,11 @@ endif()
 
 find_package(Threads REQUIRED)
 find_package(fmt 9 REQUIRED)
+if(LAKESTREAM_PROGRAMS)
+  # The python3 of the PATH instead of the newest one, because the tests import wheels that were installed for it.
+  set(Python3_FIND_UNVERSIONED_NAMES FIRST)
+  find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter)
+endif()
 if(LAKESTREAM_TESTS)
   find_package(GTest 1.12 REQUIRED)
   include(GoogleTest)

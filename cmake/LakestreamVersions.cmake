@@ -15,8 +15,10 @@ function(lakestream_require_declared library known folder header function)
   endif()
 endfunction()
 
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 12)
-  message(WARNING "g++ ${CMAKE_CXX_COMPILER_VERSION} is older than any that is tested. Use g++ 12 or later.")
+# The tests for ARM64 use Debian's cross compiler, which is older.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "Lakestream needs g++ 16 or later, and this is g++ ${CMAKE_CXX_COMPILER_VERSION}. To get one, "
+    "delete ${PROJECT_BINARY_DIR} and run: tools/setup.sh run && . tools/environment.sh")
 endif()
 
 lakestream_require_declared(glibc "2.34 or later" "" spawn.h posix_spawn_file_actions_addclosefrom_np)

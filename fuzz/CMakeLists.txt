@@ -11,7 +11,6 @@ target_include_directories(lakestream_fuzz_driver
 target_link_libraries(lakestream_fuzz_driver PUBLIC lakestream_base)
 
 # The fixtures of the tests, unpacked to one file for each input of a target.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 file(GLOB_RECURSE fixtures CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/codec/testdata/* ${CMAKE_SOURCE_DIR}/src/format/testdata/*
   ${CMAKE_SOURCE_DIR}/src/kafka/records/testdata/* ${CMAKE_SOURCE_DIR}/src/parquet/testdata/*)
 # Each corpus has a folder of them, so a new one asks for them anew.

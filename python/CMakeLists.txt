@@ -10,11 +10,11 @@ find_package(ArrowParquet 18 QUIET REQUIRED)
 
 # pip has installed nanobind for this interpreter, and tools/setup.sh into its cache.
 if(SKBUILD)
-  find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter Development.Module)
+  find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter Development.Module)
   execute_process(COMMAND ${Python3_EXECUTABLE} -c "import nanobind; print(nanobind.__path__[0])"
     OUTPUT_VARIABLE nanobind OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 else()
-  find_package(Python3 3.10 COMPONENTS Interpreter Development.Module)
+  find_package(Python3 3.14 COMPONENTS Interpreter Development.Module)
   set(cache "$ENV{XDG_CACHE_HOME}")
   if(NOT cache)
     set(cache "$ENV{HOME}/.cache")

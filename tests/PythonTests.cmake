@@ -1,5 +1,3 @@
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
-
 # Every test of a folder that includes this file can import the package tests/testlib.
 function(lakestream_provide_testlib)
   get_directory_property(tests TESTS)

@@ -26,7 +26,7 @@ SANITIZER_OPTIONS = {
 }
 DURATIONS = ROOT / "tests/durations.txt"
 MIN_RECORDED_SECONDS = 10
-SYMBOLIZER = "/usr/bin/llvm-symbolizer-16"
+SYMBOLIZER = "/usr/bin/llvm-symbolizer-22"
 SANITIZER_FINDING = re.compile(r"(?:ERROR|WARNING|FATAL): \w+Sanitizer:|runtime error:")
 # How gtest, unittest and plain scripts report a skip.
 SKIP_REASON = re.compile(r": Skipped\n(.+?)(?:\n\s*\n|\n\[)|(?:^|\n)SKIP(?:PED)?: ([^\n]+)", re.DOTALL)

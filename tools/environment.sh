@@ -1,7 +1,10 @@
 # shellcheck shell=bash
-# Source this file to use the compiler and the libraries that tools/setup.sh has taken from conda-forge.
-# Where they came from apt, it changes nothing.
-lakestream_conda=${XDG_CACHE_HOME:-${HOME:-}/.cache}/lakestream/conda-forge
-if [[ ${LAKESTREAM_PACKAGES:-conda-forge} == conda-forge && -e $lakestream_conda/pins && $PATH != "$lakestream_conda/bin:"* ]]; then
-  export PATH=$lakestream_conda/bin:$PATH CMAKE_PREFIX_PATH=$lakestream_conda
+# Source this file to use the compiler, the Python and the libraries that tools/setup.sh has chosen.
+lakestream_cache=${XDG_CACHE_HOME:-${HOME:-}/.cache}/lakestream
+if [[ ${LAKESTREAM_PACKAGES:-conda-forge} == conda-forge && -e $lakestream_cache/conda-forge/pins ]]; then
+  lakestream_programs=$lakestream_cache/conda-forge/bin
+  export CMAKE_PREFIX_PATH=$lakestream_cache/conda-forge
+else
+  lakestream_programs=$lakestream_cache/toolchain/bin
 fi
+[[ $PATH == "$lakestream_programs:"* ]] || export PATH=$lakestream_programs:$PATH

@@ -28,7 +28,7 @@ SANITIZERS = {
     "ASAN_OPTIONS": "detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=16",
     "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
 }
-SYMBOLIZER = "/usr/bin/llvm-symbolizer-16"
+SYMBOLIZER = "/usr/bin/llvm-symbolizer-22"
 
 
 @dataclass

@@ -25,7 +25,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "lakestream"
 INCLUDE = re.compile(r'^#\s*include\s*["<](.+?)[">]', re.MULTILINE)
-TIDY_FLAGS = ["-std=c++20", "-Wall", "-Wextra", "-Wnon-virtual-dtor", "-Wthread-safety", "-I.", "-Isrc", "-Iinclude"]
+TIDY_FLAGS = ["-std=c++23", "-Wall", "-Wextra", "-Wnon-virtual-dtor", "-Wthread-safety", "-I.", "-Isrc", "-Iinclude"]
 SKIPPED = 77
 
 
@@ -147,7 +147,7 @@ def tidy(unit: Unit, version: bytes) -> str:
         generated.flush()
         own_files = "(^|/)(" + "|".join(re.escape(str(path)) for path in unit.files) + ")$"
         options = ["--quiet", "--config-file=.clang-tidy", f"--header-filter={own_files}"]
-        findings = run("clang-tidy-16", *options, generated.name, "--", *TIDY_FLAGS, *unit.flags)
+        findings = run("clang-tidy-22", *options, generated.name, "--", *TIDY_FLAGS, *unit.flags)
     if not findings:
         passed.parent.mkdir(parents=True, exist_ok=True)
         passed.touch()
@@ -170,7 +170,9 @@ def main() -> int:
     os.chdir(ROOT)
 
     ruff = str(max(CACHE.glob("ruff-*[0-9]/bin/ruff"), key=os.path.getmtime, default="ruff"))
-    tools = ["clang-format-16", "clang-tidy-16", "shellcheck", ruff, "mypy", "tsc", "eslint"]
+    # Its script names the folder in which it was installed, which has been renamed since.
+    with_mypy = str(max(CACHE.glob("mypy-*[0-9]/bin/python"), key=os.path.getmtime, default="mypy"))
+    tools = ["clang-format-22", "clang-tidy-22", "shellcheck", ruff, with_mypy, "tsc", "eslint"]
     if missing := [tool for tool in tools if not shutil.which(tool)]:
         print(f"SKIPPED: not installed: {', '.join(missing)} (tools/setup.sh test)")
         return SKIPPED
@@ -180,19 +182,19 @@ def main() -> int:
     python = [path for path in files if path.suffix == ".py"]
     shell = [path for path in files if is_shell(path)]
     typed = [path for path in python if path.parts[0] != "tests" and not path.name.endswith("_test.py")]
-    mypy = ["mypy", "--strict", "--allow-untyped-calls", "--ignore-missing-imports", "--follow-imports=silent"]
+    mypy = [with_mypy, "-m", "mypy", "--strict", "--allow-untyped-calls", "--ignore-missing-imports"]
     scripts = [path for path in files if path.suffix == ".js" and (path.parent / "tsconfig.json").exists()]
     os.environ["NODE_PATH"] = "/usr/share/nodejs"  # Debian's modules, which other builds of Node.js do not search
     linters = [
         *((["tsc", "--project"], [folder]) for folder in sorted({path.parent for path in scripts})),
         (["eslint", "--format=unix"], scripts),
-        (["clang-format-16", "--dry-run", "-Werror"], cpp),
+        (["clang-format-22", "--dry-run", "-Werror"], cpp),
         (["shellcheck"], shell),
         ([ruff, "check", "--no-cache", "--output-format=concise"], python),
-        ([*mypy, "--cache-dir=build/mypy"], typed),
+        ([*mypy, "--follow-imports=silent", "--cache-dir=build/mypy"], typed),
     ]
     units = [] if arguments.no_tidy else plan_units(cpp, build)
-    version = subprocess.check_output(["clang-tidy-16", "--version"]).split(b"Host CPU")[0]
+    version = subprocess.check_output(["clang-tidy-22", "--version"]).split(b"Host CPU")[0]
     failures = 0
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("LAKESTREAM_JOBS", "2"))) as pool:
         jobs = [pool.submit(run, *command, *paths) for command, paths in linters if paths]

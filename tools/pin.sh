@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Pins the newest dependencies of a row of tools/setup.sh, in tools/pins. Run it after adding or changing the row.
-#   tools/pin.sh wheel NAME==VERSION            needs uv, which resolves for every Python from 3.11 on
+#   tools/pin.sh wheel NAME==VERSION            needs uv, which resolves for the Python of .python-version
 #   tools/pin.sh npm NAME==VERSION [PACKAGE]    PACKAGE is npm's name, if that is not NAME
 #   tools/pin.sh conda                          tools/conda-forge.txt, for x86-64; needs micromamba
 set -euo pipefail
@@ -24,7 +24,7 @@ if [ "$1" = conda ]; then
 for package in json.load(sys.stdin)["actions"]["LINK"]: print("{name}={version}={build}".format(**package))' <resolved |
     grep -v '^ca-certificates=' | LC_ALL=C sort >"$pins.txt"
 elif [ "$1" = wheel ]; then
-  uv pip compile - --universal --python-version 3.11 --only-binary :all: --no-header --no-annotate \
+  uv pip compile - --universal --python-version "$(cat "$tools/../.python-version")" --only-binary :all: --no-header --no-annotate \
     --no-emit-package "${2%%[[=]*}" <<<"$2" >resolved
   # A wheel without dependencies has no file.
   grep '^[a-z0-9]' resolved >"$pins.txt" || rm "$pins.txt"

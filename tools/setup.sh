@@ -5,17 +5,30 @@
 # --list prints the packages of the sets, and their folders in the cache.
 # Each wheel has a virtual environment of its own, ~/.cache/lakestream/NAME-VERSION (or below $XDG_CACHE_HOME), and jars a
 # folder there. Servers need micromamba or Go; where that is missing, their tests are skipped.
-# The compiler and the libraries come from apt. Without apt, without root, or if apt's are too old, they come from conda-forge into
-# the cache. LAKESTREAM_PACKAGES=apt or conda-forge makes that choice, and LAKESTREAM_PACKAGES=none uses those that are installed.
+# The compiler, CMake and the languages are the machine's own if they are new enough, and otherwise come from conda-forge.
+# The libraries come from apt. Without apt, without root, or if apt's are too old, they come from conda-forge into
+# the cache, with the compiler. LAKESTREAM_PACKAGES=apt or conda-forge makes that choice, and LAKESTREAM_PACKAGES=none uses those that are installed.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+
+# Debian has none of these versions. Python's must be exact, because pyiceberg and lz4 have no wheels for a later one.
+python=$(cat "$root/.python-version")
+# set  program  lowest  package of conda-forge
+toolchain="
+run    g++      16      gxx_impl_linux-$(uname -m | sed 's/^x86_//')=16
+run    cmake    4.4     cmake>=4.4
+run    python3  $python python=$python
+test   java     25      openjdk=25
+test   mvn      3.10    maven
+test   node     26      nodejs=26
+"
 
 # A number in braces is the lowest version. Any later one that is installed will do; otherwise apt's lowest is taken.
 # A package that ends in "?" is left out where apt lacks it.
 # set  package              purpose
 packages='
-run    g++                  compiler of the release build
-run    cmake                build description
+run    libc6-dev            headers of the C library
+run    binutils             reads and strips programs
 run    ninja-build          build tool
 run    ccache               repeated builds; adding it later would recompile everything
 run    liblmdb-dev          metadata store of embedded deployments
@@ -42,16 +55,12 @@ run    libpcre2-dev         regular expressions of ssl.principal.mapping.rules
 run    libroaring-dev       individual acknowledgements of cursors
 run    prometheus-cpp-dev   text format of the metrics
 run    libboost1.{81}-dev   event loop and sockets of the gateway
-run    python3-venv         virtual environments for the wheels below
 short  libgtest-dev         unit tests
-short  python3              drives the tests; some of them are written in it
-short  python3-dev          headers for the Python package
 short  strace               shows the fsync before each acknowledgement
 test   e2fsprogs            makes the file systems of the tests of power cuts and full disks
 test   curl                 the HTTP client in the manual
 test   shellcheck           checks the scripts
-test   openjdk-{17}-jdk-headless  reads compacted files with the library of the reference
-test   maven                fetches that library
+test   python3-venv         runs the older clients, which have no wheels for a later Python
 test   prometheus           evaluates what the dashboard asks; its service is not used
 s3       kcat               a Kafka client
 postgres kcat               a Kafka client
@@ -62,9 +71,8 @@ test   pgbouncer            a connection pooler; its service is not used
 short  openssl              makes certificates for the TLS tests
 short  mold                 links the test programs
 short  pkgconf              builds the examples of the library
-test   clang-format-16?     lint
-test   clang-tidy-16?       lint
-test   mypy                 lint
+test   clang-format-22?     lint
+test   clang-tidy-22?       lint
 test   node-typescript      checks the types of the console
 test   eslint               lints its scripts
 test   chromium             runs it in the tests
@@ -74,13 +82,14 @@ release  mmdebstrap         makes the systems that the packages are tested in
 release  buildah            builds the image
 release  podman             runs it
 release  runc               likewise
+long   g++                  builds earlier releases as they were built
 long   patroni              fails PostgreSQL over; its service is not used
 long   systemd-container    boots a system for the services of the .deb
 long   systemd              verifies the units of the .deb
 long   catatonit            holds the namespaces of a pod
-deep   clang-16?            second compiler: ASan, every UBSan check, TSan, libFuzzer
-deep   libclang-rt-16-dev?  run-time libraries of its sanitizers
-deep   llvm-16?             names and lines in their reports
+deep   clang-22?            second compiler: ASan, every UBSan check, TSan, libFuzzer
+deep   libclang-rt-22-dev?  run-time libraries of its sanitizers
+deep   llvm-22?             names and lines in their reports
 arm64  g++-aarch64-linux-gnu  cross compiler
 arm64  qemu-user            runs its programs; unlike qemu-user-static, it registers nothing with the kernel
 data   python3              unpacks the data set
@@ -88,11 +97,12 @@ data   python3-pip          downloads the data set
 '
 
 # After changing a wheel, or a suite that needs npm, pin its dependencies with tools/pin.sh.
+# A purpose that begins with "older" puts the wheel on Debian's Python.
 # set  wheel                purpose
 wheels='
-run    pyarrow==26.0.1      headers and libraries of Arrow and Parquet, of which Debian has no package
+run    pyarrow==27.0.0      headers and libraries of Arrow and Parquet, of which Debian has no package
 demo   pyiceberg==0.12.0    reads Iceberg tables
-long   chdb==4.5.1          ClickHouse, likewise
+long   chdb==4.6.0          ClickHouse, likewise
 long   chdb==3.7.2          ClickHouse 25.8, which applies position deletes by their bounds alone
 long   duckdb-extension-iceberg==1.5.5  the signed build, with the DuckDB that it needs
 long   duckdb-extension-avro==1.5.5     likewise
@@ -101,17 +111,17 @@ short  nanobind==3.1.0      binds the library for the Python package
 short  duckdb==2.0.1        reads the Parquet files of the tests
 short  polars==2.2.0        reads exported tables
 long   polars==1.44.2       applies position deletes by their bounds alone
-short  kafka-python==3.0.12 Kafka client, and the independent codec of the gateway tests
-short  confluent-kafka==2.16.1  Kafka client on a current librdkafka
-long   confluent-kafka==2.2.0   older releases of both clients, for tests/failover
-long   confluent-kafka==2.3.0   likewise
-long   confluent-kafka==2.4.0   likewise
-test   confluent-kafka==2.6.1   likewise
-long   confluent-kafka==2.8.0   likewise
-test   kafka-python==2.0.2      likewise
-long   kafka-python==3.0.5      likewise
+short  kafka-python==3.0.13 Kafka client, and the independent codec of the gateway tests
+short  confluent-kafka==2.16.2  Kafka client on a current librdkafka
+long   confluent-kafka==2.2.0   older client, for tests/failover
+long   confluent-kafka==2.3.0   older client
+long   confluent-kafka==2.4.0   older client
+test   confluent-kafka==2.6.1   older client
+long   confluent-kafka==2.8.0   older client
+test   kafka-python==2.0.2      older client
+long   kafka-python==3.0.5      an earlier release of that client
 long   aiokafka==0.15.0     a producer of the benchmarks
-short  confluent-kafka[avro,protobuf,json]==2.16.1  its serializers for the schema registry
+short  confluent-kafka[avro,protobuf,json]==2.16.2  its serializers for the schema registry
 short  joserfc==1.8.0       signs tokens for the tests of OAUTHBEARER
 short  crc32c==2.9.post0    fast checksums for kafka-python
 short  lz4==4.4.5           compression for kafka-python
@@ -120,9 +130,10 @@ short  zstandard==0.26.0    likewise
 long   pytest==9.2.0        runs the tests of kafka-python
 long   pytest-timeout==2.4.0  likewise
 long   pymysql==1.2.4       changes the databases that Debezium reads
-long   pymongo==4.20.0      likewise
-test   botocore==1.44.5     checks the signatures of requests to Iceberg catalogs
+long   pymongo==4.20.3      likewise
+test   botocore==1.45.13    checks the signatures of requests to Iceberg catalogs
 test   ruff==0.17.8         lint
+test   mypy==2.5.0          lint
 '
 
 # set  jars                     with what they depend on, by this file
@@ -172,15 +183,15 @@ long   actionlint  micromamba  actionlint=1.7.12
 # set  suite or client              needs; tests/compat/install.sh fetches it
 suites='
 test   kafkajs==2.2.4               npm
-test   platformatic-kafka==1.35.0   npm
-test   oidc-provider==8.8.1         npm
-test   azurite==3.37.0              npm
-long   kafka-python-tests==3.0.12   python3
-long   franz-go==1.22.3             go
+test   platformatic-kafka==2.20.0   npm
+test   oidc-provider==9.16.1        npm
+test   azurite==3.38.0              npm
+long   kafka-python-tests==3.0.13   python3
+long   franz-go==1.22.5             go
 long   franz-go-sr==1.9.0           go
-long   kafkajs-registry==3.9.0      npm
-long   sarama==1.61.1               go
-long   toxiproxy==2.12.0            go
+long   kafkajs-registry==4.1.0      npm
+long   sarama==1.62.0               go
+long   toxiproxy==2.13.0            go
 '
 
 say() { printf 'setup: %s\n' "$*"; }
@@ -242,6 +253,7 @@ packages_of() {
 
 if [ -n "$list_only" ]; then
   packages_of "$sets" | sed 's/^/package /'
+  awk -v sets="$sets" 'NF && index(sets, " " $1 " ") { print "program", $2 }' <<<"$toolchain"
   awk -v sets="$sets" 'NF && index(sets, " " $1 " ") { sub("==", "-", $2); print "folder", $2 }' <<<"$wheels$jars$servers$suites"
   exit 0
 fi
@@ -262,7 +274,7 @@ if [ "$(id -u)" -ne 0 ]; then
   if [ -t 0 ]; then as_root=(sudo "${as_root[@]}"); else as_root=(sudo -n "${as_root[@]}"); fi
 fi
 
-# Protobuf stands for all: releases with an older one also have too old a CMake, fmt and Python.
+# Protobuf stands for all: releases with an older one also have too old a fmt.
 apt_is_too_old() {
   local version
   version=$(LC_ALL=C apt-cache policy libprotobuf-dev 2>/dev/null | sed -n 's/^ *Candidate: \([0-9]\)/\1/p')
@@ -306,35 +318,80 @@ conda_pins() {
   cat "$root/tools/pins/conda-forge-$platform.txt" 2>/dev/null || sed "s/PLATFORM/$platform/" "$root/tools/conda-forge.txt"
 }
 
+get_micromamba='That needs micromamba, which is one file and needs no root. Install it as follows, and run this again:
+   bash <(curl -L https://micro.mamba.pm/install.sh)
+https://mamba.readthedocs.io describes other ways to get it.'
+
 missing_conda=()
 if [ "$origin" = conda-forge ]; then
   missing=()
   [ "$(cat "$conda/pins" 2>/dev/null)" = "$(conda_pins)" ] || missing_conda=(conda-forge)
+fi
+
+# Only the programs go on the PATH, because CMake would take the libraries beside them for the system's.
+links=$cache/toolchain/bin
+[ "$origin" = conda-forge ] || PATH=$links:$PATH
+
+# own_python: the machine's interpreter of that version. A version manager's shim would choose by the current folder.
+own_python() { (cd "$root" && "python$python" -c 'import os, sys, ensurepip; print(os.path.realpath(sys.executable))' 2>/dev/null); }
+
+# has_program NAME LOWEST
+has_program() {
+  local found
+  if [ "$1" = python3 ]; then
+    [[ $("$links/python3" --version 2>/dev/null) == "Python $2."* ]]
+  elif [[ -x $links/$1 && $(cat "$cache/toolchain/$1/lowest" 2>/dev/null) == "$2" ]]; then
+    return 0
+  else
+    found=$("${1/#java/javac}" --version 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | grep -m1 -F .) || return 1
+    printf '%s\n%s\n' "$2" "$found" | sort --version-sort --check=quiet
+  fi
+}
+
+missing_programs=()
+while read -r set name lowest _; do
+  [[ -n $set && $sets == *" $set "* && $origin != conda-forge ]] || continue
+  has_program "$name" "$lowest" || missing_programs+=("$name")
+done <<<"$toolchain"
+
+fetched=()
+for name in "${missing_programs[@]}"; do
+  [[ $name == python3 && -n $(own_python) ]] || fetched+=("$(awk -v name="$name" '$2 == name { print $2, $3 }' <<<"$toolchain")")
+done
+if [[ ${#fetched[@]} -gt 0 && -z $check_only ]]; then
+  lacks="this system lacks $(printf '%s, ' "${fetched[@]}" | sed 's/, $//')"
+  [ "${LAKESTREAM_PACKAGES:-}" != none ] || fail "$lacks, and LAKESTREAM_PACKAGES is none"
+  command -v micromamba >/dev/null || fail "$lacks. Put them on the PATH, or let them come from conda-forge.
+$get_micromamba"
 fi
 if [[ ${#missing_conda[@]} -gt 0 && -z $check_only ]]; then
   glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null || true)
   printf 'glibc 2.34\n%s\n' "$glibc" | sort --version-sort --check=quiet 2>/dev/null ||
     fail "building needs glibc 2.34 or later, and this system has ${glibc:-another C library}; see \"The archive\" in docs/guides/install.md"
   command -v micromamba >/dev/null || fail "$why_conda, so the compiler and the libraries must come from conda-forge.
-That needs micromamba, which is one file and needs no root. Install it as follows, and run this again:
-   bash <(curl -L https://micro.mamba.pm/install.sh)
-https://mamba.readthedocs.io describes other ways to get it.
+$get_micromamba
 $alternative"
 fi
 
 # pins_of NAME==VERSION: its pinned dependencies, if it has any.
 pins_of() { cat "$root/tools/pins/${1/==/-}".{txt,json} 2>/dev/null || true; }
+# python_of NAME==VERSION: the interpreter that the wheel is installed for.
+python_of() {
+  if awk -v wheel="$1" '$2 == wheel && $3 == "older" { found = 1 } END { exit !found }' <<<"$wheels"; then
+    echo /usr/bin/python3
+  elif [ "$origin" = conda-forge ]; then
+    echo "$conda/bin/python3"
+  else
+    readlink -m "$links/python3"
+  fi
+}
 # A folder is given its name when it is whole, and keeps a copy of the pins that it was made from.
 is_current() {
   local folder=$cache/${1/==/-}
   [[ -d $folder && $(cat "$folder/pins" 2>/dev/null) == "$(pins_of "$1")" ]] || return 1
   [ -e "$folder/pyvenv.cfg" ] || return 0
   # A wheel fits only the Python that installed it.
-  if [ "$folder/bin/python" -ef "$conda/bin/python3" ]; then
-    [[ $origin == conda-forge && ${#missing_conda[@]} -eq 0 ]]
-  else
-    [[ $origin != conda-forge && -x $folder/bin/python ]]
-  fi
+  [[ $folder/bin/python -ef $(python_of "$1") && ${#missing_conda[@]} -eq 0 && " ${missing_programs[*]} " != *' python3 '* ]]
 }
 
 missing_wheels=()
@@ -364,7 +421,7 @@ done <<<"$servers"
 
 missing_suites=()
 while read -r set name needs; do
-  if [[ -n $set && $sets == *" $set "* ]] && ! is_current "$name" && command -v "$needs" >/dev/null; then
+  if [[ -n $set && $sets == *" $set "* ]] && ! is_current "$name" && { [ "$needs" != go ] || command -v go >/dev/null; }; then
     missing_suites+=("$name")
   fi
 done <<<"$suites"
@@ -378,7 +435,7 @@ if [[ $sets == *" arm64 "* && $(cat "$cache/arm64-sysroot/contents" 2>/dev/null)
   missing_sysroot=(arm64-sysroot)
 fi
 
-all=("${missing_conda[@]}" "${missing_sysroot[@]}" "${missing_suites[@]}" "${missing[@]}" "${missing_wheels[@]}" "${missing_jars[@]}" "${missing_servers[@]}")
+all=("${missing_conda[@]}" "${missing_programs[@]}" "${missing_sysroot[@]}" "${missing_suites[@]}" "${missing[@]}" "${missing_wheels[@]}" "${missing_jars[@]}" "${missing_servers[@]}")
 if [ ${#all[@]} -eq 0 ]; then
   exit 0
 fi
@@ -401,6 +458,48 @@ install_conda() {
   cp "$work/pins.txt" "$conda/pins"
 }
 
+# conda-forge's compiler has a system root of its own. This one uses Debian's headers and libraries, with its own runtime.
+wrap_compiler() {
+  local prefix=$1 driver triplet runtime=$1/runtime
+  driver=$(echo "$prefix"/bin/*-conda-linux-gnu-g++) triplet=$(uname -m)-linux-gnu
+  mkdir "$runtime"
+  ln -s "$prefix"/lib/lib{stdc++,gcc_s,atomic,asan,ubsan}.so.[0-9] "$runtime"
+  printf '*multilib:\n.:../lib:%s ;\n\n*link:\n+ -rpath %s\n\n' "$triplet" "$runtime" >"$(dirname "$("$driver" -print-libgcc-file-name)")/specs"
+  rm -f "$links/g++"
+  printf '#!/bin/sh\nexec "%s" --sysroot=/ "$@"\n' "$driver" >"$links/g++"
+  chmod +x "$links/g++"
+  ln -sf g++ "$links/c++"
+}
+
+install_programs() {
+  local name lowest package prefix programs program
+  for name in "${missing_programs[@]}"; do
+    mkdir -p "$links"
+    if [[ $name == python3 && -n $(own_python) ]]; then
+      ln -sf "$(own_python)" "$links/python3"
+      continue
+    fi
+    read -r lowest package < <(awk -v name="$name" '$2 == name { print $3, $4 }' <<<"$toolchain")
+    prefix=$cache/toolchain/$name
+    say "installing $package from conda-forge into $prefix"
+    rm -rf "$prefix"
+    micromamba create --yes --prefix "$prefix" --override-channels --channel conda-forge "$package" >"$work/log" 2>&1 </dev/null ||
+      { tail -n 20 "$work/log" >&2; fail "micromamba could not install $package (its last lines are above)"; }
+    case $name in
+      g++) programs=() && wrap_compiler "$prefix" ;;
+      cmake) programs=(cmake ctest) ;;
+      java) programs=(java javac jar keytool) ;;
+      node) programs=(node npm) ;;
+      *) programs=("$name") ;;
+    esac
+    for program in "${programs[@]}"; do ln -sf "$prefix/bin/$program" "$links"; done
+    echo "$lowest" >"$prefix/lowest"
+  done
+  hash -r
+  # CMake remembers the compiler and the Python that it found before.
+  [[ ! " ${missing_programs[*]} " =~ \ (g\+\+|python3)\  ]] || rm -rf "$root"/build/*/{CMakeCache.txt,CMakeFiles}
+}
+
 install_wheels() {
   local wheel made
   for wheel in "${missing_wheels[@]}"; do
@@ -408,7 +507,7 @@ install_wheels() {
     made=$cache/${wheel/==/-}.part$$
     mkdir -p "$made"
     pins_of "$wheel" >"$made/pins"
-    { python3 -m venv "$made" && "$made/bin/python" -I -m pip --disable-pip-version-check install --quiet \
+    { "$(python_of "$wheel")" -m venv "$made" && "$made/bin/python" -I -m pip --disable-pip-version-check install --quiet \
         --retries 5 --only-binary :all: --no-deps --requirement "$made/pins" "$wheel"; } >"$work/log" 2>&1 </dev/null ||
       { tail -n 20 "$work/log" >&2; fail "pip could not install $wheel (its last lines are above)"; }
     "$made/bin/python" -I -m pip --disable-pip-version-check check >"$work/log" 2>&1 ||
@@ -431,16 +530,16 @@ install_jars() {
   done
 }
 
-# build_with_go NAME DESTINATION FOLDER: builds a Go module of this project, with conda-forge's Go if the machine's is too old.
+# build_with_go NAME DESTINATION FOLDER: builds a Go module of this project, with conda-forge's Go if the machine has none.
+# Go fetches the toolchain that the module asks for.
 # shellcheck disable=SC2317  # called through the array `install`
 build_with_go() {
-  local go=go wanted
-  wanted=$(awk '$1 == "go" { print $2 }' "$root/$3/go.mod")
-  if ! printf 'go%s\n%s\n' "$wanted" "$(go env GOVERSION 2>/dev/null)" | sort --version-sort --check=quiet; then
-    micromamba create --yes --quiet --prefix "$work/go" --override-channels --channel conda-forge "go-nocgo>=$wanted" || return
+  local go=go
+  if ! printf 'go1.21\n%s\n' "$(go env GOVERSION 2>/dev/null)" | sort --version-sort --check=quiet; then
+    micromamba create --yes --quiet --prefix "$work/go" --override-channels --channel conda-forge go-nocgo || return
     go=$work/go/bin/go
   fi
-  "$go" -C "$root/$3" build -trimpath -buildvcs=false -ldflags='-s -w' -o "$2/bin/$1" . &&
+  GOTOOLCHAIN=auto "$go" -C "$root/$3" build -trimpath -buildvcs=false -ldflags='-s -w' -o "$2/bin/$1" . &&
     source_digest "$3" >"$2/digest" && rm -rf "${cache:?}/$1"
 }
 
@@ -516,6 +615,7 @@ install_fetched() {
   [ ${#missing_conda[@]} -eq 0 ] || install_conda
   # shellcheck source=/dev/null
   [ "$origin" != conda-forge ] || . "$root/tools/environment.sh"
+  install_programs
   install_wheels
   install_jars
   install_servers

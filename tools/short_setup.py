@@ -57,8 +57,9 @@ def _programs() -> dict[str, Path]:
     # Resolved, because no package owns the link of an alternative, such as awk or java.
     owned = {Path(file).resolve() for file in files if "bin/" in file}
     found = {path.name: path for each in PROGRAM_FOLDERS for path in Path(each).iterdir() if path.resolve() in owned}
-    # A server may be on the PATH instead of in the cache.
-    return found | {name: Path(server) for name in _short_set("folder") if (server := shutil.which(name))}
+    # No package owns the toolchain, and a server may be on the PATH instead of in the cache.
+    others = [*_short_set("program"), "c++", "ctest", *_short_set("folder")]
+    return found | {name: Path(program) for name in others if (program := shutil.which(name))}
 
 
 def _link(folder: Path, targets: dict[str, Path]) -> str:

@@ -197,10 +197,9 @@ void BindStream(nb::module_& module) {
       .def("settle", [](const Self& self, int partition) { return Track(self->OpenLog(partition).Settle()); })
       .def("open_cursor",
            [](const Self& self, int partition, std::string name, std::int64_t mark) {
-             return Track(self->OpenLog(partition).OpenCursor(std::move(name), Offset(mark)),
-                          [session = self->session](const LogCursor& cursor) {
-                            return Wrap(new OpenCursor{session, cursor});
-                          });
+             return Track(
+                 self->OpenLog(partition).OpenCursor(std::move(name), Offset(mark)),
+                 [session = self->session](const LogCursor& cursor) { return Wrap(new OpenCursor{session, cursor}); });
            })
       .def("list_cursors", [](const Self& self,
                               int partition) { return Track(self->OpenLog(partition).ListCursors(), CursorPositions); })

@@ -17,7 +17,6 @@ lakestream_test(api
 
 # The same suite with its objects in MinIO, as one test so that the server starts once.
 if(LAKESTREAM_TESTS)
-  find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
   add_test(NAME s3.api
     COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/tests/servers/with_s3.py -- $<TARGET_FILE:api_test>)
   set_tests_properties(s3.api PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)

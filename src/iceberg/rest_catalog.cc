@@ -25,8 +25,7 @@ bool IsAmazons(const RestClient& client) {
 
 /// For a catalog that refuses these characters, as BigLake does.
 std::string WithoutPunctuation(std::string name) {
-  std::ranges::replace_if(
-      name, [](char c) { return c == '.' || c == '~'; }, '_');
+  std::ranges::replace_if(name, [](char c) { return c == '.' || c == '~'; }, '_');
   return name;
 }
 

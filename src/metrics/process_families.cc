@@ -17,7 +17,7 @@ namespace {
 
 std::optional<double> OpenDescriptors() {
   // Since Linux 6.2 the size is the count, which saves listing 50,000 connections.
-  struct stat about {};
+  struct stat about{};
   if (stat("/proc/self/fd", &about) == 0 && about.st_size > 0) return static_cast<double>(about.st_size);
   DIR* const listing = opendir("/proc/self/fd");
   if (listing == nullptr) return std::nullopt;

@@ -220,7 +220,7 @@ Task<void> Runner::FetchFrom(std::string leader) {
   }
 }
 
-Copies Runner::Wanting(bool PartitionCopy::Progress::*what) const {
+Copies Runner::Wanting(bool PartitionCopy::Progress::* what) const {
   const MutexLock lock(mutex_);
   Copies copies;
   for (const auto& topic : held_) {

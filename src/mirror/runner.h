@@ -55,7 +55,7 @@ class Runner {
   Task<void> ForgetProblems(OpContext context, const SourceView& view);
   void Assign();
   Task<void> FetchFrom(std::string leader);
-  Copies Wanting(bool PartitionCopy::Progress::*what) const;
+  Copies Wanting(bool PartitionCopy::Progress::* what) const;
   Task<Status> Resume(OpContext context);
   Task<Status> FollowStarts(OpContext context);
   Task<Status> ReportStalls(OpContext context);

@@ -67,7 +67,7 @@ Task<Result<std::vector<OutgrownLimit>>> FindOutgrownLimits(Destination here, Op
   };
   LS_CO_TRY(co_await ForEach(*here.runtime, sizes.size(), 32, measure));
 
-  const auto check = [&](std::string_view config, std::int64_t limit, RetainedAmount RetainedSize::*unit) {
+  const auto check = [&](std::string_view config, std::int64_t limit, RetainedAmount RetainedSize::* unit) {
     bool deletes = false;
     std::int64_t largest = 0;
     for (const RetainedSize& size : sizes) {

@@ -62,7 +62,7 @@ std::size_t FrameSteps(std::size_t size) { return (size + kFrameSizeStep - 1) / 
   if (size > kMaxCachedFrameSize) return ::operator new(size);
   const std::size_t steps = FrameSteps(size);
   FreeFrame*& list = frame_cache.by_steps[steps];
-  if (list == nullptr) return ::operator new(steps* kFrameSizeStep);
+  if (list == nullptr) return ::operator new(steps * kFrameSizeStep);
   frame_cache.room += steps * kFrameSizeStep;
   return PopFrame(list);
 }

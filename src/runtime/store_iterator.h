@@ -66,7 +66,7 @@ class StoreIterator {
 /// For a Source: converts a store's own type of page, which has the members `items` and `next`.
 template <class StorePage, class T>
 Task<Result<typename StoreIterator<T>::Page>> AsIteratorPage(Task<Result<StorePage>> request,
-                                                             std::vector<T> StorePage::*items) {
+                                                             std::vector<T> StorePage::* items) {
   LS_CO_ASSIGN(StorePage found, co_await request);
   typename StoreIterator<T>::Page page{std::move(found.*items), std::move(found.next)};
   co_return page;

@@ -9,7 +9,7 @@ namespace lakestream::schema {
 namespace {
 
 /// Null unless `bytes` start with the indexes of a message in `file`, whose nested messages are those of `numbering`.
-const Type* TakeMessageIndexes(const Type& file, std::vector<const Type*> Type::*numbering, std::string_view& bytes) {
+const Type* TakeMessageIndexes(const Type& file, std::vector<const Type*> Type::* numbering, std::string_view& bytes) {
   std::int64_t count = 0;
   if (!TakeZigzag(bytes, &count) || count < 0 || file.nested.empty()) return nullptr;
   const Type* message = count == 0 ? file.nested[0] : &file;

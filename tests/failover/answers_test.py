@@ -40,7 +40,7 @@ APIS = {
 INCURABLE = {
     "franz-go": {"produce-InitProducerId-CLOSED-0"},
     "java-2.8.2": {f"assign-OffsetCommit-NOT_COORDINATOR-{SECONDS}"},
-    "librdkafka-2.16.1": {"subscribe-Metadata-CLOSED-0", "transact-Produce-CLOSED-0"},
+    "librdkafka-2.16.2": {"subscribe-Metadata-CLOSED-0", "transact-Produce-CLOSED-0"},
 }
 WITHOUT_IDEMPOTENCE = (*pumps.MAY_FAIL, *pumps.PLAIN)
 
@@ -50,7 +50,7 @@ def roles_of(client):
     library = client.partition("-")[0]
     roles = {"plain": ["produce"], "sarama": ["subscribe", "produce"], "franz": ["subscribe", "produce", "transact"]}
     roles["python"] = ["subscribe", "assign", "produce"]
-    newest = ["subscribe2"] * (client in ("librdkafka-2.16.1", "java-4.4.0"))
+    newest = ["subscribe2"] * (client in ("librdkafka-2.16.2", "java-4.4.0"))
     return roles.get(library, ["subscribe", "assign", "produce", "transact", *newest])
 
 
@@ -207,7 +207,7 @@ class AnswersTestCase(GatewayTest):
 
 class Answers(AnswersTestCase):
     def test_librdkafka_asks_for_its_offsets_again(self):
-        self.check("librdkafka-2.16.1", [answer for answer in listed_answers() if answer.api == "OffsetFetch"], [0])
+        self.check("librdkafka-2.16.2", [answer for answer in listed_answers() if answer.api == "OffsetFetch"], [0])
 
     def test_the_gateway_disconnects_librdkafka_instead_of_saying_not_coordinator(self):
         gateways = [self.enterContext(Gateway({}, self.tmp / "data")) for _ in range(2)]

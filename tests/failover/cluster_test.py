@@ -77,15 +77,15 @@ class Cluster(ClusterTestCase):
 
     def test_a_consumer_follows_when_its_only_gateway_is_replaced(self):
         """kafka-python 2 sends no epoch, so only the wait at SIGTERM tells it of the successor."""
-        self.replace_the_only_gateway(["python-2.0.2", "python-3.0.12"])
+        self.replace_the_only_gateway(["python-2.0.2", "python-3.0.13"])
 
 
 class Crash(ClusterTestCase):
     def test_a_consumer_and_an_idempotent_producer_need_only_one_address(self):
-        self.crash_after_a_join(["librdkafka-2.16.1"], self.cluster(1), self.member())
+        self.crash_after_a_join(["librdkafka-2.16.2"], self.cluster(1), self.member())
 
     def test_a_producer_without_idempotence_follows_with_both_addresses(self):
-        self.crash_with_both_addresses(["plain-2.16.1"])
+        self.crash_with_both_addresses(["plain-2.16.2"])
 
 
 class CrashDeep(ClusterTestCase):
@@ -110,7 +110,7 @@ class CrashDeep(ClusterTestCase):
         sarama.read_from(east)
 
     def test_producers_of_a_zone_follow_with_an_address_in_another(self):
-        clients = ["librdkafka-2.16.1", "java-4.4.0", "franz-go"]
+        clients = ["librdkafka-2.16.2", "java-4.4.0", "franz-go"]
         self.crash_with_both_addresses(clients, ("west", "east"), client_id="lakestream_az=west")
 
     def test_views_that_differ(self):

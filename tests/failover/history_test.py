@@ -131,7 +131,7 @@ class HistoryTestCase(ClientTestCase):
 
 class History(HistoryTestCase):
     def test_running_consumers_follow_a_restore_and_a_recreation(self):
-        self.begin(["librdkafka-2.16.1", "java-3.9.1", "python-3.0.12"], gateways=1)
+        self.begin(["librdkafka-2.16.2", "java-3.9.1", "python-3.0.13"], gateways=1)
         self.back_up()
         self.restore(8)
         self.recreate(20)
@@ -225,7 +225,7 @@ class HistoryUpgradeDeep(HistoryTestCase):
 
     def test_an_upgrade_going_back_and_another_upgrade(self):
         earlier = earlier_release.program("6a0309e2")  # 0.3.0
-        self.begin([*pumps.MAIN, "sarama", "python-3.0.12"], program=earlier)
+        self.begin([*pumps.MAIN, "sarama", "python-3.0.13"], program=earlier)
         self.gateways[0].run("backup", self.tmp / "backup")
         self.restore(2)
         self.roll()

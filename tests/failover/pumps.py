@@ -23,14 +23,14 @@ from testlib.kafka import wire
 from testlib.kafka.group_members import committed
 from testlib.servers.apache_kafka import QUICK_JVM
 
-LIBRDKAFKA = [f"librdkafka-{release}" for release in ("2.2.0", "2.3.0", "2.4.0", "2.6.1", "2.8.0", "2.16.1")]
+LIBRDKAFKA = [f"librdkafka-{release}" for release in ("2.2.0", "2.3.0", "2.4.0", "2.6.1", "2.8.0", "2.16.2")]
 JAVA = [f"java-{release}" for release in ("2.8.2", "3.9.1", "4.4.0")]
-ALL = [*LIBRDKAFKA, *JAVA, "franz-go", "sarama", "python-2.0.2", "python-3.0.12"]
-MAIN = ["librdkafka-2.6.1", "librdkafka-2.16.1", "java-3.9.1", "java-4.4.0", "franz-go"]
+ALL = [*LIBRDKAFKA, *JAVA, "franz-go", "sarama", "python-2.0.2", "python-3.0.13"]
+MAIN = ["librdkafka-2.6.1", "librdkafka-2.16.2", "java-3.9.1", "java-4.4.0", "franz-go"]
 # They have no idempotence by default, and give up on a record after a few attempts.
 MAY_FAIL = ("sarama", "python-2.0.2")
 # librdkafka without idempotence, which is its default.
-PLAIN = ["plain-2.6.1", "plain-2.16.1"]
+PLAIN = ["plain-2.6.1", "plain-2.16.2"]
 PATIENCE = 150
 LOST = "lost"
 
@@ -47,8 +47,7 @@ def launch(name, program="pump"):
         return ["java", *QUICK_JVM, "-cp", f"{home}/*", HERE / f"java/{program.title()}.java"], None
     if not folder:
         return [home / "bin/go-pump", program, library], None
-    packages = next(home.glob("lib/python3*/site-packages"))
-    return [sys.executable, HERE / f"{program}.py", library], os.environ | {"PYTHONPATH": str(packages)}
+    return [home / "bin/python", HERE / f"{program}.py", library], None
 
 
 def committed_by(gateway, group):

@@ -34,7 +34,7 @@ TOPICS = {"single": 1, "wide": 3, "unstaged": 3, "ledger": 3}
 MAIN_LIBRARIES = ("java", "librdkafka")
 OTHER_LIBRARIES = {
     "java-3.9": "kafka-java-3.9.1",
-    "kafka-python-3": "kafka-python-3.0.12",
+    "kafka-python-3": "kafka-python-3.0.13",
     "kafka-python-2": "kafka-python-2.0.2",
 }
 SHORT_TIMEOUTS = {
@@ -166,8 +166,7 @@ class Workload:
         if library.startswith("java"):
             flags = [*QUICK_JVM, f"-Dlog4j2.configurationFile={LOG_CONFIGURATION}", "-Dlog.level=INFO"]
             return network.start(host, library, "java", *flags, "-cp", f"classes:{home}/*", "Client", *files)
-        packages = {"PYTHONPATH": str(next(home.glob("lib/python3*/site-packages")))}
-        return network.start(host, library, sys.executable, HERE / "client_process.py", library, *files, env=packages)
+        return network.start(host, library, home / "bin/python", HERE / "client_process.py", library, *files)
 
     def collect(self):
         for library, process in self._processes.items():

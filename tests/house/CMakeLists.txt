@@ -3,8 +3,6 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
   return()
 endif()
 
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
-
 add_test(NAME house
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/house.py --root ${CMAKE_SOURCE_DIR})
 add_test(NAME mutant_snippets COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/tools/mutants.py check)

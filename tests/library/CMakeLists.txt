@@ -3,7 +3,6 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR NOT LAKESTREAM_INSTALL)
   return()
 endif()
 
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 lakestream_runs(lakestream_installables)
 
 foreach(case Installed Subproject FetchContentBuild)

@@ -82,8 +82,7 @@ struct Process {
     faults.Heal();
     node.Thaw();
     stop.request_stop();
-    fixture::StepUntil(
-        world.scheduler, [this] { return !runner || ended; }, "the run ends");
+    fixture::StepUntil(world.scheduler, [this] { return !runner || ended; }, "the run ends");
     (void)world.scheduler.Run(deployment->Stop(OpContext()));
   }
 

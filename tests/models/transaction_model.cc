@@ -304,9 +304,8 @@ class TransactionModel {
     const Actor f = now_->finishers[i];
     const Byte serials = EntryOf(*now_, part, n);
     if (f.phase == Phase::kReady) {
-      Step("a finisher reads an entry", i, n, [&](World& w) {
-        w.finishers[i] = {Phase::kReadLedger, Narrow(n), Narrow(part), serials};
-      });
+      Step("a finisher reads an entry", i, n,
+           [&](World& w) { w.finishers[i] = {Phase::kReadLedger, Narrow(n), Narrow(part), serials}; });
       return;
     }
     const Byte verdict = n == f.number ? f.value : Narrow(f.phase == Phase::kReadTransaction ? kAbort : kIdle);
@@ -490,9 +489,8 @@ class TransactionModel {
       if (w.pending.status == kCommit && w.pending.time == c.value) w.pending = {};
     };
     if (c.phase == Phase::kReady && s.pending.status == kCommit) {
-      Step("a coordinator reads a committed pending offset", i, s.pending.number, [&](World& w) {
-        w.copiers[i] = {Phase::kReadPending, s.pending.number, 0, 0, s.pending.time};
-      });
+      Step("a coordinator reads a committed pending offset", i, s.pending.number,
+           [&](World& w) { w.copiers[i] = {Phase::kReadPending, s.pending.number, 0, 0, s.pending.time}; });
     } else if (c.phase == Phase::kReadPending) {
       if (Flawed(kDeleteBeforeCopy)) Step("a coordinator deletes the pending offset", i, c.number, erase);
       Step("a coordinator copies the offset", i, c.number, [&](World& w) {

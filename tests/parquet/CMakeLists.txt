@@ -1,7 +1,6 @@
 # Compacted files between this project and others: pyarrow and DuckDB, each in the virtual environment that tools/setup.sh
 # has made, else in that of the machine, and parquet-avro, whose jars it has fetched. Where one is missing the test says so
 # and is skipped.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 add_executable(parquet_rows parquet_rows.cc)
 target_include_directories(parquet_rows PRIVATE ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}/src)

@@ -23,7 +23,7 @@ from testlib.wheels import installed
 SETTINGS = [
     "build-dir=build/wheel",
     "cmake.define.CMAKE_CXX_COMPILER=g++",
-    "cmake.define.CMAKE_CXX_FLAGS_RELEASE=-O2 -Wno-restrict",
+    "cmake.define.CMAKE_CXX_FLAGS_RELEASE=-O2",
     "cmake.define.LAKESTREAM_WERROR=ON",
 ]
 

@@ -3,8 +3,6 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
   return()
 endif()
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 add_test(NAME Scripts.Lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
 add_test(NAME Scripts.CachedCompile COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cached_compile_test.sh ${PROJECT_SOURCE_DIR})
 add_test(NAME Scripts.Setup COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/setup_test.sh)

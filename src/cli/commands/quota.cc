@@ -25,7 +25,7 @@ constexpr std::string_view kDefaultEntity = "<default>";
 struct EntityPart {
   const char* field;
   const char* type;  ///< in Kafka's API, and as a flag
-  std::optional<std::string> QuotaEntity::*name;
+  std::optional<std::string> QuotaEntity::* name;
 };
 constexpr std::array<EntityPart, 3> kEntityParts = {{{"user", "user", &QuotaEntity::user},
                                                      {"client_id", "client-id", &QuotaEntity::client_id},

@@ -28,7 +28,7 @@ struct TableNameOptions {
 };
 
 JsonValue DescribeTable(const iceberg::TableRecord& record, const Result<iceberg::TableSummary>& summary) {
-  const auto known = [&summary](std::int64_t iceberg::TableSummary::*number) {
+  const auto known = [&summary](std::int64_t iceberg::TableSummary::* number) {
     return summary.ok() ? JsonValue::Int((*summary).*number) : JsonValue::Null();
   };
   std::string_view state = iceberg::TableStateName(record.state);

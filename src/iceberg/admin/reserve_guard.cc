@@ -16,8 +16,8 @@ constexpr Duration kBacklogTimeout = std::chrono::seconds(2);
 constexpr Duration kBacklogLifetime = std::chrono::seconds(1);
 
 bool ShareVolume(const std::string& first, const std::string& second) {
-  struct stat a {};
-  struct stat b {};
+  struct stat a{};
+  struct stat b{};
   return ::stat(first.c_str(), &a) == 0 && ::stat(second.c_str(), &b) == 0 && a.st_dev == b.st_dev;
 }
 

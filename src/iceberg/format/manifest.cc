@@ -91,7 +91,7 @@ struct ListNumber {
   int id;
   const char* name;
   const char* type;
-  std::int64_t ManifestFile::*member;
+  std::int64_t ManifestFile::* member;
   const char* old_name = "";  ///< As Iceberg's Java library wrote it before version 1.5.
 };
 
@@ -138,7 +138,8 @@ void AppendArray(std::string& out, std::size_t count, const std::string& items) 
 }
 
 template <class T>
-void AppendColumnMap(std::string& out, const std::vector<ColumnStats>& columns, std::optional<T> ColumnStats::*member) {
+void AppendColumnMap(std::string& out, const std::vector<ColumnStats>& columns,
+                     std::optional<T> ColumnStats::* member) {
   std::string pairs;
   std::size_t count = 0;
   for (const ColumnStats& column : columns) {

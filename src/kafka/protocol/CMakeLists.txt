@@ -1,6 +1,5 @@
 # The generator runs in the configure step, which the build repeats when an input changes. That way the headers exist
 # before any source is compiled or linted.
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 set(generated ${PROJECT_BINARY_DIR}/generated)
 file(GLOB generator_inputs CONFIGURE_DEPENDS schema/*.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS generate.py schema_parser.py ${generator_inputs})

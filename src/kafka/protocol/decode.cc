@@ -54,7 +54,7 @@ class MessageReader {
     error_ = error;
     return false;
   }
-  bool Count(std::size_t MessageSize::*total, std::size_t more, const char* error) {
+  bool Count(std::size_t MessageSize::* total, std::size_t more, const char* error) {
     size_.*total += more;
     if (size_.*total <= limit_.*total) return true;
     exceeded_ = limit_.*total;

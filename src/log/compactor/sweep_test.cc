@@ -38,8 +38,7 @@ class SweepTest : public testing::Test {
     return world.AddProcess(options);
   }
   Status Step(Sweep& sweep) {
-    return world.sim.Run(sweep.Step(
-        OpContext(), [](const CompactionOutcome&) {}, &totals));
+    return world.sim.Run(sweep.Step(OpContext(), [](const CompactionOutcome&) {}, &totals));
   }
   std::vector<std::string> Runs() {
     std::vector<std::string> keys = world.Files();

@@ -129,11 +129,11 @@ Task<Result<ListPage>> OwnedObjectStore::List(OpContext context, std::string pre
   }
 }
 
-bool OwnedObjectStore::IsRecent(std::optional<BootTime> OwnedObjectStore::*check) const {
+bool OwnedObjectStore::IsRecent(std::optional<BootTime> OwnedObjectStore::* check) const {
   return IsWithin(check, kOwnerRecheckInterval);
 }
 
-bool OwnedObjectStore::IsWithin(std::optional<BootTime> OwnedObjectStore::*time, Duration age) const {
+bool OwnedObjectStore::IsWithin(std::optional<BootTime> OwnedObjectStore::* time, Duration age) const {
   const MutexLock lock(mutex_);
   const std::optional<BootTime> at = this->*time;
   return at && runtime_.clock.Boot() - *at < age;

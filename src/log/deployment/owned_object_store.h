@@ -64,8 +64,8 @@ class OwnedObjectStore final : public ForwardingObjectStore {
   /// Returns the other deployments' markers; fails if `own_key` is missing.
   Task<Result<std::vector<std::string>>> ListOtherMarkers(OpContext context, std::string own_key);
   Task<Status> CheckNoNesting(OpContext context, std::string own_key);
-  bool IsRecent(std::optional<BootTime> OwnedObjectStore::*check) const;
-  bool IsWithin(std::optional<BootTime> OwnedObjectStore::*time, Duration age) const;
+  bool IsRecent(std::optional<BootTime> OwnedObjectStore::* check) const;
+  bool IsWithin(std::optional<BootTime> OwnedObjectStore::* time, Duration age) const;
 
   Runtime& runtime_;
   Root& root_;

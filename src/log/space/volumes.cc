@@ -23,7 +23,7 @@ const char* Volume::name() const {
 std::vector<Volume> ReadVolumes(const StoreDirectories& directories) {
   std::vector<Volume> volumes;
   const auto add = [&volumes](Volume::Store store, const std::string& directory) {
-    struct statvfs info {};
+    struct statvfs info{};
     if (directory.empty() || ::statvfs(directory.c_str(), &info) != 0) return;
     if (info.f_blocks == 0 || info.f_frsize == 0) return;
     volumes.push_back(Volume{.store = store,

@@ -156,7 +156,7 @@ Task<Result<model::PassEnd>> CollectionJob::Pass(OpContext context) {
   if (!report.sweep_status.ok()) {
     LogMessage(LogLevel::kWarning, "cleanup of dropped streams failed", report.sweep_status);
   }
-  const auto sum = [&report](CollectedRoot::Count CollectedRoot::*count, std::int64_t CollectedRoot::Count::*of) {
+  const auto sum = [&report](CollectedRoot::Count CollectedRoot::* count, std::int64_t CollectedRoot::Count::* of) {
     return (report.wal.*count).*of + (report.compacted.*count).*of;
   };
   constexpr auto kObjects = &CollectedRoot::Count::objects;

@@ -189,7 +189,7 @@ SweepShare Membership::ShareOfSweeps() const {
   return SweepShare({self_.id, self_.writer}, std::move(sweepers), divided);
 }
 
-LogShare Membership::ShareOf(std::int64_t Member::*interval) const {
+LogShare Membership::ShareOf(std::int64_t Member::* interval) const {
   std::vector<std::uint64_t> ids;
   const MutexLock lock(mutex_);
   if (runtime_.Now() - read_at_ < kMemberListExpiry) {

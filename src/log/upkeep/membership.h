@@ -100,7 +100,7 @@ class Membership {
   Member Advertised() const;
   Task<Status> Announce(OpContext context);
   Task<Status> ReadMembers(OpContext context);
-  LogShare ShareOf(std::int64_t Member::*interval) const;
+  LogShare ShareOf(std::int64_t Member::* interval) const;
 
   Runtime& runtime_;
   MetadataStore& meta_;

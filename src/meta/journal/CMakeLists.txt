@@ -17,7 +17,6 @@ lakestream_test(meta_journal
 
 # The conformance suite again with the journal in MinIO, as one test so that the server starts once.
 if(LAKESTREAM_TESTS)
-  find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
   list(JOIN sharded_cases ":" sharded_cases)
   add_test(NAME s3.journal_conformance
     COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/tests/servers/with_s3.py --

@@ -25,7 +25,7 @@ Status MakePrivateDirectory(const std::string& path) {
   if (mkdir(path.c_str(), kPrivateDirectory) != 0 && errno != EEXIST) {
     return ErrnoStatus(errno, "cannot create a directory for the metadata's working copy; set scratch or TMPDIR", path);
   }
-  struct stat about {};
+  struct stat about{};
   if (lstat(path.c_str(), &about) == 0 && S_ISDIR(about.st_mode) && about.st_uid == geteuid() &&
       (about.st_mode & (S_IWGRP | S_IRWXO)) == 0) {
     return OkStatus();
@@ -169,7 +169,7 @@ Result<std::optional<Buffer>> CopyFolder::Load(std::int64_t number) {
   if (read < 0) return ErrnoStatus(errno, "cannot read the pending journal entry", path_);
   // Entry 0 is never pending, and a file without a header may begin with zeros.
   if (read != sizeof header || header.number != number || number == 0) return std::optional<Buffer>();
-  struct stat about {};
+  struct stat about{};
   if (fstat(pending_.get(), &about) != 0 || header.size > static_cast<std::uint64_t>(about.st_size)) {
     return Corrupt("the pending journal entry is incomplete").With("path", path_);
   }

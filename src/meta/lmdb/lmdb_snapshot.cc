@@ -130,7 +130,7 @@ Result<bool> CopyAndReplace(const std::string& data, const std::string& copy, co
   LS_ASSIGN(const bool replace, edit(copy));
   if (!replace) return false;
   const UniqueFd file = OpenAt(AT_FDCWD, copy, O_RDONLY);
-  struct stat original {};
+  struct stat original{};
   // Only root may keep the owner; for others the copy is their own, with the same mode.
   const bool ready = file.valid() && stat(data.c_str(), &original) == 0 &&
                      (fchown(file.get(), original.st_uid, original.st_gid) == 0 || errno == EPERM);

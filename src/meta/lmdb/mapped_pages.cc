@@ -32,7 +32,7 @@ std::int64_t ResidentFileBytes() {
 /// LMDB does not expose the address of its map. The device number in /proc differs from fstat's on overlay file systems
 /// and btrfs, so the mapping is identified by its inode and its path.
 void ReleasePagesOf(int fd) {
-  struct stat file {};
+  struct stat file{};
   std::array<char, 4096> path{};
   const std::string link = "/proc/self/fd/" + std::to_string(fd);
   if (fstat(fd, &file) != 0 || readlink(link.c_str(), path.data(), path.size() - 1) <= 0) return;

@@ -125,7 +125,7 @@ Status NoSyncMark::SyncFileSystem() const {
 }
 
 std::uint64_t NoSyncDevice(const std::string& directory) {
-  struct stat about {};
+  struct stat about{};
   // On overlayfs, files and directories can report different devices.
   const bool marked = !directory.empty() && ::access(MarkPath(directory).c_str(), F_OK) == 0;
   return marked && ::stat(directory.c_str(), &about) == 0 ? about.st_dev : 0;

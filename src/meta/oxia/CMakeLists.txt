@@ -17,7 +17,6 @@ if(NOT LAKESTREAM_TESTS)
 endif()
 
 # Each run is one ctest test, so that the server starts once.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 add_executable(meta_oxia_server_test oxia_conformance_test.cc)
 lakestream_precompiled(meta_oxia_server_test test)
 lakestream_link(meta_oxia_server_test PRIVATE meta_oxia meta_conformance GTest::gtest_main)

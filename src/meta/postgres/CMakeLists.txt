@@ -16,7 +16,6 @@ if(NOT LAKESTREAM_TESTS)
 endif()
 
 # One ctest test, so that the server starts once.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 add_executable(meta_postgres_server_test postgres_conformance_test.cc)
 lakestream_precompiled(meta_postgres_server_test test)
 lakestream_link(meta_postgres_server_test PRIVATE meta_postgres meta_lmdb meta_conformance GTest::gtest_main)

@@ -93,7 +93,7 @@ PGconn* StartConnecting(const PostgresOptions& options, const ConnectionParamete
 }
 
 UniqueFd CopyPasswordFile(const std::string& path) {
-  struct stat info {};
+  struct stat info{};
   const bool shared = !path.empty() && ::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) &&
                       (info.st_mode & (S_IRWXG | S_IRWXO)) != 0;
   if (!shared) return {};

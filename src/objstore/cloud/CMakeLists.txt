@@ -18,7 +18,6 @@ if(NOT LAKESTREAM_TESTS)
 endif()
 
 # The cases that need a server are one ctest test for each, so that it starts once.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 add_executable(objstore_cloud_server_test cloud_conformance_test.cc cloud_faults_test.cc)
 lakestream_precompiled(objstore_cloud_server_test test)
 lakestream_unity(objstore_cloud_server_test)

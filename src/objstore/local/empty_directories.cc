@@ -39,7 +39,7 @@ void RemoveEmptyBelow(int parent, const std::string& name, int level, DirectoryP
     if (!pattern.matches(child, level)) continue;
     if (level < pattern.max_level) RemoveEmptyBelow(directory, child, level + 1, pattern, before);
     if (level < pattern.min_level) continue;
-    struct stat about {};
+    struct stat about{};
     if (::fstatat(directory, child.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 && ModifiedTime(about) < before) {
       ::unlinkat(directory, child.c_str(), AT_REMOVEDIR);
     }

@@ -25,7 +25,6 @@ lakestream_library(objstore_s3_testing
   PRIVATE_DEPS nlohmann_json::nlohmann_json)
 
 # The cases that need a server are one ctest test, so that the server starts once.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 add_executable(objstore_s3_server_test credential_chain_test.cc s3_conformance_test.cc s3_faults_test.cc
   s3_features_test.cc)
 lakestream_precompiled(objstore_s3_server_test test)

@@ -16,8 +16,8 @@ namespace lakestream {
 /// an entry of a group-writable directory gets that group and, if the group may read it, write access. Best effort.
 /// Call it only for an entry that this process has just created, or root could be tricked into giving a file away.
 inline void InheritAccess(int fd, int directory) {
-  struct stat parent {};
-  struct stat entry {};
+  struct stat parent{};
+  struct stat entry{};
   if (::fstat(directory, &parent) != 0 || (parent.st_mode & S_ISVTX) != 0) return;
   const bool give_away = parent.st_uid != 0 && ::geteuid() == 0;
   const bool shared = (parent.st_mode & S_IWGRP) != 0;

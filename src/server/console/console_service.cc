@@ -28,7 +28,7 @@ constexpr const char* kContentSecurityPolicy =
 struct ConsoleView {
   std::string_view name;
   Task<Result<JsonValue>> (*handler)(const ConsoleCall&);
-  ViewQueue ConsoleState::*queue = nullptr;
+  ViewQueue ConsoleState::* queue = nullptr;
 };
 
 constexpr ConsoleView kConsoleViews[] = {

@@ -142,8 +142,7 @@ bool IsKafkaDefault(std::string_view name, std::string_view value) {
 
 std::string WithDots(std::string_view name) {
   std::string text = model::Uppercase(name);
-  std::ranges::replace_if(
-      text, [](char c) { return c == '_' || c == '-'; }, '.');
+  std::ranges::replace_if(text, [](char c) { return c == '_' || c == '-'; }, '.');
   return text;
 }
 

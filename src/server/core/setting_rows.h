@@ -23,7 +23,7 @@ inline constexpr std::int64_t kMaxInt = INT32_MAX;
 
 struct Row : SettingDefinition {
   template <class T>
-  constexpr Row With(T SettingDefinition::*field, T value) {
+  constexpr Row With(T SettingDefinition::* field, T value) {
     this->*field = value;
     return *this;
   }

@@ -197,7 +197,7 @@ void FetchSessions::EraseLocked(std::int32_t id) {
   if (const auto node = sessions_.extract(id)) RemoveUsageLocked(*node.mapped());
 }
 
-bool FetchSessions::EvictFromLargestLocked(std::size_t Usage::*what, std::size_t than) {
+bool FetchSessions::EvictFromLargestLocked(std::size_t Usage::* what, std::size_t than) {
   const auto largest = std::ranges::max_element(by_user_, {}, [what](const auto& user) { return user.second.*what; });
   if (largest == by_user_.end() || largest->second.*what <= than) return false;
   const auto owned = [&](const auto& session) { return session.second->user == largest->first; };

@@ -105,7 +105,7 @@ class FetchSessions {
   /// Evicts sessions that are idle or beyond their user's share, and returns whether a session of this weight fits.
   bool MakeRoomLocked(const std::string& user, std::size_t weight) LS_REQUIRES(mutex_);
   /// Evicts a session of the user with the most of `what`, if it has more than `than`.
-  bool EvictFromLargestLocked(std::size_t Usage::*what, std::size_t than) LS_REQUIRES(mutex_);
+  bool EvictFromLargestLocked(std::size_t Usage::* what, std::size_t than) LS_REQUIRES(mutex_);
   void AddUsageLocked(const Session& session) LS_REQUIRES(mutex_);
   void RemoveUsageLocked(const Session& session) LS_REQUIRES(mutex_);
   void EraseLocked(std::int32_t id) LS_REQUIRES(mutex_);

@@ -131,7 +131,7 @@ void TopicTraffic::Collect(MetricSink& sink) const {
     rows.emplace_back(kOtherTopics, other_);
     for (const auto& [topic, counts] : series_) rows.emplace_back(topic, *counts);
   }
-  const auto family = [&](const char* name, const char* help, std::int64_t Counts::*count) {
+  const auto family = [&](const char* name, const char* help, std::int64_t Counts::* count) {
     for (const auto& [topic, counts] : rows)
       sink.Counter(name, help, static_cast<double>(counts.*count), {{"topic", topic}});
   };

@@ -447,7 +447,7 @@ void UsageSurvey::Collect(MetricSink& sink) const {
   const std::shared_ptr<const UsageSnapshot> usage = Latest();
   if (usage == nullptr) return;
   using TopicSize = UsageSnapshot::TopicSize;
-  const auto sizes = [&](const char* name, const char* help, std::int64_t TopicSize::*value) {
+  const auto sizes = [&](const char* name, const char* help, std::int64_t TopicSize::* value) {
     const auto add = [&](const TopicSize& size) {
       sink.Gauge(name, help, static_cast<double>(size.*value), {{"topic", size.topic}});
     };
@@ -480,7 +480,7 @@ void UsageSurvey::Collect(MetricSink& sink) const {
                static_cast<double>(stuck.waited_ms) / 1000,
                {{"group", names.first}, {"topic", names.second}, {"partition", std::to_string(stuck.partition)}});
   }
-  const auto faults = [&](const char* name, const char* help, std::int64_t UsageSnapshot::GroupLag::*value) {
+  const auto faults = [&](const char* name, const char* help, std::int64_t UsageSnapshot::GroupLag::* value) {
     for (const UsageSnapshot::GroupLag& lag : usage->lags) {
       if (lag.*value > 0)
         sink.Gauge(name, help, static_cast<double>(lag.*value), {{"group", lag.group}, {"topic", lag.topic}});

@@ -98,7 +98,7 @@ void UserTraffic::Collect(MetricSink& sink) const {
       if (entry.has_series) rows.emplace_back(principal, entry.total);
     }
   }
-  const auto family = [&](const char* name, const char* help, std::int64_t Bytes::*count) {
+  const auto family = [&](const char* name, const char* help, std::int64_t Bytes::* count) {
     for (const auto& [principal, bytes] : rows) {
       sink.Counter(name, help, static_cast<double>(bytes.*count), {{"principal", Printable(principal)}});
     }

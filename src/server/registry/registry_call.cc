@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t kMaxSubjectBytes = 255;
 constexpr std::size_t kMaxBodyValues = 10'000;
 
-std::string SettingOf(const RegistryCall& call, std::string_view subject, std::string schema::Subject::*setting,
+std::string SettingOf(const RegistryCall& call, std::string_view subject, std::string schema::Subject::* setting,
                       const char* otherwise) {
   for (const schema::Subject* holder : {call.Find(subject, SubjectRight::kReadSettings), call.state.Find("")}) {
     if (holder != nullptr && !(holder->*setting).empty()) return holder->*setting;

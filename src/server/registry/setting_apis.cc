@@ -13,7 +13,7 @@ constexpr std::string_view kLevels[] = {"NONE",    "BACKWARD",           "BACKWA
 constexpr std::string_view kModes[] = {"READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"};
 
 struct Setting {
-  std::string schema::Subject::*stored;
+  std::string schema::Subject::* stored;
   std::string (RegistryCall::*effective)(std::string_view) const;
   std::string_view request_member;
   std::string_view response_member;

@@ -135,8 +135,7 @@ Future<Buffer> Client::SendRequest(const sim::ApiVersion& api, const void* reque
 
 void Client::ReceiveResponse(const sim::ApiVersion& api, const Future<Buffer>& frame, void* response) {
   const std::string what = "a response to " + std::string(ApiName(api.key));
-  StepUntil(
-      link_->scheduler, [&] { return frame.IsSet() || !link_->open(); }, what);
+  StepUntil(link_->scheduler, [&] { return frame.IsSet() || !link_->open(); }, what);
   Require(frame.IsSet(), what + " before the connection closes");
   // What the request has left to do at this instant would otherwise race with the test's next step.
   Require(link_->scheduler.RunFor(0s).ok(), "the gateways come to rest");

@@ -18,7 +18,7 @@ constexpr const char* kBudgetFile = LAKESTREAM_SOURCE_DIR "/src/server/testing/b
 
 struct BudgetColumn {
   const char* name;
-  std::int64_t sim::StoreCost::*count;
+  std::int64_t sim::StoreCost::* count;
   std::int64_t unit = 1;
 };
 

@@ -85,8 +85,7 @@ struct TestGateway::Life {
 
   void Stop() {
     gateway->Terminate();
-    StepUntil(
-        world.scheduler, [this] { return gateway->stopped(); }, "the gateway stops");
+    StepUntil(world.scheduler, [this] { return gateway->stopped(); }, "the gateway stops");
   }
 
   SharedWorld& world;
@@ -141,8 +140,7 @@ TestGateway& TestGateway::Start() {
       .settings = settings,
       .maintain = maintenance ? Maintain : nullptr};
   life.gateway.emplace(life.node, options);
-  StepUntil(
-      world_.scheduler, [&life] { return life.gateway->serving(); }, "the gateway starts");
+  StepUntil(world_.scheduler, [&life] { return life.gateway->serving(); }, "the gateway starts");
   return *this;
 }
 

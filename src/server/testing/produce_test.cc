@@ -227,8 +227,7 @@ TEST_F(GatewayProduce, ALargeBatchTakesOneOfTheValidationThreads) {
   const auto usage = [this] { return gateway.Metric("pool_usage_ratio", "validators"); };
   const auto large = client.Send(ProduceTo("t", BatchOfSize(3 * kMiB)), 9);
   // Validation takes steps, but no virtual time.
-  StepUntil(
-      world().scheduler, [&] { return usage() > 0 || large.answered(); }, "the batch is handled");
+  StepUntil(world().scheduler, [&] { return usage() > 0 || large.answered(); }, "the batch is handled");
   EXPECT_EQ(usage(), 0.25);
   EXPECT_EQ(FirstOf(client.Receive(large)).error_code, kNone);
   EXPECT_EQ(usage(), 0);

@@ -25,8 +25,7 @@ class GatewayChange : public GatewayTest {
   Hold FreezeView(TestGateway& gateway) {
     Hold hold =
         gateway.metadata_faults().HoldNext(MetadataOp::kScan, "/lakestream/gateway/nodes/", HoldPoint::kAfterApply);
-    StepUntil(
-        world().scheduler, [&hold] { return hold.reached(); }, "a read of the members");
+    StepUntil(world().scheduler, [&hold] { return hold.reached(); }, "a read of the members");
     return hold;
   }
 

@@ -39,37 +39,22 @@ class ApiCaller {
   Calls calls() {
     return {
         {"Metadata", [this] { return client_.DescribeTopic(name_, true).error_code; }},
-        {"Produce",
-         [this] {
-           return client_.TryProduce("t", Batch({"a"}, {7, 0, 0}));
-         }},
+        {"Produce", [this] { return client_.TryProduce("t", Batch({"a"}, {7, 0, 0})); }},
         {"Fetch", [this] { return client_.Call(FetchFrom("t"), 12).responses.at(0).partitions.at(0).error_code; }},
         {"ListOffsets", [this] { return ListOffsets(); }},
         {"OffsetForLeaderEpoch", [this] { return EndOfEpoch(); }},
         {"FindCoordinator", [this] { return client_.Call(wire::FindCoordinatorRequest{name_}, 3).error_code; }},
-        {"JoinGroup",
-         [this] {
-           return ClassicMember{client_, name_ + "-new"}.Join();
-         }},
+        {"JoinGroup", [this] { return ClassicMember{client_, name_ + "-new"}.Join(); }},
         {"SyncGroup", [this] { return classic_.Sync(); }},
         {"Heartbeat", [this] { return classic_.Heartbeat(); }},
         {"ConsumerGroupHeartbeat", [this] { return consumer_.Heartbeat().error_code; }},
-        {"OffsetCommit",
-         [this] {
-           return classic_.Commit({{0, 1}});
-         }},
+        {"OffsetCommit", [this] { return classic_.Commit({{0, 1}}); }},
         {"OffsetFetch", [this] { return OffsetFetch(); }},
-        {"InitProducerId",
-         [this] {
-           return client_.Call(wire::InitProducerIdRequest{name_, 1000}, 4).error_code;
-         }},
+        {"InitProducerId", [this] { return client_.Call(wire::InitProducerIdRequest{name_, 1000}, 4).error_code; }},
         {"AddPartitionsToTxn", [this] { return AddPartitions(); }},
         {"AddOffsetsToTxn", [this] { return AddOffsets(); }},
         {"TxnOffsetCommit", [this] { return CommitInTransaction(); }},
-        {"EndTxn",
-         [this] {
-           return client_.Call(wire::EndTxnRequest{name_, id_, epoch_, true}, 3).error_code;
-         }},
+        {"EndTxn", [this] { return client_.Call(wire::EndTxnRequest{name_, id_, epoch_, true}, 3).error_code; }},
     };
   }
 

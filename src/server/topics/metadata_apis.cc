@@ -46,7 +46,7 @@ class ClientView {
 
   /// Lists the gateways, and returns the one for admin requests. Any of them could serve those.
   template <class Broker>
-  std::int32_t ListBrokers(std::vector<Broker>& brokers, std::int32_t Broker::*id) const {
+  std::int32_t ListBrokers(std::vector<Broker>& brokers, std::int32_t Broker::* id) const {
     for (const Node& node : listed_->nodes) {
       const Endpoint* const endpoint = node.EndpointFor(protocol_, listener_);
       if (endpoint == nullptr) continue;

@@ -46,7 +46,7 @@ class Azurite(_Emulator):
 
     @classmethod
     def find(cls) -> str | None:
-        program = CACHE / "azurite-3.37.0/node_modules/azurite/dist/src/blob/main.js"
+        program = CACHE / "azurite-3.38.0/node_modules/azurite/dist/src/blob/main.js"
         return str(program) if program.exists() and shutil.which("node") else None
 
     def _command(self, data: Path) -> tuple[list[str], dict[str, str]]:
