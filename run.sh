@@ -83,7 +83,7 @@ elif [ -n "$on_cluster" ]; then
   [ -x "$cache/oxia/bin/oxia" ] || echo 'Oxia is built from source once, which takes a few minutes'
   [ -n "${LAKESTREAM_SKIP_BUILD:-}" ] || "$root/tools/setup.sh" cluster
   [ -x "${LAKESTREAM_OXIA:-$cache/oxia/bin/oxia}" ] ||
-    fail '--cluster needs Oxia. Install Go 1.26 or micromamba (https://mamba.readthedocs.io), and run this again.'
+    fail '--cluster needs Oxia. Install Go 1.27 or micromamba (https://mamba.readthedocs.io), and run this again.'
 fi
 
 # --- packages and build -----------------------------------------------------------------------------------------------

@@ -262,7 +262,7 @@ class Coroutines(Tree):
         for text in ('  co_await G({1, 2});', '  co_await G(Request{.key = "a"});', '  auto x = co_await G(OpContext{});',
                      '  co_return co_await G({"a", "b"});', '  use(co_await G(A{1}), 2);', '  use(A{1}, co_await G());',
                      '  Pair p{co_await G(), 1};', '  if (auto r = co_await G({}); r) return;',
-                     '  for (auto& x : co_await G({1})) use(x);', '  while (F({}) && co_await G()) {}'):
+                     '  for (auto x = co_await G({1}); x;) use(x);', '  while (F({}) && co_await G()) {}'):
             with self.subTest(text):
                 self.expect_body(self.function(text), 3, 'await-brace', 'name the argument')
 
@@ -291,6 +291,11 @@ class Coroutines(Tree):
                      '  if (a == co_await G()) {}', '  if constexpr (x) { if (co_await G()) {} }'):
             with self.subTest(text):
                 self.expect_body(self.function(text), 3, 'await-condition', 'name its result')
+
+    def test_ranges(self):
+        for text in ('  for (auto& x : co_await G()) use(x);', '  for (int i = 0; auto& x : F(co_await G())) use(x);'):
+            with self.subTest(text):
+                self.expect_body(self.function(text), 3, 'await-range', 'name its result')
 
     def test_branches_of_a_conditional(self):
         for text in ('  auto x = a ? co_await G() : 1;', '  auto x = a ? 1 : co_await G();', '  use(b, a ? Status() : co_await G());',
@@ -330,7 +335,7 @@ Task<void> F(Runtime& runtime) {
   if (const bool ok = co_await G()) {
     Use({3});
   }
-  for (auto& x : co_await G()) {
+  for (auto all = co_await G(); auto& x : all) {
     Use({x});
   }
   for (const int i : {1, 2, 3}) {

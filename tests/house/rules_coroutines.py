@@ -43,6 +43,8 @@ def _check_await(s, i):
         yield s.positions[i], 'await-branch', 'co_await in a branch of ?: is miscompiled by g++ 12: write an if, or ' \
             'name the task first'
     head = s.control_of(i)
+    if head is not None and _is_range(s, i, head):
+        yield s.positions[i], 'await-range', 'co_await in the range of a for crashes g++ 16: name its result first'
     if head is not None and _is_condition(s, i, head, first, end):
         yield s.positions[i], 'await-condition', f'co_await in the condition of {head.word} is miscompiled by g++ 12: ' \
             'name its result in a statement before it, or in the declaration of the if'
@@ -94,11 +96,20 @@ def _in_branch(s, i):
     return False
 
 
+def _semicolons(s, head):
+    return [k for k in range(head.opened, head.closed) if s.tokens[k] == ';' and s.frame_of[k] is head]
+
+
+def _is_range(s, i, head):
+    semicolons = _semicolons(s, head)
+    return head.word == 'for' and len(semicolons) < 2 and all(k < i for k in semicolons)
+
+
 def _is_condition(s, i, head, first, end):
-    semicolons = [k for k in range(head.opened, head.closed) if s.tokens[k] == ';' and s.frame_of[k] is head]
+    semicolons = _semicolons(s, head)
     before = sum(1 for k in semicolons if k < i)
     if head.word == 'for':
-        # Only the middle part; the range of a range-for is evaluated once, as a declaration.
+        # Only the middle part.
         return len(semicolons) == 2 and before == 1
     if semicolons and before == 0:
         return False  # the init statement

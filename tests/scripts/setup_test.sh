@@ -25,12 +25,12 @@ expect() {
 }
 
 expect run 'libboost1.81-dev'
-expect test 'libboost1.81-dev postgresql-15 clang-format-16 pyiceberg'
+expect test 'libboost1.81-dev postgresql-15 clang-format-22 pyiceberg'
 offer libboost1.{74,83,88,100}-dev libboost1.82-all-dev postgresql-{17,16-cron} clang-format-19
 expect demo 'libboost1.83-dev pyiceberg'
 expect test 'libboost1.83-dev postgresql-17 pyiceberg'
-printf "Package: %s\nStatus: install ok installed\n$fields\n\n" libboost1.88-dev postgresql-14 clang-format-16 >"$work/status"
-expect test 'libboost1.88-dev postgresql-17 clang-format-16 pyiceberg'
+printf "Package: %s\nStatus: install ok installed\n$fields\n\n" libboost1.88-dev postgresql-14 clang-format-22 >"$work/status"
+expect test 'libboost1.88-dev postgresql-17 clang-format-22 pyiceberg'
 
 # missing SET PATTERN: what set-up reports with an empty cache.
 missing() { { "$root/tools/setup.sh" --check "$1" 2>&1 || true; } | tail -n 1 | grep -qE "^setup: $2" || { echo "set-up did not say: $2"; exit 1; }; }

@@ -35,7 +35,7 @@ def extract(commit, folder, *paths):
     if archive.returncode != 0:
         raise unittest.SkipTest(f"this clone lacks the commit {commit}")
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tree:
-        tree.extractall(folder)
+        tree.extractall(folder, filter="data")
 
 
 def _built(name, commit, target, result):
@@ -54,7 +54,7 @@ def _built(name, commit, target, result):
 
 def _build(folder, target):
     jobs = subprocess.check_output([ROOT / "tools/build-jobs.sh"], text=True).strip()
-    configure = ["--preset", "release", "-DLAKESTREAM_TESTS=OFF"]
+    configure = ["--preset", "release", "-DLAKESTREAM_TESTS=OFF", "-DCMAKE_CXX_COMPILER=/usr/bin/g++"]
     # Lets a release's image reuse the objects of its command, which was built in another folder.
     environment = os.environ | {"CCACHE_BASEDIR": folder, "CCACHE_NOHASHDIR": "1"}
     for step in (configure, ["--build", "build/release", "--target", target, "-j", jobs]):

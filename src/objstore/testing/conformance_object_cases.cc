@@ -213,7 +213,8 @@ Task<void> OneOfManyCreatorsWins(ObjectStoreWorld& world) {
 Task<void> ManyCreatorsInOneNewFolder(ObjectStoreWorld& world) {
   std::vector<Task<Status>> tasks;
   for (int i = 0; i < 32; ++i) tasks.push_back(world.Create("new/deep/folder/" + std::to_string(100 + i), "x"));
-  for (const Status& answer : co_await WhenAll(world.runtime(), std::move(tasks))) CO_ASSERT_OK(answer);
+  const std::vector<Status> answers = co_await WhenAll(world.runtime(), std::move(tasks));
+  for (const Status& answer : answers) CO_ASSERT_OK(answer);
   const Result<ListPage> page = co_await world.store().List(OpContext(), "new/", "", 100);
   CO_ASSERT_OK(page);
   EXPECT_EQ(page->objects.size(), 32u);
@@ -238,7 +239,8 @@ Task<void> ReadersSeeAllOrNothing(ObjectStoreWorld& world) {
     std::vector<Task<Status>> tasks;
     for (int reader = 0; reader < 3; ++reader) tasks.push_back(ReadUntilThere(world, key, bytes));
     tasks.push_back(world.Create(key, bytes));
-    for (const Status& answer : co_await WhenAll(world.runtime(), std::move(tasks))) CO_ASSERT_OK(answer);
+    const std::vector<Status> answers = co_await WhenAll(world.runtime(), std::move(tasks));
+    for (const Status& answer : answers) CO_ASSERT_OK(answer);
   }
 }
 
