@@ -58,8 +58,15 @@ cp -r "$prefix/share" "$tree"
 install -D -m 644 -t "$tree/share/lakestream" "$here/prometheus/alerts.yml"
 install -D -m 644 -t "$tree/share/lakestream/systemd" "$here"/debian/{*.service,default}
 
+# The compiler's runtime is newer than Debian's, and has the same license. Its debug information is ten times its code.
+runtime='/lib(stdc\+\+|gcc_s|atomic)\.so'
+grep -E "$runtime" <<<"$found" | sed "s|.*/|$own/lib/|" | xargs -d '\n' strip --strip-unneeded
+install -D -m 644 /usr/share/doc/libstdc++6/copyright "$licenses/gcc/LICENSE.txt"
+gcc=$(g++ -dumpfullversion)
+
 # dpkg knows a file below either /lib or /usr/lib. The prefix has the licenses of Arrow and of header-only libraries.
-packages=$(grep -vF "$prefix/" <<<"$found" | xargs realpath | sed -E 's|^(/usr)?|*|' | xargs dpkg-query --search | cut -d: -f1) ||
+packages=$(grep -vF "$prefix/" <<<"$found" | grep -vE "$runtime" | xargs realpath | sed -E 's|^(/usr)?|*|' |
+  xargs dpkg-query --search | cut -d: -f1) ||
   fail 'a library is not from a Debian package, so its license is unknown'
 for package in $packages; do
   install -D -m 644 -t "$licenses/$package" "/usr/share/doc/$package/copyright"
@@ -71,6 +78,7 @@ cp -r /usr/share/common-licenses "$licenses"
   echo 'The libraries are unmodified, separate files in libexec/lakestream/lib, and may be replaced.'
   echo
   [ ! -d "$licenses/arrow" ] || cat "$licenses/arrow/SOURCE.txt"
+  echo "gcc $gcc https://ftp.gnu.org/gnu/gcc/gcc-$gcc/"
   for file in "$licenses"/*/copyright; do basename "${file%/*}"; done | xargs "$here/sources.sh"
 } >"$licenses/INDEX.txt"
 chmod -R u=rwX,go=rX "$tree"

@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-pythons=(3.11 3.12 3.13 3.14 3.15)
+pythons=(3.14 3.15)
 
 fail() { printf 'release: %s\n' "$*" >&2; exit 1; }
 step() { printf '\nrelease: %s\n' "$*"; }
@@ -18,6 +18,8 @@ version=$(grep -oP '^project\(lakestream VERSION \K\S+' CMakeLists.txt)
 grep -qx "version: $version" packaging/helm/lakestream/Chart.yaml || fail "the chart's version is not $version"
 
 tools/setup.sh release
+# shellcheck source=/dev/null
+. tools/environment.sh
 architecture=$(dpkg --print-architecture)
 work=$PWD/build/package
 # Beside build/release, so that ccache can reuse its objects.
@@ -41,7 +43,7 @@ image=$out/lakestream-$version-image-$architecture.tar
 # Last, because it configures the tree anew.
 step 'building the wheels'
 packaging/wheels.sh "$tree" "$out" "${pythons[@]}"
-wheel=$(echo "$out"/*-cp311-*.whl)
+wheel=$(echo "$out"/*-cp"$(tr -d . <.python-version)"-*.whl)
 
 # Every architecture gives the same bytes, so one file matches the checksums of each.
 step 'packing the chart'
@@ -49,7 +51,7 @@ tar --create --directory packaging/helm --sort=name --mtime="@$(git log -1 --for
   --numeric-owner --mode=u=rwX,go=rX lakestream | gzip --no-name >"$out/lakestream-$version.tgz"
 
 step 'listing the licenses'
-/usr/bin/python3 -m zipfile --extract "$wheel" "$work/wheel"
+python3 -m zipfile --extract "$wheel" "$work/wheel"
 {
   printf 'Lakestream %s is licensed under Apache-2.0. Its packages bundle the following software.\n\n' "$version"
   printf 'The archive, the .deb and the image have this list in share/doc/lakestream/third-party.\n'
@@ -65,9 +67,9 @@ export PYTHONPATH=$PWD/tests
 # CI turns a skipped test into a failure.
 export CI=true LAKESTREAM_ARCHIVE=$archive LAKESTREAM_DEB=$deb LAKESTREAM_IMAGE=$image LAKESTREAM_WHEEL=$wheel
 export AWS_EC2_METADATA_DISABLED=true NO_GCE_CHECK=true AZURE_TOKEN_CREDENTIALS=EnvironmentCredential
-/usr/bin/python3 -B tests/packaging/bundle_test.py -v -k kafka_clients -k postgres -k licenses -k upgrade
-/usr/bin/python3 -B tests/packaging/image_test.py -v -k size_and_user -k records_outlive
-/usr/bin/python3 -B tests/python/wheel_test.py -v -k none_of_the_libraries -k size_and_licenses -k a_folder
+python3 -B tests/packaging/bundle_test.py -v -k kafka_clients -k postgres -k licenses -k upgrade
+python3 -B tests/packaging/image_test.py -v -k size_and_user -k records_outlive
+python3 -B tests/python/wheel_test.py -v -k none_of_the_libraries -k size_and_licenses -k a_folder
 
 (cd "$out" && sha256sum -- * >"$work/sums")
 mv "$work/sums" "$out/SHA256SUMS-$architecture"

@@ -76,13 +76,13 @@ test   clang-tidy-22?       lint
 test   node-typescript      checks the types of the console
 test   eslint               lints its scripts
 test   chromium             runs it in the tests
+release  g++                builds earlier releases, and a program for the library of the .deb
 release  busybox            the shell of the container image
 release  ca-certificates    its certificate authorities
 release  mmdebstrap         makes the systems that the packages are tested in
 release  buildah            builds the image
 release  podman             runs it
 release  runc               likewise
-long   g++                  builds earlier releases as they were built
 long   patroni              fails PostgreSQL over; its service is not used
 long   systemd-container    boots a system for the services of the .deb
 long   systemd              verifies the units of the .deb

@@ -8,13 +8,12 @@ import re
 import shutil
 import subprocess
 import sys
-import sysconfig
 import tempfile
 from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
-_NOT_NEEDED = {"ccache", "cmake", "ninja-build", "python3-venv"}  # pip provides CMake and Ninja if they are missing
+_NOT_NEEDED = {"ccache", "ninja-build"}  # pip provides Ninja if it is missing
 
 
 def missing_packages() -> list[str]:
@@ -25,10 +24,7 @@ def missing_packages() -> list[str]:
     needed = [name for name in re.findall(r"^package (\S+)", table, re.MULTILINE) if name not in _NOT_NEEDED]
     query = ["dpkg-query", "--show", "--showformat=${Package} ${db:Status-Status}\n", *needed]
     states = subprocess.run(query, capture_output=True, text=True, check=False).stdout.splitlines()
-    missing = [name for name in needed if f"{name} installed" not in states]
-    if not Path(sysconfig.get_path("include"), "Python.h").exists():
-        missing.append("python3-dev")
-    return missing
+    return [name for name in needed if f"{name} installed" not in states]
 
 
 def _require_packages() -> None:

@@ -165,10 +165,12 @@ class BundleTestCase(launcher.GatewayTest):
         licenses = self.prefix / "share/doc/lakestream/third-party"
         listed = re.findall(r"^(\S+) \S+ https://\S+$", (licenses / "INDEX.txt").read_text(), re.M)
         self.assertTrue(all(any((licenses / name).iterdir()) for name in listed))
-        owned = run("dpkg-query", "--listfiles", *(set(listed) - {"arrow"})).stdout
+        owned = run("dpkg-query", "--listfiles", *(set(listed) - {"arrow", "gcc"})).stdout
         others = [path.name for path in self.prefix.glob("libexec/*/lib/*.so*") if f"/{path.name}\n" not in owned]
-        self.assertEqual(sorted(name.partition(".")[0] for name in others), ["libarrow", "libparquet"])
-        self.assertIn("arrow", listed)
+        self.assertEqual(
+            sorted(name.partition(".")[0] for name in others), ["libarrow", "libgcc_s", "libparquet", "libstdc++"]
+        )
+        self.assertLessEqual({"arrow", "gcc"}, set(listed))
         self.assertIn("alert:", (self.prefix / "share/lakestream/alerts.yml").read_text())
 
 
@@ -232,7 +234,8 @@ class DebianTestCase(BundleTestCase):
         self.assertIn("LAKESTREAM_LOG=debug\n", (self.root / "etc/default/lakestream").read_text())
         self.assertIn("User=lakestream\n", (self.root / "lib/systemd/system/lakestream-server.service").read_text())
         flags = ["-std=c++20", f"-I{self.prefix}/include", f"-L{self.prefix}/lib", "-llakestream"]
-        run("g++", ROOT / "examples/quickstart.cc", "-o", self.root / "quickstart", *flags)
+        # Debian's own compiler, since the system inside has only its runtime.
+        run("/usr/bin/g++", ROOT / "examples/quickstart.cc", "-o", self.root / "quickstart", *flags)
         self.assertEqual(self.inside("/quickstart", "/tmp/library"), "0: hello, world\n")
 
 

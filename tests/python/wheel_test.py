@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 import unittest.mock
@@ -35,7 +36,7 @@ def build_wheel(folder):
     git = ["git", f"--git-dir={repository}", f"--work-tree={ROOT}", "-c", "user.name=test", "-c", "user.email=test"]
     run(*git, "add", "--all", cwd=ROOT)
     run(*git, "commit", "--no-gpg-sign", "--no-verify", "--message=Snapshot", cwd=ROOT)
-    run("/usr/bin/python3", "-m", "venv", folder / "venv")
+    run(sys.executable, "-m", "venv", folder / "venv")
     settings = [f"--config-settings={setting}" for setting in SETTINGS]
     # pip clones into TMPDIR. With that as its base, ccache reuses some of the objects of build/release.
     env = os.environ | {"TMPDIR": str(folder), "CCACHE_BASEDIR": str(folder), "CCACHE_NOHASHDIR": "1"}
@@ -71,7 +72,10 @@ class WheelDeep(unittest.TestCase):
         cls.command.write_text(f'#!/bin/sh\nexec {cls.enter} /venv/bin/lakestream "$@"\n')
         for script in (cls.enter, cls.command):
             script.chmod(0o755)
-        run(cls.enter, "/usr/bin/python3", "-m", "venv", "/venv")
+        # Debian's Python is too old. This one comes without its C++ runtime, so that the wheel must work with Debian's.
+        runtime = shutil.ignore_patterns("libstdc++*", "libgcc_s*")
+        shutil.copytree(sys.base_prefix, cls.root / "python", symlinks=True, ignore=runtime)
+        run(cls.enter, "/python/bin/python3", "-m", "venv", "/venv")
         run(cls.enter, "/venv/bin/pip", "--isolated", "install", "--no-index", f"/{cls.wheel.name}")
 
     def python(self, code, **options):
