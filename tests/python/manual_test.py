@@ -88,7 +88,7 @@ class Build(PackageTestCase):
         (self.tmp / "status").touch()
         os.environ["DPKG_ADMINDIR"] = str(self.tmp)
         self.addCleanup(os.environ.pop, "DPKG_ADMINDIR")
-        self.assertLessEqual({"g++", "liblmdb-dev", "libpq-dev"}, set(missing_packages()))
+        self.assertLessEqual({"libc6-dev", "liblmdb-dev", "libpq-dev"}, set(missing_packages()))
 
 
 if __name__ == "__main__":
