@@ -18,6 +18,7 @@ endif()
 list(PREPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(LakestreamVersions)
 include(LakestreamBuild)
+include(LakestreamSystemRuntime)
 
 if(LAKESTREAM_TESTS)
   enable_testing()

@@ -56,7 +56,7 @@ lakestream_write_version_script(${version_script})
 add_library(lakestream_shared SHARED
   $<TARGET_OBJECTS:lakestream_api> $<TARGET_OBJECTS:lakestream_base> $<TARGET_OBJECTS:lakestream_runtime>)
 add_library(Lakestream::lakestream ALIAS lakestream_shared)
-target_link_libraries(lakestream_shared PRIVATE lakestream_api)
+target_link_libraries(lakestream_shared PRIVATE lakestream_api system_runtime)
 lakestream_linked_at("program_.*" without_exceptions lakestream_api)
 if(without_exceptions)
   message(FATAL_ERROR "the library must not link code that is compiled without exceptions: ${without_exceptions}")

@@ -41,7 +41,7 @@ Python3_add_library(lakestream_python MODULE WITH_SOABI ${sources})
 lakestream_unity(lakestream_python)
 set_target_properties(lakestream_python PROPERTIES OUTPUT_NAME _native LIBRARY_OUTPUT_DIRECTORY ${package})
 target_compile_definitions(lakestream_python PRIVATE LAKESTREAM_VERSION="${PROJECT_VERSION}")
-target_link_libraries(lakestream_python PRIVATE python_nanobind lakestream_api ArrowParquet::parquet)
+target_link_libraries(lakestream_python PRIVATE python_nanobind lakestream_api ArrowParquet::parquet system_runtime)
 target_link_options(lakestream_python PRIVATE LINKER:--exclude-libs,ALL)
 
 file(GLOB python_files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/lakestream
@@ -69,6 +69,7 @@ add_library(bundled-pq MODULE ${empty})
 target_link_libraries(bundled-grpc PRIVATE -Wl,--no-as-needed ${GrpcCore_LIBRARY})
 target_link_libraries(bundled-pq PRIVATE -Wl,--no-as-needed ${LIBPQ_LIBRARY})
 
+target_link_libraries(lakestream PRIVATE system_runtime)
 set(binaries lakestream lakestream_python bundled-grpc bundled-pq)
 add_custom_target(lakestream_wheel DEPENDS ${binaries})
 # auditwheel finds Arrow through this path, and replaces it.
