@@ -9,7 +9,6 @@ Java's consumer prints "lost" when it loses its partitions without a chance to c
 import collections
 import contextlib
 import itertools
-import os
 import subprocess
 import sys
 import threading

@@ -1,9 +1,13 @@
 #include "server/http/http_codec.h"
 
 #include <algorithm>
+// clang reports that Beast uses std::aligned_storage, which C++23 deprecates.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 #include <boost/beast/core/buffers_to_string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/fields.hpp>
+#pragma GCC diagnostic pop
 #include <cctype>
 
 namespace lakestream::server {
