@@ -18,6 +18,9 @@ endif()
 add_compile_options(-Wall -Wextra -Wnon-virtual-dtor $<$<BOOL:${LAKESTREAM_WERROR}>:-Werror> -fno-omit-frame-pointer)
 # The engine's static libraries also make up the shared library. Set for all targets, as they share precompiled headers.
 add_compile_options(-fPIC $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition> -fvisibility-inlines-hidden)
+# A libstdc++ that was configured for an old glibc, as conda-forge's is, times a condition variable's waits by the wall
+# clock. Every timer would then stall for as long as that clock is set back.
+add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # A fused multiply-add rounds once instead of twice, so rules that compare costs could decide otherwise than on x86-64.
   add_compile_options(-ffp-contract=off)
