@@ -10,7 +10,7 @@ import time
 import weakref
 from collections.abc import Mapping
 from datetime import datetime, timedelta, timezone
-from typing import SupportsIndex, TypeVar
+from typing import SupportsIndex, TypeIs, TypeVar
 
 from . import _native
 from ._errors import InvalidArgumentError, PreconditionFailedError, UnavailableError
@@ -24,6 +24,11 @@ _SILENT_SHARD_BACKOFF_SECONDS = 0.1
 _EPOCH = datetime.fromtimestamp(0, timezone.utc)
 
 _Self = TypeVar("_Self", bound="Reader")
+
+
+def is_index(value: object) -> TypeIs[SupportsIndex]:
+    """isinstance with a protocol imports a module, which fails in a finalizer at exit."""
+    return hasattr(type(value), "__index__")
 
 
 def check_offset(offset: SupportsIndex) -> int:
@@ -137,7 +142,7 @@ class Reader:
     def poll(self, timeout: float | None = 0, max_records: int | None = None) -> Steps[list[Record]]:
         """Returns the next records. An empty list means the end; `follow` readers and cursors first wait for new
         records for `timeout` seconds, or without limit if it is None."""
-        if isinstance(max_records, SupportsIndex):
+        if is_index(max_records):
             max_records = operator.index(max_records)
         if max_records is not None and max_records < 1:
             raise InvalidArgumentError(f"max_records must be at least 1, got {max_records}")

@@ -7,14 +7,14 @@ from typing import SupportsIndex
 from . import _append, _native
 from ._cursor import Cursor
 from ._errors import Error, IndeterminateError, InvalidArgumentError, NotFoundError
-from ._read import ArrowRange, Reader, check_offset, find_spans, new_scan
+from ._read import ArrowRange, Reader, check_offset, find_spans, new_scan, is_index
 from ._steps import Steps, asynchronous, blocking, result_of, warn
 from ._tables import records_of
 from ._types import Bound, Compression, Data, Headers, NewRecord, Position, Record, Span, Table
 
 
 def property_text(name: str, value: str | SupportsIndex) -> str:
-    if not isinstance(value, str | SupportsIndex):
+    if not (isinstance(value, str) or is_index(value)):
         raise TypeError(f"the property {name!r} must be str, int or bool, not {type(value).__name__}")
     if isinstance(value, bool):
         return str(value).lower()
@@ -188,7 +188,7 @@ class Stream(_Partitions):
 
     def log(self, partition: SupportsIndex = 0) -> Log:
         """Returns one partition, without I/O."""
-        if not isinstance(partition, SupportsIndex) or operator.index(partition) not in range(self.partitions):
+        if not is_index(partition) or operator.index(partition) not in range(self.partitions):
             raise NotFoundError(f"the stream has partitions 0 to {self.partitions - 1}, not {partition!r}")
         return Log(self._stream, operator.index(partition))
 
