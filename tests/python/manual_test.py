@@ -55,7 +55,8 @@ class Types(PackageTestCase):
             "import duckdb, polars, pyarrow", "import duckdb, polars, pyarrow # type: ignore"
         )
         (self.tmp / "user.py").write_text(code + "\n".join(mistakes))
-        command = ["mypy", "--check-untyped-defs", "--no-site-packages", "--cache-dir", f"{PACKAGE}/mypy", "user.py"]
+        command = [wheels.installed("mypy") / "bin/python", "-m", "mypy", "--check-untyped-defs", "--no-site-packages"]
+        command += ["--cache-dir", f"{PACKAGE}/mypy", "user.py"]
         env = os.environ | {"MYPYPATH": str(ROOT / "python")}
         output = subprocess.run(command, cwd=self.tmp, env=env, capture_output=True, text=True).stdout
         found = [":".join(line.split(":")[:2]) for line in output.splitlines() if ": error:" in line]

@@ -36,12 +36,18 @@ expect test 'libboost1.88-dev postgresql-17 clang-format-22 pyiceberg'
 missing() { { "$root/tools/setup.sh" --check "$1" 2>&1 || true; } | tail -n 1 | grep -qE "^setup: $2" || { echo "set-up did not say: $2"; exit 1; }; }
 unset LAKESTREAM_PACKAGES
 export XDG_CACHE_HOME=$work/cache
-missing run 'missing: g\+\+ '
-LAKESTREAM_PACKAGES=none missing run 'missing: pyarrow[^ ]*$'
+# The programs in front depend on what this machine has.
+programs='(g\+\+ )?(cmake )?python3'
+missing run "missing: $programs libc6-dev "
+LAKESTREAM_PACKAGES=none missing run "missing: $programs pyarrow[^ ]*$"
+mkdir "$work/old"
+printf '#!/bin/sh\necho "g++ (Debian 12.2.0-14) 12.2.0"\n' >"$work/old/g++"
+chmod +x "$work/old/g++"
+PATH=$work/old:$PATH missing run 'missing: g\+\+ '
 offer libprotobuf-dev  # in version 1
 missing run 'missing: conda-forge pyarrow[^ ]*$'
 missing test "apt's libraries are too old, and only"
-LAKESTREAM_PACKAGES=apt missing run 'missing: g\+\+ '
+LAKESTREAM_PACKAGES=apt missing run "missing: $programs libc6-dev "
 : >"$work/status"
 missing test 'this system has no apt'
 
