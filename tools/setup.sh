@@ -460,11 +460,15 @@ install_conda() {
 
 # conda-forge's compiler has a system root of its own. This one uses Debian's headers and libraries, with its own runtime.
 wrap_compiler() {
-  local prefix=$1 driver triplet runtime=$1/runtime
+  local prefix=$1 driver triplet specs runtime=$1/runtime
   driver=$(echo "$prefix"/bin/*-conda-linux-gnu-g++) triplet=$(uname -m)-linux-gnu
   mkdir "$runtime"
   ln -s "$prefix"/lib/lib{stdc++,gcc_s,atomic,asan,ubsan}.so.[0-9] "$runtime"
-  printf '*multilib:\n.:../lib:%s ;\n\n*link:\n+ -rpath %s\n\n' "$triplet" "$runtime" >"$(dirname "$("$driver" -print-libgcc-file-name)")/specs"
+  # This file replaces the built-in rules, so it must repeat them.
+  specs=$(dirname "$("$driver" -print-libgcc-file-name)")/specs
+  rm -f "$specs"
+  { "$driver" -dumpspecs && printf '*multilib:\n.:../lib:%s ;\n\n*link:\n+ -rpath %s\n\n' "$triplet" "$runtime"; } >"$work/specs"
+  mv "$work/specs" "$specs"
   rm -f "$links/g++"
   printf '#!/bin/sh\nexec "%s" --sysroot=/ "$@"\n' "$driver" >"$links/g++"
   chmod +x "$links/g++"
