@@ -4,7 +4,10 @@
 file(GLOB runtimes /usr/lib/${CMAKE_SYSTEM_PROCESSOR}-linux-gnu/libstdc++.so.6.0.* /usr/lib64/libstdc++.so.6.0.*)
 # Debian 12 has 6.0.30. Earlier ones lack more than system_runtime.cc was written for.
 list(FILTER runtimes INCLUDE REGEX "[.][3-9][0-9]$")
-if(runtimes AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU"
+# Fedora, for example, has the archive in a separate package. There the compiler's runtime is the system's.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.a
+  OUTPUT_VARIABLE archive OUTPUT_STRIP_TRAILING_WHITESPACE)
+if(runtimes AND IS_ABSOLUTE "${archive}" AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU"
     AND NOT CMAKE_CROSSCOMPILING AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   list(GET runtimes 0 oldest)
   # The compiler's own -lstdc++ finds this script first.
