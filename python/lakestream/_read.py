@@ -32,7 +32,7 @@ def is_index(value: object) -> TypeIs[SupportsIndex]:
 
 
 def check_offset(offset: SupportsIndex) -> int:
-    if not hasattr(offset, "__index__"):
+    if not is_index(offset):
         raise TypeError(f"an offset must be int, not {type(offset).__name__}")
     offset = operator.index(offset)
     if not 0 <= offset < NO_END:

@@ -7,7 +7,7 @@ from typing import SupportsIndex
 from . import _append, _native
 from ._cursor import Cursor
 from ._errors import Error, IndeterminateError, InvalidArgumentError, NotFoundError
-from ._read import ArrowRange, Reader, check_offset, find_spans, new_scan, is_index
+from ._read import ArrowRange, Reader, check_offset, find_spans, is_index, new_scan
 from ._steps import Steps, asynchronous, blocking, result_of, warn
 from ._tables import records_of
 from ._types import Bound, Compression, Data, Headers, NewRecord, Position, Record, Span, Table
