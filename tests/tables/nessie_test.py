@@ -9,7 +9,7 @@ from pathlib import Path
 
 from testlib import tables, wheels
 from testlib.cases.table_case import GatewayTableTestCase, table_configs
-from testlib.common import CACHE, skip, wait_until
+from testlib.common import wait_until
 from testlib.kafka.accounts import must
 from testlib.kafka.producing import create_topic, metric
 from testlib.servers.s3_proxy import S3Proxy
@@ -28,9 +28,6 @@ class _MinioWithMd5(Minio):
 @contextlib.contextmanager
 def nessie_server(minio):
     """Yields Nessie's URL, without /iceberg."""
-    java = CACHE / "java/bin/java"
-    if not java.exists():
-        skip("Nessie needs Java 21; install micromamba, and run: tools/setup.sh long")
     s3 = {
         "endpoint": minio.endpoint,
         "sts-endpoint": minio.endpoint,
@@ -54,7 +51,7 @@ def nessie_server(minio):
         "minio.secret": minio.credentials.secret_key,
     } | {"nessie.catalog.service.s3.default-options." + name: value for name, value in s3.items()}
     [jar] = wheels.installed("nessie").glob("*.jar")
-    command = [java, *tables.JAVA[1:], "-Xmx512m", *(f"-D{n}={v}" for n, v in settings.items()), "-jar", jar]
+    command = [*tables.java_21(), "-Xmx512m", *(f"-D{n}={v}" for n, v in settings.items()), "-jar", jar]
     with tempfile.TemporaryDirectory() as folder, (Path(folder) / "log").open("w") as log:
         server = subprocess.Popen(command, cwd=folder, env=minio.environment(), stdout=log, stderr=log)
         try:

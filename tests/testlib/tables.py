@@ -7,7 +7,7 @@ import os
 import subprocess
 import tempfile
 
-from testlib.common import ROOT
+from testlib.common import CACHE, ROOT, skip
 
 os.environ["NO_PROXY"] = os.environ["no_proxy"] = "127.0.0.1"
 
@@ -25,6 +25,14 @@ DAY = 24 * HOUR
 JANUARY_1 = 1_704_067_200_000  # of 2024
 CATALOG_TOKEN = "open-sesame"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+
+
+def java_21():
+    """The command for programs that do not run on the current Java."""
+    java = CACHE / "java/bin/java"
+    if not java.exists():
+        skip("this needs Java 21; install micromamba, and run: tools/setup.sh long")
+    return [java, *JAVA[1:]]
 
 
 def load(location, **properties):

@@ -5,7 +5,7 @@ import subprocess
 
 from testlib import tables, wheels
 from testlib.column_cases import TopicColumnsTestCase
-from testlib.common import CACHE, ROOT, skip
+from testlib.common import ROOT
 
 DUCKDB = """
 import duckdb, json, sys
@@ -45,13 +45,9 @@ class SparkTestCase(TopicColumnsTestCase):
             settings[f"spark.sql.catalog.{name}"] = "org.apache.iceberg.spark.SparkCatalog"
             properties |= {"type": "rest", "cache-enabled": "false"}
             settings |= {f"spark.sql.catalog.{name}.{key}": value for key, value in properties.items()}
-        java = CACHE / "java/bin/java"
-        if not java.exists():
-            skip("Spark needs Java 21; install micromamba, and run: tools/setup.sh long")
         opens = [f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in OPEN_PACKAGES]
         command = [
-            java,
-            *tables.JAVA[1:],
+            *tables.java_21(),
             *opens,
             "-cp",
             f"{wheels.installed(self.jars)}/*",
