@@ -58,7 +58,7 @@ cp -r "$prefix/share" "$tree"
 install -D -m 644 -t "$tree/share/lakestream" "$here/prometheus/alerts.yml"
 install -D -m 644 -t "$tree/share/lakestream/systemd" "$here"/debian/{*.service,default}
 
-# The compiler's runtime is newer than Debian's, and has the same license. Its debug information is ten times its code.
+# The compiler's runtime is newer than Debian's, and has the same license. Most of its size is debug information.
 runtime='/lib(stdc\+\+|gcc_s|atomic)\.so'
 grep -E "$runtime" <<<"$found" | sed "s|.*/|$own/lib/|" | xargs -d '\n' strip --strip-unneeded
 install -D -m 644 /usr/share/doc/libstdc++6/copyright "$licenses/gcc/LICENSE.txt"
@@ -75,7 +75,7 @@ done
 cp -r /usr/share/common-licenses "$licenses"
 {
   echo 'The bundled software, its versions, and where its source is. Each has a folder with its license beside this file.'
-  echo 'The libraries are unmodified, separate files in libexec/lakestream/lib, and may be replaced.'
+  echo 'The libraries are separate files in libexec/lakestream/lib, and may be replaced. Their code is unmodified.'
   echo
   [ ! -d "$licenses/arrow" ] || cat "$licenses/arrow/SOURCE.txt"
   echo "gcc $gcc https://ftp.gnu.org/gnu/gcc/gcc-$gcc/"
