@@ -217,6 +217,13 @@ def sanitizer_findings(folder: Path, since: float = 0) -> list[Path]:
     return [path for path in recent if SANITIZER_FINDING.search(path.read_text(errors="replace"))]
 
 
+def first_failure(output: str) -> str:
+    """The start of GoogleTest's or unittest's first report, or else the end of the output."""
+    lines = output.splitlines()
+    start = next((i for i, line in enumerate(lines) if re.search(r": Failure$|^(FAIL|ERROR): ", line)), -12)
+    return "\n".join(line[:200] for line in lines[start:][:12])
+
+
 def outcome_of(test: Test, end: re.Match[str], output: str) -> Outcome:
     verdict = end["verdict"].strip(" *")
     results = {"Passed": PASSED, "Skipped": SKIPPED, "Not Run (Disabled)": SKIPPED, "Timeout": TIMED_OUT}
@@ -233,6 +240,7 @@ class Ctest:
         self.outcomes: list[Outcome] = []
         self.folder_seconds: dict[str, float] = defaultdict(float)
         self.closing_lines = ""
+        self.failures: list[str] = []
         self.reports = ROOT / "build" / preset / "sanitizer-reports"
 
     def run(self, tests: list[Test], variables: dict[str, dict[str, str]] | None = None, below: str = "") -> None:
@@ -255,6 +263,8 @@ class Ctest:
             print("\nThe slowest tests:", *(f"{each.seconds:7.1f} s  {each.name}" for each in slowest), sep="\n")
             folders = sorted(self.folder_seconds.items(), key=lambda item: -item[1])[:10]
             print("\nThe folders with the most time:", *(f"{s:7.0f} s  {name}" for name, s in folders), sep="\n")
+            # A CI system may keep only the end of the output.
+            print(*self.failures[:3], sep="", end="")
             findings = sanitizer_findings(self.reports)
             for path in findings[:10]:
                 print(f"\n{path}:\n{path.read_text(errors='replace')}")
@@ -288,6 +298,7 @@ class Ctest:
                     output += f"Reported while this test ran: {', '.join(path.name for path in findings)}\n"
                 if outcome.result in (FAILED, TIMED_OUT):
                     print(output, flush=True)
+                    self.failures.append(f"\n{test.name} failed:\n{first_failure(output)}\n")
                 self.outcomes.append(outcome)
                 self.folder_seconds["/".join(test.folder.parts[:2])] += outcome.seconds
                 self.on_outcome(test, outcome)
