@@ -1,8 +1,8 @@
 # The Python package. A build with tests puts it into python/lakestream of the build tree. pip builds it through
 # pyproject.toml, which sets SKBUILD.
 
-# clang's sanitizers cannot be preloaded into the interpreter.
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize" AND NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+# The interpreter can load neither clang's sanitizers nor code for another architecture.
+if((CMAKE_CXX_FLAGS MATCHES "-fsanitize" AND NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU") OR CMAKE_CROSSCOMPILING)
   return()
 endif()
 

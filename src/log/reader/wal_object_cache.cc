@@ -29,8 +29,7 @@ std::uint64_t RoundUpToBlock(std::uint64_t bytes, std::uint64_t block) {
 
 WalObjectCache::WalObjectCache(Runtime& runtime, ObjectStore& store, const ReaderOptions& options, CacheBudget& budget,
                                BackgroundTasks* background, ObjectStore* backlog)
-    : runtime_(runtime),
-      store_(store),
+    : store_(store),
       backlog_(backlog != nullptr ? *backlog : store),
       options_(options),
       cache_bytes_(static_cast<std::uint64_t>(budget.limit())),

@@ -87,7 +87,6 @@ class WalObjectCache {
   Task<Result<std::vector<Buffer>>> FetchRange(OpContext context, std::string name, model::PayloadRange range,
                                                PartPurpose purpose, bool may_be_short);
 
-  Runtime& runtime_;
   ObjectStore& store_;
   ObjectStore& backlog_;
   const ReaderOptions options_;
