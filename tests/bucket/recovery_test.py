@@ -139,9 +139,12 @@ class LostFolder(RecoveryTestCase):
 
     def test_force_is_not_needed_after_eleven_quiet_minutes(self):
         lake = self.lake()
+        # The collector's probe stays, as it does if the gateway stops during a pass.
+        self.proxy.add_fault("respond", method="DELETE", contains="/wal/lakestream-gc/", count=-1, status=403)
         gateway = self.serve(lake)
         self.await_backup(gateway)
         wait_until(lambda: any(re.search(r"/wal/\d{4}/", key) for key in self.keys("wal")), 60)  # a sign of life
+        wait_until(lambda: self.keys("wal/lakestream-gc"), 60)
         self.lose_folder(gateway)
         refusal = self.on(lake, "serve", "--listen", "PLAINTEXT://127.0.0.1:0", "--metrics", "127.0.0.1:0", status=1)
         self.assertIn(f"lakestream salvage --deployment '{lake}'", refusal)

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "format/collection_records.h"
 #include "log/deployment/root_witnesses.h"
 #include "log/deployment/sign_of_life.h"
 #include "objstore/iterator.h"
@@ -114,7 +115,7 @@ Task<Status> CheckRootIsFree(Root& root, OpContext context, std::string own_key)
   for (auto objects = IterateObjects(root.unguarded(), context); !objects.done() && object.empty();) {
     LS_CO_ASSIGN(const std::vector<ObjectInfo> page, co_await objects.NextPage());
     for (const ObjectInfo& info : page) {
-      if (IsWitnessKey(info.key) || IsSignOfLife(info)) continue;
+      if (IsWitnessKey(info.key) || IsSignOfLife(info) || IsCollectionProbeName(info.key)) continue;
       std::string& first = IsOwnerMarkerKey(info.key) ? marker : object;
       if (first.empty() && info.key != own_key) first = info.key;
     }

@@ -9,7 +9,8 @@ namespace lakestream {
 
 // How a deployment comes to own its roots (docs/adr/0008-owner-markers.md).
 
-/// Checks that a root holds nothing but, at most, the marker `own_key`, and is not nested in another root.
+/// Checks that a root holds no data and no marker but `own_key`, and is not nested in another root. Witnesses, signs of
+/// life and temporary objects are not data.
 /// Errors: corrupt (it holds objects), precondition_failed (it is marked by another deployment, or nested).
 Task<Status> CheckRootIsFree(Root& root, OpContext context, std::string own_key);
 

@@ -5,6 +5,7 @@
 #include <list>
 #include <set>
 
+#include "format/collection_records.h"
 #include "log/deployment/owned_object_store.h"
 #include "log/deployment/sign_of_life.h"
 #include "meta/memory/memory_metadata_store.h"
@@ -128,6 +129,21 @@ TEST(RootClaim, SignsOfLifeAreNotDataAndHideNone) {
   EXPECT_EQ(sim.Run(CheckRootIsFree(root, OpContext(), "")).code(), StatusCode::kPreconditionFailed);
   ASSERT_TRUE(put(2000, "an object with entries").ok());
   EXPECT_EQ(sim.Run(CheckRootIsFree(root, OpContext(), "")).code(), StatusCode::kCorrupt);
+}
+
+TEST(RootClaim, ProbesThatAStoppedProcessLeftAreNotDataAndHideNone) {
+  SimScheduler sim(1);
+  Root root(sim.runtime(), StoreUrl(), std::make_unique<MemoryObjectStore>(sim.runtime()), RemoteOptions());
+  const auto put = [&](const std::string& key) {
+    return sim.Run(root.unguarded().Put(OpContext(), key, BufferChain(Buffer::CopyOf("x")), PutMode::kCreate));
+  };
+  const auto check = [&] { return sim.Run(CheckRootIsFree(root, OpContext(), "")).code(); };
+  ASSERT_TRUE(put(CollectionProbeName(sim.runtime().random.Uuid())).ok());
+  EXPECT_EQ(check(), StatusCode::kOk);
+  ASSERT_TRUE(sim.Run(root.PutMarker(OpContext(), OwnerMarkerKey("other"), OwnerMarker())).ok());
+  EXPECT_EQ(check(), StatusCode::kPreconditionFailed);
+  ASSERT_TRUE(put("orders/0.parquet").ok());
+  EXPECT_EQ(check(), StatusCode::kCorrupt);
 }
 
 TEST(OwnerMarker, AWriteDoesNotWaitForAStuckLookup) {
