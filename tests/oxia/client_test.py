@@ -144,6 +144,17 @@ class NewerServers(Case):
         seen = int(self.client("hint 2").split()[1])
         self.eventually(self.client, "hint 2", f"ok {seen + 2}")
 
+    def test_a_notification_that_the_server_holds_arrives_without_another_put(self):
+        url = f"oxia://{self.server.addresses[0]}/direct"
+        watcher = self.connect(url)
+        self.assertEqual(self.connect(url)("put 7 notify"), "ok")
+        self.eventually(watcher, "hint 7", "ok 1")  # the subscription changes every hint
+        for hint in (2, 3):
+            # An earlier writer would follow this put with a note of the witness.
+            self.assertEqual(self.connect(url)("put 7 held/7"), "ok")
+            self.eventually(watcher, "hint 7", f"ok {hint}")
+        self.assertEqual(watcher("hint 8"), "ok 1", "the watcher subscribed again")
+
     def test_an_unknown_session_ends(self):
         self.client("session - 2000")
         self.client("ephemeral 1 /e")

@@ -104,7 +104,7 @@ void Client::Tick() {
   for (auto& [id, shard] : shards_) {
     ShardWriter& writer = shard.writer;
     writer.Tick();
-    shard.notifications.Tick(writer.leader());
+    shard.notifications.Tick(writer);
     shard.sessions.remove_if([&writer](ShardSession& session) { return !session.Tick(writer); });
   }
 }

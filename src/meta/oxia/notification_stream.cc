@@ -3,8 +3,19 @@
 #include "base/logging.h"
 
 namespace lakestream::oxia {
+namespace {
 
-void NotificationStream::Tick(const std::string& leader) {
+// Oxia before 0.18 can miss the wake-up of its dispatcher, and then holds a notification until the shard's next commit.
+constexpr Duration kMaxQuietTime = std::chrono::seconds(5);
+
+}  // namespace
+
+void NotificationStream::Tick(ShardWriter& writer) {
+  if (stream_ && positioned_ && runtime_.Now() >= ping_at_) {
+    ping_at_ = runtime_.Now() + kMaxQuietTime;
+    writer.Ping();
+  }
+  const std::string& leader = writer.leader();
   if (!hints_.wanted() || leader.empty() || (stream_ && leader == server_) || runtime_.Now() < retry_at_) return;
   server_ = leader;
   positioned_ = false;
@@ -18,6 +29,7 @@ void NotificationStream::Tick(const std::string& leader) {
 }
 
 void NotificationStream::OnMessage(std::string_view message) {
+  ping_at_ = runtime_.Now() + kMaxQuietTime;
   const Result<std::vector<std::string_view>> keys = DecodeChangedKeys(message);
   // The stream starts at the current offset. Resuming at an old one could skip expired notifications silently.
   if (!std::exchange(positioned_, true) || !keys.ok()) return hints_.Invalidate();

@@ -13,8 +13,8 @@ class NotificationStream {
   NotificationStream(Runtime& runtime, GrpcTransport& transport, ChangeHints& hints, ShardId shard)
       : runtime_(runtime), transport_(transport), hints_(hints), shard_(shard) {}
 
-  /// `leader` is empty while there is none.
-  void Tick(const std::string& leader);
+  /// Subscribes at the leader of `writer`, and pings it while no notification arrives.
+  void Tick(ShardWriter& writer);
 
  private:
   void OnMessage(std::string_view message);
@@ -30,6 +30,7 @@ class NotificationStream {
   bool positioned_ = false;
   bool warned_ = false;
   MonotonicTime retry_at_;
+  MonotonicTime ping_at_;  ///< valid while positioned
 };
 
 }  // namespace lakestream::oxia

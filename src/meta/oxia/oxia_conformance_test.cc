@@ -91,11 +91,7 @@ TEST_P(MetadataStoreConformance, AnOxiaScanAcrossDepthsPagesThroughItsRangeOnly)
 TEST_P(MetadataStoreConformance, OxiaNotificationsChangeTheHintsOfTheirLogAndPrefix) {
   const Partition log = Partition::OfLog(LogId(7));
   const auto wait_for_change = [&](std::uint64_t seen) {
-    for (int attempt = 0; attempt < 60 && store().ChangeHint(log) == seen; ++attempt) {
-      // Oxia's dispatcher can miss its wake-up, and then holds a notification until the shard's next write.
-      ASSERT_TRUE(attempt == 0 || Run(other().Put(Context(), log, "lakestream-gc-pass", Buffer())).ok());
-      ASSERT_TRUE(Run(store().AwaitChange(After(std::chrono::seconds(1)), log, seen)).ok());
-    }
+    ASSERT_TRUE(Run(store().AwaitChange(After(std::chrono::seconds(60)), log, seen)).ok());
     ASSERT_NE(store().ChangeHint(log), seen);
   };
   // Each shard's subscription changes every hint once.

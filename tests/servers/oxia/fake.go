@@ -6,6 +6,7 @@ import (
 	"math"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/oxia-db/oxia/common/proto"
@@ -17,25 +18,30 @@ import (
 )
 
 // fakeCluster imitates what Oxia 0.17 adds for clients: ErrorInfo reasons, leader hints, the authority check and splits.
-// Its assignments always list the follower, so only hints lead to the leader. Each subscription of the namespace
-// "starting" fails once. It stores nothing: every get returns the number of puts so far, and a put's key selects what
-// happens to it:
+// Its assignments list the follower, so only hints lead to the leader, except in the namespace "direct". Each
+// subscription of the namespace "starting" fails once. It stores nothing: every get returns the number of puts so far,
+// and a put's key selects what happens to it:
 //
 //	lost       counted; the stream ends with RESOURCE_UNAVAILABLE
 //	reset      counted; the stream ends with a bare UNAVAILABLE, as from a proxy
 //	garbled    counted; the response has no result
 //	newstatus  refused with a status that 0.15 does not have
 //	split      shard 5 is replaced by shards 6 and 7
+//	notify     enables notifications, for one subscriber
+//	held/N     its notification waits for the next commit, as after the lost wake-up of Oxia 0.15 to 0.17
 //
 // Gets of "omitted", "newstatus", "unversioned" and "garbled", a put of "unversioned", every scan and the assignments
 // of the namespace "badleader" get malformed responses.
 type fakeCluster struct {
 	follower, leader string
 	split            chan struct{}
+	notifications    chan *proto.NotificationBatch
 
 	sync.Mutex
-	puts    int
-	started bool
+	puts      int
+	started   bool
+	notifying bool
+	held      *proto.NotificationBatch
 }
 
 type fakeNode struct {
@@ -46,6 +52,7 @@ type fakeNode struct {
 
 func serveFake(follower, leader string) {
 	cluster := &fakeCluster{follower: follower, leader: leader, split: make(chan struct{})}
+	cluster.notifications = make(chan *proto.NotificationBatch, 16)
 	for _, address := range []string{leader, follower} {
 		listener, err := net.Listen("tcp", address)
 		check(err)
@@ -76,6 +83,8 @@ func (n *fakeNode) GetShardAssignments(request *proto.ShardAssignmentsRequest, s
 	leader := n.follower
 	switch request.Namespace {
 	case "default":
+	case "direct":
+		leader = n.leader
 	case "badleader":
 		leader = "no address"
 	case "starting":
@@ -141,8 +150,24 @@ func (n *fakeNode) WriteStream(stream proto.OxiaClient_WriteStreamServer) error 
 			}
 			response.Puts = append(response.Puts, &proto.PutResponse{Version: &proto.Version{}})
 		}
+		n.commit(request)
 		if err := stream.Send(response); err != nil {
 			return err
+		}
+	}
+}
+
+func (c *fakeCluster) commit(request *proto.WriteRequest) {
+	c.Lock()
+	defer c.Unlock()
+	if c.held != nil {
+		c.notifications <- c.held
+		c.held = nil
+	}
+	for _, put := range request.Puts {
+		c.notifying = c.notifying || put.Key == "notify"
+		if strings.HasPrefix(put.Key, "held/") {
+			c.held = &proto.NotificationBatch{Notifications: map[string]*proto.Notification{put.Key: {}}}
 		}
 	}
 }
@@ -175,8 +200,23 @@ func (*fakeNode) RangeScan(_ *proto.RangeScanRequest, stream proto.OxiaClient_Ra
 	return stream.Send(&proto.RangeScanResponse{Records: []*proto.GetResponse{{Status: proto.Status_KEY_NOT_FOUND}}})
 }
 
-func (*fakeNode) GetNotifications(*proto.NotificationsRequest, proto.OxiaClient_GetNotificationsServer) error {
-	return reason(codes.FailedPrecondition, "NOTIFICATIONS_NOT_ENABLED", nil)
+func (n *fakeNode) GetNotifications(_ *proto.NotificationsRequest, stream proto.OxiaClient_GetNotificationsServer) error {
+	n.Lock()
+	notifying := n.notifying
+	n.Unlock()
+	if !notifying {
+		return reason(codes.FailedPrecondition, "NOTIFICATIONS_NOT_ENABLED", nil)
+	}
+	for batch := new(proto.NotificationBatch); ; {
+		if err := stream.Send(batch); err != nil {
+			return err
+		}
+		select {
+		case batch = <-n.notifications:
+		case <-stream.Context().Done():
+			return nil
+		}
+	}
 }
 
 func (*fakeNode) CreateSession(context.Context, *proto.CreateSessionRequest) (*proto.CreateSessionResponse, error) {
