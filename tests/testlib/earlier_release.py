@@ -3,6 +3,7 @@
 import fcntl
 import io
 import os
+import re
 import shutil
 import subprocess
 import tarfile
@@ -25,9 +26,20 @@ def image(commit):
 
     def pack(tree):
         command = [tree / "packaging/pack.sh", "--fast", tree / "build/release", tree, "image"]
-        return subprocess.check_output(command, text=True).strip()
+        environment = os.environ | {"LD_LIBRARY_PATH": str(_debian_runtime(tree / "runtime"))}
+        return subprocess.check_output(command, env=environment, text=True).strip()
 
     return _built(f"lakestream-image-{commit}.tar", commit, "lakestream_installables", pack)
+
+
+def _debian_runtime(folder):
+    """Earlier releases bundle only Debian's libraries, but the loader may prefer the runtime of a newer compiler."""
+    folder.mkdir()
+    files = subprocess.check_output(["dpkg-query", "--listfiles", "libstdc++6", "libgcc-s1"], text=True).splitlines()
+    for file in map(Path, files):
+        if (name := re.fullmatch(r"(lib.+\.so\.\d+)[.\d]*", file.name)) and not file.is_symlink():
+            (folder / name[1]).symlink_to(file)
+    return folder
 
 
 def extract(commit, folder, *paths):
