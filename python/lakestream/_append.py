@@ -8,7 +8,7 @@ from collections.abc import Generator, Iterable, Mapping
 
 from . import _native
 from ._errors import InvalidArgumentError, PartialAppendError
-from ._steps import Steps, warn
+from ._steps import Steps, locked, warn
 from ._types import Compression, NewRecord, Record, Span
 
 _CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # in Kafka's numbering
@@ -45,7 +45,7 @@ class _Source:
         self._taken = 0  # records that have left `_held`
         self._waiting = False  # only then may the other thread use the call
         self._failure: Exception | None = None
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self._done = threading.Event()
 
     def chunks(self) -> Generator[tuple[object, ...], None, None]:
@@ -62,15 +62,16 @@ class _Source:
                         break
                 else:
                     more = False
-                with self._lock:
-                    self._waiting = False
+                locked(self._lock, self._stop_waiting)
                 if self._failure:
                     raise self._failure
                 yield self._take()
         finally:
             self._done.set()
-            with self._lock:
-                self._waiting = False
+            locked(self._lock, self._stop_waiting)
+
+    def _stop_waiting(self) -> None:
+        self._waiting = False
 
     def _take(self) -> tuple[object, ...]:
         chunk = tuple(self._held)
@@ -81,7 +82,7 @@ class _Source:
     def _linger(self) -> None:
         seen = written = ticks = 0
         while not self._done.wait(_LINGER_SECONDS):
-            with self._lock:
+            with self._lock:  # no signal handler runs on this thread
                 before, seen = seen, self._taken + len(self._held)
                 ticks = ticks + 1 if before > written else 0
                 if not self._waiting:

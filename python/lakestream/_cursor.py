@@ -7,7 +7,7 @@ from typing import SupportsIndex
 from . import _native
 from ._errors import Error, IndeterminateError, InvalidArgumentError
 from ._read import Reader, check_offset, new_scan
-from ._steps import Steps, asynchronous, blocking, result_of
+from ._steps import Steps, asynchronous, blocking, locked, result_of
 from ._types import Position, Record, Span
 
 
@@ -93,15 +93,17 @@ class Cursor(Reader):
         """Continues at `offset`. Everything before it then counts as acknowledged, and nothing from it on."""
         offset = check_offset(offset)
         yield from result_of(self._cursor.reset(offset))
-        with self._lock:
-            self._open_scan()
-            self._records.clear()
-            self._taken.clear()
-            self._gaps.clear()
-            self._expected = offset
-            self._scan = self._scan_from(offset)
+        locked(self._lock, lambda: self._restart_at(offset))
 
     reset_async = asynchronous(reset)
+
+    def _restart_at(self, offset: int) -> None:
+        self._open_scan()
+        self._records.clear()
+        self._taken.clear()
+        self._gaps.clear()
+        self._expected = offset
+        self._scan = self._scan_from(offset)
 
     def _close(self) -> Steps[None]:
         yield from super()._close()

@@ -14,7 +14,7 @@ from typing import SupportsIndex, TypeIs, TypeVar
 
 from . import _native
 from ._errors import InvalidArgumentError, PreconditionFailedError, UnavailableError
-from ._steps import Steps, asynchronous, blocking, result_of, run, run_async
+from ._steps import Steps, asynchronous, blocking, locked, result_of, run, run_async
 from ._types import Bound, Record, Span
 
 NO_END = 2**63 - 1
@@ -92,7 +92,7 @@ class Reader:
         self._scan: _native.Scan | None = scan
         self._follow = follow
         self._records: collections.deque[Record] = collections.deque()
-        self._lock = threading.Lock()  # never held while waiting
+        self._lock = threading.RLock()  # never held while waiting
         _readers.add(self)
 
     def _open_scan(self) -> _native.Scan:
@@ -104,19 +104,21 @@ class Reader:
     def _take(self, scan: _native.Scan) -> None:
         scan.take(self._records)
 
+    def _refill(self) -> tuple[_native.Scan, bool, bool]:
+        """Returns the scan, whether records are buffered, and whether the scan is done."""
+        scan = self._open_scan()
+        if not self._records:
+            self._take(scan)
+        return scan, bool(self._records), scan.done
+
     def _fill(self, timeout: float) -> Steps[bool]:
         """Buffers some records. Returns False at the end, or if the reader has caught up and the timeout has passed."""
         deadline = time.monotonic() + timeout
         fetched = False
         while True:
-            with self._lock:
-                scan = self._open_scan()
-                if not self._records:
-                    self._take(scan)
-                if self._records:
-                    return True
-                if scan.done:
-                    return False
+            scan, filled, done = locked(self._lock, self._refill)
+            if filled or done:
+                return filled
             if scan.decoding:
                 yield 0.0
                 continue
@@ -212,7 +214,7 @@ def _after_fork() -> None:
     """Makes the next read reach the native scan, which raises ForkError."""
     for reader in _readers:
         reader._records.clear()
-        reader._lock = threading.Lock()
+        reader._lock = threading.RLock()
 
 
 os.register_at_fork(after_in_child=_after_fork)

@@ -49,6 +49,18 @@ def warn(*messages: str | None) -> None:
         warnings.warn(message, stacklevel=level)
 
 
+def locked(lock: threading.RLock, call: Callable[[], T]) -> T:
+    """Replaces `with lock`, which in Python 3.14 keeps the lock for ever if Ctrl-C arrives just as it is acquired."""
+    try:
+        lock.acquire()
+        return call()
+    finally:
+        try:  # noqa: SIM105 (a signal handler could raise inside contextlib.suppress, before the release)
+            lock.release()
+        except RuntimeError:  # the wait for it was interrupted
+            pass
+
+
 def in_thread(call: Callable[[], T]) -> Steps[T]:
     """For the library's blocking calls. An interrupted call continues in the background."""
     future: concurrent.futures.Future[T] = concurrent.futures.Future()

@@ -92,7 +92,7 @@ class Interpreter(PackageTestCase):
             cursor = lakestream.open("data").stream("t").log().cursor("c")
             cursor.ack(next(cursor))
             def interrupt(number, frame):
-                if frame.f_code.co_name in ("_fill", "_take"):
+                if frame.f_code.co_name in ("_fill", "locked", "_refill", "_take"):
                     raise KeyboardInterrupt
             signal.signal(signal.SIGALRM, interrupt)
             signal.setitimer(signal.ITIMER_REAL, 0.002, 0.002)
@@ -108,6 +108,52 @@ class Interpreter(PackageTestCase):
             print(len(seen), cursor.position, interruptions > 0)
         """)
         self.assertEqual(output, "99999 1 True\n")
+
+    def test_an_interrupted_reader_releases_its_lock(self):
+        self.open().create_stream("t").append_many(numbered(1))
+        output = self.python("""
+            import signal, threading, lakestream
+            reader = lakestream.open("data").stream("t").read()
+            list(reader)
+            def interrupt(number, frame):
+                if frame.f_code.co_name in ("_fill", "locked", "_refill"):
+                    raise KeyboardInterrupt
+            signal.signal(signal.SIGALRM, interrupt)
+            signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.0002)
+            for _ in range(500):
+                try:
+                    while True:
+                        reader.poll()
+                except KeyboardInterrupt:
+                    pass
+            signal.setitimer(signal.ITIMER_REAL, 0)
+            threading.Thread(target=lambda: print(reader.poll())).start()
+        """)
+        self.assertEqual(output, "[]\n")
+
+    def test_an_interrupted_append_releases_its_lock(self):
+        self.open().create_stream("t")
+        output = self.python("""
+            import itertools, signal, lakestream
+            stream = lakestream.open("data").stream("t")
+            def interrupt(number, frame):
+                global armed
+                if armed and frame.f_code.co_name in ("chunks", "locked", "_stop_waiting"):
+                    armed = False
+                    raise KeyboardInterrupt
+            armed, interruptions = False, 0
+            signal.signal(signal.SIGALRM, interrupt)
+            signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.0002)
+            for _ in range(200):
+                armed = True
+                try:
+                    stream.append_many(itertools.repeat(bytearray(1)))  # the lock is taken for each mutable record
+                except KeyboardInterrupt:
+                    interruptions += 1
+            signal.setitimer(signal.ITIMER_REAL, 0)
+            print(interruptions)
+        """)
+        self.assertEqual(output, "200\n")
 
     def test_ctrl_c_while_a_store_is_being_opened(self):
         with socket.create_server(("127.0.0.1", 0)) as silent:
