@@ -1,7 +1,6 @@
 """Streams, logs, readers and cursors."""
 
 import asyncio
-import contextlib
 import inspect
 import os
 import pickle
@@ -304,15 +303,13 @@ class Cursors(PackageTestCase):
         self.log.append("10")
         lock = cursor._lock
 
-        @contextlib.contextmanager
         def overtaken():
             cursor._lock = lock
             cursor.reset(0)
-            with lock:
-                yield
+            lock.acquire()
 
         cursor._scan.fetch(0).wait(120_000)  # the old scan has record 10 ready
-        cursor._lock = overtaken()
+        cursor._lock = mock.Mock(acquire=overtaken, release=lock.release)
         self.assertEqual(values(cursor), numbered(11))
 
     def test_refusals(self):
