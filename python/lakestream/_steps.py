@@ -51,6 +51,9 @@ def warn(*messages: str | None) -> None:
 
 def locked(lock: threading.RLock, call: Callable[[], T]) -> T:
     """Replaces `with lock`, which in Python 3.14 keeps the lock for ever if Ctrl-C arrives just as it is acquired."""
+    # The lock is an RLock only because that knows its owner. A nested call would see half of an update.
+    if lock._is_owned():  # type: ignore[attr-defined]
+        raise RuntimeError("reentrant call: a signal handler cannot use the reader that it has interrupted")
     try:
         lock.acquire()
         return call()

@@ -309,8 +309,14 @@ class Cursors(PackageTestCase):
             lock.acquire()
 
         cursor._scan.fetch(0).wait(120_000)  # the old scan has record 10 ready
-        cursor._lock = mock.Mock(acquire=overtaken, release=lock.release)
+        cursor._lock = mock.Mock(acquire=overtaken, release=lock.release, _is_owned=lock._is_owned)
         self.assertEqual(values(cursor), numbered(11))
+
+    def test_a_read_inside_a_read_is_refused(self):
+        cursor = self.log.cursor("c")
+        with mock.patch.object(cursor, "_take", lambda scan: cursor.poll()):  # as a signal handler could
+            self.assertRaisesRegex(RuntimeError, "reentrant call", next, cursor)
+        self.assertEqual(values(cursor), numbered(10))
 
     def test_refusals(self):
         old = self.log.cursor("c")
