@@ -32,7 +32,7 @@ class Deployment(staging_state.Deployment):
 
     def accounts(self, gateway, folder):
         """The upsert table, once it has every record. A local table must have moved to `folder`."""
-        wait_until(lambda: [table.get("lag") for table in self.json("table", "list")] == [0], 120)
+        wait_until(lambda: [(t["state"], t.get("lag")) for t in self.json("table", "list")] == [("active", 0)], 120)
 
         def load():
             table = self.catalog(gateway).load_table("default.accounts")

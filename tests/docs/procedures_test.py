@@ -136,7 +136,9 @@ class TableProcedures(ProcedureTestCase):
 
     def await_table(self, rows):
         def listed():
-            return [table for table in self.json("table list --json")[0] if (table["lag"], table["rows"]) == (0, rows)]
+            # A table stays "new" for a moment after its first commit, and the catalog serves only active ones.
+            tables = self.json("table list --json")[0]
+            return [table for table in tables if (table["state"], table["lag"], table["rows"]) == ("active", 0, rows)]
 
         return wait_until(listed, 60)[0]
 

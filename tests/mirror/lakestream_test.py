@@ -248,7 +248,7 @@ class Maintenance(PairTestCase):
         self.assertEqual([row["name"] for row in console("topics", limit=9)["topics"] if row["mirror"]], ["orders"])
         self.assertEqual([int(row["offset"]) for row in console.records("orders", 1)["records"]], offsets)
         self.lake.run("stream", "set", "orders", "lakestream.table=binary", "lakestream.table.commit.interval.ms=10")
-        wait_until(lambda: '"lag":0' in self.lake.run("table", "list", "--json").stdout, 60)
+        wait_until(lambda: re.search('"active".*"lag":0', self.lake.run("table", "list", "--json").stdout), 60)
         self.lake.run("export", "orders", "exported", "--value", "binary", "--iceberg")
         maintained = tables.RestCatalog("c", uri=self.lake.http_url + "/iceberg").load_table("default.orders")
         for table in (maintained, tables.load(self.tmp / "exported")):

@@ -56,5 +56,5 @@ class UpsertTestCase(GatewayTableTestCase):
         self.create("s", partitions, **table_configs("json", **more), **UPSERT)
 
     def caught_up(self, gateway):
-        wait_until(lambda: self.listed().get("s", {}).get("lag") == 0, 120)
+        wait_until(lambda: self.listed().get("s", {}).items() >= {"state": "active", "lag": 0}.items(), 120)
         return RestCatalog("c", uri=gateway.http_url + "/iceberg").load_table("default.s")
