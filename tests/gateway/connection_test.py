@@ -5,6 +5,7 @@ import random
 import socket
 import struct
 import threading
+import time
 import unittest
 
 from testlib.common import wait_until
@@ -106,6 +107,17 @@ class Framing(ConnectionTestCase):
         self.assertEqual(gateway.process.wait(60), 0)
         self.assertEqual(set(errors), {0})
         self.assertEqual(len(kcat(gateway.start(), "-C", "-t", "t", "-e").stdout.split()), len(errors))
+
+    def test_a_shutdown_gives_librdkafka_time_to_handle_its_metadata(self):
+        gateway = self.gateway()
+        connection = self.connect(gateway)
+        connection.call("ApiVersions", 3, client_software_name="librdkafka", client_software_version="2.16.0")
+        asked = time.monotonic()
+        connection.call("Metadata", 12, topics=[])
+        gateway.process.terminate()
+        self.assertTrue(connection.is_closed())
+        self.assertGreaterEqual(time.monotonic() - asked, 0.25)
+        self.assertEqual(gateway.process.wait(60), 0)
 
     def test_garbage_closes_only_its_connection(self):
         gateway = self.gateway()

@@ -34,6 +34,9 @@ constexpr Duration kStallTimeout = 1s;
 /// How long a connection may keep more than its share, without progress, while another user lacks its own.
 constexpr Duration kCrowdingTimeout = 5s;
 constexpr Duration kLingerTimeout = 1s;
+/// librdkafka since 2.11.1 never returns to its bootstrap list again if it handles a Metadata response just after it
+/// has lost its last connection (docs/adr/0060-leaders.md).
+constexpr Duration kMetadataHandlingTime = 250ms;
 constexpr Duration kMaxMuteStep = 1s;
 constexpr Duration kVanishedAfter = 2min;
 constexpr Duration kPeerCheckInterval = 5s;
@@ -177,7 +180,7 @@ void Connection::Pump() {
     progress |= state_ == State::kOpen && ReadRequest();
     progress |= state_ == State::kOpen && StartRequest();
   }
-  if (state_ == State::kFinishing && replies_.empty() && output_.empty()) {
+  if (state_ == State::kFinishing && replies_.empty() && output_.empty() && !DelaysClose()) {
     transport_->EndOutput();
     state_ = State::kLingering;
     active_ = environment_.runtime.Now();
@@ -188,6 +191,15 @@ void Connection::Pump() {
   Account();
   Await(read_blocked_);
   if (!output_.empty()) Await(write_blocked_);
+}
+
+bool Connection::DelaysClose() {
+  if (reason_ != CloseReason::kShutdown || session_.software != ClientSoftware::kLibrdkafka) return false;
+  if (environment_.runtime.Now() >= metadata_handled_at_) return false;
+  environment_.runtime.executor.AddTimer(metadata_handled_at_, [weak = weak_from_this()] {
+    if (const std::shared_ptr<Connection> self = weak.lock()) self->Update([] {});
+  });
+  return true;
 }
 
 bool Connection::Screen() {
@@ -373,6 +385,9 @@ void Connection::Complete(std::uint64_t sequence, Reply& reply, std::size_t requ
   if (reply.close) Finish(CloseReason::kRequest);
   if (authenticated_ && !std::exchange(established_, true)) environment_.on_established(*session_.client);
   active_ = environment_.runtime.Now();
+  if (running_api_ == static_cast<int>(kafka::protocol::ApiKey::kMetadata)) {
+    metadata_handled_at_ = active_ + kMetadataHandlingTime;
+  }
   const auto is_large = [](const Buffer& part) { return part.size() > kSmallHoldingBytes; };
   if ((!output_.empty() || std::ranges::any_of(reply.frame, is_large)) && OverfillsResponses()) {
     return Close(CloseReason::kLimit);

@@ -94,6 +94,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   template <class Change>
   void Update(Change change);
   void Pump() LS_REQUIRES(mutex_);
+  /// Whether a drained connection must stay open a little longer. Requires: no request is running.
+  bool DelaysClose() LS_REQUIRES(mutex_);
   /// Looks at the first bytes without reading them, and ends the connection if they are a HolderProbe. Returns false
   /// while none have arrived.
   bool Screen() LS_REQUIRES(mutex_);
@@ -164,6 +166,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   MonotonicTime active_ LS_GUARDED_BY(mutex_);  ///< when a request last completed, or started on an idle connection
   std::optional<MonotonicTime> request_began_ LS_GUARDED_BY(mutex_);
+  /// When the client can be expected to have handled its latest Metadata response.
+  MonotonicTime metadata_handled_at_ LS_GUARDED_BY(mutex_) = MonotonicTime::min();
 };
 
 }  // namespace lakestream::server
