@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/logging.h"
+#include "base/try.h"
 #include "cli/exit_code.h"
 #include "cli/gateway_probe.h"
 #include "cli/output.h"
@@ -24,7 +25,7 @@ Task<Status> CheckNotInterrupted(const StopSignals* signals) {
 }  // namespace
 
 void BucketHolder::Configure(JournalOptions& journal, const std::vector<server::Endpoint>& advertised,
-                             const ServeOptions& options, const StopSignals& signals) {
+                             const ServeOptions& options, const StopSignals& signals, Listen listen) {
   journal.address = advertised.front().Address();
   journal.takeover = !options.standby && (journal.takeover || options.takeover);
   journal.before_takeover = [&signals](MetadataStore& /*copy*/) { return CheckNotInterrupted(&signals); };
@@ -34,13 +35,16 @@ void BucketHolder::Configure(JournalOptions& journal, const std::vector<server::
   journal.on_deposed = [](const Status& /*why*/) { _exit(kExitFailed); };
   if (!options.standby) return;
   journal.standby_description = server::DescribeStandby(advertised);
-  journal.standby = [&signals, tls = UsesTls(advertised.front().protocol), quiet = options.common.quiet,
+  listen_ = std::move(listen);
+  journal.standby = [this, &signals, tls = UsesTls(advertised.front().protocol), quiet = options.common.quiet,
                      told = std::make_shared<std::string>(), notified = std::make_shared<bool>()](
                         const HolderContact& holder, const std::string& id, bool able) -> Result<bool> {
     using enum server::HolderProbe::Kind;
     if (signals.received() != 0) return Cancelled("the standby was stopped");
-    const bool responds = holder.id.empty() ? GatewayResponds(holder.address, tls)
-                                            : HolderResponds(holder.address, {able ? kAble : kUnable, holder.id, id});
+    std::string response;
+    if (!holder.id.empty()) response = ProbeHolder(holder.address, {able ? kAble : kUnable, holder.id, id});
+    const bool responds = holder.id.empty() ? GatewayResponds(holder.address, tls) : !response.empty();
+    LS_TRY(AnticipateHandover(holder.id, able && response == server::kLeavingResponse));
     if (std::exchange(*told, holder.address) != holder.address && !quiet) {
       PrintNote("standing by holder=" + Printable(holder.address));
     }
@@ -48,6 +52,14 @@ void BucketHolder::Configure(JournalOptions& journal, const std::vector<server::
     if (able && !std::exchange(*notified, true)) NotifyStarted("standing by");
     return responds;
   };
+}
+
+// A Java consumer that all gateways refuse returns to its bootstrap list, and may then make its group rebalance.
+Status BucketHolder::AnticipateHandover(const std::string& holder, bool leaving) {
+  const bool listens = leaving || leaving_holder_ == holder;
+  const bool listened = leaving_holder_.has_value();
+  leaving_holder_ = listens ? std::optional(holder) : std::nullopt;
+  return listens == listened ? OkStatus() : listen_(listens);
 }
 
 void BucketHolder::Attach(server::Gateway& gateway) {
@@ -61,7 +73,7 @@ void BucketHolder::Attach(server::Gateway& gateway) {
 
 void BucketHolder::TellReplacedHolder() const {
   if (!held_ || held_->replaced.id.empty()) return;
-  HolderResponds(held_->replaced.address, {server::HolderProbe::Kind::kReplaced, held_->replaced.id, ""});
+  ProbeHolder(held_->replaced.address, {server::HolderProbe::Kind::kReplaced, held_->replaced.id, ""});
 }
 
 }  // namespace lakestream

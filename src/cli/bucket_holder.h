@@ -1,7 +1,9 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "cli/commands/serve.h"
@@ -15,9 +17,12 @@ namespace lakestream {
 /// metadata, none of its callbacks is called. It must outlive the deployment.
 class BucketHolder {
  public:
-  /// `signals` must outlive the opening of the deployment.
+  /// Makes the kernel queue the connections of Kafka clients, or refuse them again.
+  using Listen = std::function<Status(bool)>;
+
+  /// `signals` must outlive the opening of the deployment, and `listen` is called only during it.
   void Configure(JournalOptions& journal, const std::vector<server::Endpoint>& advertised, const ServeOptions& options,
-                 const StopSignals& signals);
+                 const StopSignals& signals, Listen listen);
   /// Call it before the gateway starts.
   void Attach(server::Gateway& gateway);
   /// A gateway that is cut off from the bucket would keep its clients. Blocks for a few seconds at most.
@@ -26,6 +31,11 @@ class BucketHolder {
   bool asked_to_drain() const { return asked_to_drain_; }
 
  private:
+  /// A standby listens from when the holder says that it is leaving, unless another gateway becomes the holder.
+  Status AnticipateHandover(const std::string& holder, bool leaving);
+
+  Listen listen_;
+  std::optional<std::string> leaving_holder_;  ///< its ID, while this standby listens
   std::optional<HeldJournal> held_;
   std::atomic<bool> asked_to_drain_ = false;
 };

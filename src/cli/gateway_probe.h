@@ -11,7 +11,8 @@ namespace lakestream {
 /// to ApiVersions, and with TLS it must send an alert for an empty ClientHello. Blocks.
 bool GatewayResponds(const std::string& address, bool tls);
 
-/// The same for a gateway that can confirm that it is the holder which the probe names.
-bool HolderResponds(const std::string& address, const server::HolderProbe& probe);
+/// The same for a gateway that can confirm that it is the holder which the probe names. Returns its response, which
+/// is empty unless it does.
+std::string ProbeHolder(const std::string& address, const server::HolderProbe& probe);
 
 }  // namespace lakestream

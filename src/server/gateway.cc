@@ -45,7 +45,8 @@ using namespace std::chrono_literals;
 constexpr Duration kStartTimeout = 30s;
 // Together these stay under the 30 s that Kubernetes allows by default.
 constexpr Duration kDrainTimeout = 12s;
-constexpr Duration kReconnectionTime = 3s;  // part of the drain; sarama backs off for 2 s
+constexpr Duration kReconnectionTime = 3s;   // part of the drain; sarama backs off for 2 s
+constexpr Duration kStandbyNotice = 1500ms;  // the end of that time; a standby probes every second
 constexpr Duration kCloseTimeout = 5s;
 constexpr Duration kStopTimeout = 5s;
 
@@ -89,7 +90,8 @@ Gateway::Gateway(const StreamCatalog& catalog, Settings& settings, std::vector<s
   membership_.OnChange([this] { recent_members_.Note(*membership_.view(), context_.runtime.Now()); });
   server_.AnswerProbes([this, member_probe = MemberProbe(context_.deployment_id)](std::string_view probe) {
     if (probe == member_probe) return membership_.cut_off() ? kCutOffResponse : kMemberResponse;
-    return membership_.standbys().NoteProbe(probe) ? kProbeResponse : std::string_view();
+    Standbys& standbys = membership_.standbys();
+    return standbys.NoteProbe(probe) ? standbys.ProbeResponse() : std::string_view();
   });
   TopicsService& topics = Add<TopicsService>();
   Transactions& transactions = Add<Transactions>(topics);
@@ -162,7 +164,9 @@ Task<void> Gateway::Drain() {
     // A client that loses its connection asks for metadata, and so learns of the successors while it still can.
     shares_->ExpectDisconnections();
     server_.DrainConnections();
-    (void)co_await SleepFor(context_.runtime, context, kReconnectionTime);
+    (void)co_await SleepFor(context_.runtime, context, kReconnectionTime - kStandbyNotice);
+    membership_.standbys().NoteLeaving();
+    (void)co_await SleepFor(context_.runtime, context, kStandbyNotice);
   }
   server_.StopAccepting();
   co_await membership_.Leave(context);

@@ -234,11 +234,15 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
     listeners.push_back(std::move(listener));
   }
   LS_ASSIGN(std::unique_ptr<server::Listener> http, OpenHttpListener(asio, settings));
+  const auto listen = [&listeners](bool on) -> Status {
+    for (const auto& listener : listeners) LS_TRY(on ? listener->Resume() : listener->Suspend());
+    return OkStatus();
+  };
   std::unique_ptr<StatusServer> standby_status;
   if (options.standby) {
     // A client tries its next address at once if it is refused. franz-go takes a closed connection for a mistake of
     // TLS.
-    for (const auto& listener : listeners) LS_TRY(listener->Suspend());
+    LS_TRY(listen(false));
     if (http) LS_TRY(http->Suspend());
     LS_ASSIGN(standby_status,
               AnnounceStatus(StatusServer::StartForStandby(asio, StatusAddress(options.common)), options.common));
@@ -261,7 +265,7 @@ Status OpenAndServe(AsioRuntime& asio, Environment& environment, server::Setting
     adjusted.wal_direct_io_bytes = direct_io_bytes;
     adjusted.writer.staging.enabled = adjusted.writer.staging.enabled.value_or(true);
     adjusted.no_sync = options.no_sync;
-    holder.Configure(adjusted.journal, advertised, options, signals);
+    holder.Configure(adjusted.journal, advertised, options, signals, listen);
   });
   const Result<Deployment*> opened = environment.Open(true);
   if (opened.status().code() == StatusCode::kCancelled && signals.received() != 0) return OkStatus();

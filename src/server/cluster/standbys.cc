@@ -43,6 +43,10 @@ bool Standbys::NoteProbe(std::string_view text) {
   return true;
 }
 
+std::string_view Standbys::ProbeResponse() const {
+  return leaving_ && List().size() == 1 ? kLeavingResponse : kProbeResponse;
+}
+
 Task<void> Standbys::ReadAddresses(OpContext context) {
   std::vector<std::string> unknown;
   {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <optional>
@@ -37,6 +38,10 @@ class Standbys {
 
   /// Returns whether the probe is meant for this holder.
   bool NoteProbe(std::string_view text);
+  /// What such a probe gets. Of several standbys none hears that the holder is leaving, because the losers would have
+  /// to reset their clients' connections.
+  std::string_view ProbeResponse() const;
+  void NoteLeaving() { leaving_ = true; }
   /// Reads the addresses of new standbys. A probe never supplies any.
   Task<void> ReadAddresses(OpContext context);
   /// Their IDs are in a range of their own, since a standby that takes over continues under the holder's.
@@ -53,6 +58,7 @@ class Standbys {
 
   Runtime& runtime_;
   HolderRole role_;
+  std::atomic<bool> leaving_ = false;
   mutable Mutex mutex_;
   std::map<std::string, Standby> standbys_ LS_GUARDED_BY(mutex_);
   bool replaced_ LS_GUARDED_BY(mutex_) = false;

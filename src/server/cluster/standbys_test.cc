@@ -14,6 +14,11 @@ Task<Result<Buffer>> ReadTheOnlyStandby(OpContext /*context*/, std::string id) {
   co_return Buffer(DescribeStandby(endpoints));
 }
 
+Task<Result<Buffer>> ReadAnyStandby(OpContext /*context*/, std::string id) {
+  const std::vector<Endpoint> endpoints(1, Endpoint{SecurityProtocol::kPlaintext, std::move(id), 9092});
+  co_return Buffer(DescribeStandby(endpoints));
+}
+
 class GatewayStandbysTest : public testing::Test {
  protected:
   using enum HolderProbe::Kind;
@@ -50,6 +55,16 @@ TEST_F(GatewayStandbysTest, AddressesComeOnlyFromTheBucketAndExpire) {
   EXPECT_EQ(standbys_.List().front().endpoints.front().Address(), "standby:9092");
   Pass(30);
   EXPECT_TRUE(standbys_.List().empty());
+}
+
+TEST_F(GatewayStandbysTest, OnlyASoleStandbyHearsThatTheHolderIsLeaving) {
+  standbys_.SetRole({"a", ReadAnyStandby, nullptr});
+  ProbeFor(1, kAble);
+  EXPECT_EQ(standbys_.ProbeResponse(), "holder\n");
+  standbys_.NoteLeaving();
+  EXPECT_EQ(standbys_.ProbeResponse(), "holder\nleaving\n");
+  ProbeFor(1, kAble, "c");
+  EXPECT_EQ(standbys_.ProbeResponse(), "holder\n");
 }
 
 TEST_F(GatewayStandbysTest, AStandbyMustHaveBeenAbleWithoutInterruption) {

@@ -13,6 +13,8 @@ namespace lakestream::server {
 /// No Kafka frame or TLS record begins with it.
 inline constexpr std::string_view kProbePrefix = "LKSP";
 inline constexpr std::string_view kProbeResponse = "holder\n";
+/// From a holder that is about to close its port. Earlier releases read only the first line.
+inline constexpr std::string_view kLeavingResponse = "holder\nleaving\n";
 inline constexpr std::size_t kMaxProbeBytes = 512;
 
 struct HolderProbe {
