@@ -43,6 +43,9 @@ set_target_properties(lakestream_python PROPERTIES OUTPUT_NAME _native LIBRARY_O
 target_compile_definitions(lakestream_python PRIVATE LAKESTREAM_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lakestream_python PRIVATE python_nanobind lakestream_api ArrowParquet::parquet system_runtime)
 target_link_options(lakestream_python PRIVATE LINKER:--exclude-libs,ALL)
+# A RUNPATH would hide the interpreter's RPATH from direct dependencies only. Under conda's Python, that pairs the
+# system's libcrypto with conda's newer libssl, and the import fails.
+target_link_options(lakestream_python PRIVATE LINKER:--disable-new-dtags)
 
 file(GLOB python_files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/lakestream
   lakestream/*.py lakestream/*.pyi lakestream/py.typed)
