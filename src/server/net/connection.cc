@@ -195,11 +195,17 @@ void Connection::Pump() {
 
 bool Connection::DelaysClose() {
   if (reason_ != CloseReason::kShutdown || session_.software != ClientSoftware::kLibrdkafka) return false;
-  if (environment_.runtime.Now() >= metadata_handled_at_) return false;
-  environment_.runtime.executor.AddTimer(metadata_handled_at_, [weak = weak_from_this()] {
-    if (const std::shared_ptr<Connection> self = weak.lock()) self->Update([] {});
+  if (!close_delayed_ && environment_.runtime.Now() < metadata_handled_at_) {
+    SetUntil(close_delayed_, metadata_handled_at_);
+  }
+  return close_delayed_;
+}
+
+void Connection::SetUntil(bool& flag, MonotonicTime end) {
+  flag = true;
+  environment_.runtime.executor.AddTimer(end, [weak = weak_from_this(), &flag] {
+    if (const std::shared_ptr<Connection> self = weak.lock()) self->Update([&] { flag = false; });
   });
-  return true;
 }
 
 bool Connection::Screen() {
@@ -296,19 +302,12 @@ bool Connection::MayRead() {
   if (size == 0) return true;
   Account();
   if (environment_.budget.MayRead(*session_.client, input_memory_, size, overdraft_)) return true;
-  Runtime& runtime = environment_.runtime;
   // This delay is not the client's fault, but requests that hold memory would keep each other alive.
   if (input_.received() <= kSmallHoldingBytes) request_began_.reset();
-  if (!std::exchange(throttled_, true)) {
+  if (!throttled_) {
     // Backs off, so that thousands of waiting connections do not keep the executor busy.
     throttle_delay_ = std::clamp(2 * throttle_delay_, kMinThrottleDelay, kMaxThrottleDelay);
-    runtime.executor.AddTimer(runtime.Now() + throttle_delay_, [weak = weak_from_this()] {
-      if (const std::shared_ptr<Connection> self = weak.lock())
-        self->Update([&] {
-          self->mutex_.AssumeHeld();
-          self->throttled_ = false;
-        });
-    });
+    SetUntil(throttled_, environment_.runtime.Now() + throttle_delay_);
   }
   return false;
 }
@@ -323,17 +322,10 @@ void Connection::Account() {
 
 bool Connection::Muted() {
   if (muted_ || session_.muted_until == MonotonicTime::min()) return muted_;
-  muted_ = true;
   // A closed connection's timer stays until it is due, so a long wait is taken in steps.
   const MonotonicTime wake = std::min(session_.muted_until, environment_.runtime.Now() + kMaxMuteStep);
   if (wake == session_.muted_until) session_.muted_until = MonotonicTime::min();
-  environment_.runtime.executor.AddTimer(wake, [weak = weak_from_this()] {
-    if (const std::shared_ptr<Connection> self = weak.lock())
-      self->Update([&] {
-        self->mutex_.AssumeHeld();
-        self->muted_ = false;
-      });
-  });
+  SetUntil(muted_, wake);
   return true;
 }
 

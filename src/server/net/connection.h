@@ -96,6 +96,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Pump() LS_REQUIRES(mutex_);
   /// Whether a drained connection must stay open a little longer. Requires: no request is running.
   bool DelaysClose() LS_REQUIRES(mutex_);
+  /// Sets a flag of this connection. At `end` it is cleared, and the I/O that it has held back continues.
+  void SetUntil(bool& flag, MonotonicTime end) LS_REQUIRES(mutex_);
   /// Looks at the first bytes without reading them, and ends the connection if they are a HolderProbe. Returns false
   /// while none have arrived.
   bool Screen() LS_REQUIRES(mutex_);
@@ -148,6 +150,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool throttled_ LS_GUARDED_BY(mutex_) = false;
   Duration throttle_delay_ LS_GUARDED_BY(mutex_) = Duration::zero();
   bool muted_ LS_GUARDED_BY(mutex_) = false;
+  bool close_delayed_ LS_GUARDED_BY(mutex_) = false;
 
   std::deque<std::optional<Reply>> replies_
       LS_GUARDED_BY(mutex_);                                ///< one for each started request that is not yet in output_
