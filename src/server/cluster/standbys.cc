@@ -28,6 +28,10 @@ std::string DescribeStandby(const std::vector<Endpoint>& endpoints) {
   return std::string(EncodeNodeRecord(record).text());
 }
 
+std::int32_t StandbyId(const std::vector<Endpoint>& endpoints) {
+  return kFirstStandbyId + static_cast<std::int32_t>(Crc32c(Buffer(DescribeStandby(endpoints)).span()) % kStandbyIds);
+}
+
 bool Standbys::NoteProbe(std::string_view text) {
   const std::optional<HolderProbe> probe = HolderProbe::Decode(text);
   if (!probe || role_.id.empty() || probe->holder != role_.id) return false;
@@ -63,7 +67,7 @@ Task<void> Standbys::ReadAddresses(OpContext context) {
     as_node.value = *stored;
     std::optional<NodeRecord> record = DecodeNodeRecord(as_node);
     if (!record) continue;
-    record->node.id = kFirstStandbyId + static_cast<std::int32_t>(Crc32c(stored->span()) % kStandbyIds);
+    record->node.id = StandbyId(record->node.endpoints);
     const MutexLock lock(mutex_);
     if (const auto found = standbys_.find(id); found != standbys_.end()) found->second.node = std::move(record->node);
   }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
@@ -26,6 +27,8 @@ struct HolderRole {
 
 /// What a standby stores, so that the holder can name it.
 std::string DescribeStandby(const std::vector<Endpoint>& endpoints);
+/// The node ID under which the holder names that standby.
+std::int32_t StandbyId(const std::vector<Endpoint>& endpoints);
 
 /// The standbys that probe this gateway (docs/adr/0060-leaders.md). Thread safety: any thread, after SetRole.
 class Standbys {

@@ -75,6 +75,18 @@ class ClientView {
     }
   }
 
+  /// Lists this gateway a second time, under its ID as a standby. Java still backs off from the previous holder's ID,
+  /// and rebootstraps if it has no other broker.
+  void ListFormerStandby(std::vector<MetadataResponse::MetadataResponseBroker>& brokers) const {
+    const auto self = std::ranges::find(view_->nodes, view_->self_id, &Node::id);
+    const Endpoint* const endpoint = self == view_->nodes.end() ? nullptr : self->EndpointFor(protocol_, listener_);
+    if (endpoint == nullptr) return;
+    MetadataResponse::MetadataResponseBroker& broker = brokers.emplace_back();
+    broker.node_id = StandbyId(self->endpoints);
+    broker.host = endpoint->host;
+    broker.port = endpoint->port;
+  }
+
   template <class Partition>
   void ListPartitions(const Topic& topic, std::int32_t from, std::int32_t to, std::vector<Partition>& out) const {
     out.reserve(static_cast<std::size_t>(to - from));
@@ -282,7 +294,10 @@ Task<MetadataResponse> HandleMetadata(TopicAdmin& admin, OffsetsLookup lookup, c
   response.cluster_id = admin.gateway.cluster_id;
   response.controller_id = view.ListBrokers(response.brokers, &MetadataResponse::MetadataResponseBroker::node_id);
   if (MayNameStandbys(context, all, !all && !request.topics->empty())) {
-    view.ListStandbys(admin.gateway.membership.standbys().List(), response.brokers);
+    Membership& membership = admin.gateway.membership;
+    view.ListStandbys(membership.standbys().List(), response.brokers);
+    const bool took_over = !membership.standbys().role().id.empty() && membership.recently_moved();
+    if (took_over && context.software() == ClientSoftware::kJava) view.ListFormerStandby(response.brokers);
   }
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = ClusterOperations(context);

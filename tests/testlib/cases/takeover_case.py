@@ -20,10 +20,14 @@ class TakeoverTestCase(BucketTestCase):
         wait_until(lambda: "standing by" in gateway.log(), 60)
         return gateway, starting
 
+    def brokers(self, gateway, software):
+        """The port of each node ID that the gateway names to such a client."""
+        with wire.Connection(gateway.address) as c:
+            c.call("ApiVersions", 3, client_software_name=software, client_software_version="3.9.1")
+            return {b.node_id: b.port for b in c.call("Metadata", 12, topics=None).brokers}
+
     def await_named(self, holder, standby):
-        with wire.Connection(holder.address) as c:
-            c.call("ApiVersions", 3, client_software_name="apache-kafka-java", client_software_version="3.9.1")
-            wait_until(lambda: standby.port in [b.port for b in c.call("Metadata", 12, topics=None).brokers], 60)
+        wait_until(lambda: standby.port in self.brokers(holder, "apache-kafka-java").values(), 60)
 
     def assert_deposed(self, gateway):
         self.assertEqual(gateway.process.wait(60), 1)
