@@ -6,7 +6,9 @@
 #include <fstream>
 #include <functional>
 #include <random>
+#include <thread>
 
+#include "meta/lmdb/lmdb_environment.h"
 #include "meta/lmdb/testing/lmdb_test_util.h"
 
 namespace lakestream {
@@ -14,6 +16,11 @@ namespace {
 
 /// LMDB on a directory that no store has open, past everything of this project. Begin and commit around `work`.
 void BehindItsBack(const std::string& directory, const std::function<void(MDB_txn*)>& work) {
+  // A store may close its environment a moment later, on another thread, and LMDB allows a process only one.
+  for (int waited_ms = 0; LmdbEnvironment::IsOpen(directory); ++waited_ms) {
+    ASSERT_LT(waited_ms, 30'000) << "a store still has the directory open";
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
   MDB_env* env = nullptr;
   ASSERT_EQ(mdb_env_create(&env), 0);
   ASSERT_EQ(mdb_env_set_mapsize(env, std::size_t{1} << 30), 0);
