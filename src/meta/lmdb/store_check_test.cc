@@ -6,7 +6,6 @@
 #include <fstream>
 #include <functional>
 #include <random>
-#include <thread>
 
 #include "meta/lmdb/lmdb_environment.h"
 #include "meta/lmdb/testing/lmdb_test_util.h"
@@ -14,13 +13,18 @@
 namespace lakestream {
 namespace {
 
+/// A store may close its environment a moment later, on another thread, and LMDB allows a process only one.
+bool AwaitClosed(const std::string& directory) {
+  ThreadRuntime threads{ThreadRuntimeOptions()};
+  for (int i = 0; i < 30'000 && LmdbEnvironment::IsOpen(directory); ++i) {
+    (void)Wait(SleepFor(threads.runtime(), OpContext(), std::chrono::milliseconds(1)));
+  }
+  return !LmdbEnvironment::IsOpen(directory);
+}
+
 /// LMDB on a directory that no store has open, past everything of this project. Begin and commit around `work`.
 void BehindItsBack(const std::string& directory, const std::function<void(MDB_txn*)>& work) {
-  // A store may close its environment a moment later, on another thread, and LMDB allows a process only one.
-  for (int waited_ms = 0; LmdbEnvironment::IsOpen(directory); ++waited_ms) {
-    ASSERT_LT(waited_ms, 30'000) << "a store still has the directory open";
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
+  ASSERT_TRUE(AwaitClosed(directory));
   MDB_env* env = nullptr;
   ASSERT_EQ(mdb_env_create(&env), 0);
   ASSERT_EQ(mdb_env_set_mapsize(env, std::size_t{1} << 30), 0);
@@ -261,6 +265,7 @@ TEST_F(StoreCheckTest, ATransactionOfAnotherProgramIsNoticed) {
 TEST_F(StoreCheckTest, ACompactedCopyIsAStore) {
   Fill(20);
   client_.Close();
+  ASSERT_TRUE(AwaitClosed(directory_.path()));
   TempDirectory copy;
   MDB_env* env = nullptr;
   ASSERT_EQ(mdb_env_create(&env), 0);
