@@ -33,9 +33,9 @@ class ProbeResponder(socketserver.BaseRequestHandler):
 
 
 class StandbyTestCase(TakeoverTestCase):
-    def start(self, names, url=None, **options):
+    def start(self, names, url=None, successor_program=None, **options):
         self.holder = self.gateway("a", deployment=url or self.url)
-        self.successor, self.starting = self.standby("b")
+        self.successor, self.starting = self.standby("b", successor_program)
         self.await_named(self.holder, self.successor)
         return pumps.Pumps(self, names, [self.holder, self.successor], **options)
 
@@ -140,6 +140,26 @@ class StandbyDeep(StandbyTestCase):
         running = self.start([name for name in pumps.ALL if name not in ("python-2.0.2", "sarama")])
         self.addCleanup(self.holder.kill)
         running.follow("frozen", self.holder.pause)
+        self.finish(running)
+
+
+class MovedHolderDeep(TakeoverTestCase):
+    def test_java_sees_it_twice_and_follows_it_without_a_standby(self):
+        first = self.gateway("a")
+        second = Gateway(deployment=self.url, env=self.environment | self.machine("b"))
+        self.addCleanup(second.close)
+        running = pumps.Pumps(self, ["java-4.4.0"], [first, second])
+        first.stop()
+        running.follow("move", second.start)
+        self.assertEqual(list(self.brokers(second, "apache-kafka-java").values()), [second.port] * 2)
+        self.assertEqual(running.list_groups(), {"java-4.4.0": 1})
+        running.judge(second, may_reread=True)
+
+
+class EarlierStandbyDeep(StandbyTestCase):
+    def test_it_takes_over_from_a_holder_that_says_it_is_leaving(self):
+        running = self.start(pumps.MAIN, successor_program=earlier_release.program("cf0fb59f"))
+        running.follow("handover", self.holder.stop)
         self.finish(running)
 
 

@@ -10,10 +10,11 @@ from testlib.launcher import Gateway
 
 
 class TakeoverTestCase(BucketTestCase):
-    def standby(self, machine, **options):
+    def standby(self, machine, program=None, **options):
         """Returns a gateway that is standing by, and the thread that waits until it serves."""
         variables = self.environment | self.machine(machine)
         gateway = Gateway(deployment=self.url, arguments=["--standby"], env=variables, **options)
+        gateway.program = program or gateway.program
         self.addCleanup(gateway.close)
         starting = threading.Thread(target=gateway.start, args=(240,))
         starting.start()
