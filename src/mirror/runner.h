@@ -34,6 +34,8 @@ class Runner {
 
   /// Returns ok when it is cancelled. Fails only at the start, and when the deployment has been restored or moved.
   Task<Status> Run(OpContext context);
+  /// Whether Run got past its start, and so may have changed something. Call it only after Run has returned.
+  bool started() const { return here_.session != nullptr; }
   std::map<std::string, TopicProgress> progress() const;
   /// Since the groups were last copied without an error.
   Duration groups_age() const { return runtime_.Now() - groups_copied_.load(); }

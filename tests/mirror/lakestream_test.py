@@ -419,6 +419,25 @@ class BesideTheHolder(BucketTestCase, PairTestCase):
         self.expect_kills_to_lose_nothing(2)
 
 
+class OnPostgres(PostgresTestCase, PairTestCase):
+    def test_a_run_that_gets_no_session_reports_that_nothing_has_changed(self):
+        deployment = self.config(self.url)
+        self.on(deployment, "stream", "create", "first")
+        # Opening the deployment still succeeds, as it does just before a failover.
+        self.pg.sql(f"alter table {self.schema}.sessions add constraint refusal check (id <= 0) not valid")
+        self.assertIn("refusal", self.on(deployment, "mirror", "run", self.source.address, status=1))
+        self.assertIn("without --gateway", self.output)
+        self.assertNotIn("orders", self.on(deployment, "stream", "list"))
+
+    def test_a_run_that_fails_later_reports_a_possible_change(self):
+        self.lake = self.gateway()
+        run = self.follow_source()
+        self.await_copy("orders")
+        self.lake.stop()
+        self.pg.sql(f"alter schema {self.schema} rename to {self.schema}_gone")
+        self.assertEqual(run.wait(90), 3, self.log())
+
+
 class OnPostgresDeep(PostgresTestCase, PairTestCase):
     session_timeout_ms = 6000
 

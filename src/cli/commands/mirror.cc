@@ -89,7 +89,7 @@ class MirrorCommand {
     CommandThread thread(environment_);
     const Status ended = thread.Run(RunWithProgress(runner, thread));
     environment_.EndMetrics();
-    environment_.NoteChanged("records may have been copied");
+    if (runner.started()) environment_.NoteChanged("records may have been copied");
     return ended;
   }
 
