@@ -356,7 +356,8 @@ class UpsertGateway(UpsertTestCase):
             self.put(*((f"k{n}", value) for n in range(value * 9 - 9, value * 10)))
             self.caught_up(gateway)
         gateway.stop()
-        (deletes,) = self.deployment.glob("tables/*/data/*-d1*.parquet")
+        # The random part of a data file's name can begin with "d" too.
+        (deletes,) = self.deployment.glob("tables/*/data/lakestream-*-*-d*.parquet")
         content = pyarrow.parquet.read_table(deletes).slice(0, 0)
         size = deletes.stat().st_size
         deletes.unlink()  # with its checksum
