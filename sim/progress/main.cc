@@ -53,7 +53,7 @@ constexpr Fault kFaults[] = {
     {"no_retention", "trimmed", 3, Sabotage::kRetention},
     {"no_repacking", "repacked", 1, Sabotage::kRepacking},
     {"no_batching", "files", 1, Sabotage::kBatching},
-    {"no_sweeps", "reads", 1, Sabotage::kSweeps},
+    {"no_sweeps", "reads", 2, Sabotage::kSweeps},
     {"no_pins", "restorable", 3, Sabotage::kPins},
     {"no_reports", "reported", 3, Sabotage::kReports},
     {"backup_ends_deletions", "deleted", 1, Sabotage::kNone, Rule::kLaterBackupsDelayNothing},
