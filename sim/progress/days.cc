@@ -236,12 +236,12 @@ class Days {
 
   void Restart() {
     for (std::unique_ptr<Process>& process : processes_) {
+      const std::int64_t read_in_step = process->TakeWalBytesRead();
       if (!process->hangs()) continue;
       // The limit on reads is for passes that finish, and the next one reads these objects again.
-      facts_.wal_bytes_read = read_before_step_;
+      facts_.wal_bytes_read -= read_in_step;
       Start(process);
     }
-    read_before_step_ = facts_.wal_bytes_read;
     if (!IsNow(story_.restarts)) return;
     std::unique_ptr<Process>& victim = processes_[random_.Below(processes_.size())];
     if (random_.Below(2) == 0) return Start(victim);
@@ -254,7 +254,6 @@ class Days {
   Random& random_ = sim_.Stream("story");
   Story story_ = DrawStory(trial_.seed, trial_.days, random_);
   Facts facts_;
-  std::int64_t read_before_step_ = 0;
   Stores stores_{sim_.runtime()};
   Process client_{sim_, stores_, story_, facts_};
   std::vector<std::unique_ptr<Process>> processes_;

@@ -1,5 +1,7 @@
 #include "sim/progress/process.h"
 
+#include <utility>
+
 #include "base/invariant.h"
 #include "base/try.h"
 #include "format/collection_records.h"
@@ -22,6 +24,7 @@ class WatchedWal final : public ForwardingObjectStore {
   Task<Result<Buffer>> Get(OpContext context, std::string key, ByteRange range) override {
     LS_CO_ASSIGN(Buffer bytes, co_await inner().Get(std::move(context), std::move(key), range));
     facts_.wal_bytes_read += static_cast<std::int64_t>(bytes.size());
+    bytes_read += static_cast<std::int64_t>(bytes.size());
     co_return bytes;
   }
   Task<Status> Delete(OpContext context, std::vector<std::string> keys) override {
@@ -38,6 +41,7 @@ class WatchedWal final : public ForwardingObjectStore {
   }
 
   Duration collected = -kSwitchedOff;
+  std::int64_t bytes_read = 0;
 
  private:
   const Story& story_;
@@ -170,6 +174,7 @@ Process::~Process() {
 Deployment& Process::deployment() { return *impl_->deployment; }
 void Process::HangInRepacking() { impl_->files.armed = true; }
 bool Process::hangs() const { return impl_->files.hangs; }
+std::int64_t Process::TakeWalBytesRead() { return std::exchange(impl_->wal.bytes_read, 0); }
 Duration Process::collected() const { return impl_->wal.collected; }
 
 /// As Upkeep does, which would derive its options from the URLs.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "log/deployment/deployment.h"
@@ -30,6 +31,8 @@ class Process {
   /// Its next upload of a compacted file hangs, so that a kill leaves unfinished work.
   void HangInRepacking();
   bool hangs() const;
+  /// Since the previous call.
+  std::int64_t TakeWalBytesRead();
   /// When it last began a garbage collection.
   Duration collected() const;
 
