@@ -38,6 +38,7 @@ class Days {
       facts_.obstacles = *sim_.Run(ListObstacles(stores_.meta, OpContext(), sim_.runtime().clock.Wall()));
       BeginBackup();
       ReadMetadata();
+      DiscountHungReads();
       promises.Check();
       facts_.deleted.clear();
       if (running_) facts_.backups[running_->name] = {facts_.now, facts_.referenced};
@@ -234,13 +235,17 @@ class Days {
     facts_.restarted = facts_.now;
   }
 
+  /// The limit on reads is for passes that finish. A hung pass is killed, and the next one reads its objects again.
+  void DiscountHungReads() {
+    for (const std::unique_ptr<Process>& process : processes_) {
+      const std::int64_t read_in_step = process->TakeWalBytesRead();
+      if (process->hangs()) facts_.wal_bytes_read -= read_in_step;
+    }
+  }
+
   void Restart() {
     for (std::unique_ptr<Process>& process : processes_) {
-      const std::int64_t read_in_step = process->TakeWalBytesRead();
-      if (!process->hangs()) continue;
-      // The limit on reads is for passes that finish, and the next one reads these objects again.
-      facts_.wal_bytes_read -= read_in_step;
-      Start(process);
+      if (process->hangs()) Start(process);
     }
     if (!IsNow(story_.restarts)) return;
     std::unique_ptr<Process>& victim = processes_[random_.Below(processes_.size())];
