@@ -48,7 +48,7 @@ foreach(part Release1132d292 Release1132d292OnPostgres Release050 Release050OnPo
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_release_test.py ${part})
   set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
 endforeach()
-foreach(part ReleaseDde72eb8 Release060 Release060AfterAFailover Release070)
+foreach(part ReleaseDde72eb8 Release060 Release060AfterAFailover Release070 Release070InParts)
   add_test(NAME compatibility.${part}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/cluster_release_test.py ${part})
   set_tests_properties(compatibility.${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")

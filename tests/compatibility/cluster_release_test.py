@@ -1,16 +1,20 @@
 """Opens the clusters that releases left when they were killed (see record_cluster.py, record_drops.py,
-record_failover.py and record_positions.py)."""
+record_failover.py, record_positions.py and record_parts.py)."""
 
+import hashlib
 import json
 import lzma
 import pathlib
 import re
+import struct
 import unittest
 
 import feature_state
+import parts_state
 import staging_state as state
 from gateway_state import SETTINGS
 from testlib import archive, launcher
+from testlib.cases.console_case import join
 from testlib.common import wait_until
 from testlib.kafka import share_members, transacting
 from testlib.kafka.accounts import credential, mechanisms_accepting, must
@@ -151,6 +155,57 @@ class Release070(ClusterTestCase):
     def test_the_automatic_backup(self):
         self.deployment.command("restore", "--latest", "--force", "--to", self.deployment.name)
         self.expect_everything()
+
+
+class Release070InParts(ClusterTestCase):
+    release = "0.7.0-parts"
+
+    def setUp(self):
+        super().setUp()
+        self.load_database()
+
+    def stored(self, key_part):
+        return parts_state.stored(self.server, key_part)
+
+    def test_a_log_in_parts_is_recovered_whole(self):
+        versions = [struct.unpack_from(">i4xi", saved) for saved in self.stored("/dropped/log-")]
+        self.assertEqual(versions[0], (2, 2))  # the version and the number of parts
+        self.deployment.run("gc")
+        self.assertEqual(len(self.stored("/dropped/part-")), 2)
+        self.deployment.run("stream", "recover", "large")
+        self.expect_records(self.deployment, self.expected["records"])
+        with self.serve() as gateway, share_members.Admin(gateway.address) as admin:
+            self.assertEqual(admin.progress("workers", "large"), (5, 3))
+
+    def test_a_recovered_topic_continues_its_table_and_its_queue(self):
+        with self.deployment.serve() as gateway, share_members.Admin(gateway.address) as admin:
+            self.assertEqual(self.deployment.table(gateway, "maps", 3, None), self.expected["table"])
+            self.assertEqual(parts_state.sparse_additions(self.deployment, gateway), 2)
+            feature_state.append(admin, "maps", b'{"tags":{"next":3}}')
+            self.assertEqual(len(self.deployment.table(gateway, "maps", 4, None)["rows"]), 4)
+            self.assertEqual(parts_state.sparse_additions(self.deployment, gateway), 3)
+            worker = share_members.Member(admin, "workers", "maps", admin.topic("maps").topic_id).join()
+            self.assertEqual(worker.collect(2), [b'{"tags":{"key2":2}}', b'{"tags":{"next":3}}'])
+
+    def test_a_commit_pace_is_recalled(self):
+        hourly, daily = (hashlib.sha256(name).hexdigest()[:16].encode() + b" 3\n" for name in (b"hourly", b"daily"))
+        self.assertEqual(self.stored(parts_state.PACES), [hourly])
+        with self.deployment.serve(parts_state.FREQUENT_SURVEYS) as gateway, feature_state.connect(gateway) as client:
+            join(gateway, "hourly", {"events": [0]})
+            parts_state.advance(gateway, client, "daily")
+            wait_until(lambda: self.stored(parts_state.PACES) != [hourly])
+        # A gateway writes its own groups first, by hash. "hourly" has not advanced here, so its pace was read.
+        self.assertEqual(self.stored(parts_state.PACES), [hourly + daily])
+
+    def test_an_abandoned_opening_notice_holds_nothing_back(self):
+        self.assertEqual([ledger[:3] for ledger in self.stored("/ledger")], [parts_state.OPENING_NOTICE])
+        with self.serve() as gateway, feature_state.connect(gateway) as client:
+            feature_state.append(client, "events", b"plain")
+            wait_until(lambda: transacting.committed(client, "events") == [b"0", b"1", b"plain"])
+            producer = transacting.Producer(client, "teller")
+            producer.send("events", b"next")
+            producer.commit()
+            wait_until(lambda: transacting.committed(client, "events") == [b"0", b"1", b"plain", b"next"])
 
 
 if __name__ == "__main__":
