@@ -163,6 +163,12 @@ class LostFolder(RecoveryTestCase):
         (marker,) = (key for key in self.keys("wal") if ".lakestream-owner-" in key)
         self.server.request("DELETE", f"/{self.server.bucket}/{marker}")
         wait_until(lambda: "no longer has this deployment's owner marker" in gateway.log(), 60)
+        before = self.backups()
+        self.proxy.reset()  # from now on, only the missing marker keeps the overdue backup from being written
+        wait_until(lambda: sum(r["method"] == "HEAD" and marker in r["target"] for r in self.proxy.requests()) > 5, 60)
+        self.assertEqual(self.backups(), before)
+        self.server.request("PUT", f"/{self.server.bucket}/{marker}", body=b"")
+        wait_until(lambda: self.backups() != before, 60)
 
     def test_replaced_metadata_exits_and_keeps_no_marker(self):
         original = self.serve(self.lake())
