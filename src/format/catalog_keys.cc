@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "base/try.h"
 #include "codec/utf8.h"
 #include "format/catalog_records.h"
 #include "format/key_bounds.h"
@@ -14,6 +15,8 @@ namespace {
 constexpr std::string_view kStreams = "/admin/streams/";
 constexpr std::string_view kNamespaces = "/admin/streams/_namespaces/";
 constexpr std::string_view kTombstones = "/admin/streams/_tombstones/";
+/// Directories below kStreams that hold no streams.
+constexpr std::array<std::string_view, 3> kReservedNamespaces = {"_namespaces", "_tablecatalogs", "_tombstones"};
 constexpr std::string_view kPartitions = "/streams/";
 constexpr std::string_view kRegistrations = "/stream-id/";
 constexpr std::string_view kPartitionMark = "-partition-";
@@ -33,6 +36,11 @@ std::string Join(std::initializer_list<std::string_view> parts) {
 KeyBounds AllBelow(std::string first) {
   std::string end = Join({first, kAfterNames});
   return KeyBounds{std::move(first), std::move(end)};
+}
+
+/// {directory}{ns}/{name} of every namespace. Both bounds have the depth of these keys, by which Oxia sorts first.
+KeyBounds AllTwoLevelsBelow(std::string_view directory) {
+  return KeyBounds{Join({directory, "\x1f/"}), Join({directory, kAfterNames, "/"})};
 }
 
 Status CheckName(std::string_view name, std::string_view field, std::size_t max_bytes) {
@@ -67,31 +75,53 @@ std::optional<PartitionName> ParsePartition(std::string_view text, std::string_v
   return name;
 }
 
+/// {directory}{ns}/{name}
+std::optional<StreamIdentifier> ParseStream(std::string_view key, std::string_view directory) {
+  const std::size_t slash = key.find('/', directory.size());
+  if (!key.starts_with(directory) || slash == std::string_view::npos) return std::nullopt;
+  StreamIdentifier id;
+  id.ns = key.substr(directory.size(), slash - directory.size());
+  id.name = key.substr(slash + 1);
+  if (!CheckStreamName(id.ns, id.name).ok()) return std::nullopt;
+  return id;
+}
+
 }  // namespace
 
 Status CheckNamespaceName(std::string_view ns) {
-  const Status named = CheckName(ns, "namespace", kMaxNamespaceBytes);
-  if (!named.ok()) return named;
+  LS_TRY(CheckName(ns, "namespace", kMaxCombinedNameBytes - 1));
+  if (std::ranges::count(kReservedNamespaces, ns) == 0) return OkStatus();
+  return InvalidArgument("namespace is reserved").With("field", "namespace").With("name", ns);
+}
+
+Status CheckStreamName(std::string_view ns, std::string_view name) {
+  LS_TRY(CheckNamespaceName(ns));
+  return CheckName(name, "stream", kMaxCombinedNameBytes - ns.size());
+}
+
+Status CheckNewNamespaceName(std::string_view ns) {
+  LS_TRY(CheckName(ns, "namespace", kMaxNamespaceBytes));
   if (ns[0] == '_')
     return InvalidArgument("namespace begins with an underscore").With("field", "namespace").With("name", ns);
   return OkStatus();
 }
 
-Status CheckStreamName(std::string_view ns, std::string_view name) {
-  const Status space = CheckNamespaceName(ns);
-  return space.ok() ? CheckName(name, "stream", std::min(kMaxStreamNameBytes, kMaxCombinedNameBytes - ns.size())) : space;
+Status CheckNewStreamName(std::string_view ns, std::string_view name) {
+  LS_TRY(CheckNewNamespaceName(ns));
+  return CheckName(name, "stream", std::min(kMaxStreamNameBytes, kMaxCombinedNameBytes - ns.size()));
 }
 
 std::string NamespaceKey(std::string_view ns) { return Join({kNamespaces, ns}); }
 std::string StreamConfigKey(std::string_view ns, std::string_view name) {
   return Join({kStreams, ns, "/", name});
 }
-KeyBounds NamespaceKeys() { return AllBelow(std::string(kNamespaces)); }
 KeyBounds StreamConfigKeys(std::string_view ns) { return AllBelow(StreamConfigKey(ns, "")); }
 std::string StreamTombstoneKey(std::string_view ns, std::string_view name) {
   return Join({kTombstones, ns, "/", name});
 }
 KeyBounds StreamTombstoneKeys(std::string_view ns) { return AllBelow(StreamTombstoneKey(ns, "")); }
+KeyBounds AllStreamTombstoneKeys() { return AllTwoLevelsBelow(kTombstones); }
+KeyBounds AllStreamConfigKeys() { return AllTwoLevelsBelow(kStreams); }
 
 std::string PartitionKeyOf(std::string_view ns, std::string_view name, std::int32_t partition) {
   return Join({kPartitions, LogNameOf(ns, name, partition)});
@@ -107,6 +137,10 @@ std::string LogMappingNameOf(std::string_view ns, std::string_view name, std::in
   return Join({kMappingNames, ns, "/", name, kMappingMark, std::to_string(partition)});
 }
 
+std::array<std::string, 2> LogMappingNamesOf(std::string_view ns, std::string_view name, std::int32_t partition) {
+  return {LogMappingNameOf(ns, name, partition), LogNameOf(ns, name, partition)};
+}
+
 std::string LogMappingKey(std::string_view mapping_name) {
   return Join({kLogIdGeneratorKey, "/", mapping_name});
 }
@@ -118,7 +152,16 @@ std::optional<PartitionName> ParsePartitionKey(std::string_view key) {
 }
 
 std::optional<PartitionName> ParseLogMappingName(std::string_view mapping_name) {
-  return ParsePartition(mapping_name, kMappingNames, kMappingMark);
+  // Names contain no slash, so their number tells the forms apart.
+  std::optional<PartitionName> own = ParsePartition(mapping_name, kMappingNames, kMappingMark);
+  return own ? own : ParsePartition(mapping_name, "", kPartitionMark);
 }
+
+bool IsOwnMappingName(std::string_view mapping_name) {
+  return ParsePartition(mapping_name, kMappingNames, kMappingMark).has_value();
+}
+
+std::optional<StreamIdentifier> ParseStreamConfigKey(std::string_view key) { return ParseStream(key, kStreams); }
+std::optional<StreamIdentifier> ParseStreamTombstoneKey(std::string_view key) { return ParseStream(key, kTombstones); }
 
 }  // namespace lakestream

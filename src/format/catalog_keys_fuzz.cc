@@ -21,8 +21,13 @@ void CheckNames(std::string_view ns, std::string_view name) {
   }
   const std::optional<PartitionName> back = ParsePartitionKey(PartitionKeyOf(ns, name, 2147483647));
   LS_INVARIANT(back && back->ns == ns && back->name == name && back->partition == 2147483647, "names come back");
-  LS_INVARIANT(Inside(NamespaceKeys(), NamespaceKey(ns)), "listings of namespaces see it");
+  LS_INVARIANT(Inside(AllStreamConfigKeys(), NamespaceKey(ns)), "listings of namespaces see it");
   LS_INVARIANT(Inside(StreamConfigKeys(ns), StreamConfigKey(ns, name)), "listings of streams see it");
+  LS_INVARIANT(Inside(AllStreamConfigKeys(), StreamConfigKey(ns, name)), "listings of all streams see it");
+  for (const std::string& mapping : LogMappingNamesOf(ns, name, 7)) {
+    const std::optional<PartitionName> log = ParseLogMappingName(mapping);
+    LS_INVARIANT(log && log->ns == ns && log->name == name && log->partition == 7, "both names of a log come back");
+  }
   LS_INVARIANT(!Inside(StreamConfigKeys(ns), StreamTombstoneKey(ns, name)), "a tombstone is no stream");
 }
 

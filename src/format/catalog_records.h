@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,6 +10,7 @@
 #include "format/json.h"
 #include "format/log_records.h"
 #include "lakestream/status.h"
+#include "lakestream/stream.h"
 #include "lakestream/types.h"
 
 namespace lakestream {
@@ -23,17 +25,22 @@ namespace lakestream {
 inline constexpr std::string_view kLogIdGeneratorKey = "/stream-id-generator";
 
 /// invalid_argument for what no namespace or stream may be called: empty, ".", "..", with "/" or control characters,
-/// not UTF-8. A namespace has at most 200 bytes and no leading "_". A stream has at most 281 bytes, which fits the
-/// longest Kafka topic with its id, and at most 439 together with its namespace.
+/// not UTF-8. A namespace is none of the catalog's own directories. The two names have at most 439 bytes together.
 Status CheckNamespaceName(std::string_view ns);
 Status CheckStreamName(std::string_view ns, std::string_view name);
+/// The stricter rules for names that this project creates. A namespace has at most 200 bytes and no leading "_". A
+/// stream has at most 281 bytes, which fits the longest Kafka topic with its id.
+Status CheckNewNamespaceName(std::string_view ns);
+Status CheckNewStreamName(std::string_view ns, std::string_view name);
 
 std::string NamespaceKey(std::string_view ns);                            ///< /admin/streams/_namespaces/{ns}
 std::string StreamConfigKey(std::string_view ns, std::string_view name);  ///< /admin/streams/{ns}/{name}
-KeyBounds NamespaceKeys();                                                ///< all namespaces
 KeyBounds StreamConfigKeys(std::string_view ns);                          ///< all streams of a namespace
 std::string StreamTombstoneKey(std::string_view ns, std::string_view name);
 KeyBounds StreamTombstoneKeys(std::string_view ns);                       ///< all tombstones of a namespace
+KeyBounds AllStreamTombstoneKeys();
+/// The stream configs and the records of all namespaces. Where keys are in byte order, the tombstones lie between them.
+KeyBounds AllStreamConfigKeys();
 struct PartitionName {
   std::string ns;
   std::string name;
@@ -41,12 +48,16 @@ struct PartitionName {
 };
 
 std::string PartitionKeyOf(std::string_view ns, std::string_view name, std::int32_t partition);
-/// {ns}/{name}-partition-{i}: the canonical name of a log.
+/// {ns}/{name}-partition-{i}: the canonical name of a log, under which Ursa keeps its id.
 std::string LogNameOf(std::string_view ns, std::string_view name, std::int32_t partition);
-/// lakestream-native/{ns}/{name}/partition-{i}: the name under which a log's id is kept.
+/// lakestream-native/{ns}/{name}/partition-{i}: the name under which this project keeps a log's id.
 std::string LogMappingNameOf(std::string_view ns, std::string_view name, std::int32_t partition);
-/// Takes a LogMappingNameOf name apart; nothing where it is not exactly of that form.
+/// Both of these, this project's first. The logs of one stream may differ in which they have.
+std::array<std::string, 2> LogMappingNamesOf(std::string_view ns, std::string_view name, std::int32_t partition);
+/// Takes a name of either form apart; nothing where it is exactly of neither.
 std::optional<PartitionName> ParseLogMappingName(std::string_view mapping_name);
+/// Whether a mapping name has the form of LogMappingNameOf.
+bool IsOwnMappingName(std::string_view mapping_name);
 /// /stream-id-generator/{mapping name}; lives in the partition named kLogIdGeneratorKey.
 std::string LogMappingKey(std::string_view mapping_name);
 std::string LogRegistrationKey(LogId log);  ///< /stream-id/{L}
@@ -54,6 +65,9 @@ KeyBounds LogRegistrationKeys();            ///< all registered logs
 
 /// Reads a PartitionKeyOf key from the right; nothing where the key is not exactly of that form.
 std::optional<PartitionName> ParsePartitionKey(std::string_view key);
+/// The stream of a StreamConfigKey or a StreamTombstoneKey; nothing for any other key.
+std::optional<StreamIdentifier> ParseStreamConfigKey(std::string_view key);
+std::optional<StreamIdentifier> ParseStreamTombstoneKey(std::string_view key);
 
 // ---- stream configuration ------------------------------------------------------------------------------
 

@@ -56,8 +56,10 @@ TEST(CatalogKeys, RangesHoldTheirOwnOnly) {
   EXPECT_TRUE(inside(StreamConfigKeys("ns"), StreamConfigKey("ns", "\xee\xbf\xbf")));
   EXPECT_FALSE(inside(StreamConfigKeys("ns"), StreamConfigKey("ns2", "a")));
   EXPECT_FALSE(inside(StreamConfigKeys("ns"), StreamTombstoneKey("ns", "a")));
-  EXPECT_TRUE(inside(NamespaceKeys(), NamespaceKey("ns")));
-  EXPECT_FALSE(inside(NamespaceKeys(), StreamTombstoneKey("ns", "a")));
+  EXPECT_TRUE(inside(AllStreamConfigKeys(), NamespaceKey("ns")));
+  EXPECT_TRUE(inside(AllStreamConfigKeys(), StreamConfigKey(" ", "a")));
+  EXPECT_TRUE(inside(AllStreamTombstoneKeys(), StreamTombstoneKey("\xee\xbf\xbf", "a")));
+  EXPECT_FALSE(inside(AllStreamTombstoneKeys(), StreamConfigKey("_tombstones2", "a")));
   EXPECT_TRUE(inside(LogRegistrationKeys(), LogRegistrationKey(LogId(9223372036854775807))));
   EXPECT_FALSE(inside(LogRegistrationKeys(), LogMappingKey("x")));
 }
@@ -77,6 +79,19 @@ TEST(CatalogKeys, MappingNamesAreMatchedWhole) {
   }
 }
 
+TEST(CatalogKeys, UrsasMappingNamesAreReadFromTheRight) {
+  const auto parsed = ParseLogMappingName("lakestream-native/partition-1-partition-3-partition-12");
+  ASSERT_TRUE(parsed.has_value());
+  EXPECT_EQ(parsed->ns, "lakestream-native");
+  EXPECT_EQ(parsed->name, "partition-1-partition-3");
+  EXPECT_EQ(parsed->partition, 12);
+  EXPECT_FALSE(IsOwnMappingName("lakestream-native/a-partition-1"));
+  EXPECT_TRUE(IsOwnMappingName("lakestream-native/ns/a-partition-1/partition-2"));
+  for (const std::string_view no : {"a-partition-1", "ns/a", "ns/a-partition-01", "../a-partition-1", "a/b/c-partition-1"}) {
+    EXPECT_FALSE(ParseLogMappingName(no).has_value()) << no;
+  }
+}
+
 TEST(CatalogKeys, PartitionKeysAreReadFromTheRight) {
   const auto parsed = ParsePartitionKey("/streams/ns/a-partition-1-partition-12");
   ASSERT_TRUE(parsed.has_value());
@@ -87,7 +102,7 @@ TEST(CatalogKeys, PartitionKeysAreReadFromTheRight) {
        {"/streams/ns/a-partition-", "/streams/ns/a-partition-01", "/streams/ns/a-partition-1x",
         "/streams/ns/a-partition--1", "/streams/ns/a-partition-2147483648", "/streams/ns/-partition-1",
         "/streams//a-partition-1", "/streams/a-partition-1", "/streams/ns/b/a-partition-1",
-        "/streams/_ns/a-partition-1", "streams/ns/a-partition-1", "/streams/ns/a",
+        "/streams/_tombstones/a-partition-1", "streams/ns/a-partition-1", "/streams/ns/a",
         "/streams/ns-partition-1/a"}) {
     EXPECT_FALSE(ParsePartitionKey(bad).has_value()) << bad;
   }
@@ -108,7 +123,7 @@ TEST(CatalogKeys, Names) {
                                    std::string("a\0b", 3),
                                    "a\x7f",
                                    "a\xc2\x85",
-                                   std::string(282, 'x'),
+                                   std::string(439, 'x'),
                                    "\xff",
                                    "a\xc3",
                                    "\xc0\xaf",
@@ -121,7 +136,10 @@ TEST(CatalogKeys, Names) {
     ExpectStatus(CheckStreamName(bad, "name"), StatusCode::kInvalidArgument, {"field=namespace"});
     EXPECT_FALSE(CheckNamespaceName(bad).ok());
   }
-  ExpectStatus(CheckStreamName("_ns", "a"), StatusCode::kInvalidArgument, {"underscore"});
+  ExpectStatus(CheckNewStreamName("_ns", "a"), StatusCode::kInvalidArgument, {"underscore"});
+  ExpectStatus(CheckNewStreamName("ns", std::string(282, 'x')), StatusCode::kInvalidArgument, {"field=stream"});
+  ExpectStatus(CheckNewStreamName(std::string(201, 'x'), "a"), StatusCode::kInvalidArgument, {"field=namespace"});
+  EXPECT_TRUE(CheckStreamName("_ns", std::string(300, 'x')).ok()) << "Ursa creates such streams";
 }
 
 // The longest legal names make the longest key, which every store must take (LMDB: 511 bytes with its prefix).

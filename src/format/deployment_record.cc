@@ -126,6 +126,7 @@ Result<std::string> EncodeDeploymentRecord(const DeploymentRecord& r) {
   if (r.settle_time_ms) json.Add("settle_time_ms", JsonValue::Int(*r.settle_time_ms));
   if (r.adopted) json.Add("adopted", JsonValue::Bool(true));
   if (!r.maintenance) json.Add("maintenance", JsonValue::Bool(false));
+  if (r.takeover_confirmed) json.Add("takeover_confirmed", JsonValue::Bool(true));
   if (r.separate_catalog) json.Add("separate_catalog", JsonValue::Bool(true));
   if (r.short_grace_ms) json.Add("short_grace_ms", JsonValue::Int(*r.short_grace_ms));
   if (r.short_grace_from_ms != 0) json.Add("short_grace_from_ms", JsonValue::Int(r.short_grace_from_ms));
@@ -164,6 +165,7 @@ Result<DeploymentRecord> DecodeDeploymentRecord(std::string_view value) {
   LS_ASSIGN(r.settle_time_ms, fields.TakeOptionalInt("settle_time_ms", 0, kMaxMillis));
   LS_ASSIGN(r.adopted, fields.TakeOptionalBool("adopted", false));
   LS_ASSIGN(r.maintenance, fields.TakeOptionalBool("maintenance", true));
+  LS_ASSIGN(r.takeover_confirmed, fields.TakeOptionalBool("takeover_confirmed", false));
   LS_ASSIGN(r.separate_catalog, fields.TakeOptionalBool("separate_catalog", false));
   LS_ASSIGN(r.short_grace_ms, fields.TakeOptionalInt("short_grace_ms", 1, kMaxMillis));
   LS_ASSIGN(const std::optional<std::int64_t> from_ms, fields.TakeOptionalInt("short_grace_from_ms", 0, kMaxMillis));

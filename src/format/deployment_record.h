@@ -45,6 +45,8 @@ struct DeploymentRecord {
   std::optional<std::int64_t> settle_time_ms;
   bool adopted = false;           ///< created by another implementation
   bool maintenance = true;        ///< false: nothing may be compacted, trimmed or deleted
+  /// Of an adopted deployment: maintenance was turned on after a check that the stores match. 0.7.0 made no such check.
+  bool takeover_confirmed = false;
   bool separate_catalog = false;  ///< the stream catalog is in another metadata store
   /// Replaces grace_ms for garbage collection, from short_grace_from_ms on and while both roots are local. At least
   /// publish_deadline_ms. Only with LMDB (docs/adr/0027).
@@ -63,6 +65,11 @@ inline constexpr std::int64_t kDefaultShortGraceMs = 30'000;
 bool HasLocalRoots(const DeploymentRecord& record);
 /// The grace period of garbage collection at this time.
 std::int64_t GraceMsAt(const DeploymentRecord& record, std::int64_t now_ms);
+
+/// Whether the compaction service of the program that created the deployment is still in charge.
+inline bool IsMaintainedByUrsa(const DeploymentRecord& record) {
+  return record.adopted && !record.maintenance && !record.takeover_confirmed;
+}
 
 /// Fails with permission_denied if maintenance is turned off.
 Status CheckMaintenance(const DeploymentRecord& record);

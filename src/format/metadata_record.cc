@@ -24,23 +24,13 @@ namespace lakestream {
 namespace {
 
 constexpr std::string_view kCatalog = "/admin/streams/";
-constexpr std::string_view kNamespacesPart = "_namespaces";
-constexpr std::string_view kTombstonesPart = "_tombstones";
 
-/// What lies below /admin/streams/ (`rest` is what follows that).
-RecordKind ClassifyAdmin(std::string_view rest) {
-  const std::size_t slash = rest.find('/');
-  if (slash == std::string_view::npos) return RecordKind::kUnknown;
-  const std::string_view first = rest.substr(0, slash);
-  rest = rest.substr(slash + 1);
-  if (first == kNamespacesPart) return CheckNamespaceName(rest).ok() ? RecordKind::kNamespace : RecordKind::kUnknown;
-  if (first != kTombstonesPart) {
-    return CheckStreamName(first, rest).ok() ? RecordKind::kStreamConfig : RecordKind::kUnknown;
-  }
-  const std::size_t next = rest.find('/');
-  if (next == std::string_view::npos) return RecordKind::kUnknown;
-  const bool named = CheckStreamName(rest.substr(0, next), rest.substr(next + 1)).ok();
-  return named ? RecordKind::kStreamTombstone : RecordKind::kUnknown;
+/// What lies below /admin/streams/.
+RecordKind ClassifyAdmin(std::string_view key) {
+  if (ParseStreamConfigKey(key)) return RecordKind::kStreamConfig;
+  if (ParseStreamTombstoneKey(key)) return RecordKind::kStreamTombstone;
+  const std::string_view ns = key.substr(key.rfind('/') + 1);
+  return key == NamespaceKey(ns) && CheckNamespaceName(ns).ok() ? RecordKind::kNamespace : RecordKind::kUnknown;
 }
 
 RecordKind ClassifyLogRecord(std::string_view key, LogId log) {
@@ -186,7 +176,7 @@ KnownKey ClassifyKey(std::string_view key) {
     const bool numbered = ParseDecimal(key.substr(LogRegistrationKeys().first.size())).has_value();
     if (numbered) known.kind = RecordKind::kLogRegistration;
   } else if (key.starts_with(kCatalog)) {
-    known.kind = ClassifyAdmin(key.substr(kCatalog.size()));
+    known.kind = ClassifyAdmin(key);
   } else if (ParsePartitionKey(key)) {
     known.kind = RecordKind::kPartition;
   } else if (key == kDeploymentKey) {

@@ -35,7 +35,7 @@ TEST(TopicRecord, RefusesWhatIsNone) {
 TEST(TopicRecord, KeysAreMatchedWhole) {
   EXPECT_TRUE(IsTopicKey("/lakestream/topics/default/orders"));
   for (const std::string_view no : {"/lakestream/topics/", "/lakestream/topics/a", "/lakestream/topics/a/",
-                                    "/lakestream/topics/a/b/c", "/lakestream/topics/_a/b", "lakestream/topics/a/b"}) {
+                                    "/lakestream/topics/a/b/c", "/lakestream/topics/_namespaces/b", "lakestream/topics/a/b"}) {
     EXPECT_FALSE(IsTopicKey(no)) << no;
   }
 }

@@ -5,6 +5,7 @@
 #include "lakestream/status.h"
 #include "lakestream/task.h"
 #include "lakestream/types.h"
+#include "log/collectable.h"
 #include "runtime/op_context.h"
 
 namespace lakestream {
@@ -17,6 +18,13 @@ struct LogHome {
   std::string record_name;       ///< of the Avro record: the binding's
   /// Also accepted when reading, if not empty. Set for a stream that another program created without a binding.
   std::string other_serde_type = {};
+  /// If not empty: where Ursa puts the files that it writes for this log.
+  std::string ursa_directory = {};
+
+  /// The key of a compacted file or companion that an index record references.
+  std::string PathOf(const std::string& name) const {
+    return (!ursa_directory.empty() && name.starts_with(kUrsaFilePrefix) ? ursa_directory : directory) + "/" + name;
+  }
 };
 
 /// Says where a log's compacted objects are. The engine's seam to the catalog, which knows which stream a log belongs

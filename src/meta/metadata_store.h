@@ -211,6 +211,9 @@ struct MetadataCapabilities {
   bool one_staged_record_per_commit = false;
   /// ReadRequest::expected saves traffic.
   bool uses_expected_records = false;
+  /// Keys may be sorted by their number of slashes first, and a slash after every other byte. Otherwise the order is
+  /// exactly that of MetadataKeyLess. A range returns the keys that are within its bounds in both orders.
+  bool sorts_by_depth = false;
 };
 
 /// The linearizable key-value store of the specification, "Metadata store model", with its primitives by

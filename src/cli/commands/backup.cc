@@ -92,6 +92,7 @@ JsonValue RestoreJson(const RestoreReport& report, JsonValue lost) {
       .Add("records", Number(report.records))
       .Add("sessions_ended", Number(report.sessions_ended))
       .Add("damage", Number(report.damage))
+      .Add("unchecked", Number(report.unchecked))
       .Add("lost_objects", std::move(lost))
       .Add("lost_entries", JsonValue::Int(report.lost_entries))
       .Add("lost_bytes", JsonValue::Int(report.lost_bytes))
@@ -115,6 +116,10 @@ void PrintRestore(Output& out, const RestoreReport& report) {
   if (report.open_transactions > 0) {
     out.Write(fmt::format("open at the backup, and aborted even if committed later: {}\n",
                           Counted(report.open_transactions, "transaction")));
+  }
+  if (report.unchecked > 0) {
+    out.Write(fmt::format("not checked, because their logs have no stream: the files of {}\n",
+                          Counted(report.unchecked, "index record")));
   }
   out.Write(fmt::format("restored {} as of {}\n", Counted(report.records, "record"), UtcText(report.made_ms)));
   for (const std::string& metadata : report.superseded) {

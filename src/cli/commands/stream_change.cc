@@ -11,6 +11,7 @@
 #include "cli/counted.h"
 #include "cli/exit_code.h"
 #include "cli/user_properties.h"
+#include "format/catalog_records.h"
 #include "format/json.h"
 #include "iceberg/admin/topic_deletion.h"
 #include "log/catalog/binding.h"
@@ -143,14 +144,31 @@ Status SetIsolation(Environment& environment, const StreamIsolateOptions& option
   return OkStatus();
 }
 
+/// A stream that Ursa has dropped without purging it.
+Result<std::optional<StreamListing>> FindUnpurged(MetadataStore& meta, const StreamIdentifier& id) {
+  const std::string key = StreamTombstoneKey(id.ns, id.name);
+  LS_ASSIGN(const ReadAnswer stored, Wait(meta.Get(OpContext(), Partition::OfKey(key), key)));
+  if (!stored) return std::optional<StreamListing>();
+  LS_ASSIGN(const StreamConfigRecord tombstone, DecodeStreamConfig(stored->value.text(), key));
+  return tombstone.purge_requested ? std::nullopt : std::optional(ListingOf(id, tombstone));
+}
+
 Status Drop(Environment& environment, const StreamDropOptions& options) {
   LS_ASSIGN(const StreamIdentifier id, StreamIdentifier::Parse(options.name));
-  LS_TRY(environment.Open(false).status());
-  LS_ASSIGN(const std::optional<StreamListing> found, environment.catalog().FindStream(options.name).Get());
+  LS_ASSIGN(Deployment * deployment, environment.Open(false));
+  LS_ASSIGN(std::optional<StreamListing> found, environment.catalog().FindStream(options.name).Get());
+  const bool unpurged = !found;
+  if (unpurged) {
+    LS_ASSIGN(found, FindUnpurged(deployment->metadata(), id));
+  }
   if (!found) return NoSuchStream(options.name);
   Wait(iceberg::NoteTopicDeletion(environment.catalog(), OpContext(), found->id.ToString()));
-  LS_ASSIGN(const StreamDropped dropped, environment.catalog().DropStream(found->id.ToString()).Get());
+  LS_ASSIGN(StreamDropped dropped, environment.catalog().DropStream(found->id.ToString()).Get());
   environment.NoteChanged("the stream was dropped");
+  if (unpurged) {
+    LS_TRY(environment.catalog().PurgeDroppedStreams(options.name).Get().status());
+    dropped.partitions = found->partitions;
+  }
   if (options.json) {
     JsonValue json = Named(id);
     json.Add("partitions", JsonValue::Int(dropped.partitions));

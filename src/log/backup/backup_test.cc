@@ -6,8 +6,10 @@
 #include <fstream>
 
 #include "base/testing/temp_directory.h"
+#include "format/catalog_records.h"
 #include "format/compaction_record.h"
 #include "format/entry_index.h"
+#include "format/file_index.h"
 #include "format/log_records.h"
 #include "log/holds/holds.h"
 #include "log/backup/manifest.h"
@@ -96,6 +98,25 @@ class BackupTest : public testing::Test {
   ThreadRuntime threads_{ThreadRuntimeOptions{2, 8}};
   std::vector<LostObject> lost_;
 };
+
+TEST_F(BackupTest, FilesThatCannotBeLocatedAreReportedAndDoNotStopARestore) {
+  auto deployment = Open("one", true);
+  const LogId log = MakeStream(*deployment, "s");
+  FileIndex files;
+  files.files.push_back(CompactedFile{Offset(0), "somewhere.parquet"});
+  const Buffer index(EncodeEntryIndex(*MakeParquetEntryIndex(files, 1, 3)));
+  MetadataStore& meta = deployment->metadata();
+  ASSERT_TRUE(Wait(meta.Put(OpContext(), Partition::OfLog(log), IndexKey{log, Offset(1), 3}.Encode(), index)).ok());
+  const std::string registration = LogRegistrationKey(log);
+  ASSERT_TRUE(Wait(meta.Put(OpContext(), Partition::OfKey(registration), registration, Buffer::CopyOf("{}"))).ok());
+  ASSERT_TRUE(BackUp(*deployment, "copy").ok());
+  Stop(deployment);
+  LoseMetadata("one");
+  const auto restored = Restore("copy", "one");
+  ASSERT_TRUE(restored.ok()) << restored.status().ToString();
+  EXPECT_EQ(restored->unchecked, 1u);
+  EXPECT_EQ(restored->damage, 0u);
+}
 
 TEST_F(BackupTest, WhatWasAcknowledgedBeforeTheCopyIsThereAfterIt) {
   auto deployment = Open("one", true);

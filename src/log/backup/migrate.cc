@@ -117,9 +117,11 @@ class Migration {
   Task<Status> CheckNoOtherTarget(Root& root, std::vector<std::string> markers) {
     if (old_.migrated_to.empty() || old_.migrated_to == to_.metadata.Location()) co_return OkStatus();
     for (const std::string& key : markers) {
+      if (key == OwnerMarkerKey(old_.owner_id)) continue;
       const OwnerMarker marker = co_await root.ReadMarker(context_, key);
       const Result<StoreUrl> owner = StoreUrl::Parse(marker.metadata_url);
-      if (!owner.ok() || owner->Location() != old_.migrated_to) continue;
+      // A marker that cannot be read may be that store's.
+      if (owner.ok() && owner->Location() != old_.migrated_to) continue;
       co_return PreconditionFailed(
           "the metadata has been migrated already, or partly; repeat that migration, or delete its marker to abandon "
           "it, which loses whatever has been written through the new metadata")

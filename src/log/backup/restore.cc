@@ -183,6 +183,7 @@ class Restore {
       // What the restore is about to set right.
       const bool expected = finding.kind == FindingKind::kLogIdNotGivenOut;
       if (IsDamage(finding.kind) && !expected) ++report_.damage;
+      if (finding.kind == FindingKind::kUncheckedFiles) ++report_.unchecked;
     };
     CatalogHomes homes(*meta_);
     StagedObjectStore staged(runtime_, *meta_, wal());

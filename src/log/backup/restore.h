@@ -31,6 +31,7 @@ struct RestoreReport {
   std::uint64_t records = 0;
   std::uint64_t sessions_ended = 0;
   std::uint64_t damage = 0;          ///< places where copy and objects do not fit; fsck names them
+  std::uint64_t unchecked = 0;       ///< index records whose files could not be located; fsck names them
   std::uint64_t lost_objects = 0;
   std::int64_t lost_entries = 0;
   std::int64_t lost_bytes = 0;

@@ -22,6 +22,17 @@ constexpr std::size_t kMaxCopiesInFlight = 32;
 constexpr std::uint64_t kMaxCopyBytesInFlight = std::uint64_t{64} << 20;
 constexpr std::uint64_t kCopyChunkBytes = std::uint64_t{8} << 20;
 
+/// Reads the object if the store has no checksum of it.
+Task<Result<std::uint32_t>> ChecksumOf(ObjectStore& store, OpContext context, ObjectInfo info) {
+  if (info.crc32c) co_return *info.crc32c;
+  std::uint32_t crc = 0;
+  for (ByteRange range{0, kCopyChunkBytes}; range.offset < info.size; range.offset += kCopyChunkBytes) {
+    LS_CO_ASSIGN(const Buffer chunk, co_await store.Get(context, info.key, range));
+    crc = Crc32c(chunk.span(), crc);
+  }
+  co_return crc;
+}
+
 }  // namespace
 
 Task<Status> RootCopy::Pass(OpContext context) {
@@ -59,8 +70,15 @@ Task<Status> RootCopy::CopyObject(OpContext context, std::string key) {
   LS_CO_ASSIGN(const ObjectInfo source, co_await source_.Head(context, key));
   const Result<ObjectInfo> existing = co_await target_.Head(context, key);
   if (existing.ok()) {
-    const bool same_sum = !source.crc32c || !existing->crc32c || source.crc32c == existing->crc32c;
-    if (same_sum && source.size == existing->size) co_return OkStatus();
+    if (source.size == existing->size) {
+      LS_CO_ASSIGN(const std::uint32_t original, co_await ChecksumOf(source_, context, source));
+      const Result<std::uint32_t> copy = co_await ChecksumOf(target_, context, *existing);
+      // Only an object that is gone from the source may be skipped.
+      if (!copy.ok())
+        co_return copy.status().code() == StatusCode::kNotFound ? copy.status().As(StatusCode::kUnavailable)
+                                                                : copy.status();
+      if (*copy == original) co_return OkStatus();
+    }
     co_return Corrupt(
         "the target has a different object under this key; choose an empty target, or delete that object there if no "
         "deployment uses it")

@@ -7,5 +7,5 @@ lakestream_library(log_catalog
 lakestream_test(log_catalog
   SOURCES binding_test.cc catalog_homes_test.cc drop_under_leases_test.cc namespaces_test.cc stream_catalog_test.cc
     stream_creation_test.cc stream_drop_test.cc stream_growth_test.cc stream_properties_test.cc topics_test.cc ursa_records_test.cc
-    catalog_changes_test.cc sweep_schedule_test.cc dropped_topics_test.cc
+    catalog_changes_test.cc sweep_schedule_test.cc dropped_topics_test.cc log_names_test.cc
   DEPS log_catalog log_lease meta_memory meta_wrap runtime_sim)

@@ -1,5 +1,8 @@
 #include "log/catalog/binding.h"
 
+#include <algorithm>
+
+#include "format/catalog_records.h"
 #include "format/topic_record.h"
 
 namespace lakestream {
@@ -40,6 +43,10 @@ std::string TopicOfStreamName(std::string_view name) {
 
 std::string TopicStreamName(std::string_view topic, std::string_view topic_id) {
   return std::string(topic) + std::string(kTopicMark) + std::string(topic_id);
+}
+
+bool IsOwnStream(const StreamConfigRecord& config) {
+  return std::ranges::count(config.properties, kBindingProperty, &StringMap::value_type::first) > 0;
 }
 
 Result<Binding> BindingOf(const StreamMetadata& stream) {

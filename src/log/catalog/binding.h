@@ -25,6 +25,9 @@ std::string_view EntryRecordName(Binding binding);
 /// a Kafka topic, else raw. Errors: unimplemented, for a binding that this release does not know.
 Result<Binding> BindingOf(const StreamMetadata& stream);
 
+/// Whether this project created the stream of this config.
+bool IsOwnStream(const StreamConfigRecord& config);
+
 // Names and properties of a Kafka topic's stream (specification, "Stream identity").
 inline constexpr std::string_view kLogicalNameProperty = "lakestream.source.logical.name";
 inline constexpr std::string_view kTopicNameProperty = "lakestream.kafka.topic.name";

@@ -13,6 +13,14 @@ constexpr Backoff kCatalogBackoff{std::chrono::milliseconds(10), std::chrono::mi
 
 }  // namespace
 
+std::vector<ReadRequest> MappingReads(const StreamIdentifier& id, std::int32_t partition) {
+  std::vector<ReadRequest> requests;
+  for (const std::string& name : LogMappingNamesOf(id.ns, id.name, partition)) {
+    requests.push_back(ReadRequest{MappingPartition(), LogMappingKey(name), KeyComparison::kEqual});
+  }
+  return requests;
+}
+
 Task<Status> PauseBefore(Runtime& runtime, OpContext context, int attempt) {
   if (attempt == 0) co_return OkStatus();
   Task<Status> sleep = kCatalogBackoff.Sleep(runtime, std::move(context), attempt - 1);

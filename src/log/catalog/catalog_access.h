@@ -25,6 +25,9 @@ inline Partition CatalogPartition(const std::string& key) { return Partition::Of
 /// Where log id mappings live.
 inline Partition MappingPartition() { return Partition::Named(kLogIdGeneratorKey); }
 
+/// Requests a partition's mapping under each of its LogMappingNamesOf, in their order.
+std::vector<ReadRequest> MappingReads(const StreamIdentifier& id, std::int32_t partition);
+
 /// Sleeps 10 ms before the second attempt (`attempt` 1), doubling to 640 ms; returns at once for the first.
 Task<Status> PauseBefore(Runtime& runtime, OpContext context, int attempt);
 
@@ -47,10 +50,12 @@ enum class SwapOutcome {
 /// Records of the catalog, read and written so that every step may be repeated. Thread safety: any thread.
 class CatalogAccess {
  public:
-  CatalogAccess(Runtime& runtime, MetadataStore& meta) : runtime_(runtime), meta_(meta) {}
+  CatalogAccess(Runtime& runtime, MetadataStore& meta, bool ursa_log_names = false)
+      : runtime_(runtime), meta_(meta), ursa_log_names_(ursa_log_names) {}
 
   Runtime& runtime() const { return runtime_; }
   MetadataStore& meta() const { return meta_; }
+  bool ursa_log_names() const { return ursa_log_names_; }  ///< as CatalogOptions has it
 
   /// Creates the record, or finds what is there already. A lost answer is resolved by reading and by trying again with
   /// the same bytes.
@@ -66,12 +71,13 @@ class CatalogAccess {
   Task<Result<SwapOutcome>> SwapConfig(OpContext context, StreamIdentifier id, StreamConfigRecord record,
                                        std::int64_t version);
   Task<Result<bool>> Tombstoned(OpContext context, StreamIdentifier id);
-  /// So that listings find the streams of the namespace.
+  /// Release 0.7.0 finds streams and tombstones only through the record of their namespace.
   Task<Status> EnsureNamespace(OpContext context, std::string ns);
 
  private:
   Runtime& runtime_;
   MetadataStore& meta_;
+  bool ursa_log_names_;
 };
 
 }  // namespace lakestream

@@ -1,5 +1,6 @@
 #include "log/catalog/catalog_homes.h"
 
+#include <charconv>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -36,6 +37,23 @@ std::string PortableDirectory(std::string_view ns, std::string_view name) {
   return directory.append(name.substr(0, head)).append(name.substr(tail));
 }
 
+/// {namespace}/{name} as Ursa reads it, which is as a URI.
+std::string UrsaDirectory(const StreamIdentifier& id) {
+  const std::string literal = id.ns + "/" + id.name;
+  std::string decoded;
+  for (std::size_t i = 0; i < literal.size(); ++i) {
+    unsigned char byte = static_cast<unsigned char>(literal[i]);
+    if (byte == '%') {
+      const char* const digits = literal.data() + i + 1;
+      i += 2;
+      // Ursa cannot compact such a stream.
+      if (i >= literal.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return literal;
+    }
+    decoded += static_cast<char>(byte);
+  }
+  return StreamIdentifier::Parse(decoded).ok() ? decoded : literal;
+}
+
 bool IsNativeStream(const StreamMetadata& stream) { return stream.properties.contains(std::string(kBindingProperty)); }
 
 Result<LogHome> HomeOfStream(const StreamMetadata& stream) {
@@ -52,6 +70,11 @@ Result<LogHome> HomeOfStream(const StreamMetadata& stream) {
 }
 
 }  // namespace
+
+bool HasPlainDirectory(const StreamIdentifier& id) {
+  const std::string plain = id.ns + "/" + id.name;
+  return PortableDirectory(id.ns, id.name) == plain && plain.find_first_of(" \"#%<>?[\\]^`{|}") == std::string::npos;
+}
 
 class CatalogHomes::Cache {
  public:
@@ -94,16 +117,36 @@ Task<Result<LogHome>> CatalogHomes::Find(OpContext context, LogId log) {
   if (!name) co_return NotFound("the log's registration names no partition of a stream").With("log", log.value());
 
   const std::string config_key = StreamConfigKey(name->ns, name->name);
-  LS_CO_ASSIGN(const ReadAnswer config, co_await meta_.Get(context, CatalogPartition(config_key), config_key));
-  if (!config) {
-    co_return NotFound("the log's stream has no config").With("log", log.value()).With("stream", config_key);
+  LS_CO_ASSIGN(ReadAnswer config, co_await meta_.Get(context, CatalogPartition(config_key), config_key));
+  const bool dropped = !config;
+  if (dropped) {
+    // Where Ursa drops a stream without purging it, the logs stay and the config becomes the tombstone.
+    const std::string tombstone_key = StreamTombstoneKey(name->ns, name->name);
+    LS_CO_ASSIGN(config, co_await meta_.Get(context, CatalogPartition(tombstone_key), tombstone_key));
   }
-  LS_CO_ASSIGN(const StreamConfigRecord record, DecodeStreamConfig(config->value.text(), config_key));
+  const Status no_config = NotFound("the log's stream has no config").With("log", log.value()).With("stream", config_key);
+  if (!config) co_return no_config;
+  LS_CO_ASSIGN(const StreamConfigRecord record, DecodeStreamConfig(config->value.text(), config->key));
+  if (dropped && record.purge_requested) co_return no_config;
   StreamMetadata stream;
   stream.id.ns = name->ns;
   stream.id.name = name->name;
   for (const auto& [property, value] : record.properties) stream.properties[property] = value;
   LS_CO_ASSIGN(LogHome home, HomeOfStream(stream));
+  if (!IsOwnMappingName(*registered.key)) {
+    home.ursa_directory = UrsaDirectory(stream.id);
+    if (!IsNativeStream(stream)) home.directory = home.ursa_directory;
+  } else {
+    // Ursa's releases find no partition in such a name, and take all of it for the directory. Before them, Ursa
+    // gave this form to its own streams, and used the specified directory.
+    bool before_release = false;
+    if (!IsNativeStream(stream)) {
+      const std::string first = LogMappingKey(LogNameOf(name->ns, name->name, 0));
+      LS_CO_ASSIGN(const ReadAnswer mapping, co_await meta_.Get(context, MappingPartition(), first));
+      before_release = !mapping;
+    }
+    if (!before_release) home.ursa_directory = *registered.key;
+  }
   cache_->Add(std::span(&log, 1), home);
   co_return home;
 }

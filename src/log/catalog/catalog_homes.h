@@ -10,6 +10,9 @@ namespace lakestream {
 
 inline constexpr std::size_t kMaxFileNameBytes = 255;
 
+/// Whether both this project and Ursa would keep the files of a new stream in {namespace}/{name}.
+bool HasPlainDirectory(const StreamIdentifier& id);
+
 /// Looks a log's stream up by the log's registration and the stream's config, in whatever state that is: what was
 /// dropped can be read until its logs are gone. Keeps the answers, since they never change.
 class CatalogHomes final : public LogHomes {
@@ -20,7 +23,7 @@ class CatalogHomes final : public LogHomes {
 
   Task<Result<LogHome>> Find(OpContext context, LogId log) override;
   /// Caches the home of each log of a stream that was read from the catalog. The records that Find would read can be on
-  /// other shards than the log, and their failure must not stop it.
+  /// other shards than the log, and their failure must not stop it. Not for logs that Ursa may have compacted.
   void Remember(const StreamMetadata& stream);
   /// True if the log's home is cached, which implies that its ID was allocated.
   bool Knows(LogId log) const;

@@ -8,7 +8,6 @@
 #include "base/half_done.h"
 #include "base/try.h"
 #include "log/catalog/binding.h"
-#include "log/catalog/namespaces.h"
 #include "log/catalog/stream_drop.h"
 #include "log/catalog/stream_lister.h"
 #include "log/key_ranges.h"
@@ -67,7 +66,7 @@ void SweepSchedule::Complete() {
 Task<Result<SweepReport>> CatalogSweep::Run(OpContext context, std::optional<StreamIdentifier> only) {
   if (only) schedule_ = nullptr;
   if (schedule_ != nullptr) schedule_->Begin(access_.runtime().clock.Wall());
-  Task<Status> sweep = only ? SweepNamespace(context, only->ns, only->name) : SweepAll(context);
+  Task<Status> sweep = SweepTombstones(context, only);
   const Status listed = co_await sweep;
   if (schedule_ != nullptr && listed.ok()) schedule_->Complete();
   const Status& swept = first_failure_.ok() ? listed : first_failure_;
@@ -75,28 +74,14 @@ Task<Result<SweepReport>> CatalogSweep::Run(OpContext context, std::optional<Str
   co_return report_.dropped_streams == 0 ? swept : HalfDone(swept);
 }
 
-Task<Status> CatalogSweep::SweepAll(OpContext context) {
-  Namespaces namespaces(access_);
-  Task<Result<std::vector<std::string>>> list = namespaces.List(context);
-  LS_CO_ASSIGN(const std::vector<std::string> all, co_await list);
-  for (const std::string& ns : all) {
-    std::optional<std::string> every;
-    Task<Status> one = SweepNamespace(context, ns, every);
-    LS_CO_TRY(co_await one);
-  }
-  co_return OkStatus();
-}
-
-Task<Status> CatalogSweep::SweepNamespace(OpContext context, std::string ns, std::optional<std::string> only) {
-  const std::string prefix = StreamTombstoneKey(ns, "");
-  KeyBounds bounds = StreamTombstoneKeys(ns);
+Task<Status> CatalogSweep::SweepTombstones(OpContext context, std::optional<StreamIdentifier> only) {
+  const KeyBounds bounds = only ? StreamTombstoneKeys(only->ns) : AllStreamTombstoneKeys();
   LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(access_.meta(), context, InAllShards(bounds))) {
-    StreamIdentifier id;
-    id.ns = ns;
-    id.name = record.key.substr(prefix.size());
-    if (!CheckStreamName(id.ns, id.name).ok()) continue;
-    const bool topic = only && IsTopicStreamName(id.name) && TopicOfStreamName(id.name) == *only;
-    if (only && id.name != *only && !topic) continue;
+    const std::optional<StreamIdentifier> parsed = ParseStreamTombstoneKey(record.key);
+    if (!parsed) continue;
+    const StreamIdentifier& id = *parsed;
+    const bool topic = only && IsTopicStreamName(id.name) && TopicOfStreamName(id.name) == only->name;
+    if (only && id.name != only->name && !topic) continue;
     if (schedule_ != nullptr && !schedule_->IsDue(record)) continue;
     const SweepReport before = report_;
     Task<Status> sweep = SweepStream(context, id, record);
@@ -122,20 +107,17 @@ Task<Status> CatalogSweep::SweepStream(OpContext context, StreamIdentifier id, M
   }
   LS_CO_TRY(finished.status());
   if (finished->found) ++report_.finished_drops;
-  const std::string mappings = LogMappingKey(LogMappingNameOf(id.ns, id.name, 0));
-  const std::string mapping_prefix = mappings.substr(0, mappings.size() - 1);
-  Task<Status> by_mapping = SweepPartitions(context, id, mapping_prefix, mapping_prefix + ":", mapping_prefix);
-  LS_CO_TRY(co_await by_mapping);
-  const std::string records = PartitionKeyOf(id.ns, id.name, 0);
-  const std::string record_prefix = records.substr(0, records.size() - 1);
-  Task<Status> by_record = SweepPartitions(context, id, record_prefix, record_prefix + ":", record_prefix);
-  co_return co_await by_record;
+  for (const ReadRequest& mapping : MappingReads(id, 0)) {
+    LS_CO_TRY(co_await SweepPartitions(context, id, mapping.partition, mapping.key));
+  }
+  co_return co_await SweepPartitions(context, id, std::nullopt, PartitionKeyOf(id.ns, id.name, 0));
 }
 
-/// Drops each partition that a key names, which is the prefix and its number.
-Task<Status> CatalogSweep::SweepPartitions(OpContext context, StreamIdentifier id, std::string first, std::string end,
-                                           std::string prefix) {
-  const KeyRange range{std::nullopt, std::move(first), std::move(end)};
+/// Drops each partition that has a key like `first_key`, which is that of partition 0.
+Task<Status> CatalogSweep::SweepPartitions(OpContext context, StreamIdentifier id, std::optional<Partition> home,
+                                           std::string first_key) {
+  const std::string prefix = first_key.substr(0, first_key.size() - 1);
+  const KeyRange range{std::move(home), prefix, prefix + ":"};
   StreamDrop drop(access_, id, NoWaiting());
   for (auto records = IterateRecords(access_.meta(), context, range); !records.done();) {
     LS_CO_ASSIGN(const std::vector<MetadataRecord> page, co_await records.NextPage());

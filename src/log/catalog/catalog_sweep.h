@@ -57,11 +57,10 @@ class CatalogSweep {
   Task<Result<SweepReport>> Run(OpContext context, std::optional<StreamIdentifier> only);
 
  private:
-  Task<Status> SweepAll(OpContext context);
-  Task<Status> SweepNamespace(OpContext context, std::string ns, std::optional<std::string> only);
+  Task<Status> SweepTombstones(OpContext context, std::optional<StreamIdentifier> only);
   Task<Status> SweepStream(OpContext context, StreamIdentifier id, MetadataRecord tombstone);
-  Task<Status> SweepPartitions(OpContext context, StreamIdentifier id, std::string first, std::string end,
-                               std::string prefix);
+  Task<Status> SweepPartitions(OpContext context, StreamIdentifier id, std::optional<Partition> home,
+                               std::string first_key);
 
   CatalogAccess access_;
   SweepSchedule* schedule_;

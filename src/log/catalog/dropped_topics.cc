@@ -205,9 +205,8 @@ Task<Result<std::vector<UnsavedPartitions>>> FindUnsavedPartitions(MetadataStore
 // A mapping outlives its log.
 Task<Result<std::int32_t>> CountDroppedPartitions(MetadataStore& meta, OpContext context, StreamMetadata stream) {
   for (auto count = static_cast<std::int32_t>(stream.logs.size());; ++count) {
-    const std::string key = LogMappingKey(LogMappingNameOf(stream.id.ns, stream.id.name, count));
-    LS_CO_ASSIGN(const ReadAnswer mapping, co_await meta.Get(context, MappingPartition(), key));
-    if (!mapping) co_return count;
+    LS_CO_ASSIGN(const std::vector<ReadAnswer> mappings, co_await meta.Read(context, MappingReads(stream.id, count)));
+    if (std::ranges::none_of(mappings, &ReadAnswer::has_value)) co_return count;
   }
 }
 

@@ -209,7 +209,7 @@ TEST(DroppedTopics, AnIndexOfAnySizeIsSaved) {
   EXPECT_EQ(world.CountKeys(kDroppedPartition), 0);
 }
 
-// Made from the format's description with Python's zstandard and crc32c. A recording would need megabytes.
+// Made from the format's description with Python's zstandard and crc32c.
 TEST(DroppedTopics, ReadsALogInPartsOfRelease070) {
   DropWorld world;
   const std::string home(kDroppedPartition);

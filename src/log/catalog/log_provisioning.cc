@@ -33,8 +33,13 @@ Task<Result<std::vector<LogId>>> LogProvisioning::Provision(OpContext context, s
 }
 
 Task<Result<LogId>> LogProvisioning::ProvisionOne(OpContext context, std::int32_t partition) {
-  const std::string mapping_name = LogMappingNameOf(id_.ns, id_.name, partition);
-  Task<Result<LogId>> bind = BindLogId(context, mapping_name);
+  // What was cut short goes on under the name that it began with.
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> mappings, co_await access_.meta().Read(context, MappingReads(id_, partition)));
+  std::size_t form = access_.ursa_log_names() ? 1 : 0;
+  if (!mappings[form] && mappings[1 - form]) form = 1 - form;
+  const std::array<std::string, 2> names = LogMappingNamesOf(id_.ns, id_.name, partition);
+  const std::string& mapping_name = names[form];
+  Task<Result<LogId>> bind = BindLogId(context, mapping_name, mappings[form]);
   LS_CO_ASSIGN(const LogId log, co_await bind);
   Task<Status> registering = Register(context, log, mapping_name);
   LS_CO_TRY(co_await registering);
@@ -48,10 +53,15 @@ Task<Result<LogId>> LogProvisioning::ProvisionOne(OpContext context, std::int32_
   LS_CO_ASSIGN(const std::string stored, co_await put);
   LS_CO_ASSIGN(const LogMetadataRecord stored_record, DecodeLogMetadata(stored, key));
   if (stored_record.deleted) co_return BeingDropped(key);
-  if (stored_record.log != log) {
-    co_return Corrupt("a partition belongs to another log").With("object", key).With("log", log.value());
+  if (stored_record.log == log) co_return log;
+  // Another process was faster under the other name. This log stays empty, and is deleted with the stream.
+  const std::string other_key = LogMappingKey(names[1 - form]);
+  LS_CO_ASSIGN(const ReadAnswer other, co_await access_.meta().Get(context, MappingPartition(), other_key));
+  if (other) {
+    LS_CO_ASSIGN(const LogId faster, co_await BindLogId(context, names[1 - form], other));
+    if (stored_record.log == faster) co_return faster;
   }
-  co_return log;
+  co_return Corrupt("a partition belongs to another log").With("object", key).With("log", log.value());
 }
 
 Task<Status> LogProvisioning::Register(OpContext context, LogId log, std::string mapping_name) {
@@ -67,13 +77,11 @@ Task<Status> LogProvisioning::Register(OpContext context, LogId log, std::string
   co_return Corrupt("a log id is registered for another log").With("object", key).With("log", mapping_name);
 }
 
-/// The partition's log id: the one bound to its name, or a new one. An id that could not be bound is wasted,
-/// never used twice.
-Task<Result<LogId>> LogProvisioning::BindLogId(OpContext context, std::string mapping_name) {
-  MetadataStore& meta = access_.meta();
+/// The partition's log id: the one bound to its name, as `answer` has it, or a new one. An id that could not be bound
+/// is wasted, never used twice.
+Task<Result<LogId>> LogProvisioning::BindLogId(OpContext context, std::string mapping_name, ReadAnswer answer) {
   const Partition partition = MappingPartition();
   const std::string key = LogMappingKey(mapping_name);
-  LS_CO_ASSIGN(const ReadAnswer answer, co_await meta.Get(context, partition, key));
   std::string bound;
   if (answer) {
     bound = std::string(answer->value.text());

@@ -25,7 +25,7 @@ class LogProvisioning {
  private:
   Task<Result<LogId>> ProvisionOne(OpContext context, std::int32_t partition);
   Task<Status> Register(OpContext context, LogId log, std::string mapping_name);
-  Task<Result<LogId>> BindLogId(OpContext context, std::string mapping_name);
+  Task<Result<LogId>> BindLogId(OpContext context, std::string mapping_name, ReadAnswer answer);
   Task<Result<LogId>> NewLogId(OpContext context);
 
   CatalogAccess access_;

@@ -1,13 +1,10 @@
 #include "log/catalog/namespaces.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/half_done.h"
 #include "base/try.h"
 #include "log/catalog/stream_lister.h"
-#include "log/key_ranges.h"
-#include "meta/iterators.h"
 
 namespace lakestream {
 
@@ -21,7 +18,7 @@ Status NotEmpty(const std::string& ns) {
 }  // namespace
 
 Task<Status> Namespaces::Create(OpContext context, std::string ns, std::map<std::string, std::string> properties) {
-  LS_CO_TRY(CheckNamespaceName(ns));
+  LS_CO_TRY(CheckNewNamespaceName(ns));
   NamespaceRecord record;
   record.properties.assign(properties.begin(), properties.end());
   LS_CO_ASSIGN(std::string value, EncodeNamespace(record));
@@ -37,22 +34,15 @@ Task<Status> Namespaces::Create(OpContext context, std::string ns, std::map<std:
 Task<Result<std::map<std::string, std::string>>> Namespaces::Load(OpContext context, std::string ns) {
   LS_CO_TRY(CheckNamespaceName(ns));
   const std::string key = NamespaceKey(ns);
-  LS_CO_ASSIGN(const ReadAnswer answer, co_await access_.meta().Get(std::move(context), CatalogPartition(key), key));
-  if (!answer) co_return NotFound("there is no such namespace").With("namespace", ns);
+  LS_CO_ASSIGN(const ReadAnswer answer, co_await access_.meta().Get(context, CatalogPartition(key), key));
+  if (!answer) {
+    LS_CO_ASSIGN(const bool in_use, co_await HasStreams(context, ns));
+    if (in_use) co_return std::map<std::string, std::string>();
+    co_return NotFound("there is no such namespace").With("namespace", ns);
+  }
   LS_CO_ASSIGN(const NamespaceRecord record, DecodeNamespace(answer->value.text(), key));
   std::map<std::string, std::string> properties(record.properties.begin(), record.properties.end());
   co_return properties;
-}
-
-Task<Result<std::vector<std::string>>> Namespaces::List(OpContext context) {
-  std::vector<std::string> names;
-  const std::string prefix = NamespaceKey("");
-  LS_CO_FOR_EACH(const MetadataRecord& record, IterateRecords(access_.meta(), context, InAllShards(NamespaceKeys()))) {
-    std::string ns = record.key.substr(prefix.size());
-    if (CheckNamespaceName(ns).ok()) names.push_back(std::move(ns));
-  }
-  std::sort(names.begin(), names.end());
-  co_return names;
 }
 
 Task<Result<bool>> Namespaces::HasStreams(OpContext context, std::string ns) {
@@ -68,10 +58,10 @@ Task<Result<bool>> Namespaces::Drop(OpContext context, std::string ns) {
   LS_CO_TRY(CheckNamespaceName(ns));
   const std::string key = NamespaceKey(ns);
   LS_CO_ASSIGN(const ReadAnswer answer, co_await access_.meta().Get(context, CatalogPartition(key), key));
-  if (!answer) co_return false;
   Task<Result<bool>> before = HasStreams(context, ns);
   LS_CO_ASSIGN(const bool in_use, co_await before);
   if (in_use) co_return NotEmpty(ns);
+  if (!answer) co_return false;
   const Status deleted = co_await access_.meta().Delete(context, CatalogPartition(key), key, WriteGuard());
   if (!deleted.ok() && deleted.code() != StatusCode::kIndeterminate) co_return deleted;
   Task<Result<bool>> after = HasStreams(context, ns);

@@ -17,7 +17,6 @@ class Namespaces {
 
   Task<Status> Create(OpContext context, std::string ns, std::map<std::string, std::string> properties);
   Task<Result<std::map<std::string, std::string>>> Load(OpContext context, std::string ns);
-  Task<Result<std::vector<std::string>>> List(OpContext context);
   Task<Result<bool>> Drop(OpContext context, std::string ns);
 
  private:

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "format/catalog_records.h"
+#include "format/topic_record.h"
 #include "log/catalog/binding.h"
 #include "log/catalog/catalog_access.h"
 #include "log/catalog/catalog_homes.h"
@@ -38,6 +39,17 @@ Result<Binding> TakeBinding(std::map<std::string, std::string>& properties) {
   return ParseBinding(named->second);
 }
 
+/// Ursa knows no shortened directories, and reads a directory as a URI.
+Status CheckNameSuitsUrsa(StreamIdentifier id, Binding binding) {
+  if (binding == Binding::kKafka && !IsTopicStreamName(id.name)) {
+    id.name = TopicStreamName(id.name, std::string(kTopicIdLength, 'A'));
+  }
+  if (HasPlainDirectory(id)) return OkStatus();
+  return InvalidArgument(
+      "while Ursa does the maintenance, a topic name must have at most 223 characters and another stream's at most 255 "
+      "bytes; the namespace must not be .tmp, and neither may have a character that a URI path reserves");
+}
+
 DrainOptions DrainOf(const CatalogOptions& options) {
   DrainOptions drain;
   drain.timeout = options.drain_timeout;
@@ -63,6 +75,32 @@ Task<Result<std::vector<LogId>>> LoadLogs(MetadataStore& meta, OpContext context
     }
   }
   co_return logs;
+}
+
+/// Ursa's catalog can be configured apart from the index, and the log IDs of another cluster's would lead to the records
+/// of other streams here. `log` is that of the first partition.
+Task<Status> CheckLogIsOfStream(MetadataStore& meta, OpContext context, StreamIdentifier id,
+                                std::optional<std::string> incarnation, LogId log) {
+  std::vector<ReadRequest> requests = MappingReads(id, 0);
+  const std::string key = LogRegistrationKey(log);
+  requests.push_back(ReadRequest{CatalogPartition(key), key, KeyComparison::kEqual});
+  LS_CO_ASSIGN(std::vector<ReadAnswer> answers, co_await meta.Read(std::move(context), std::move(requests)));
+  bool foreign = false;
+  if (const ReadAnswer& stored = answers.back()) {
+    const Result<LogRegistrationRecord> registration = DecodeLogRegistration(stored->value.text(), key);
+    const std::optional<PartitionName> name = ParseLogMappingName(registration.ok() ? registration->key.value_or("") : "");
+    foreign = name && (name->ns != id.ns || name->name != id.name);
+  }
+  answers.pop_back();
+  for (const ReadAnswer& stored : answers) {
+    if (!stored || !incarnation) continue;
+    const Result<LogMappingRecord> mapping = DecodeLogMapping(stored->value.text(), stored->key);
+    foreign |= mapping.ok() && mapping->incarnation_id.value_or(*incarnation) != *incarnation;
+  }
+  if (!foreign) co_return OkStatus();
+  co_return Corrupt("the catalog and the index do not belong together; run \"lakestream doctor\"")
+      .With("stream", id.ToString())
+      .With("log", log.value());
 }
 
 }  // namespace
@@ -111,7 +149,7 @@ Status CheckActive(const StreamConfigRecord* config, const StreamIdentifier& id)
 CatalogStore::CatalogStore(Runtime& runtime, MetadataStore& meta, CatalogOptions options)
     : runtime_(runtime), meta_(meta), options_(std::move(options)) {}
 
-CatalogAccess CatalogStore::Access() const { return CatalogAccess(runtime_, meta_); }
+CatalogAccess CatalogStore::Access() const { return CatalogAccess(runtime_, meta_, options_.ursa_log_names); }
 
 Result<StreamMetadata> CatalogStore::Loaded(Result<StreamMetadata> stream) const {
   if (stream.ok() && options_.on_loaded) options_.on_loaded(*stream);
@@ -134,9 +172,10 @@ Task<Result<StreamIdentifier>> CatalogStore::Resolve(OpContext context, StreamId
 
 Task<Result<StreamMetadata>> CatalogStore::CreateStream(OpContext context, StreamIdentifier id, int partitions,
                                                          std::map<std::string, std::string> properties) {
-  LS_CO_TRY(CheckStreamName(id.ns, id.name));
+  LS_CO_TRY(CheckNewStreamName(id.ns, id.name));
   LS_CO_TRY(CheckPartitions(partitions));
   LS_CO_ASSIGN(const Binding binding, TakeBinding(properties));
+  if (options_.ursa_log_names) LS_CO_TRY(CheckNameSuitsUrsa(id, binding));
   for (const auto& [name, value] : properties) {
     LS_CO_TRY(model::CheckStreamProperty(name, value, binding == Binding::kKafka));
   }
@@ -189,6 +228,9 @@ Task<Result<StreamMetadata>> CatalogStore::LoadStream(OpContext context, StreamI
   }
   LS_CO_TRY(logs.status());
   stream.logs = *std::move(logs);
+  if (!IsOwnStream(config->record) && !stream.logs.empty()) {
+    LS_CO_TRY(co_await CheckLogIsOfStream(meta_, context, id, config->record.incarnation_id, stream.logs.front()));
+  }
   co_return Loaded(std::move(stream));
 }
 
@@ -257,9 +299,7 @@ Task<Result<std::map<std::string, std::string>>> CatalogStore::LoadNamespace(OpC
 }
 
 Task<Result<std::vector<std::string>>> CatalogStore::ListNamespaces(OpContext context) {
-  Namespaces namespaces(Access());
-  Task<Result<std::vector<std::string>>> list = namespaces.List(std::move(context));
-  co_return co_await list;
+  return FindNamespaces(meta_, std::move(context));
 }
 
 Task<Result<bool>> CatalogStore::DropNamespace(OpContext context, std::string ns) {

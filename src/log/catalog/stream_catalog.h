@@ -37,6 +37,8 @@ struct CatalogOptions {
   Duration drain_timeout = std::chrono::seconds(30);  ///< how long a drop waits for the writers of a log
   /// Called on any thread with each stream that CreateStream or LoadStream returns.
   std::function<void(const StreamMetadata&)> on_loaded;
+  /// New logs get Ursa's form of a mapping name, because its compaction service ignores any other.
+  bool ursa_log_names = false;
 };
 
 /// ok where the config is one that a stream can be used with. Null: there is none. Errors: not_found, unavailable.

@@ -30,11 +30,11 @@ TEST(StreamIdentifier, ParsesAndPrints) {
   EXPECT_EQ(StreamIdentifier::Parse("shop/orders")->ns, "shop");
   EXPECT_EQ(StreamIdentifier::Parse("shop/orders")->name, "orders");
   EXPECT_EQ(StreamIdentifier::Parse("shop/orders")->ToString(), "shop/orders");
-  for (const std::string bad : {"", "/", "a/", "/a", "a/b/c", ".", "..", "a/..", "_a/b", "a\nb"}) {
+  for (const std::string bad : {"", "/", "a/", "/a", "a/b/c", ".", "..", "a/..", "_namespaces/b", "a\nb"}) {
     EXPECT_EQ(StreamIdentifier::Parse(bad).status().code(), StatusCode::kInvalidArgument) << bad;
   }
   EXPECT_TRUE(StreamIdentifier::Parse("_a").ok());
-  EXPECT_FALSE(StreamIdentifier::Parse(std::string(282, 'a')).ok());
+  EXPECT_FALSE(StreamIdentifier::Parse(std::string(440, 'a')).ok());
 }
 
 // The records of the first partition as the reference writes them: key by key, byte by byte.

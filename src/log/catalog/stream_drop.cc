@@ -56,9 +56,6 @@ bool IsTakenOver(const StreamConfigRecord& record) {
 }  // namespace
 
 Task<Result<StreamDropped>> StreamDrop::Run(OpContext context) {
-  // By the namespaces sweeps find the tombstones.
-  Task<Status> ensure = access_.EnsureNamespace(context, id_.ns);
-  LS_CO_TRY(co_await ensure);
   if (IsTopicStreamName(id_.name)) co_await SaveDroppedTopic(access_, context, id_);
   Task<Status> put = PutTombstone(context);
   LS_CO_TRY(co_await put);
@@ -165,14 +162,15 @@ Task<Status> StreamDrop::FencePartition(OpContext context, std::int32_t partitio
 
 /// By the mapping of its name, and by its record: either may be missing, of a creation or a drop that was cut short.
 Task<Result<StreamDrop::Names>> StreamDrop::ReadNames(OpContext context, std::int32_t partition) {
-  const std::string mapping_key = LogMappingKey(LogMappingNameOf(id_.ns, id_.name, partition));
   const std::string record_key = PartitionKeyOf(id_.ns, id_.name, partition);
   Names names;
-  LS_CO_ASSIGN(names.mapping, co_await access_.meta().Get(context, MappingPartition(), mapping_key));
+  LS_CO_ASSIGN(const std::vector<ReadAnswer> mappings, co_await access_.meta().Read(context, MappingReads(id_, partition)));
   LS_CO_ASSIGN(names.record, co_await access_.meta().Get(context, CatalogPartition(record_key), record_key));
-  if (names.mapping) {
-    LS_CO_ASSIGN(names.decoded, DecodeLogMapping(names.mapping->value.text(), mapping_key));
-    if (names.decoded->log.value() >= 0) names.logs.push_back(names.decoded->log);
+  for (const ReadAnswer& mapping : mappings) {
+    if (!mapping) continue;
+    LS_CO_ASSIGN(const LogMappingRecord decoded, DecodeLogMapping(mapping->value.text(), mapping->key));
+    names.mappings.push_back(Mapping{*mapping, decoded});
+    if (decoded.log.value() >= 0) names.logs.push_back(decoded.log);
   }
   if (names.record) {
     LS_CO_ASSIGN(const LogMetadataRecord record, DecodeLogMetadata(names.record->value.text(), record_key));
@@ -189,10 +187,8 @@ Task<Result<StreamDrop::Found>> StreamDrop::DropPartition(OpContext context, std
   Task<Result<Found>> deletion = DeleteNamed(context, names);
   LS_CO_ASSIGN(const Found found, co_await deletion);
   // The mapping says from now on that the log's records were deleted: whatever is there later came late.
-  const bool had_record = names.record.has_value();
-  Task<Status> forget = ForgetMapping(context, partition, std::move(names));
-  LS_CO_TRY(co_await forget);
-  if (!had_record) co_return found;
+  for (const Mapping& mapping : names.mappings) LS_CO_TRY(co_await ForgetMapping(context, mapping));
+  if (!names.record) co_return found;
   const std::string key = PartitionKeyOf(id_.ns, id_.name, partition);
   Task<Status> removal = access_.Remove(context, CatalogPartition(key), key);
   LS_CO_TRY(co_await removal);
@@ -200,19 +196,20 @@ Task<Result<StreamDrop::Found>> StreamDrop::DropPartition(OpContext context, std
 }
 
 Task<Result<StreamDrop::Found>> StreamDrop::DeleteNamed(OpContext context, Names names) {
-  const bool done_before = names.decoded && names.decoded->tombstone;
-  Found found = !done_before && !names.logs.empty() ? Found::kRest : Found::kNothing;
+  Found found = Found::kNothing;
   for (const LogId log : names.logs) {
-    if (done_before && names.decoded->log == log) {
+    const auto is_forgotten = [log](const Mapping& one) { return one.decoded.tombstone && one.decoded.log == log; };
+    bool late = false;
+    if (std::ranges::any_of(names.mappings, is_forgotten)) {
       LogDeletion deletion(access_, log);
       Task<Result<bool>> look = deletion.Indexed(context);
-      LS_CO_ASSIGN(const bool late, co_await look);
+      LS_CO_ASSIGN(late, co_await look);
       const std::string registration = LogRegistrationKey(log);
       LS_CO_ASSIGN(const ReadAnswer registered,
                    co_await access_.meta().Get(context, CatalogPartition(registration), registration));
       if (!late && !registered) continue;
-      found = late ? Found::kLate : Found::kRest;
     }
+    found = std::max(found, late ? Found::kLate : Found::kRest);
     Task<Status> deletion = DeleteLog(context, log);
     LS_CO_TRY(co_await deletion);
   }
@@ -235,17 +232,16 @@ Task<Status> StreamDrop::DeleteLog(OpContext context, LogId log) {
   co_return co_await removal;
 }
 
-Task<Status> StreamDrop::ForgetMapping(OpContext context, std::int32_t partition, Names names) {
-  if (!names.decoded || names.decoded->tombstone) co_return OkStatus();
-  LogMappingRecord& mapping = *names.decoded;
+Task<Status> StreamDrop::ForgetMapping(OpContext context, Mapping bound) {
+  LogMappingRecord& mapping = bound.decoded;
+  if (mapping.tombstone) co_return OkStatus();
   mapping.tombstone = true;
   if (!mapping.incarnation_id) mapping.incarnation_id = kLegacyOwner;
   if (!mapping.owner_token) mapping.owner_token = kLegacyOwner;
   if (!mapping.owner_generation) mapping.owner_generation = 0;
   LS_CO_ASSIGN(std::string value, EncodeLogMapping(mapping));
-  const std::string key = LogMappingKey(LogMappingNameOf(id_.ns, id_.name, partition));
   Task<Result<SwapOutcome>> swap =
-      access_.Swap(std::move(context), MappingPartition(), key, std::move(value), names.mapping->version);
+      access_.Swap(std::move(context), MappingPartition(), bound.stored.key, std::move(value), bound.stored.version);
   // Whoever changed it meanwhile drops the same stream.
   co_return (co_await swap).status();
 }

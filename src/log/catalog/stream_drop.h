@@ -38,11 +38,14 @@ class StreamDrop {
   Task<Result<Found>> DropPartition(OpContext context, std::int32_t partition);
 
  private:
+  struct Mapping {
+    MetadataRecord stored;
+    LogMappingRecord decoded;
+  };
   /// What names the log of a partition.
   struct Names {
-    ReadAnswer mapping;
+    std::vector<Mapping> mappings;  ///< at most one for each form of its name
     ReadAnswer record;
-    std::optional<LogMappingRecord> decoded;
     std::vector<LogId> logs;
   };
 
@@ -53,7 +56,7 @@ class StreamDrop {
   Task<Result<Names>> ReadNames(OpContext context, std::int32_t partition);
   Task<Result<Found>> DeleteNamed(OpContext context, Names names);
   Task<Status> DeleteLog(OpContext context, LogId log);
-  Task<Status> ForgetMapping(OpContext context, std::int32_t partition, Names names);
+  Task<Status> ForgetMapping(OpContext context, Mapping bound);
 
   CatalogAccess access_;
   const StreamIdentifier id_;

@@ -1,10 +1,12 @@
 #include "log/catalog/stream_lister.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/try.h"
 #include "format/catalog_records.h"
+#include "format/metadata_record.h"
 #include "log/catalog/binding.h"
 #include "log/key_ranges.h"
 
@@ -13,18 +15,36 @@ namespace lakestream {
 namespace {
 
 /// Nothing for a record that is no stream of this project, or of a stream that is gone.
-Result<std::optional<StreamListing>> DecodeListing(const MetadataRecord& record, const std::string& ns) {
-  const std::string prefix = StreamConfigKey(ns, "");
-  if (!record.key.starts_with(prefix)) return std::optional<StreamListing>();
-  StreamIdentifier id;
-  id.ns = ns;
-  id.name = record.key.substr(prefix.size());
-  if (!CheckStreamName(ns, id.name).ok()) return std::optional<StreamListing>();
+Result<std::optional<StreamListing>> DecodeListing(const MetadataRecord& record) {
+  const std::optional<StreamIdentifier> id = ParseStreamConfigKey(record.key);
+  if (!id) return std::optional<StreamListing>();
   LS_ASSIGN(const StreamConfigRecord config, DecodeStreamConfig(record.value.text(), record.key));
-  return std::optional<StreamListing>(ListingOf(id, config));
+  return std::optional<StreamListing>(ListingOf(*id, config));
 }
 
 }  // namespace
+
+std::vector<KeyBounds> StreamConfigRanges(const MetadataStore& meta) {
+  const KeyBounds all = AllStreamConfigKeys();
+  if (meta.capabilities().sorts_by_depth) return {all};
+  // Tombstones are never deleted, so they can outnumber the streams by far.
+  const KeyBounds tombstones = AllStreamTombstoneKeys();
+  return {KeyBounds{all.first, tombstones.first}, KeyBounds{tombstones.end, all.end}};
+}
+
+Task<Result<std::vector<std::string>>> FindNamespaces(MetadataStore& meta, OpContext context) {
+  std::set<std::string> names;
+  for (const KeyBounds& bounds : StreamConfigRanges(meta)) {
+    LS_CO_FOR_EACH(const std::string& key, IterateKeys(meta, context, InAllShards(bounds))) {
+      if (const std::optional<StreamIdentifier> id = ParseStreamConfigKey(key)) {
+        names.insert(id->ns);
+      } else if (ClassifyKey(key).kind == RecordKind::kNamespace) {
+        names.insert(key.substr(NamespaceKey("").size()));
+      }
+    }
+  }
+  co_return std::vector<std::string>(names.begin(), names.end());
+}
 
 StreamListing ListingOf(const StreamIdentifier& id, const StreamConfigRecord& config) {
   StreamListing listing;
@@ -36,13 +56,8 @@ StreamListing ListingOf(const StreamIdentifier& id, const StreamConfigRecord& co
   return listing;
 }
 
-StreamLister::StreamLister(MetadataStore& meta, std::optional<std::string> ns) : meta_(&meta) {
-  if (ns) {
-    waiting_.push_back(*std::move(ns));
-  } else {
-    // By way of the namespaces: what else lies below the same root are not streams.
-    namespaces_ = IterateRecords(meta, OpContext(), InAllShards(NamespaceKeys()));
-  }
+StreamLister::StreamLister(MetadataStore& meta, std::optional<std::string> ns) : meta_(&meta), lacks_namespaces_(!ns) {
+  if (ns) waiting_.push_back(*std::move(ns));
 }
 
 Task<Result<std::vector<StreamListing>>> StreamLister::Next(OpContext context) {
@@ -56,7 +71,7 @@ Task<Result<std::vector<StreamListing>>> StreamLister::Next(OpContext context) {
     streams_->set_context(context);
     LS_CO_ASSIGN(const std::vector<MetadataRecord> records, co_await streams_->NextPage());
     for (const MetadataRecord& record : records) {
-      Result<std::optional<StreamListing>> decoded = DecodeListing(record, ns_);
+      Result<std::optional<StreamListing>> decoded = DecodeListing(record);
       if (!decoded.ok() && damaged_) {
         damaged_(decoded.status());
         continue;
@@ -70,21 +85,14 @@ Task<Result<std::vector<StreamListing>>> StreamLister::Next(OpContext context) {
 
 /// False after the last one.
 Task<Result<bool>> StreamLister::NextNamespace(OpContext context) {
-  while (waiting_.empty()) {
-    if (!namespaces_ || namespaces_->done()) co_return false;
-    namespaces_->set_context(context);
-    LS_CO_ASSIGN(const std::vector<MetadataRecord> records, co_await namespaces_->NextPage());
-    const std::string prefix = NamespaceKey("");
-    for (const MetadataRecord& record : records) {
-      if (!record.key.starts_with(prefix)) continue;
-      std::string ns = record.key.substr(prefix.size());
-      if (CheckNamespaceName(ns).ok()) waiting_.push_back(std::move(ns));
-    }
+  if (lacks_namespaces_) {
+    LS_CO_ASSIGN(waiting_, co_await FindNamespaces(*meta_, context));
     std::reverse(waiting_.begin(), waiting_.end());
+    lacks_namespaces_ = false;
   }
-  ns_ = std::move(waiting_.back());
+  if (waiting_.empty()) co_return false;
+  streams_ = IterateRecords(*meta_, context, InAllShards(StreamConfigKeys(waiting_.back())));
   waiting_.pop_back();
-  streams_ = IterateRecords(*meta_, context, InAllShards(StreamConfigKeys(ns_)));
   co_return true;
 }
 

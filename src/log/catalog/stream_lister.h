@@ -33,12 +33,17 @@ class StreamLister {
   Task<Result<bool>> NextNamespace(OpContext context);
 
   MetadataStore* meta_;
-  std::optional<StoreIterator<MetadataRecord>> namespaces_;  ///< none: one namespace only
+  bool lacks_namespaces_;                  ///< all are wanted, and have not been listed yet
   std::vector<std::string> waiting_;       ///< namespaces that come next, the last one first
-  std::string ns_;
-  std::optional<StoreIterator<MetadataRecord>> streams_;  ///< of ns_
+  std::optional<StoreIterator<MetadataRecord>> streams_;  ///< of the current namespace
   DamagedStreamSink damaged_;
 };
+
+/// The ranges that hold the stream configs of all namespaces and no tombstone. They also hold other records.
+std::vector<KeyBounds> StreamConfigRanges(const MetadataStore& meta);
+
+/// The namespaces that have a record or a stream, by name. Ursa creates streams without that record.
+Task<Result<std::vector<std::string>>> FindNamespaces(MetadataStore& meta, OpContext context);
 
 /// How a config is listed.
 StreamListing ListingOf(const StreamIdentifier& id, const StreamConfigRecord& config);

@@ -135,7 +135,7 @@ Task<Status> Topics::PutClaim(OpContext context, StreamIdentifier topic, std::op
 Task<Result<StreamMetadata>> Topics::Create(OpContext context, StreamIdentifier topic, int partitions,
                                             StringMap properties) {
   LS_CO_TRY(CheckTopicName(topic.name));
-  LS_CO_TRY(CheckStreamName(topic.ns, TopicStreamName(topic.name, NewTopicId())));
+  LS_CO_TRY(CheckNewStreamName(topic.ns, TopicStreamName(topic.name, NewTopicId())));
   // A stream of the plain name would hide the topic. Only a look: whoever makes one meanwhile hides it all the same.
   Task<Result<std::optional<StoredConfig>>> look = access_.ReadConfig(context, topic);
   LS_CO_ASSIGN(const std::optional<StoredConfig> plain, co_await look);

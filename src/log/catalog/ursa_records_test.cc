@@ -1,4 +1,4 @@
-// Records as Ursa's source (lakestream-io/ursa-storage) writes and requires them. Ursa itself is not run.
+// Records as Ursa's source writes and requires them. tests/ursa has deployments that it wrote.
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 find_package(tomlplusplus 3 REQUIRED)
 
 lakestream_library(log_deployment
-  SOURCES adoption.cc deployment.cc deployment_config.cc deployment_stores.cc epoch_guard.cc expiry_rule.cc
+  SOURCES adoption.cc adoption_correction.cc maintenance_guard.cc store_match.cc deployment.cc deployment_config.cc deployment_stores.cc epoch_guard.cc expiry_rule.cc
     inherited_objects.cc journal_factory.cc metadata_factory.cc owned_object_store.cc owner_marker.cc oxia_connection.cc record_store.cc root.cc root_claim.cc
     root_witnesses.cc short_grace.cc split_metadata_store.cc store_url.cc
   DEPS base format log_catalog log_compactor log_fields log_gc log_lease log_reader log_retention log_space log_staging log_trim log_writer meta meta_wrap objstore

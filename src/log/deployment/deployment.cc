@@ -163,8 +163,9 @@ Status Deployment::Parts::StartEngine() {
   LS_ASSIGN(writer, LogWriter::Open(runtime, meta, disk->wal(), *leases, writer_options, std::move(hooks)));
   scratch = MakeScratch(runtime, options.scratch_directory, stores->urls());
   CatalogOptions catalog_options;
+  catalog_options.ursa_log_names = IsMaintainedByUrsa(record);
   catalog_options.on_loaded = [this](const StreamMetadata& stream) {
-    homes->Remember(stream);
+    if (!stores->record().adopted) homes->Remember(stream);
     if (!options.writes_mirrors) mirrors.Remember(stream);
     if (options.writer.staging.enabled.value_or(false)) staging_groups.Remember(stream);
   };
@@ -294,6 +295,9 @@ Result<std::unique_ptr<Compactor>> Deployment::MakeCompactor(CompactorOptions op
   if (record().compactor_family != kCompactorFamily) {
     return PreconditionFailed("compaction is left to another program; see compactor_family")
         .With("family", record().compactor_family);
+  }
+  if (record().adopted && options.compression == Compression::kLz4) {
+    return InvalidArgument("Ursa cannot read files with lz4; in an adopted deployment, choose another codec");
   }
   return std::make_unique<Compactor>(compactor_parts(), std::move(options));
 }

@@ -71,6 +71,9 @@ struct DeploymentOptions {
   std::map<std::string, std::string> gateway;
   /// Refuse appends to logs that the catalog has not registered. For callers that take log ids from users.
   bool require_registered_logs = false;
+  /// Only for `lakestream adopt`: an empty store counts as Ursa's, and an adopted one opens with other roots or another
+  /// catalog than its record has.
+  bool adopting = false;
   bool writes_mirrors = false;  ///< only for `lakestream mirror`
   /// WAL objects of at least this size on a local disk are written and read without the page cache. 0: none.
   std::int64_t wal_direct_io_bytes = 0;

@@ -19,6 +19,7 @@
 #include "log/deployment/root_claim.h"
 #include "log/deployment/root_witnesses.h"
 #include "log/deployment/split_metadata_store.h"
+#include "log/key_ranges.h"
 #include "meta/first_keys.h"
 #include "meta/postgres/postgres_metadata_store.h"
 #include "meta/wrap/retry_metadata_store.h"
@@ -198,8 +199,12 @@ Task<Status> DeploymentStores::Load() {
     if (record_.deployment_id.empty() && matters) LS_CO_TRY(free.With("metadata", options_.metadata_url));
   }
   if (record_.deployment_id.empty() || record_.root_state == RootState::kClaiming) LS_CO_TRY(co_await Create());
-  LS_CO_TRY(CheckRecordedRoots(record_, urls_));
-  if (!foreign_) LS_CO_TRY(co_await CheckCatalogOwner());
+  if (!foreign_ && !(options_.adopting && record_.adopted)) {
+    Status placed = CheckRecordedRoots(record_, urls_);
+    if (placed.ok()) placed = co_await CheckCatalogOwner();
+    const bool correctable = record_.adopted && placed.code() == StatusCode::kPreconditionFailed;
+    LS_CO_TRY(correctable ? placed.With("if_adopted_wrongly", "repeat \"lakestream adopt\"") : placed);
+  }
   // A missing root is not created again: an empty one in its place would turn a mounting mistake into data loss.
   if (!roots_[0]) {
     LS_CO_ASSIGN(roots_, co_await OpenRoots(runtime_, urls_, options_.s3, false, options_.wal_direct_io_bytes, true));
@@ -211,9 +216,8 @@ Task<Status> DeploymentStores::Load() {
 
   write_refusal_ = WriteRefusal();
   const bool switchable = record_.adopted || !record_.maintenance;
-  const AppendOnlyMetadataStore::Permit permit = [this](OpContext context) {
-    return PermitMaintenance(std::move(context));
-  };
+  maintenance_.emplace(*meta_, roots_, record_);
+  const AppendOnlyMetadataStore::Permit permit = std::bind_front(&MaintenanceGuard::Permit, &*maintenance_);
   if (!write_refusal_.ok()) {
     restricted_meta_ = std::make_unique<ReadOnlyMetadataStore>(*meta_, write_refusal_);
   } else if (switchable) {
@@ -228,7 +232,8 @@ Task<Status> DeploymentStores::Load() {
     }
   }
 
-  if (record_.root_state == RootState::kUnmarked && write_refusal_.ok() && options_.check_metadata) {
+  if (record_.root_state == RootState::kUnmarked && write_refusal_.ok() && options_.check_metadata &&
+      !options_.adopting) {
     // Reading does not depend on the markers, and the first write or deletion tries again.
     const OpContext brief = OpContext().WithDeadline(runtime_.Now() + kAdoptionTimeout);
     const Status adopted = (co_await OwnMarker(brief)).status();
@@ -251,18 +256,10 @@ Status DeploymentStores::WriteRefusal() const {
   return options_.read_only ? PermissionDenied("the deployment was opened read-only") : OkStatus();
 }
 
-Task<Status> DeploymentStores::PermitMaintenance(OpContext context) {
-  LS_CO_TRY(CheckMaintenance(record_));
-  // Nothing is cached, so that turning maintenance off stops running processes at their next step.
-  LS_CO_ASSIGN(const VersionedRecord current, co_await RereadDeploymentRecord(*meta_, context));
-  LS_CO_TRY(CheckMaintenance(current.record));
-  co_return co_await CheckUrsaCompactorStopped(*meta_, context);
-}
-
 Task<Status> DeploymentStores::PermitDeletion(OpContext context, bool switchable) {
   // A successor may have added a hold, which a deposed holder would never see.
   if (urls_.metadata.in_bucket()) LS_CO_TRY(co_await meta_->Barrier(context, Partition::OfKey(kDeploymentKey)));
-  if (switchable) LS_CO_TRY(co_await PermitMaintenance(context));
+  if (switchable) LS_CO_TRY(co_await maintenance_->Permit(context, std::nullopt));
   co_return OkStatus();
 }
 
@@ -270,17 +267,23 @@ Task<Status> DeploymentStores::DetectForeign() {
   const OpContext context = OpContext().WithDeadline(runtime_.Now() + FailoverTimeout(options_.oxia));
   const std::string generator(kLogIdGeneratorKey);
   LS_CO_ASSIGN(const ReadAnswer log_ids, co_await meta_->Get(context, Partition::OfKey(generator), generator));
+  bool has_catalog = false;
   if (!log_ids) {
-    KeyRange namespaces;
-    namespaces.from = NamespaceKeys().first;
-    namespaces.to = NamespaceKeys().end;
-    LS_CO_ASSIGN(const std::vector<std::string> found, co_await FirstKeys(*meta_, context, namespaces, 1));
-    if (found.empty()) co_return OkStatus();
+    // Before its first log, Ursa may have namespaces but no stream.
+    LS_CO_ASSIGN(const std::vector<std::string> keys,
+                 co_await FirstKeys(*meta_, context, InAllShards(AllStreamConfigKeys()), 1000));
+    const auto is_stream = [](const std::string& key) { return ParseStreamConfigKey(key).has_value(); };
+    has_catalog = options_.adopting ? std::ranges::any_of(keys, is_stream) : !keys.empty();
+    if (!has_catalog && !options_.adopting) co_return OkStatus();
+    if (!has_catalog) {
+      const Status free = co_await CheckRootsAreFree(runtime_, OpContext(), urls_, options_.s3);
+      if (!free.ok()) co_return OkStatus();  // Load explains it
+    }
   }
   // A deployment of ours gets its record before any other key, and may have been created since the first lookup.
   LS_CO_TRY(co_await FindRecord());
   if (!record_.deployment_id.empty()) co_return OkStatus();
-  if (!log_ids) {
+  if (has_catalog) {
     co_return PreconditionFailed(
         "found a stream catalog but no logs; set metadata to Ursa's oxiaStorageUrl and catalog to its "
         "metadataStoreUrl")

@@ -8,6 +8,7 @@
 
 #include "log/deployment/deployment_options.h"
 #include "log/deployment/inherited_objects.h"
+#include "log/deployment/maintenance_guard.h"
 #include "log/deployment/owned_object_store.h"
 #include "log/deployment/root.h"
 #include "meta/wrap/metrics_metadata_store.h"
@@ -70,6 +71,8 @@ class DeploymentStores {
   bool foreign() const { return foreign_; }
   bool writable() const { return write_refusal_.ok(); }
   bool separate_catalog() const { return split_meta_ != nullptr; }
+  /// Fails with precondition_failed if the deployment was adopted with another catalog.
+  Task<Status> CheckCatalogOwner();
 
   /// Refuses writes if the deployment is read-only or being moved, and deletions while maintenance is off.
   MetadataStore& metadata() { return restricted_meta_ ? *restricted_meta_ : *meta_; }
@@ -89,14 +92,11 @@ class DeploymentStores {
   Task<Status> CheckRootsAreMarked(std::string owner_id);
   /// Sets foreign_ and record_ if the store holds logs but no deployment record.
   Task<Status> DetectForeign();
-  Task<Status> CheckCatalogOwner();
   Status WriteRefusal() const;
   /// Leaves record_ empty if there is no record.
   Task<Status> FindRecord();
   Task<Status> Create();
   Task<Result<std::string>> OwnMarker(OpContext context);
-  /// Whether this process may compact, trim or delete now.
-  Task<Status> PermitMaintenance(OpContext context);
   Task<Status> PermitDeletion(OpContext context, bool switchable);
 
   Runtime& runtime_;
@@ -114,6 +114,7 @@ class DeploymentStores {
   std::unique_ptr<MetadataStore> meta_;
   std::unique_ptr<MetadataStore> restricted_meta_;
   Roots roots_;
+  std::optional<MaintenanceGuard> maintenance_;
   std::array<std::optional<RootStack>, 2> stacks_;
 };
 

@@ -11,9 +11,11 @@
 #include "format/catalog_records.h"
 #include "format/cleaning_record.h"
 #include "format/collection_records.h"
+#include "log/catalog/binding.h"
 #include "log/catalog/catalog_access.h"
 #include "log/deployment/record_store.h"
 #include "log/fsck/object_check.h"
+#include "log/gc/adopted_files.h"
 #include "log/gc/name_scan.h"
 #include "log/gc/object_names.h"
 #include "log/holds/holds.h"
@@ -46,13 +48,7 @@ class Audit {
 
   /// Returns the first object that is not accounted for, or an empty string.
   Task<Result<std::string>> Run(Roots& roots) {
-    const NameScan::Sink keep = [this](std::uint64_t reference, const std::string&) {
-      references_.push_back(reference);
-    };
-    NameScan scan(runtime_, meta_, context_, keep);
-    LS_CO_TRY(co_await scan.ReadWork());
-    LS_CO_TRY(co_await scan.ScanIndex());
-    std::sort(references_.begin(), references_.end());
+    LS_CO_ASSIGN(references_, co_await ReadAllReferences(runtime_, meta_, context_));
     LS_CO_ASSIGN(const std::string suspect, co_await Search(ObjectRoot::kWal, roots[0]->unguarded()));
     if (!suspect.empty()) co_return suspect;
     co_return co_await Search(ObjectRoot::kCompacted, roots[1]->unguarded());
@@ -127,7 +123,33 @@ class Audit {
   std::map<LogId, LogHistory> histories_;
 };
 
+Task<Status> HoldSharedRoots(Runtime& runtime, MetadataStore& meta, OpContext context) {
+  const std::string reason =
+      "the roots hold objects that may belong to another deployment; release this hold if no other deployment uses "
+      "them, which deletes those objects";
+  const Status added = co_await AddHold(runtime, meta, std::move(context), std::string(kSharedRootsHold), reason);
+  co_return added.code() == StatusCode::kAlreadyExists ? OkStatus() : added;
+}
+
 }  // namespace
+
+Task<Result<std::string>> AuditUrsaFiles(Runtime& runtime, MetadataStore& meta, Roots& roots, OpContext context) {
+  LS_CO_ASSIGN(const std::vector<std::uint64_t> references, co_await ReadAllReferences(runtime, meta, context));
+  CatalogAccess catalog(runtime, meta);
+  std::optional<StreamIdentifier> explained;
+  LS_CO_FOR_EACH(const ObjectInfo& info, IterateObjects(roots[1]->unguarded(), context)) {
+    const std::optional<StreamIdentifier> id = StreamOfUrsaFile(info.key);
+    if (!id || id == explained || std::ranges::binary_search(references, ReferenceOfCompactedKey(info.key))) continue;
+    // Another cluster may have a stream of the same name, but no topic with the same ID.
+    LS_CO_ASSIGN(const bool dropped, co_await catalog.Tombstoned(context, *id));
+    LS_CO_ASSIGN(const std::optional<StoredConfig> config, co_await catalog.ReadConfig(context, *id));
+    explained = id;
+    if (dropped || (config && IsTopicStreamName(id->name))) continue;
+    LS_CO_TRY(co_await HoldSharedRoots(runtime, meta, context));
+    co_return "compacted/" + info.key;
+  }
+  co_return std::string();
+}
 
 Task<Result<std::string>> AuditInheritedObjects(Runtime& runtime, MetadataStore& meta, Roots& roots,
                                                 OpContext context) {
@@ -135,13 +157,7 @@ Task<Result<std::string>> AuditInheritedObjects(Runtime& runtime, MetadataStore&
   if (current.record.root_state != RootState::kInherited) co_return std::string();
   Audit audit(runtime, meta, context, current.record);
   LS_CO_ASSIGN(const std::string suspect, co_await audit.Run(roots));
-  if (!suspect.empty()) {
-    const std::string reason =
-        "the roots hold objects that may belong to another deployment; release this hold if no other deployment uses "
-        "them, which deletes those objects";
-    const Status added = co_await AddHold(runtime, meta, context, std::string(kSharedRootsHold), reason);
-    if (added.code() != StatusCode::kAlreadyExists) LS_CO_TRY(added);
-  }
+  if (!suspect.empty()) LS_CO_TRY(co_await HoldSharedRoots(runtime, meta, context));
   current.record.root_state = RootState::kOwned;
   // If the swap is lost, the next pass audits again.
   LS_CO_TRY((co_await SwapDeploymentRecord(meta, context, current.record, current.version)).status());

@@ -16,6 +16,10 @@ inline constexpr std::string_view kSharedRootsHold = "shared-roots";
 /// deployment that was created with markers. Returns the object that caused the hold, or an empty string.
 Task<Result<std::string>> AuditInheritedObjects(Runtime& runtime, MetadataStore& meta, Roots& roots, OpContext context);
 
+/// At the takeover, while the index still references the files of Ursa's streams: adds kSharedRootsHold if the
+/// compacted root has a file of Ursa's that may be another cluster's. Returns that file, or an empty string.
+Task<Result<std::string>> AuditUrsaFiles(Runtime& runtime, MetadataStore& meta, Roots& roots, OpContext context);
+
 /// A root as the garbage collector sees it. The collector alone deletes objects that no record of this deployment has
 /// referenced, so it runs the audit first. Its clock probe is subject to the same checks as a deletion, which stops a
 /// pass over a shared root at the start.

@@ -11,10 +11,7 @@
 
 #include "base/logging.h"
 #include "base/try.h"
-#include "format/catalog_records.h"
-#include "format/key_bounds.h"
-#include "format/metadata_record.h"
-#include "log/deployment/adoption.h"
+#include "log/deployment/deployment_stores.h"
 #include "log/deployment/expiry_rule.h"
 #include "log/deployment/metadata_factory.h"
 #include "log/deployment/oxia_connection.h"
@@ -28,10 +25,10 @@
 #include "log/doctor/postgres_checks.h"
 #include "log/doctor/probes.h"
 #include "log/doctor/topic_checks.h"
+#include "log/doctor/ursa_checks.h"
 #include "log/holds/holds.h"
 #include "log/staging/staged_packs.h"
 #include "log/writer/wal_name.h"
-#include "meta/first_keys.h"
 #include "meta/lmdb/no_sync_mark.h"
 #include "meta/postgres/postgres_survey.h"
 #include "objstore/s3/s3_probe.h"
@@ -41,7 +38,6 @@ namespace lakestream {
 namespace {
 
 constexpr std::array<std::string_view, 2> kRootNames = {"wal", "compacted"};
-constexpr int kNamespacesChecked = 10'000;
 constexpr int kKeysListed = 1000;
 constexpr Duration kSlowListingTimeout = std::chrono::minutes(5);
 /// A pack is usually written within two seconds.
@@ -273,7 +269,9 @@ class Doctor {
     } else {
       deployment_.Add("record", Health::kOk, fmt::format("id {}, epoch {}", record.deployment_id, record.epoch));
     }
-    if (record.adopted && record.format_version == kFormatVersion) co_await CheckUrsaStores();
+    if (record.adopted && record.format_version == kFormatVersion) {
+      co_await CheckUrsaDeployment(*stores_, ListingContext(), deployment_);
+    }
     if (stores_->foreign()) co_return;
     co_await CheckMaintenanceCanRun();
     co_await CheckObstacles(stores_->metadata(), Context(), runtime_.clock.Wall(), deployment_);
@@ -315,27 +313,6 @@ class Doctor {
                     fmt::format("{} bytes of staged records are not in the WAL root, the oldest for {} s", bytes,
                                 ToMillis(oldest) / 1000),
                     "see why in the writers' logs; if they have ended, \"lakestream compact\" packs the records");
-  }
-
-  Task<void> CheckUrsaStores() {
-    const Status matches = co_await CheckStoresMatch(*stores_, OpContext());
-    if (matches.ok()) {
-      deployment_.Add("stores_match", Health::kOk, "sampled logs have their streams and objects");
-    } else {
-      deployment_.Fail("stores_match", matches, "copy the four locations from Ursa's configuration");
-    }
-    KeyRange range;
-    range.from = NamespaceKey("");
-    range.to = EndOfSubtree(range.from);
-    const Result<std::vector<std::string>> keys =
-        co_await FirstKeys(stores_->metadata(), Context(), range, kNamespacesChecked);
-    if (!keys.ok()) co_return deployment_.Fail("namespaces", keys.status(), OxiaRemedy(keys.status().code()));
-    for (const std::string& key : *keys) {
-      if (!key.starts_with(range.from) || ClassifyKey(key).kind == RecordKind::kNamespace) continue;
-      co_return deployment_.Add("namespaces", Health::kWarning,
-                                "Lakestream cannot address the namespace " + key.substr(range.from.size()),
-                                "keep using Ursa for its streams; they are not listed, compacted or trimmed here");
-    }
   }
 
   Task<void> CheckMaintenanceCanRun() {

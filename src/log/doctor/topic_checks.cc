@@ -27,6 +27,7 @@ constexpr std::size_t kTopicsNamed = 10;
 struct NotableTopics {
   std::vector<std::string> uncompacted;
   std::vector<std::string> mirrors;
+  Status unreadable;  ///< of a topic that could not be checked
 };
 
 std::string FirstTopicNames(std::vector<std::string> names) {
@@ -41,6 +42,7 @@ Task<Result<NotableTopics>> FindNotableTopics(MetadataStore& meta, OpContext con
   LS_CO_FOR_EACH(const MetadataRecord& stored,
                  IterateRecords(meta, context, InAllShards(StreamConfigKeys(kTopicNamespace)))) {
     const Result<StreamConfigRecord> config = DecodeStreamConfig(stored.value.text(), stored.key);
+    if (!config.ok()) found.unreadable = config.status();
     if (!config.ok() || config->state != ProvisioningState::kActive) continue;
     const std::map<std::string, std::string> properties(config->properties.begin(), config->properties.end());
     const std::string name = LogicalNameOf(stored.key.substr(prefix), properties);
@@ -79,6 +81,7 @@ Task<void> CheckTopics(Runtime& runtime, MetadataStore& meta, OpContext context,
   }
   const Result<NotableTopics> topics = co_await FindNotableTopics(meta, context);
   if (!topics.ok()) co_return list.Fail("compaction", topics.status(), "run \"lakestream fsck\"");
+  if (!topics->unreadable.ok()) list.Fail("topics", topics->unreadable, "run \"lakestream fsck\"");
   const Status checked = co_await CheckMirrors(runtime, meta, context, topics->mirrors, list);
   if (!checked.ok()) list.Fail("mirrors", checked, "run \"lakestream fsck\"");
   if (topics->uncompacted.empty()) co_return;

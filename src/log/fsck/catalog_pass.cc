@@ -4,6 +4,7 @@
 #include <array>
 #include <iterator>
 #include <limits>
+#include <span>
 #include <utility>
 #include <variant>
 
@@ -40,19 +41,35 @@ bool GoesWithItsSession(RecordKind kind) {
   return kind == RecordKind::kWriteLease || kind == RecordKind::kCompactionClaim;
 }
 
-/// ok, or why the partition's log id is not bound to it as it should be.
-Status CheckBinding(LogId log, const std::string& mapping_name, const ReadAnswer& registration,
-                    const ReadAnswer& mapping) {
+/// ok, or why the partition's log id is not bound to it as it should be. `ids`: the log's registration, and the mappings
+/// of `names`.
+Status CheckBinding(LogId log, const std::array<std::string, 2>& names, const std::vector<ReadAnswer>& ids) {
+  const ReadAnswer& registration = ids[0];
   if (!registration) return Corrupt("the log is not registered");
   LS_ASSIGN(const LogRegistrationRecord registered,
             DecodeLogRegistration(registration->value.text(), registration->key));
-  if (registered.key && *registered.key != mapping_name) {
+  if (registered.key && std::ranges::count(names, *registered.key) == 0) {
     return Corrupt("the log is registered under another name").With("name", *registered.key);
   }
+  const bool own_name = registered.key ? *registered.key == names[0] : ids[1].has_value();
+  const ReadAnswer& mapping = ids[own_name ? 1 : 2];
   if (!mapping) return Corrupt("the name is not mapped to a log id");
   LS_ASSIGN(const LogMappingRecord bound, DecodeLogMapping(mapping->value.text(), mapping->key));
   if (bound.log != log) return Corrupt("the name is mapped to a different log id").With("bound_to", bound.log.value());
   if (bound.tombstone) return Corrupt("the name's log id is retired");
+  return OkStatus();
+}
+
+/// Of a partition record: ok unless its mapping is of another incarnation, as in another cluster with the same names.
+Status CheckIncarnation(const LogMetadataRecord& partition, std::span<const ReadAnswer> mappings) {
+  for (const ReadAnswer& mapping : mappings) {
+    if (!mapping || !partition.registrant) continue;
+    LS_ASSIGN(const LogMappingRecord bound, DecodeLogMapping(mapping->value.text(), mapping->key));
+    if (bound.log != partition.log || !bound.incarnation_id) continue;
+    if (*bound.incarnation_id != partition.registrant->incarnation_id) {
+      return Corrupt("the log id is bound to another incarnation of the stream");
+    }
+  }
   return OkStatus();
 }
 
@@ -130,8 +147,11 @@ class RecordCheck {
       co_return OkStatus();
     }
     if (kind == RecordKind::kUnknown) {
-      const bool ours = std::any_of(kFamilies.begin(), kFamilies.end(),
-                                    [&](std::string_view family) { return record.key.starts_with(family); });
+      // Ursa accepts names that this project cannot address.
+      const bool partition = record.key.starts_with("/streams/") && record.key.contains("-partition-") &&
+                             DecodeLogMetadata(record.value.text(), record.key).ok() && !record.value.text().empty();
+      const bool ours = !partition && std::any_of(kFamilies.begin(), kFamilies.end(),
+                                                  [&](std::string_view family) { return record.key.starts_with(family); });
       Report(Finding(ours ? FindingKind::kMalformedKey : FindingKind::kForeignRecord).With("key", record.key));
       co_return OkStatus();
     }
@@ -266,10 +286,6 @@ class RecordCheck {
       Report(Finding(FindingKind::kUnfinishedCreation).With("stream", ns + "/" + name));
     }
     if (config->state != ProvisioningState::kActive) co_return OkStatus();
-    const std::string ns_key = NamespaceKey(ns);
-    Task<Result<ReadAnswer>> get = job_.Get(Partition::OfKey(ns_key), ns_key);
-    LS_CO_ASSIGN(const ReadAnswer space, co_await get);
-    if (!space) Report(Finding(FindingKind::kStreamWithoutNamespace).With("stream", ns + "/" + name));
     for (std::int32_t from = 0; from < config->partitions; from += kPartitionsAtOnce) {
       Task<Status> check = CheckPartitions(record, ns, name, from, std::min(config->partitions, from + kPartitionsAtOnce));
       LS_CO_TRY(co_await check);
@@ -316,11 +332,12 @@ class RecordCheck {
     const std::string config_key = StreamConfigKey(name.ns, name.name);
     const std::string tombstone_key = StreamTombstoneKey(name.ns, name.name);
     const std::string registration_key = LogRegistrationKey(log);
-    const std::string mapping_name = LogMappingNameOf(name.ns, name.name, name.partition);
-    const std::string mapping_key = LogMappingKey(mapping_name);
+    const std::array<std::string, 2> names = LogMappingNamesOf(name.ns, name.name, name.partition);
     std::vector<ReadRequest> requests;
     requests.push_back(ReadRequest{Partition::OfKey(registration_key), registration_key, KeyComparison::kEqual});
-    requests.push_back(ReadRequest{Partition::Named(kLogIdGeneratorKey), mapping_key, KeyComparison::kEqual});
+    for (const std::string& mapping_name : names) {
+      requests.push_back(ReadRequest{Partition::Named(kLogIdGeneratorKey), LogMappingKey(mapping_name), KeyComparison::kEqual});
+    }
     LS_CO_ASSIGN(const std::vector<ReadAnswer> ids, co_await job_.meta.Read(job_.context, std::move(requests)));
     // Read after the ids: a drop, or the undoing of a creation, changes the configuration first and removes this record
     // before it.
@@ -343,7 +360,8 @@ class RecordCheck {
       Report(Finding(FindingKind::kPartitionWithoutStream).With("record", record.key).With("log", log.value()));
       co_return OkStatus();
     }
-    const Status bound = CheckBinding(log, mapping_name, ids[0], ids[1]);
+    Status bound = CheckBinding(log, names, ids);
+    if (bound.ok()) bound = CheckIncarnation(*metadata, std::span(ids).subspan(1));
     if (bound.ok()) co_return OkStatus();
     Report(Finding(FindingKind::kLogIdsDisagree)
                     .With("log", log.value())
@@ -365,7 +383,7 @@ class RecordCheck {
         mapping ? DecodeLogMapping(mapping->value.text(), mapping_key) : NotFound("the name is not mapped to a log id");
     // One that cannot be read is told by itself.
     if (bound.status().code() == StatusCode::kCorrupt) co_return OkStatus();
-    if (bound.ok() && bound->log == log) co_return OkStatus();
+    if (bound.ok() && bound->log == log) co_return co_await CheckHasStream(record, log, *registered->key);
     Task<Result<bool>> look = job_.StillStands(Partition::OfKey(record.key), record.key, record.version);
     LS_CO_ASSIGN(const bool stands, co_await look);
     if (!stands) co_return OkStatus();
@@ -373,6 +391,21 @@ class RecordCheck {
     finding.With("log", log.value()).With("record", record.key);
     Report(bound.ok() ? finding.With("why", "the name is mapped to a different log id").With("bound_to", bound->log.value())
                            : finding.With("why", bound.status().message()));
+    co_return OkStatus();
+  }
+
+  /// A config is written before its logs are registered, and a tombstone before the config is deleted.
+  Task<Status> CheckHasStream(const MetadataRecord& registration, LogId log, std::string mapping_name) {
+    const std::optional<PartitionName> name = ParseLogMappingName(mapping_name);
+    if (!name) co_return OkStatus();
+    // A partition record without a stream is reported by itself.
+    const std::array<std::string, 3> keys = {StreamConfigKey(name->ns, name->name), StreamTombstoneKey(name->ns, name->name),
+                                             PartitionKeyOf(name->ns, name->name, name->partition)};
+    for (const std::string& key : keys) {
+      LS_CO_ASSIGN(const ReadAnswer found, co_await job_.Get(Partition::OfKey(key), key));
+      if (found) co_return OkStatus();
+    }
+    Report(Finding(FindingKind::kPartitionWithoutStream).With("record", registration.key).With("log", log.value()));
     co_return OkStatus();
   }
 

@@ -6,6 +6,7 @@
 
 #include "format/cleaning_record.h"
 #include "format/compaction_record.h"
+#include "log/gc/adopted_files.h"
 #include "log/gc/object_names.h"
 #include "log/gc/segment_references.h"
 #include "format/file_index.h"
@@ -69,8 +70,11 @@ Task<FileLook> LookAtFile(FsckJob& job, LogId log, IndexRecordPtr record, std::s
   Task<Result<CompactedPlace>> find = job.compacted_files.Find(job.context, log, record, i);
   const Result<CompactedPlace> place = co_await find;
   looked.mismatch = place.status();
-  // A log without a stream is told with its registration.
-  if (place.status().code() == StatusCode::kNotFound) looked.mismatch = OkStatus();
+  if (place.status().code() == StatusCode::kNotFound) {
+    // Whether it is damage that the log has no stream is told with its registration.
+    looked.mismatch = OkStatus();
+    if (i == 0) job.Report(Finding(FindingKind::kUncheckedFiles).With("record", record->key).With("log", log.value()));
+  }
   if (!place.ok()) co_return looked;
   MarkFile(job, place->path);
   Task<Result<CompanionPtr>> read_rows = job.compacted_files.Rows(job.context, record, i, place->path);
@@ -231,19 +235,21 @@ Task<Status> CheckCompactedRecord(FsckJob& job, MetadataRecord stored) {
 Task<Status> ReportUnnamedCompacted(FsckJob& job) {
   if (job.compacted_names.AllNamed()) co_return OkStatus();
   const DeploymentTimes& times = job.options.times;
+  AdoptedFiles adopted(job.runtime, job.meta);
   std::optional<std::string> after = "";
   while (after) {
     Task<Result<std::vector<ObjectInfo>>> next = job.NextObjects(job.compacted, &after);
     LS_CO_ASSIGN(const std::vector<ObjectInfo> objects, co_await next);
+    LS_CO_TRY(co_await adopted.Learn(job.context, objects));
     LS_CO_ASSIGN(const std::vector<std::uint64_t> segments, co_await FindReferencedSegments(job.meta, job.context, objects));
     const WallTime now = job.runtime.clock.Wall();
     for (const ObjectInfo& info : objects) {
-      const std::optional<std::uint64_t> reference = ReferenceOf(ObjectRoot::kCompacted, info.key);
+      const std::optional<std::uint64_t> reference = adopted.ReferenceOf(ObjectRoot::kCompacted, info.key);
       if (reference && std::ranges::binary_search(segments, *reference)) continue;
       if (!job.compacted_names.Holds(info.key) || job.compacted_names.Named(info.key)) continue;
       const Duration age = now - info.modified;
       FindingKind kind = FindingKind::kForeignObject;
-      if (IsOwnName(info.key)) {
+      if (IsOwnName(info.key) || (reference && StreamOfUrsaFile(info.key))) {
         kind = age < times.grace ? FindingKind::kYoungObjectInNoIndex : FindingKind::kObjectInNoIndex;
       }
       job.Report(Finding(kind)

@@ -443,8 +443,11 @@ std::vector<Case> CatalogCases() {
     {FindingKind::kPartitionWithoutStream, "AboveTheirNumber",
      [](W& w) { w.PutKey("/streams/default/s-partition-2", w.GetKey("/streams/default/s-partition-1")); },
      "record=/streams/default/s-partition-2"},
-    {FindingKind::kStreamWithoutNamespace, "ItIsGone",
-     [](W& w) { w.DeleteKey(NamespaceKey("default"), NamespaceKey("default")); }, "stream=default/s"},
+    {FindingKind::kPartitionWithoutStream, "TheCatalogIsGone",
+     [](W& w) {
+       for (const std::string& key : {StreamConfigKey("default", "s"), PartitionKeyOf("default", "s", 0)}) w.DeleteKey(key, key);
+     },
+     "record=/stream-id/A log=A"},
     {FindingKind::kLogIdsDisagree, "TwoPartitionsOfOneLog",
      [](W& w) { w.PutKey("/streams/default/s-partition-1", w.GetKey("/streams/default/s-partition-0")); },
      "log=A record=/streams/default/s-partition-1"},
@@ -532,7 +535,8 @@ const std::set<FindingKind> kMadeElsewhere = {FindingKind::kMetadataStore, Findi
                                               FindingKind::kUncheckedObject, FindingKind::kOrphanedRecord,
                                               FindingKind::kDamagedTable, FindingKind::kTableGap,
                                               FindingKind::kUncheckedTable, FindingKind::kDamagedSegment,
-                                              FindingKind::kDamagedJournal, FindingKind::kUnpackedRecords};
+                                              FindingKind::kDamagedJournal, FindingKind::kUnpackedRecords,
+                                              FindingKind::kUncheckedFiles};
 
 std::string Filled(std::string text, const FsckWorld& world) {
   const std::string digits = "0000000000000000000A";

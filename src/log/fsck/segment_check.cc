@@ -42,7 +42,10 @@ Task<Status> CheckGatewayOffsets(FsckJob& job, MetadataRecord record, std::vecto
                                  std::uint64_t* bytes_read) {
   const std::string_view directory = std::string_view(record.key).substr(0, record.key.rfind('/'));
   const std::optional<std::int64_t> id = ParseDecimal(directory.substr(directory.rfind('/') + 1));
-  if (!id) co_return OkStatus();
+  if (!id) {
+    findings->push_back(Finding(FindingKind::kMalformedKey).With("key", record.key));
+    co_return OkStatus();
+  }
   const LogId log(*id);
   const auto unreadable = [&](const Status& why) {
     findings->push_back(Finding(FindingKind::kUnreadableRecord).With("record", record.key).With("why", why.message()));

@@ -1,5 +1,5 @@
 lakestream_library(log_gc
-  SOURCES candidate_list.cc collection_pass.cc collector.cc dropped_logs.cc explanation.cc name_scan.cc object_names.cc
+  SOURCES adopted_files.cc candidate_list.cc collection_pass.cc collector.cc dropped_logs.cc explanation.cc name_scan.cc object_names.cc
     object_lister.cc object_table.cc saved_drops.cc segment_references.cc
   DEPS base format log_catalog log_fields log_holds log_obstacles log_writer meta model objstore runtime)
 

@@ -258,11 +258,12 @@ Duration CollectionPass::AgeOf(ObjectRoot root, const ObjectInfo& info) const {
 }
 
 Task<Status> CollectionPass::TakeListed(Page page) {
+  if (page.root == ObjectRoot::kCompacted) LS_CO_TRY(co_await adopted_.Learn(context_, page.objects));
   CollectedRoot& found = Found(page.root);
   for (const ObjectInfo& info : page.objects) {
     if (++steps_ % kScanStepItems == 0) co_await Yield(parts_.runtime);
     Count(found.all, BytesOf(info));
-    const std::optional<std::uint64_t> reference = ReferenceOf(page.root, info.key);
+    const std::optional<std::uint64_t> reference = adopted_.ReferenceOf(page.root, info.key);
     if (!reference) {
       Count(found.foreign, BytesOf(info));
     } else if (!model::IsOldEnough(AgeOf(page.root, info), options_.grace)) {
@@ -372,7 +373,7 @@ Task<Result<std::optional<CollectionCandidate>>> CollectionPass::BaseCandidate(s
       known_place_ = reader_->place();
     } else if (const std::optional<RootedName> name = RootedName::Parse(candidate.object)) {
       // Whoever deleted it had waited for it as well.
-      const std::optional<std::uint64_t> reference = ReferenceOf(name->root, name->key);
+      const std::optional<std::uint64_t> reference = adopted_.ReferenceOf(name->root, name->key);
       if (reference) Table(name->root).MarkSeen(*reference);
     }
     Task<Status> advance = AdvanceBase();
@@ -384,7 +385,7 @@ Task<Result<std::optional<CollectionCandidate>>> CollectionPass::BaseCandidate(s
 Task<Status> CollectionPass::ChooseFrom(Page page) {
   for (const ObjectInfo& info : page.objects) {
     if (++steps_ % kScanStepItems == 0) co_await Yield(parts_.runtime);
-    const std::optional<std::uint64_t> reference = ReferenceOf(page.root, info.key);
+    const std::optional<std::uint64_t> reference = adopted_.ReferenceOf(page.root, info.key);
     if (!reference) continue;
     RootedName name;
     name.root = page.root;
@@ -563,7 +564,7 @@ Status CollectionPass::CheckDeletion(ObjectRoot root, const CollectionCandidate&
   const std::optional<RootedName> name = RootedName::Parse(candidate.object);
   LS_INVARIANT(name && name->root == root, "an object is deleted from its own root");
   // The candidate was read back from the store, so a mismatch is damage.
-  const std::optional<std::uint64_t> reference = ReferenceOf(root, name->key);
+  const std::optional<std::uint64_t> reference = adopted_.ReferenceOf(root, name->key);
   if (!reference || !Table(root).IsNamed(*reference)) return OkStatus();
   return Corrupt("a stored candidate for deletion is still referenced").With("object", candidate.object);
 }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "log/gc/adopted_files.h"
 #include "log/gc/candidate_list.h"
 #include "log/gc/collector.h"
 #include "log/gc/object_names.h"
@@ -106,6 +107,7 @@ class CollectionPass {
   SweepSchedule* sweeps_ = nullptr;
   bool lost_claim_ = false;
   PinChecker pins_{parts_.meta};  ///< as of the last ReadHolds
+  AdoptedFiles adopted_{parts_.runtime, parts_.meta};
   CollectionReport report_;
   model::PassFacts facts_;
   Status first_flaw_;

@@ -6,6 +6,7 @@
 #include "format/pack.h"
 #include "format/cleaning_record.h"
 #include "log/holds/pin_checker.h"
+#include "log/gc/adopted_files.h"
 #include "log/gc/candidate_list.h"
 #include "log/gc/name_scan.h"
 #include "log/gc/object_names.h"
@@ -65,15 +66,17 @@ Task<Result<ObjectOutlook>> ExplainObject(CollectorParts parts, const CollectorO
   outlook.exists = true;
   outlook.bytes = static_cast<std::int64_t>(info->size);
   outlook.modified = info->modified;
-  const std::optional<std::uint64_t> reference = ReferenceOf(name->root, name->key);
+  AdoptedFiles adopted(parts.runtime, parts.meta);
+  const std::span<const ObjectInfo> alone(&*info, 1);
+  LS_CO_TRY(co_await adopted.Learn(context, alone));
+  const std::optional<std::uint64_t> reference = adopted.ReferenceOf(name->root, name->key);
   if (!reference) co_return outlook;
   PinChecker pins(parts.meta);
   Task<Result<std::vector<CollectionHold>>> list = pins.Refresh(context);
   LS_CO_ASSIGN(const std::vector<CollectionHold> holds, co_await list);
   for (const CollectionHold& hold : holds) outlook.holds.push_back(hold.name);
   if (const std::optional<LogId> log = LogOfSegment(name->key)) {
-    const std::span<const ObjectInfo> segment(&*info, 1);
-    LS_CO_ASSIGN(const std::vector<std::uint64_t> kept, co_await FindReferencedSegments(parts.meta, context, segment));
+    LS_CO_ASSIGN(const std::vector<std::uint64_t> kept, co_await FindReferencedSegments(parts.meta, context, alone));
     if (!kept.empty()) outlook.named_by = CleaningKey(*log);
   } else {
     Task<Result<std::string>> find = FindName(parts, context, *reference);

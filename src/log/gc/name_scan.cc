@@ -111,4 +111,14 @@ Status NameScan::TakeIndex(const MetadataRecord& record) {
   return OkStatus();
 }
 
+Task<Result<std::vector<std::uint64_t>>> ReadAllReferences(Runtime& runtime, MetadataStore& meta, OpContext context) {
+  std::vector<std::uint64_t> references;
+  const NameScan::Sink keep = [&references](std::uint64_t reference, const std::string&) { references.push_back(reference); };
+  NameScan scan(runtime, meta, std::move(context), keep);
+  LS_CO_TRY(co_await scan.ReadWork());
+  LS_CO_TRY(co_await scan.ScanIndex());
+  std::ranges::sort(references);
+  co_return references;
+}
+
 }  // namespace lakestream

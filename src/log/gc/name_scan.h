@@ -65,4 +65,7 @@ class NameScan {
   std::int64_t index_records_ = 0;
 };
 
+/// What one unmarked NameScan finds, sorted.
+Task<Result<std::vector<std::uint64_t>>> ReadAllReferences(Runtime& runtime, MetadataStore& meta, OpContext context);
+
 }  // namespace lakestream

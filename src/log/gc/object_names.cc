@@ -49,7 +49,10 @@ std::optional<std::uint64_t> ReferenceOf(ObjectRoot root, std::string_view key) 
     return IsWalObjectName(key) || IsPackName(key) ? std::optional(ReferenceOfLocation(key)) : std::nullopt;
   }
   if (LogOfSegment(key) && std::count(key.begin(), key.end(), '/') == 2) return HashOf("segment", key);
-  if (!IsCollectableFile(key)) return std::nullopt;
+  return IsCollectableFile(key) ? std::optional(ReferenceOfCompactedKey(key)) : std::nullopt;
+}
+
+std::uint64_t ReferenceOfCompactedKey(std::string_view key) {
   const std::string_view name = key.substr(key.rfind('/') + 1);
   return HashOf("file", WithoutEnd(WithoutEnd(name, kParquet), kCompanion));
 }

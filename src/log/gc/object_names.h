@@ -32,5 +32,7 @@ std::optional<std::uint64_t> ReferenceOf(ObjectRoot root, std::string_view key);
 /// The same of a RAW record's location, and of a name in a file index or a compaction record.
 std::uint64_t ReferenceOfLocation(std::string_view location);
 std::uint64_t ReferenceOfFile(std::string_view parquet_name);
+/// The same of a key in the compacted root, whoever wrote it.
+std::uint64_t ReferenceOfCompactedKey(std::string_view key);
 
 }  // namespace lakestream

@@ -44,7 +44,7 @@ Task<Result<CompactedPlace>> CompactedFiles::Find(OpContext context, LogId log, 
   }
   if (!home.ok()) co_return home.status();
   CompactedPlace place;
-  place.path = home->directory + "/" + record->files->files[i].name;
+  place.path = home->PathOf(record->files->files[i].name);
   place.entry_serde_type = home->entry_serde_type;
   place.other_serde_type = home->other_serde_type;
   co_return place;

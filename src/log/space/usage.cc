@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "format/index_key.h"
+#include "log/gc/adopted_files.h"
 #include "log/gc/candidate_list.h"
 #include "log/gc/name_scan.h"
 #include "log/gc/object_names.h"
@@ -84,11 +85,13 @@ class UsageScan {
   }
 
   Task<Status> AddRoot(ObjectRoot root, ObjectStore& store) {
+    AdoptedFiles adopted(runtime_, meta_);
     for (auto objects = IterateObjects(store, context_, "", "", 10'000); !objects.done();) {
       LS_CO_ASSIGN(const std::vector<ObjectInfo> page, co_await objects.NextPage());
       LS_CO_ASSIGN(const std::vector<std::uint64_t> segments, co_await FindReferencedSegments(meta_, context_, page));
+      LS_CO_TRY(co_await adopted.Learn(context_, page));
       for (const ObjectInfo& object : page) {
-        const std::optional<std::uint64_t> reference = ReferenceOf(root, object.key);
+        const std::optional<std::uint64_t> reference = adopted.ReferenceOf(root, object.key);
         if (!reference) {
           AddToShare(usage_.foreign, object);
         } else if (root == ObjectRoot::kCompacted && keyed_references_.contains(*reference)) {

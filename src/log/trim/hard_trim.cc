@@ -169,9 +169,9 @@ class Trimmer {
     std::vector<std::string> foreign;
     std::vector<std::string> collectable;
     for (const std::string& name : names) {
-      std::vector<std::string>& keys = IsCollectableFile(home.directory + "/" + name) ? collectable : foreign;
-      keys.push_back(home.directory + "/" + name);
-      keys.push_back(home.directory + "/" + CompanionNameOf(name));
+      std::vector<std::string>& keys = IsCollectableFile(home.PathOf(name)) ? collectable : foreign;
+      keys.push_back(home.PathOf(name));
+      keys.push_back(home.PathOf(CompanionNameOf(name)));
     }
     // Only their records lead to another program's files, so those must outlast any failure.
     LS_CO_TRY(co_await DeletePairs(context, std::move(foreign)));

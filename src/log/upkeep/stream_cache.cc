@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <set>
 
 #include "base/try.h"
 #include "format/catalog_records.h"
@@ -64,29 +63,14 @@ Task<Status> StreamCache::Refresh(Listing* listing, DamagedStreamSink damaged) {
   std::map<StreamIdentifier, StreamPtr> known;
   for (StreamPtr& stream : streams()) known.emplace(stream->id, stream);
 
-  std::set<std::string> namespaces;
-  const std::vector<MetadataRecord> namespace_records = co_await List(listing, NamespaceKeys());
-  const std::string namespace_prefix = NamespaceKey("");
-  for (const MetadataRecord& record : namespace_records) {
-    if (record.key.starts_with(namespace_prefix)) namespaces.insert(record.key.substr(namespace_prefix.size()));
-  }
-  if (!listing->failure.ok()) {
-    for (const auto& [id, stream] : known) namespaces.insert(id.ns);
-    namespaces.insert(StreamIdentifier().ns);
-  }
-
   std::map<StreamIdentifier, StreamPtr> fresh;
   std::vector<StreamIdentifier> changed;
-  for (const std::string& ns : namespaces) {
-    if (!CheckNamespaceName(ns).ok()) continue;
-    const std::string prefix = StreamConfigKey(ns, "");
-    const std::vector<MetadataRecord> configs = co_await List(listing, StreamConfigKeys(ns));
+  for (const KeyBounds& bounds : StreamConfigRanges(meta_)) {
+    const std::vector<MetadataRecord> configs = co_await List(listing, bounds);
     for (const MetadataRecord& record : configs) {
-      if (!record.key.starts_with(prefix)) continue;
-      StreamIdentifier id;
-      id.ns = ns;
-      id.name = record.key.substr(prefix.size());
-      if (!CheckStreamName(id.ns, id.name).ok()) continue;
+      std::optional<StreamIdentifier> parsed = ParseStreamConfigKey(record.key);
+      if (!parsed) continue;
+      StreamIdentifier& id = *parsed;
       const auto cached = known.find(id);
       if (cached != known.end() && cached->second->revision == record.version) {
         fresh.insert(*cached);

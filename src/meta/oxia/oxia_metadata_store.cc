@@ -186,6 +186,7 @@ class Store final : public OxiaMetadataStore {
   MetadataCapabilities capabilities() const override {
     MetadataCapabilities capabilities;
     capabilities.max_clock_skew = std::chrono::seconds(5);
+    capabilities.sorts_by_depth = true;
     capabilities.complete_hints = true;  // a notification stream loses nothing, and a ping releases what it holds
     return capabilities;
   }

@@ -12,6 +12,7 @@
 #include "log/retention/cleaned_log.h"
 #include "log/retention/retention_walk.h"
 #include "log/upkeep/stored_default.h"
+#include "model/cleaning_defaults.h"
 #include "model/table_config.h"
 #include "runtime/when_all.h"
 #include "topic/config/property_text.h"
@@ -104,7 +105,31 @@ class ExpiryCount {
   std::atomic<std::int64_t> total_ = 0;
 };
 
+Task<std::string> CountExpired(Runtime& runtime, Deployment& deployment, OpContext context,
+                               const StreamMetadata& stream, model::RetentionRules rules) {
+  ExpiryCount count(runtime, deployment, stream, rules);
+  std::vector<Task<Status>> workers;
+  workers.reserve(kCountedAtOnce);
+  for (int i = 0; i < kCountedAtOnce; ++i) workers.push_back(count.Work(context));
+  (void)co_await WhenAll(runtime, std::move(workers));
+  co_return count.Describe();
+}
+
 }  // namespace
+
+Task<std::string> PreviewMaintenance(Runtime& runtime, Deployment& deployment, OpContext context,
+                                     StreamMetadata stream) {
+  context = context.WithDeadline(runtime.Now() + kCountingTime);
+  const model::DefaultRetention fallback = co_await ReadDefaultRetention(runtime, deployment.metadata(), context);
+  const Result<model::RetentionRules> rules = model::RetentionRulesOf(stream.properties, fallback);
+  std::string text;
+  if (rules.ok() && rules->any()) text = co_await CountExpired(runtime, deployment, context, stream, *rules);
+  if (model::IsCompactedByKey(stream.properties)) {
+    text += text.empty() ? "" : ", and ";
+    text += "all but the latest record of each key";
+  }
+  co_return text;
+}
 
 Task<std::string> PreviewDeletion(Runtime& runtime, Deployment& deployment, OpContext context, StreamMetadata stream,
                                   std::map<std::string, std::string> after) {
@@ -115,12 +140,7 @@ Task<std::string> PreviewDeletion(Runtime& runtime, Deployment& deployment, OpCo
   const Result<model::RetentionRules> rules = model::RetentionRulesOf(after, fallback);
   std::string text;
   if (rules.ok() && IsStricter(had.ok() ? *had : model::RetentionRules(), *rules)) {
-    ExpiryCount count(runtime, deployment, stream, *rules);
-    std::vector<Task<Status>> workers;
-    workers.reserve(kCountedAtOnce);
-    for (int i = 0; i < kCountedAtOnce; ++i) workers.push_back(count.Work(context));
-    (void)co_await WhenAll(runtime, std::move(workers));
-    text = count.Describe();
+    text = co_await CountExpired(runtime, deployment, context, stream, *rules);
   }
   const std::optional<model::TableConfig> had_table = model::ParseTableConfig(stream.properties);
   const std::optional<model::TableConfig> table = model::ParseTableConfig(after);

@@ -18,4 +18,8 @@ class Deployment;
 Task<std::string> PreviewDeletion(Runtime& runtime, Deployment& deployment, OpContext context, StreamMetadata stream,
                                   std::map<std::string, std::string> after);
 
+/// The same for all that the stream's current properties let maintenance delete.
+Task<std::string> PreviewMaintenance(Runtime& runtime, Deployment& deployment, OpContext context,
+                                     StreamMetadata stream);
+
 }  // namespace lakestream
