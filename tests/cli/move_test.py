@@ -57,6 +57,18 @@ class Move(harness.TestCase):
         os.rename(f"{self.folder}/unmounted", wal)
         self.expect_usable()
 
+    def test_a_copy_without_a_checksum_is_compared_by_its_bytes(self):
+        # As an interrupted move leaves it on a store that keeps no checksums.
+        shutil.copytree(f"{self.deployment}/compacted", f"{self.folder}/new/compacted", copy_function=shutil.copyfile)
+        [copy] = pathlib.Path(self.folder, "new").rglob("*.parquet")
+        original = copy.read_bytes()
+        copy.write_bytes(original[::-1])
+        self.assertIn("a different object", self.one_line(harness.run("move", self.deployment, "--to", self.config())))
+        copy.write_bytes(original)
+        self.assertEqual(harness.run("move", self.deployment, "--to", self.config()).returncode, 0)
+        self.deployment = self.config()
+        self.expect_usable()
+
     def test_a_damaged_object_stops_the_move(self):
         [victim] = pathlib.Path(self.deployment).rglob("*.parquet")
         victim.write_bytes(victim.read_bytes()[::-1])

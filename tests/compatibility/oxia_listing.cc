@@ -1,7 +1,8 @@
 // Prints the persistent records of an Oxia namespace, or loads them into an empty one with as many shards.
 //
-// usage: oxia_listing print|load URL
+// usage: oxia_listing print|load|put URL
 // Each line is a JSON object. Loading keeps shards and versions. Oxia assigns new creation times.
+// A line for "put" has a partition instead of those, and deletes its key if it has no value.
 
 #include <algorithm>
 #include <iostream>
@@ -61,13 +62,24 @@ Status LoadRecord(MetadataStore& store, const std::string& line) {
   return OkStatus();
 }
 
+Status PutRecord(MetadataStore& store, const std::string& line) {
+  LS_ASSIGN(JsonFields fields, JsonFields::Parse(line, "listing"));
+  LS_ASSIGN(const std::string key, fields.TakeString("key"));
+  LS_ASSIGN(const std::string partition, fields.TakeString("partition"));
+  LS_ASSIGN(const std::optional<std::string> encoded, fields.TakeOptionalString("value_base64"));
+  if (!encoded) return Wait(store.Delete(OpContext(), Partition::Named(partition), key));
+  LS_ASSIGN(const std::string value, Base64Decode(*encoded));
+  return Wait(store.Put(OpContext(), Partition::Named(partition), key, Buffer::CopyOf(value))).status();
+}
+
 Status Run(const std::string& action, const std::string& url) {
   LS_ASSIGN(const OxiaOptions options, ParseOxiaUrl(url));
   ThreadRuntime threads{ThreadRuntimeOptions()};
   LS_ASSIGN(const auto store, Wait(OpenOxiaMetadataStore(threads.runtime(), OpContext(), options)));
   Status status;
-  if (action == "load") {
-    for (std::string line; status.ok() && std::getline(std::cin, line);) status = LoadRecord(*store, line);
+  if (action != "print") {
+    const auto store_line = action == "load" ? LoadRecord : PutRecord;
+    for (std::string line; status.ok() && std::getline(std::cin, line);) status = store_line(*store, line);
   } else {
     std::int64_t number = 0;
     for (const Partition& shard : store->ShardPartitions()) {

@@ -103,7 +103,7 @@ class Runbooks(unittest.TestCase):
 class Changelog(unittest.TestCase):
     def test_it_begins_with_the_current_version(self):
         version = re.search(r"project\(lakestream VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
-        self.assertEqual(re.search(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.M)[1], version)
+        self.assertEqual(re.search(r"^## (?!Unreleased$)(.*)", (ROOT / "CHANGELOG.md").read_text(), re.M)[1], version)
 
 
 class Size(unittest.TestCase):

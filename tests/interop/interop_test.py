@@ -1,17 +1,18 @@
 """The command and a Java implementation of the format on one deployment. Usage: interop_test.py LAKESTREAM
 
-The Java side is ours, written from the specification on the libraries that Ursa uses. Ursa itself is not run.
+The Java side is ours, written from the specification on the libraries that Ursa uses. What Ursa itself wrote is
+tested in tests/ursa.
 """
 
 import json
 import re
-import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from testlib import harness, launcher
 from testlib.cases.cluster_case import ClusterTestCase, main
+from testlib.cases.ursa_case import NO_SETTLING, listing, recording
 from testlib.common import wait_until
 from testlib.kafka.kafka_calls import Client
 from testlib.kafka.transacting import Producer
@@ -22,8 +23,6 @@ from testlib.servers.postgres_server import Postgres
 from peer import Peer, PeerError
 
 TOPIC = "orders-topic-id-DoZSD7MWQRGZSg7TTy1u7w"
-NO_SETTLING = '[writer]\nsettle_time = "1ms"\n'
-SHORT_GRACE = '[times]\npublish_deadline = "200ms"\nindex_deadline = "100ms"\ngrace = "3s"\n'
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
 
@@ -38,14 +37,14 @@ class Interop(ClusterTestCase):
         self.addCleanup(self.java, "disconnect")
         return oxia
 
-    def connect(self, index, catalog=None):
-        self.java("connect", index=index.addresses[0], catalog=(catalog or index).addresses[0], prefix=self.prefix)
+    def connect(self, oxia):
+        self.java("connect", address=oxia.addresses[0], prefix=self.prefix)
 
-    def ursa_deployment(self, separate_catalog):
+    def ursa_deployment(self):
         """Two partitions that share WAL objects. The start of the first is compacted."""
-        self.index = self.start_oxia()
-        self.catalog = self.start_oxia() if separate_catalog else self.index
-        self.connect(self.index, self.catalog)
+        oxia = self.start_oxia()
+        self.connect(oxia)
+        self.configure(oxia.url, NO_SETTLING)
         self.logs = self.java("create", stream=TOPIC, partitions=2)
         self.values = [[], []]
         for codec in CODECS:
@@ -54,14 +53,6 @@ class Interop(ClusterTestCase):
             for partition, values in entries:
                 self.values[partition] += values
         self.java("compact", stream=TOPIC, log=self.logs[0], offset=0, records=3)
-
-    def use_ursa(self, tables=NO_SETTLING, **keys):
-        self.configure(self.index.url, tables, **{"catalog": self.catalog.url, **keys})
-
-    def state(self, adopted=False):
-        """Once the deployment is adopted, even a lease renews the witness."""
-        versions = [self.java("versions", address=o.addresses[0]) for o in (self.index, self.catalog)]
-        return self.objects(), [{k: v for k, v in one.items() if not adopted or "witness" not in k} for one in versions]
 
     def append(self, values, *options, stream="orders"):
         self.ok("append", stream, "--partition", 0, *options, stdin="".join(f"{v}\n" for v in values).encode())
@@ -80,25 +71,19 @@ class Interop(ClusterTestCase):
         )
         return entries
 
-    def test_an_ursa_deployment_is_read_without_changing_it(self):
-        self.ursa_deployment(separate_catalog=True)
-        (plain,) = self.java("create", stream="plain", partitions=1)
-        self.java("append", entries=[(plain, ["a"]), (plain, ["b"])])
-        self.java("compact", stream="plain", log=plain, offset=0, records=1)
-        self.use_ursa()
-        before = self.state()
-        self.assertIn(b"orders", self.ok("stream", "list"))
-        self.assertEqual({entry["type"] for entry in self.expect_same(self.values[0])}, {"RAW", "PARQUET"})
-        self.expect_same(self.values[1], partition=1)
-        self.expect_same(["a", "b"], stream="plain", log=plain)
-        self.assertEqual(self.json_lines("fsck", "--deep", "--json")[-1]["records"], sum(map(len, before[1])))
-        self.assertEqual(self.doctor(0)["deployment.stores_match"]["status"], "ok")
-        changes = [("append", "orders"), ("stream", "create", "new"), ("stream", "drop", "orders"), ("gc",)]
-        for arguments in [*changes, ("compact", "--now"), ("trim", "orders", "--partition", 0, "--before", 4)]:
-            result = self.command(*arguments, stdin=b"a\n")
-            self.assertEqual(result.returncode, 1, result)
-            self.assertIn(b"lakestream adopt", result.stderr)
-        self.assertEqual(self.state(), before)
+    def test_the_java_side_writes_the_catalog_records_that_ursa_does(self):
+        def without_ids(records):
+            ids = rb'[-0-9a-f]{36}|(?<="streamId":)\d+'
+            pairs = ((re.sub(r"id/\d+", "id/", key), re.sub(ids, b"", value)) for key, value in records)
+            return sorted(pair for pair in pairs if "events" in pair[0] or b"events" in pair[1])
+
+        oxia = self.start_oxia()
+        self.connect(oxia)
+        self.java("create", stream="events", partitions=1)
+        written = [(key, value) for key, (_, value) in listing(oxia).items()]
+        recorded = without_ids((key, value) for key, value, _ in recording("fresh").records)
+        self.assertEqual(without_ids(written), recorded)
+        self.assertEqual((len(written), len(recorded)), (5, 4))  # and the generator, but no namespace
 
     def test_an_impossible_marker_is_repaired_with_oxias_own_client(self):
         oxia = self.start_oxia()
@@ -164,95 +149,8 @@ class Interop(ClusterTestCase):
             self.assertEqual({entry["type"] for entry in entries}, {kind})
             self.ok("compact", "--now")
 
-    def test_stores_that_do_not_belong_together_are_not_adopted(self):
-        self.ursa_deployment(separate_catalog=True)
-        elsewhere = self.s3.url(f"{self.prefix}/elsewhere")
-        before = self.state()
-        mistakes = [
-            ({"metadata": self.catalog.url}, "no logs"),
-            ({"metadata": self.catalog.url, "catalog": self.index.url}, "oxiaStorageUrl"),
-            ({"catalog": self.index.url}, "metadataStoreUrl"),
-            ({"wal": elsewhere}, "not in the WAL root"),
-            ({"compacted": elsewhere}, "not in the compacted root"),
-            ({"compacted": self.s3.url(self.prefix)}, "overlap"),
-        ]
-        for keys, explanation in mistakes:
-            with self.subTest(keys=keys):
-                self.configure(**{"metadata": self.index.url, "catalog": self.catalog.url, **keys})
-                self.assertIn(explanation, self.refused(1, "adopt"))
-                self.assertNotEqual(self.command("gc").returncode, 0)
-        self.assertEqual(self.state(), before)
-
-        # Another cluster's index has the same stream and log IDs, but has never seen these objects.
-        other = self.start_oxia()
-        self.connect(other)
-        self.java("create", stream=TOPIC, partitions=2)
-        self.configure(other.url)
-        self.assertIn("this index does not have", self.refused(1, "adopt"))
-
-        self.use_ursa()
-        self.ok("adopt")
-        for catalog in (self.index.url, other.url):
-            self.use_ursa(catalog=catalog)
-            self.assertIn("catalog is elsewhere", self.refused(1, "stream", "list"))
-
-    def test_after_adoption_nothing_is_removed_until_maintenance_is_on(self):
-        self.ursa_deployment(separate_catalog=True)
-        self.use_ursa()
-        self.assertTrue(self.json_lines("adopt", "--json")[0]["newly_adopted"])
-        self.assertFalse(self.json_lines("adopt", "--json")[0]["newly_adopted"])
-        self.append(["ours"])
-        self.ok("stream", "set", "orders", "retention.ms=1")
-        self.ok("stream", "grow", "orders", "--partitions", 3)
-        self.assertEqual(self.java("logs", stream=TOPIC)[:2], self.logs)
-        before = self.state(adopted=True)
-        trim = ("trim", "orders", "--partition", 0, "--before", 4)
-        for arguments in (("compact", "--now"), ("retain",), ("gc",), ("run",), ("stream", "drop", "orders"), trim):
-            result = self.command(*arguments)
-            self.assertEqual(result.returncode, 1, result)
-            self.assertIn(b"--maintenance on", result.stderr + result.stdout)
-        self.assertEqual(self.state(adopted=True), before)
-
-        leader = {"address": self.catalog.addresses[0], "key": "/compact/leader"}
-        self.java("put", **leader, value="compactor-0", ephemeral=True)
-        self.assertIn("compactor-0", self.refused(1, "adopt", "--maintenance", "on"))
-        self.java("delete", **leader)
-        self.ok("adopt", "--maintenance", "on")
-        self.ok(*trim)
-        self.expect_same([*self.values[0], "ours"][4:], start=4)
-        self.ok("adopt", "--maintenance", "off")
-        self.assertIn("--maintenance on", self.refused(1, "stream", "drop", "orders"))
-
-    def test_maintenance_is_refused_while_ursa_has_stored_tasks(self):
-        self.ursa_deployment(separate_catalog=True)
-        self.use_ursa()
-        address = self.index.addresses[0]
-        for queue, log in zip(("/compact-stream-tasks", "/compact-stream-tasks-dlq"), self.logs, strict=True):
-            for name in ("00000000-0000-4000-8000-000000000000", "ffffffff-ffff-4fff-bfff-ffffffffffff"):
-                task = {"address": address, "partition": str(log), "key": f"{queue}/{name}/{log}-0-2"}
-                self.java("put", **task, value="{}")
-                self.java("put", address=address, key=f"{queue}/{name}", value="")
-                before = self.state()
-                refusal = self.refused(1, "adopt", "--maintenance", "on")
-                self.assertIn(f"until it has finished them task={task['key']}", refusal)
-                self.assertEqual(self.state(), before)
-                self.java("delete", **task)
-        self.assertNotIn(b"do not start", self.command("adopt", "--maintenance", "off").stderr)
-        self.ok("adopt", "--maintenance", "on")
-        self.ok("compact", "--now")
-
-        # An earlier release took over in spite of a task, which Ursa must no longer finish.
-        self.java("put", **task, value="{}")
-        self.ok("adopt", "--maintenance", "on")
-        off = self.command("adopt", "--maintenance", "off", "--quiet")
-        self.assertEqual(off.returncode, 0)
-        self.assertIn(b"do not start Ursa's compaction service again", off.stderr)
-        self.assertIn("delete their keys and do not start it", self.refused(1, "adopt", "--maintenance", "on"))
-        self.expect_same(self.values[0])
-
     def test_a_raw_stream_of_ours_stays_readable_when_ursa_compacts_it(self):
-        self.ursa_deployment(separate_catalog=False)
-        self.use_ursa()
+        self.ursa_deployment()
         self.ok("adopt")
         self.ok("stream", "create", "plain", "--binding", "raw")
         (log,) = self.java("logs", stream="plain")
@@ -260,55 +158,8 @@ class Interop(ClusterTestCase):
         self.java("compact", stream="plain", log=log, offset=0, records=1)
         self.assertEqual(self.expect_same(["a", "b"], stream="plain", log=log)[0]["type"], "PARQUET")
 
-    def test_a_running_process_obeys_the_switch_and_ursas_compactor(self):
-        self.ursa_deployment(separate_catalog=True)
-        self.use_ursa()
-        self.ok("adopt", "--maintenance", "on")
-        intervals = ("--compact-every", "1h", "--retain-every", "100ms", "--gc-every", "1h")
-        process = self.start("run", *intervals, env=self.environment)
-
-        def await_line(text):
-            self.assertTrue(any(text in line for line in process.stderr), text)
-
-        await_line(b"maintenance started")
-        self.ok("adopt", "--maintenance", "off")
-        self.ok("stream", "set", "orders", "retention.ms=1")
-        before = self.objects()
-        await_line(b"--maintenance on")
-        self.expect_same(self.values[0])
-
-        process.send_signal(signal.SIGSTOP)
-        self.ok("adopt", "--maintenance", "on")
-        leader = {"address": self.catalog.addresses[0], "key": "/compact/leader"}
-        self.java("put", **leader, value="compactor-0", ephemeral=True)
-        process.send_signal(signal.SIGCONT)
-        await_line(b"compactor-0")
-        self.expect_same(self.values[0])
-        self.assertEqual(self.objects(), before)
-
-        self.java("delete", **leader)
-        deadline = time.monotonic() + 100
-        while self.json_lines("read", "orders", "--partition", 0, "--format", "json")[0]["offset"] == 0:
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.1)
-
-    def test_gc_spares_the_objects_of_an_index_that_it_cannot_see(self):
-        self.ursa_deployment(separate_catalog=False)
-        self.connect(self.start_oxia())
-        (log,) = self.java("create", stream="other", partitions=1)
-        self.java("append", entries=[(log, ["in the same root" * 1000])])
-        self.use_ursa(SHORT_GRACE)
-        self.ok("adopt", "--maintenance", "on")
-        before = self.objects()
-        deadline = time.monotonic() + 100
-        while b"shared-roots" not in (result := self.command("gc")).stderr:
-            self.assertLess(time.monotonic(), deadline, result)
-            time.sleep(1)
-        self.assertEqual(self.objects(), before)
-
     def test_appends_compactions_trims_and_fences_interleave(self):
-        self.ursa_deployment(separate_catalog=False)
-        self.use_ursa()
+        self.ursa_deployment()
         self.ok("adopt", "--maintenance", "on")
         log, values = self.logs[0], self.values[0]
         for codec in CODECS:
@@ -343,10 +194,6 @@ class Interop(ClusterTestCase):
         self.java("fence", log=log)
         self.assertEqual(self.command("append", "orders", "--partition", 0, stdin=b"late\n").returncode, 1)
         self.expect_same(values[middle:], start=middle)
-        self.java("drop", stream=TOPIC)
-        self.refused(4, "read", "orders")
-        self.ok("gc")
-        self.ok("fsck")
 
     def test_java_reads_the_batches_of_transactions(self):
         oxia = self.start_oxia()

@@ -98,6 +98,12 @@ class Migration(PostgresTestCase):
             self.assertIn("was migrated", self.on(self.data, "append", "s", input="x\n", status=1))
         self.assertEqual(len(self.markers()), 6)
         self.assertIn("or partly", self.migrate(self.config(self.pg.new_url(), "second"), status=1))
+        contents = {marker: marker.read_bytes() for marker in self.markers()}
+        for marker in contents:
+            marker.write_bytes(b"")
+        self.assertIn("or partly", self.migrate(self.config(self.pg.new_url(), "third"), status=1))
+        for marker, content in contents.items():
+            marker.write_bytes(content)
         self.assertIn("already migrated", self.migrate())
         self.assertEqual(self.on(self.lake, "read", "s", "--format", "json"), before)
         self.assertEqual(len(self.markers()), 2)

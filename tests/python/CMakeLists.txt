@@ -18,8 +18,8 @@ if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
   endforeach()
 endif()
 
-lakestream_runs(lakestream lakestream_python python_peer)
-lakestream_python_tests(python ENVIRONMENT LAKESTREAM=$<TARGET_FILE:lakestream>
+lakestream_runs(lakestream lakestream_python python_peer oxia_listing)
+lakestream_python_tests(python ENVIRONMENT LAKESTREAM=$<TARGET_FILE:lakestream> OXIA_LISTING=$<TARGET_FILE:oxia_listing>
   LAKESTREAM_PYTHON=${PROJECT_BINARY_DIR}/python "LAKESTREAM_PRELOAD=${preload}")
 if(NOT preload)
   add_test(NAME python.benchmark COMMAND Python3::Interpreter -B ${PROJECT_SOURCE_DIR}/bench/run.py

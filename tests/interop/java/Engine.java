@@ -342,18 +342,4 @@ final class Engine {
     void fence(long log) throws Exception {
         meta.create(Long.toString(log), "/stream-write-fences/" + log, new byte[] {1}, false);
     }
-
-    void deleteLog(long log) throws Exception {
-        String p = Long.toString(log);
-        fence(log);
-        String leases = "/stream-write-leases/" + log + "/";
-        for (int i = 0; !meta.list(p, leases, leases + "\uffff").isEmpty(); i++) {
-            if (i > 1200) {
-                throw new IllegalStateException("leases remain");
-            }
-            Thread.sleep(25);
-        }
-        meta.deleteRange(p, Format.key(log, 0, 0), Format.key(log, MAX, MAX));
-        meta.delete(null, "/stream-id/" + log);
-    }
 }

@@ -6,14 +6,11 @@ import io.oxia.client.api.exceptions.UnexpectedVersionIdException;
 import io.oxia.client.api.options.DeleteOption;
 import io.oxia.client.api.options.DeleteRangeOption;
 import io.oxia.client.api.options.GetOption;
-import io.oxia.client.api.options.ListOption;
 import io.oxia.client.api.options.PutOption;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 
 /** The metadata store's primitives on Oxia's own Java client. With a null partition, the key routes itself. */
 final class Meta implements AutoCloseable {
@@ -83,23 +80,8 @@ final class Meta implements AutoCloseable {
         client.deleteRange(from, to, Set.of(DeleteRangeOption.PartitionKey(partition)));
     }
 
-    List<String> list(String partition, String from, String to) {
-        return client.list(from, to, Set.of(ListOption.PartitionKey(partition)));
-    }
-
     Rec sequence(String partition, String prefix, long first, long second, byte[] value) throws Exception {
         return write(partition, prefix, value, PutOption.SequenceKeysDeltas(List.of(first, second)));
-    }
-
-    /** The version of every key. Requires hierarchical key sorting. */
-    Map<String, Long> versions() throws Exception {
-        Map<String, Long> versions = new TreeMap<>();
-        try (var records = client.rangeScan("", "/".repeat(12))) {
-            for (GetResult record : records) {
-                versions.put(record.key(), record.version().versionId());
-            }
-        }
-        return versions;
     }
 
     @Override

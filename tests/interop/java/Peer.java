@@ -66,9 +66,9 @@ public final class Peer {
         switch (command.get("op").asText()) {
             case "connect" -> {
                 String prefix = command.get("prefix").asText();
-                engine = new Engine(client(command.get("index").asText()), new Store(s3, bucket, prefix + "/wal"),
+                engine = new Engine(client(command.get("address").asText()), new Store(s3, bucket, prefix + "/wal"),
                     new Store(s3, bucket, prefix + "/compacted"));
-                catalog = new Catalog(client(command.get("catalog").asText()), engine);
+                catalog = new Catalog(engine.meta);
             }
             case "disconnect" -> {
                 for (Meta meta : clients.values()) {
@@ -82,7 +82,6 @@ public final class Peer {
             case "logs" -> {
                 return catalog.logs(stream);
             }
-            case "drop" -> catalog.drop(stream);
             case "append" -> {
                 return append(command.get("entries"), command.path("codec").asText("none"));
             }
@@ -109,10 +108,6 @@ public final class Peer {
             case "put" -> client(command.get("address").asText()).create(command.path("partition").textValue(), key,
                 Engine.utf8(command.get("value").asText()), command.path("ephemeral").asBoolean());
             case "import" -> engine.meta.put("" + log, key, HexFormat.of().parseHex(command.get("hex").asText()));
-            case "delete" -> client(command.get("address").asText()).delete(command.path("partition").textValue(), key);
-            case "versions" -> {
-                return client(command.get("address").asText()).versions();
-            }
             default -> throw new IllegalArgumentException(command.toString());
         }
         return null;
