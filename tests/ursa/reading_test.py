@@ -35,7 +35,7 @@ class Reading(UrsaTestCase):
         )
         exported = os.path.join(self.folder, "exported")
         self.ok("export", "orders", exported)
-        rows = duckdb.sql(f"SELECT count(*) FROM '{exported}/**/*.parquet'").fetchone()[0]
+        rows = duckdb.sql(f"SELECT count(*) FROM '{exported}/**/*.parquet'").fetchall()[0][0]
         self.assertEqual(rows, sum(len(self.expected_records("orders", p)) for p in (0, 1)))
         changes = [("append", "orders"), ("stream", "create", "new"), ("stream", "drop", "orders"), ("gc",)]
         for arguments in [*changes, ("compact", "--now"), ("trim", "orders", "--partition", 0, "--before", 4)]:

@@ -16,6 +16,7 @@
 #include "cli/tree_text.h"
 #include "cli/user_properties.h"
 #include "codec/utf8.h"
+#include "format/catalog_records.h"
 #include "format/json.h"
 #include "format/mirror_marks.h"
 #include "format/topic_record.h"
@@ -65,6 +66,7 @@ std::string LogIdText(const std::vector<LogId>& logs) {
 Status Create(Environment& environment, const StreamCreateOptions& options) {
   // Checked first, so that a bad name makes no deployment.
   LS_ASSIGN(StreamIdentifier id, StreamIdentifier::Parse(options.name));
+  LS_TRY(CheckNewStreamName(id.ns, id.name));
   LS_ASSIGN(const Binding binding, ParseBinding(options.binding));
   if (binding == Binding::kKafka) LS_TRY(CheckTopicName(id.name));
   LS_ASSIGN(StreamCatalog::Properties properties, ParseProperties(options.set, binding == Binding::kKafka));
